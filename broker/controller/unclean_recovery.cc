@@ -12,17 +12,37 @@ namespace {
 
 constexpr size_t kMaxNamedPartitions = 5;
 
-using ReplicaLogs = std::vector<std::pair<NodeId, const LeaderlessLog*>>;
+using ReplicaLogs = std::vector<std::pair<NodeId, LeaderlessLog>>;
+
+// No checksum covers the epoch of a batch, so one changed bit in the last batch could make an outdated log the best
+// one. Such a batch is left out of the comparison if it cannot be committed. That is certain if so many replicas have
+// older records in its place that fewer than min.insync.replicas can have received it.
+void IgnoreContradictedBatches(const PartitionView& partition, ReplicaLogs& logs) {
+  const ReplicaLogs reported = logs;
+  for (auto& each : logs) {
+    LeaderlessLog& log = each.second;
+    if (log.lone_batch_offset < 0) continue;
+    const auto contradicting = std::ranges::count_if(reported, [&](const auto& other) {
+      return other.second.last_batch_epoch < log.last_batch_epoch &&
+             other.second.log_end_offset > log.log_end_offset;
+    });
+    if (contradicting == 0 ||
+        std::ssize(partition.state.replicas) - contradicting >= partition.settings.min_isr)
+      continue;
+    log.last_batch_epoch = log.previous_epoch;
+    log.log_end_offset = log.lone_batch_offset;
+  }
+}
 
 // Sorts `logs` by their committed records, and adds their replicas to `comparison`.
 void RankLogs(ReplicaLogs& logs, LogComparison& comparison) {
   int64_t highest_start = 0;
-  for (const auto& [id, log] : logs) highest_start = std::max(highest_start, log->log_start_offset);
+  for (const auto& [id, log] : logs) highest_start = std::max(highest_start, log.log_start_offset);
   // A log with a batch of some epoch contains everything that was committed in earlier epochs, so the epoch counts
   // more than the length. A log that retention has emptied has no epoch, but only committed records are deleted, so
   // it is ahead of every log that ends before its start.
   const auto rank = [&](const ReplicaLogs::value_type& each) {
-    const LeaderlessLog& log = *each.second;
+    const LeaderlessLog& log = each.second;
     return std::tuple(log.log_end_offset >= highest_start, log.last_batch_epoch, log.log_end_offset,
                       !log.damaged);
   };
@@ -115,13 +135,14 @@ LogComparison CompareLogs(const DecisionContext& context, const PartitionView& p
     } else if (log->log_end_offset < 0) {
       unloadable.push_back(id);
     } else {
-      logs.emplace_back(id, log);
+      logs.emplace_back(id, *log);
     }
   }
   // A log that cannot be loaded is no intact copy, but an administrator may be able to save most of its records.
   // The election therefore proceeds without such logs only if they are a minority.
   if (2 * unloadable.size() >= state.replicas.size())
     comparison.awaited.insert(comparison.awaited.end(), unloadable.begin(), unloadable.end());
+  IgnoreContradictedBatches(partition, logs);
   RankLogs(logs, comparison);
   if (incomparable.empty()) return comparison;
 
@@ -130,7 +151,7 @@ LogComparison CompareLogs(const DecisionContext& context, const PartitionView& p
     comparison.best.clear();
   } else if (Contains(incomparable, last_leader.front())) {
     comparison.best = last_leader;
-  } else if (std::ranges::all_of(logs, [](const auto& each) { return each.second->log_end_offset == 0; })) {
+  } else if (std::ranges::all_of(logs, [](const auto& each) { return each.second.log_end_offset == 0; })) {
     comparison.best = incomparable;
   }
   return comparison;

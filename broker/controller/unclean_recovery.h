@@ -49,8 +49,8 @@ class LogReports {
 
 // Returns true if `partition` has no leader and no replica that is known to be complete.
 //
-// Without eligible leader replicas, the ISR never becomes empty. If its last member shuts down uncleanly, the
-// controller records that in the leader recovery state instead.
+// If the feature eligible.leader.replicas.version is disabled, the ISR never becomes empty. If its last member
+// then shuts down uncleanly, the controller records that in the leader recovery state instead.
 bool NeedsUncleanRecovery(const PartitionRegistration& partition);
 
 struct LogComparison {
@@ -62,8 +62,9 @@ struct LogComparison {
   Replicas awaited;
 };
 
-// Compares the reported logs of `partition`, which must have no leader. A broker that an administrator has
-// unregistered is not awaited.
+// Compares the reported logs of `partition`, which must have no leader. The most complete log has the newest
+// epoch in its last batch, and then the highest end offset. The comparison awaits neither an unregistered broker
+// nor a minority of logs that are too damaged to be loaded.
 //
 // The logs of Apache Kafka brokers cannot be compared. Such a replica is the best one if it was the last leader,
 // as in Apache Kafka, or if the reported logs have never held a record.

@@ -66,6 +66,22 @@ TEST_P(UncleanRecoveryTest, PrefersANewerEpochToALongerLogAndThenAnUndamagedLog)
   EXPECT_EQ(Leader(), 3);
 }
 
+TEST_P(UncleanRecoveryTest, IgnoresTheEpochOfALastBatchOnlyIfThatBatchCannotBeCommitted) {
+  const auto best = [&](int32_t min_isr, int64_t end_on_broker_3) {
+    const PartitionRegistration& state = cluster.Partition("orders");
+    cluster.ReportLogs(
+        1, std::vector{LeaderlessLog{topic_id, 0, state.leader_epoch.value(), 1, 0, 10, false, 9, 0}});
+    Report(2, 0, 20);
+    Report(3, 0, end_on_broker_3);
+    return CompareLogs(cluster.Context(),
+                       {*cluster.image().topics.Find(topic_id), PartitionIndex(0), state, {min_isr}})
+        .best;
+  };
+  EXPECT_EQ(best(2, 20), testing::Ids({2, 3}));
+  EXPECT_EQ(best(2, 9), testing::Ids({1})) << "broker 3 may have lost the batch";
+  EXPECT_EQ(best(1, 20), testing::Ids({1})) << "broker 1 may have committed the batch alone";
+}
+
 TEST_P(UncleanRecoveryTest, PrefersALogThatRetentionHasEmptiedToAnOutdatedOne) {
   Report(1, 0, 30);
   Report(2, -1, 50, 50);

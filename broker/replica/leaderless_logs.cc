@@ -1,6 +1,32 @@
 #include "broker/replica/leaderless_logs.h"
 
 namespace dohle::replica {
+namespace {
+
+// Fills in the offsets and epochs of `description`. It may read a batch header.
+void DescribeLog(const storage::Log& log, LeaderlessLogs::Description& description) {
+  const Offset end = log.log_end_offset();
+  description.log_start_offset = log.log_start_offset().value();
+  description.log_end_offset = end.value();
+  // The latest epoch of a former leader may have no records, so the epoch of the last batch counts.
+  description.last_batch_epoch = log.EpochForOffset(end - 1).value();
+  if (description.last_batch_epoch <= 0) return;
+  const Offset epoch_start = log.EndOffsetForEpoch(LeaderEpoch(description.last_batch_epoch - 1)).end_offset;
+  const int32_t previous_epoch = log.EpochForOffset(epoch_start - 1).value();
+  // No batch can have an epoch that has had no leader yet. The CRC does not cover that field, so it is damaged.
+  if (description.last_batch_epoch >= description.current_leader_epoch) {
+    description.last_batch_epoch = previous_epoch;
+    return;
+  }
+  storage::Segment& segment = log.segments().at(log.segments().IndexOf(epoch_start));
+  const auto first = segment.Find(epoch_start);
+  segment.CloseFiles();
+  if (!first.ok() || !first->has_value() || (*first)->last_offset + 1 != end) return;
+  description.lone_batch_offset = epoch_start.value();
+  description.previous_epoch = previous_epoch;
+}
+
+}  // namespace
 
 env::Task<void> LeaderlessLogs::Update(const metadata::MetadataImage& image,
                                        const std::vector<AssignedPartition>& changed) {
@@ -18,17 +44,7 @@ env::Task<void> LeaderlessLogs::Update(const metadata::MetadataImage& image,
       LocalLog& local = partition->local_log();
       env::LaneGuard in_lane = co_await local.EnterLane();
       if (!local.usable()) continue;
-      const storage::Log& log = local.log();
-      // The latest epoch of a former leader may have no records, and then says nothing about its log.
-      description.last_batch_epoch = log.EpochForOffset(log.log_end_offset() - 1).value();
-      // No batch can have an epoch that has had no leader yet. The CRC does not cover that field, so it is damaged.
-      if (description.last_batch_epoch >= description.current_leader_epoch) {
-        const Offset damaged =
-            log.EndOffsetForEpoch(LeaderEpoch(description.last_batch_epoch - 1)).end_offset;
-        description.last_batch_epoch = log.EpochForOffset(damaged - 1).value();
-      }
-      description.log_start_offset = log.log_start_offset().value();
-      description.log_end_offset = log.log_end_offset().value();
+      co_await OnIoThread(local.pool(), [&] { DescribeLog(local.log(), description); });
       description.damaged = local.damaged();
     } else if (!unloadable_.IsCorrupt({each.topic->name, each.partition})) {
       continue;

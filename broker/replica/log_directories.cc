@@ -151,9 +151,16 @@ env::Task<void> LogDirectories::RemoveExpiredSetAside() {
     if (!directory->offline()) paths.push_back(directory->path());
   }
   in_lane.Leave();
+  const auto retention_ms = [this, low = IsSpaceLow()](const TopicPartition& name) -> int64_t {
+    if (!low) return -1;
+    const std::shared_ptr<Partition> partition = partitions_.Find(name.topic, name.partition);
+    if (partition == nullptr) return 0;
+    return partition->config()->cleanup_delete ? partition->config()->retention_ms : -1;
+  };
   auto remove = [&] {
     for (const std::string& path : paths) {
-      const Status removed = storage::RemoveExpiredSetAside(env_.file_system, path, env_.clock.WallTimeMs());
+      const Status removed =
+          storage::RemoveExpiredSetAside(env_.file_system, path, env_.clock.WallTimeMs(), retention_ms);
       if (!removed.ok())
         log::Error("replica", "Cannot remove old stray logs from {}: {}", path, Message(removed));
     }

@@ -67,7 +67,8 @@ class LogDirectories : public StorageListener {
   // Removes the files and directories whose deletion delay has elapsed. While space is low, the delay
   // is a minute shorter.
   env::Task<void> RemoveDueFiles();
-  // Removes the records that have been set aside for long enough (see storage/set_aside.h).
+  // Removes the records that have been set aside for long enough (see storage/set_aside.h). While space is
+  // low, the retention.ms and the deletion of their topic also apply to them.
   env::Task<void> RemoveExpiredSetAside();
   // Measures the free space of the online directories. It must be called about once a second.
   env::Task<void> MeasureSpace();

@@ -43,7 +43,8 @@ void Maintenance::Start(env::Executor& executor) {
         [this] { return WriteAllCheckpoints(replicas_.directories()); });
   every(absl::Seconds(1), [&logs] { return logs.FlushTails(); });
   every(absl::Seconds(1), [this] { return replicas_.directories().RemoveDueFiles(); });
-  every(absl::Minutes(10), [this] { return replicas_.directories().RemoveExpiredSetAside(); });
+  start([this] { return replicas_.directories().RemoveExpiredSetAside(); }, unless_urgent(absl::Minutes(10)),
+        unless_urgent(absl::Minutes(10)));
   // An unused file is closed, and a new log without records gets its files, after one to two intervals.
   every(absl::Seconds(30), [&logs] { return logs.CloseIdleFiles(); });
   every(absl::Seconds(1), [&logs] { return logs.CreateFiles(); });

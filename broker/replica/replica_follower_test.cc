@@ -56,9 +56,10 @@ TEST_F(ReplicaFollowerTest, SetsCommittedRecordsAsideForALimitedTime) {
   const std::string unmarked = "/data-2/t-0." + std::string(32, 'a') + "-stray";
   ASSERT_TRUE(files.CreateDirectories(unmarked).ok());
   const int64_t expiry_ms = node_.env().clock.WallTimeMs() + storage::kSetAsideRetentionMs;
-  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms - 60'000).ok());
+  const auto unlimited = [](const TopicPartition&) { return int64_t{-1}; };
+  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms - 60'000, unlimited).ok());
   EXPECT_EQ(Segments("-stray"), all);
-  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms).ok());
+  ASSERT_TRUE(storage::RemoveExpiredSetAside(files, "/data-2", expiry_ms, unlimited).ok());
   EXPECT_EQ(Segments("-stray"), "");
   EXPECT_TRUE(files.Exists(unmarked));
 }

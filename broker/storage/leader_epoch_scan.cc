@@ -2,6 +2,8 @@
 
 #include "broker/storage/batch_checks.h"
 #include "broker/storage/batch_scanner.h"
+#include "lib/base/log.h"
+#include "lib/kafka/endian.h"
 
 namespace dohle::storage {
 namespace {
@@ -98,6 +100,25 @@ StatusOr<bool> EpochsMatchBatches(const LeaderEpochCache& epochs, const SegmentL
     }
   }
   return true;
+}
+
+Status RestoreBatchEpoch(const SegmentList& segments, const LeaderEpochCache& epochs, Offset offset,
+                         Offset end) {
+  constexpr uint64_t kEpochPosition = 12;  // The epoch follows the base offset and the length.
+  DOHLE_ASSIGN_OR_RETURN(const auto batch, FindReadableBatch(segments, offset));
+  if (!batch || batch->base_offset != offset || batch->last_offset + 1 >= end) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(const auto next, FindReadableBatch(segments, batch->last_offset + 1));
+  const LeaderEpoch epoch = epochs.EpochFor(offset - 1);
+  if (!next || next->leader_epoch != epoch) return OkStatus();
+  Segment& segment = segments.at(segments.IndexOf(offset));
+  log::Warning("storage", "The batch at offset {} of {} has the damaged leader epoch {}. Restoring epoch {}.",
+               offset.value(), segment.place().Path(kLogSuffix), batch->leader_epoch.value(), epoch.value());
+  char bytes[sizeof(int32_t)];
+  kafka::StoreBigEndian<int32_t>(bytes, epoch.value());
+  DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, segment.file());
+  DOHLE_RETURN_IF_ERROR(
+      file->WriteAt(batch->position + kEpochPosition, std::string_view(bytes, sizeof(bytes))));
+  return file->Sync();
 }
 
 }  // namespace dohle::storage

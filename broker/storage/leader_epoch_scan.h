@@ -38,4 +38,10 @@ StatusOr<LeaderEpochCache> ScanLeaderEpochs(const SegmentList& segments);
 StatusOr<bool> EpochsMatchBatches(const LeaderEpochCache& epochs, const SegmentList& segments, Offset start,
                                   Offset end);
 
+// Corrects the epoch of the batch at `offset` if the batches on both sides have the same epoch, which leaves only
+// one possible value. Followers refuse a batch with a wrong epoch, and no other replica may have it. `epochs`
+// describes the log up to its end offset `end`. Blocks.
+Status RestoreBatchEpoch(const SegmentList& segments, const LeaderEpochCache& epochs, Offset offset,
+                         Offset end);
+
 }  // namespace dohle::storage

@@ -414,7 +414,13 @@ Status LogLoader::LoadEpochs(const LogOffsets& offsets, const Status& checkpoint
     if (!correct) {
       DOHLE_ASSIGN_OR_RETURN(correct, EpochsMatchBatches(epochs, segments_, offsets.start(), end));
     }
-    for (const Offset ignored : unsynced_epochs_.AppendTo(epochs)) findings_.suspects.push_back(ignored);
+    for (const Offset ignored : unsynced_epochs_.AppendTo(epochs)) {
+      findings_.suspects.push_back(ignored);
+      if (!correct) continue;
+      // After any other error, a repair can still fetch the batch from another replica.
+      Status restored = RestoreBatchEpoch(segments_, epochs, ignored, offsets.end());
+      if (env::IsDeviceFailure(restored)) return restored;
+    }
   }
   if (!correct) {
     // Apache Kafka leaves an empty checkpoint file next to a log that has no records, which is no damage.

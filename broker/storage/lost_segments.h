@@ -19,8 +19,9 @@ struct LogStartEvidence {
   Offset marker{0};         // See PartitionDirectory::MarkFirstSegment().
 };
 
-// Returns the highest log start offset that two independent files support. No single damaged or missing file
-// can raise the result. The function is pure.
+// Returns the highest log start offset that two of these sources support: the checkpoint together with the first
+// segment, the manifest, and the first epoch. The marker confirms only the first segment. No single damaged or
+// missing file can raise the result. The function is pure.
 Offset ConfirmedLogStart(const LogStartEvidence& evidence);
 
 // Returns the offset after the batches of `segment` that precede its first invalid header. It does not use the

@@ -139,15 +139,18 @@ Status MarkSetAside(env::FileSystem& file_system, const std::string& path) {
   return file_system.Open(env::JoinPath(path, kSetAsideFile), env::OpenMode::kCreate).status();
 }
 
-Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms) {
+Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms,
+                             absl::FunctionRef<int64_t(const TopicPartition&)> retention_ms) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(log_directory));
   for (const env::DirectoryEntry& entry : entries) {
     const std::optional<PartitionDirectoryName> name = ParsePartitionDirectoryName(entry.name);
     if (!name || name->kind != PartitionDirectoryKind::kStray) continue;
     const std::string path = env::JoinPath(log_directory, entry.name);
     const StatusOr<int64_t> marked_ms = file_system.ModifiedTimeMs(env::JoinPath(path, kSetAsideFile));
-    if (!marked_ms.ok() || now_ms - *marked_ms < kSetAsideRetentionMs) continue;
-    log::Info("storage", "Removing {}, whose records were set aside more than seven days ago.", path);
+    const int64_t wanted_ms = retention_ms(name->partition);
+    const int64_t limit_ms = wanted_ms < 0 ? kSetAsideRetentionMs : std::min(wanted_ms, kSetAsideRetentionMs);
+    if (!marked_ms.ok() || now_ms - *marked_ms < limit_ms) continue;
+    log::Info("storage", "Removing {}, whose records were set aside more than {} ms ago.", path, limit_ms);
     DOHLE_RETURN_IF_ERROR(file_system.RemoveRecursively(path));
   }
   return OkStatus();

@@ -25,7 +25,8 @@ inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
 Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> truncate);
 
 // Sets aside the batches that the recovery of one log removes because they follow damaged or lost records. On a
-// full disk, the methods only log an error, because retention cannot free space in a log that stays offline.
+// full disk, the methods log an error and return OK, and the batches are then lost. Otherwise the log would stay
+// offline, and retention could never free its space.
 class RecoverySetAside {
  public:
   // `log` must outlive this object.
@@ -46,8 +47,10 @@ class RecoverySetAside {
 // Starts the retention time of the stray partition directory `path`.
 Status MarkSetAside(env::FileSystem& file_system, const std::string& path);
 
-// Removes the directories in `log_directory` that were marked at least kSetAsideRetentionMs before the wall time
-// `now_ms`. Stray directories without a mark are kept.
-Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms);
+// Removes the directories in `log_directory` that were marked long enough before the wall time `now_ms`. That time
+// is kSetAsideRetentionMs, or the result of `retention_ms` for the partition if that is lower and not negative.
+// Stray directories without a mark are kept.
+Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms,
+                             absl::FunctionRef<int64_t(const TopicPartition&)> retention_ms);
 
 }  // namespace dohle::storage

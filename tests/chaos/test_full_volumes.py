@@ -101,6 +101,18 @@ def test_full_volumes_leave_a_way_out(cluster, free_space):
     await_space(cluster)
 
 
+@pytest.mark.parametrize("free_space", [shorten_retention, delete_topic])
+def test_records_that_were_set_aside_do_not_keep_a_volume_full(cluster, free_space):
+    for node in cluster.brokers():
+        stray = node.data / f"bulk-0.{'0' * 32}-stray"
+        stray.mkdir()
+        (stray / "dohle-set-aside").touch()
+        (stray / f"{0:020}.log").write_bytes(bytes(44 << 20))
+    fill(cluster)
+    free_space(cluster)
+    await_space(cluster)
+
+
 def test_leadership_settles_if_all_volumes_are_full(cluster):
     fill(cluster)
     records = batch_of(RECORD_BYTES)

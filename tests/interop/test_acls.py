@@ -285,7 +285,9 @@ def test_only_super_users_pass_before_the_acls_are_loaded(testbed):
 
         # The other two nodes form the quorum. Node 1 holds requests back until it has loaded the ACLs from them.
         cluster.overrides = {**acls.AUTHORIZER, "super.users": "User:ANONYMOUS"}
+        cluster.start().stop()  # The first election of a cluster needs all voters.
         late = cluster.nodes[1]
+        late.log_path.write_text("")
         late.overrides = {"early.start.listeners": "PLAINTEXT"}
         late.launch()
         eventually(lambda: "Waiting for the leader" in late.log_path.read_text(), "node 1 waits for the quorum")

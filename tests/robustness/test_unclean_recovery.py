@@ -1,13 +1,27 @@
-"""Tests the election of a leader after all replicas have crashed, and two of them have lost their records."""
+"""Tests the election of a leader after all replicas have crashed, and some of them are damaged."""
 
 import shutil
 
 import pytest
 
 from harness.scenario import equal, eventually
-from robustness.test_repair import create_topic, fill, stored
+from robustness.test_repair import create_topic, fill, flip, segments, stored
 
 UNCLEAN = 1
+LAST_EPOCH_BYTE = 15  # The position within a batch.
+
+
+def crash(nodes):
+    for node in nodes:
+        node.pause()  # No node may notice that another one dies first.
+    for node in nodes:
+        node.kill()
+
+
+def check_replicas(cluster, records):
+    cluster.await_whole("orders")
+    for node in cluster.brokers():
+        equal(records, stored(node), f"the log of node {node.node_id}")
 
 
 def crash_and_start_empty_replicas(cluster):
@@ -16,10 +30,7 @@ def crash_and_start_empty_replicas(cluster):
     fill(cluster)
     *empty, intact = nodes = cluster.brokers()
     records = stored(intact)
-    for node in nodes:
-        node.pause()  # No node may notice that another one dies first.
-    for node in nodes:
-        node.kill()
+    crash(nodes)
     for node in empty:
         shutil.rmtree(node.partition_directory("orders", 0))
         node.launch()
@@ -36,9 +47,36 @@ def test_election_waits_for_the_only_intact_replica(new_cluster):
     cluster = new_cluster().start()
     records = crash_and_start_empty_replicas(cluster)
     cluster.brokers()[-1].start()
-    cluster.await_whole("orders")
-    for node in cluster.brokers():
-        equal(records, stored(node), f"the log of node {node.node_id}")
+    check_replicas(cluster, records)
+
+
+def test_outdated_replica_with_a_damaged_epoch_is_not_elected(new_cluster):
+    cluster = new_cluster().start()
+    create_topic(cluster, [2, 3, 1], {"min.insync.replicas": 2})
+    outdated, leader, other = cluster.brokers()
+    fill(cluster, 4)
+    outdated.kill()
+    fill(cluster, 4, first=4)
+    leader.stop()  # Epoch 1 gets a leader, but no record.
+    leader.start()
+    eventually(lambda: len(cluster.state.partitions("orders")[0].isr) == 2, "two replicas are in sync")
+    records = stored(other)
+    crash([leader, other])
+    flip(segments(outdated)[0], 3 * len(records) // 8 + LAST_EPOCH_BYTE)
+    check_replicas(cluster.start(), records)
+
+
+def test_only_copy_with_a_damaged_epoch_is_replicated(new_cluster):
+    cluster = new_cluster().start()
+    create_topic(cluster, [1, 2, 3])
+    fill(cluster, 4)
+    only, *empty = cluster.brokers()
+    records = stored(only)
+    crash(cluster.brokers())
+    for node in empty:
+        shutil.rmtree(node.partition_directory("orders", 0))
+    flip(segments(only)[0], len(records) // 4 + LAST_EPOCH_BYTE - 2)
+    check_replicas(cluster.start(), records)
 
 
 def test_records_are_set_aside_after_a_requested_unclean_election(new_cluster):

@@ -13,7 +13,8 @@ namespace dohle::metadata {
 struct LogInspection {
   bool empty = true;   // True if there is no replicated record, either in a segment or in a snapshot.
   std::string damage;  // Describes the first damage, or is empty.
-  // Describes a defect that may be an incomplete write but does not look like one, or is empty.
+  // Describes a defect that `synced` does not prove to be damage, but that an interrupted write is unlikely to cause:
+  // a wrong epoch, or a bad batch that other batches follow. It is empty if there is no such defect.
   std::string suspicion;
 };
 

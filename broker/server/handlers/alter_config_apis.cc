@@ -118,9 +118,11 @@ std::optional<ConfigError> CheckAtController(const RequestContext& context,
   return error;
 }
 
-// The settings with which the operator controls scaling and durability. The limits per address also apply to the
+// The settings with which the operator controls scaling and durability. The connection limits also apply to the
 // operator, which could then no longer connect to correct them.
 constexpr std::string_view kOperatorKeys[] = {kCordonedLogDirsKey,
+                                              "max.connection.creation.rate",
+                                              "max.connections",
                                               "max.connections.per.ip",
                                               "max.connections.per.ip.overrides",
                                               "min.insync.replicas",
