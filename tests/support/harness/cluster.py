@@ -184,6 +184,9 @@ class Node:
     def pause(self):
         """Suspends the process with SIGSTOP. Its connections stay open, but it does not respond."""
         self.program.process.send_signal(signal.SIGSTOP)
+        # On a busy machine, the other threads keep serving until one thread has run and received the signal.
+        if self.alive():
+            os.waitid(os.P_PID, self.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
         self.paused = True
 
     def resume(self):
