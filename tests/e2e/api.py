@@ -16,7 +16,7 @@ GROUPS = {
     "clusterrolebindings": "apis/rbac.authorization.k8s.io/v1", "endpointslices": "apis/discovery.k8s.io/v1",
     "horizontalpodautoscalers": "apis/autoscaling/v2", "networkpolicies": "apis/networking.k8s.io/v1",
     **{kind: "api/v1" for kind in CORE},
-    "users": "apis/dohle.dev/v1alpha1", "secrets": "api/v1",
+    "users": "apis/dohle.dev/v1alpha1", "secrets": "api/v1", "persistentvolumes": "api/v1",
 }
 
 

@@ -4,18 +4,22 @@ The modules run in alphabetical order. test_charts.py is meant to run before the
 test_uninstall.py must run last, because it removes the operator and the quickstart.
 """
 
+import contextlib
+import itertools
 import shutil
 import time
 
 import pytest
 
 from e2e import deadlines
+from e2e.disaster import Site
 from e2e.kube.lab import Lab
 from e2e.world import CHART, NAMESPACE, OPERATOR_NAMESPACE, PLUGIN, RELEASE, ROOT, World
 from harness import packages
 from harness.scenario import check
 
 IMAGES = [ROOT / f"build/image/{program}.tar" for program in ("dohle-broker", "dohle-operator")]
+_SITE_NUMBERS = itertools.count(1)
 
 
 @pytest.fixture(scope="package")
@@ -71,3 +75,10 @@ def all_nodes(world, operator):
     world.uncordon_all_nodes()
     yield
     world.cordon_spare_nodes()
+
+
+@pytest.fixture
+def site(world, all_nodes):
+    """Yields a Site that is not started yet, and deletes its namespace after the test."""
+    with contextlib.closing(Site(world, f"site-{next(_SITE_NUMBERS)}")) as created:
+        yield created

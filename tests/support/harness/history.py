@@ -103,19 +103,30 @@ def check_history(streams, logs, repeating=()):
     `logs` maps each partition to all its (offset, value) pairs after the last fault. `repeating` names the
     idempotent streams that are nevertheless allowed to write duplicates.
     """
-    for partition, found in logs.items():
-        equal(list(range(found[0][0] if found else 0, (found[-1][0] if found else -1) + 1)), [o for o, _ in found], f"offsets of partition {partition}")
-    at = {(partition, offset): value for partition, found in logs.items() for offset, value in found}
+    check_producers(streams, logs, repeating)
+    at = _values_by_position(logs)
     for stream in streams:
-        _check_acknowledged(stream, at)
-        if stream.idempotent and stream.name not in repeating:
-            _check_order(stream, logs)
         if stream.group:
             _check_reads(stream, logs, at)
     counts = {stream.name: stream.sent() for stream in streams}
     for place, value in at.items():
         name, _, number = value.rpartition("-")
         check(name in counts and int(number) < counts[name], f"{value} at {place} was never sent")
+
+
+def check_producers(streams, logs, repeating=()):
+    """Performs the checks of check_history() that also apply to producers that were killed."""
+    for partition, found in logs.items():
+        equal(list(range(found[0][0] if found else 0, (found[-1][0] if found else -1) + 1)), [o for o, _ in found], f"offsets of partition {partition}")
+    at = _values_by_position(logs)
+    for stream in streams:
+        _check_acknowledged(stream, at)
+        if stream.idempotent and stream.name not in repeating:
+            _check_order(stream, logs)
+
+
+def _values_by_position(logs):
+    return {(partition, offset): value for partition, found in logs.items() for offset, value in found}
 
 
 def _check_acknowledged(stream, at):
