@@ -18,6 +18,7 @@
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/reconcile/scalers/broker_scaler.h"
 #include "operator/reconcile/scalers/partition_scaler.h"
+#include "operator/reconcile/status/cluster_status.h"
 #include "operator/reconcile/topic/topic_controller.h"
 #include "operator/reconcile/user/user_controller.h"
 #include "operator/resources/broker_config.h"
@@ -165,7 +166,12 @@ struct Operator::Parts {
       located.state = State::kNotFound;
     } else if (cluster->meta.deleting()) {
       located.state = State::kDeleting;
+    } else if (std::string outage = reconcile::OutageMessage(cluster->status); !outage.empty()) {
+      located.state = State::kNotReady;
+      located.outage = true;
+      located.message = std::move(outage);
     } else if (const auto address = clusters.BrokerAddress(name)) {
+      located.unwritable_topics = clusters.reconciler().UnwritableTopics(name);
       located.state = State::kReady;
       located.bootstrap = address->bootstrap;
       located.security = address->security;
@@ -200,7 +206,8 @@ struct Operator::Parts {
     return {cluster->meta,
             clusters.BrokerAddress(name),
             {std::move(credentials), int64_t{settings.validity_seconds} * 1000, settings.renew_at_percent},
-            cluster->status.cluster_id};
+            cluster->status.cluster_id,
+            reconcile::OutageMessage(cluster->status)};
   }
 
   std::vector<env::Endpoint> MetricsPages(const std::string& key) {
@@ -243,24 +250,27 @@ struct Operator::Parts {
     struct Figure {
       const char* name;
       const char* help;
-      double (*value)(const api::ClusterStatus&);
+      api::Observed<int64_t> (*value)(const api::ClusterStatus&);
     };
     static constexpr Figure kFigures[] = {
         {"dohle_cluster_offline_partitions", "The number of partitions without a leader.",
-         [](const api::ClusterStatus& s) { return static_cast<double>(s.offline_partitions); }},
+         [](const api::ClusterStatus& s) { return s.offline_partitions; }},
         {"dohle_cluster_under_replicated_partitions",
          "The number of partitions with a replica that is out of sync.",
-         [](const api::ClusterStatus& s) { return static_cast<double>(s.under_replicated_partitions); }},
+         [](const api::ClusterStatus& s) { return s.under_replicated_partitions; }},
         {"dohle_cluster_topics_at_risk",
          "The number of topics that the failure of one broker would make unavailable.",
-         [](const api::ClusterStatus& s) { return static_cast<double>(s.fault_tolerance.topics_at_risk); }},
+         [](const api::ClusterStatus& s) { return s.fault_tolerance.topics_at_risk; }},
         {"dohle_cluster_brokers_ready", "The number of ready brokers.",
-         [](const api::ClusterStatus& s) { return static_cast<double>(s.ready_replicas); }},
+         [](const api::ClusterStatus& s) { return api::Observed<int64_t>(s.ready_replicas); }},
     };
     for (const Figure& figure : kFigures) {
       sink.Gauge(figure.name, figure.help);
       for (const auto& [name, status] : statuses) {
-        sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, figure.value(status));
+        const api::Observed<int64_t> value = figure.value(status);
+        if (!value.known()) continue;
+        sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}},
+                    static_cast<double>(*value.get()));
       }
     }
     sink.Gauge(
@@ -399,10 +409,11 @@ std::vector<TopicRow> Operator::topics() const {
     TopicRow& row = rows.emplace_back(RowOf(name, topic->status));
     // Prefer the latest measurements, which are newer than the values in the status.
     const auto measured = parts_->measurements.Of(reconcile::KafkaKey(*topic), topic->KafkaName());
-    if (!measured) continue;
+    if (!measured || !row.ready.known()) continue;
     row.bytes = measured->bytes;
     row.bytes_in_per_second = measured->bytes_in_per_second;
     row.bytes_out_per_second = measured->bytes_out_per_second;
+    row.records_in_per_second = measured->records_in_per_second;
     row.largest_lag = measured->largest_lag;
   }
   return rows;

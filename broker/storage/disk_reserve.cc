@@ -2,12 +2,11 @@
 
 #include <algorithm>
 
+#include "lib/kafka/volume_reserve.h"
+
 namespace dohle::storage {
 
-int64_t ReserveBytes(uint64_t total_bytes) {
-  const uint64_t wanted = std::clamp(total_bytes / 20, uint64_t{32} << 20, uint64_t{1} << 30);
-  return static_cast<int64_t>(std::min(wanted, total_bytes / 4));
-}
+int64_t ReserveBytes(uint64_t total_bytes) { return kafka::VolumeReserveBytes(total_bytes); }
 
 Status DiskReserve::Claim(SpaceUse use, uint64_t bytes) {
   if (free_bytes_ <= measure_at_bytes_) Measure();

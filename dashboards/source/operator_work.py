@@ -25,6 +25,11 @@ def _share_of_target(kind, by, where=CLUSTER):
     return " / ".join(largest(f"dohle_{kind}_autoscaler_{name}", where, by) for name in ("input", "target"))
 
 
+def _planned(metric):
+    """Drops a value of 0 while the operator cannot observe the cluster, because it cannot plan then."""
+    return q.zero_unless(largest(metric), q.NOT_OBSERVED)
+
+
 def _state():
     return [
         stat("Phase", "The phase in the Cluster's status. `kubectl dohle status` shows the reason.",
@@ -32,11 +37,11 @@ def _state():
              label="phase", missing="No operator", width=4),
         shared.activity(width=4), shared.time_remaining(width=4),
         stat("Pending steps", "The steps in status.plan, except those that wait for a set time or an approval.",
-             styles.Style("none", GOOD, ((1, BUSY),), decimals=0), largest("dohle_cluster_plan_steps"), width=4),
+             styles.Style("none", GOOD, ((1, BUSY),), decimals=0), _planned("dohle_cluster_plan_steps"), width=4),
         stat("Time without progress", "The time since the operator last made progress with its pending steps. status.plan shows what blocks them.",
-             styles.Style("s", GOOD, ((1800, WARNING),)), largest("dohle_cluster_plan_stalled_seconds"), width=4),
+             styles.Style("s", GOOD, ((1800, WARNING),)), _planned("dohle_cluster_plan_stalled_seconds"), width=4),
         stat("Leading operators", "Exactly one operator must lead. Without a leader, the brokers keep serving, but no change is applied.",
-             styles.EXACTLY_ONE, "sum(dohle_operator_leader) or vector(0)", width=4)]
+             styles.EXACTLY_ONE, "sum(dohle_operator_leader)", width=4)]
 
 
 def _scaling():

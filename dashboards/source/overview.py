@@ -8,10 +8,9 @@ from . import queries as q
 from . import shared, styles
 from .board import board
 from .panels import Column, Series, graph, stat, table
-from .queries import CLUSTER, USER_TOPICS, estimate, largest, rate, request_time, total
+from .queries import ACTIVE_CONTROLLERS, CLUSTER, USER_TOPICS, estimate, largest, rate, request_time, total
 from .styles import BUSY, CRITICAL, GOOD, WARNING
 
-ACTIVE_CONTROLLERS = total("kafka_controller_kafkacontroller_activecontrollercount")
 # Prometheus has no series for an alert that is not firing. These recorded series show that it evaluates Dohle's
 # rules, and that it either scrapes the brokers or knows that the cluster is hibernated.
 RULES_EVALUATED = f"dohle_broker:start_time_seconds:max{{{CLUSTER}}} or dohle_cluster:brokers:max{{{CLUSTER}}} == 0"
@@ -35,6 +34,7 @@ def _alerts_by_name():
 def _health():
     desired, fenced = largest("dohle_cluster_brokers"), largest("kafka_controller_kafkacontroller_fencedbrokercount")
     degraded = largest("dohle_cluster_condition", f'{CLUSTER}, condition="Degraded"')
+    ready = largest("dohle_cluster_condition", f'{CLUSTER}, condition="Ready"')
     # An election or one missed scrape changes the number of controllers for a moment, which is no emergency.
     no_controller = f"({ACTIVE_CONTROLLERS} != 1 unless count_over_time(({ACTIVE_CONTROLLERS} == 1)[1m:10s]))"
     evidence = " and ".join([ACTIVE_CONTROLLERS, largest(q.OFFLINE_PARTITIONS), total(q.UNDER_REPLICATED), total(q.UNDER_MIN_ISR), largest("kafka_brokers")])
@@ -42,15 +42,17 @@ def _health():
     states = [("Hibernated", BUSY, [f"{desired} == 0"]),
               ("Critical", CRITICAL, [f"{largest(q.OFFLINE_PARTITIONS)} > 0", f"{total(q.UNDER_MIN_ISR)} > 0", no_controller,
                                       f"{total('kafka_log_logmanager_offlinelogdirectorycount')} > 0", f"{largest('up')} == 0",
-                                      f"{largest('dohle_cluster_brokers_ready')} == 0"]),
+                                      f"{largest('dohle_cluster_brokers_ready')} == 0", f"({ready} == 0 and {degraded} == 1)",
+                                      f"min(dohle_log_dir_available_bytes{{{CLUSTER}}}) == 0"]),
               ("Degraded", WARNING, [f"{total(q.UNDER_REPLICATED)} > 0", f"min(up{{{CLUSTER}}}) == 0", f"{fenced} > 0", f"{degraded} == 1",
                                      f"{ACTIVE_CONTROLLERS} != 1"]),
-              ("Healthy", GOOD, [f"{evidence} unless {q.BROKERS_UNSEEN}"])]
+              ("Healthy", GOOD, [f"{evidence} unless {q.BROKERS_UNSEEN} unless {ready} < 1 unless {degraded} == -1"])]
     query = "\nor ".join(f"(vector({code}) and ({' or '.join(conditions)}))" for code, (_, _, conditions) in enumerate(states))
-    return stat("Cluster health", "Critical: a partition is offline or below min.insync.replicas, a log directory has failed, no broker is "
+    return stat("Cluster health", "Critical: a partition is offline or below min.insync.replicas, a log directory has failed or is full, "
+                "the Cluster is Degraded and not Ready, no broker is "
                 "up, or there has not been exactly one active controller for a minute. Degraded: a broker is down, a replica is out of "
                 "sync, the controller is changing, or the Cluster has the condition Degraded. Healthy needs the metrics of every broker and of the "
-                "active controller. Lag and disk use do not count.",
+                "active controller, and the operator must not doubt it. Otherwise the health is Unknown. Lag does not count.",
                 styles.Style("none", words={code: (name, color) for code, (name, color, _) in enumerate(states)}), query, opens="dohle-broker")
 
 
@@ -59,20 +61,20 @@ def _state():
     return [
         _health(),
         stat("Firing alerts", "The alerts that are firing for this cluster or for the operator. A table further down names them. The panel "
-             "has no data if Prometheus lacks Dohle's rules or the metrics of the brokers.", styles.WARN_IF_ANY,
+             "shows Unknown if Prometheus lacks Dohle's rules or the metrics of the brokers.", styles.WARN_IF_ANY,
              Series(_alerts('severity="critical"'), "Critical", style=styles.CRITICAL_IF_ANY),
              Series(_alerts('severity!="critical"'), "Other")),
         stat("Brokers", "The brokers that are ready, and the number that the Cluster specifies. Without the operator, these are the "
              "unfenced and the registered brokers.", styles.COUNT,
-             Series(f"{largest('dohle_cluster_brokers_ready')} or {largest('kafka_brokers')}", "Ready"),
+             Series(f"{largest('dohle_cluster_brokers_ready')} or ({largest('kafka_brokers')} unless {q.METADATA_STALE})", "Ready"),
              Series(f"{largest('dohle_cluster_brokers')} or {registered}", "Desired"), opens="dohle-broker"),
         stat("Active controllers", "Exactly one controller must be active. Without one, the cluster cannot elect leaders. Two can appear "
              "for one scrape after an election, and for longer if the quorum is split.", styles.EXACTLY_ONE, ACTIVE_CONTROLLERS, opens="dohle-broker"),
         stat("Offline partitions", "The partitions without a leader. Clients can neither write to them nor read from them.",
-             styles.CRITICAL_IF_ANY, largest(q.OFFLINE_PARTITIONS), opens="dohle-broker"),
+             styles.CRITICAL_IF_ANY, q.zero_unless(largest(q.OFFLINE_PARTITIONS), q.METADATA_STALE), opens="dohle-broker"),
         stat("Under-replicated", "The partitions with a replica that is out of sync. This is normal for a short time after a restart. "
-             "The panel shows 0 only if every broker is scraped.",
-             styles.WARN_IF_ANY, q.zero_unless(total(q.UNDER_REPLICATED), q.BROKERS_UNSEEN), opens="dohle-topics"),
+             "The panel shows 0 only if every broker is scraped and a controller is active.",
+             styles.WARN_IF_ANY, q.zero_unless(total(q.UNDER_REPLICATED), f"{q.BROKERS_UNSEEN} or {q.METADATA_STALE}"), opens="dohle-topics"),
         stat("Fullest disk", "The used share of the fullest volume of any broker.", styles.UTILIZATION,
              largest("dohle_volume:used:ratio"), opens="dohle-broker"),
         stat("Disk full in", "The estimated time until the first volume is full, based on the growth in the last hour.", styles.TIME_TO_FULL,

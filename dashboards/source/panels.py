@@ -81,7 +81,7 @@ def _describe(panel, title, description, style, width, height):
     return panel
 
 
-def stat(title, description, style, *queries, label=None, missing="No data", opens=None, width=3, height=3):
+def stat(title, description, style, *queries, label=None, missing="Unknown", opens=None, width=3, height=3):
     """Returns a panel with current values. `queries` is one query, or several Series that appear side by side.
 
     With `label`, the panel shows the value of that label instead of the number. `missing` replaces an absent

@@ -88,4 +88,9 @@ def zero_unless(expression, incomplete):
 BROKERS_SCRAPED = f"process_start_time_seconds{{{CLUSTER}}}"
 # This has a result while fewer nodes report their partitions than the cluster has brokers.
 BROKERS_UNSEEN = f"count({largest(UNDER_REPLICATED, by='dohle_broker')}) < {largest('kafka_brokers')}"
+ACTIVE_CONTROLLERS = total("kafka_controller_kafkacontroller_activecontrollercount")
+# This has a result unless a controller is active. The metadata of all nodes may be stale then.
+METADATA_STALE = f"absent({ACTIVE_CONTROLLERS} > 0)"
+# This has a result while the operator cannot observe the cluster.
+NOT_OBSERVED = largest("dohle_cluster_condition", f'{CLUSTER}, condition="FaultTolerant"') + " == -1"
 OPERATOR_SCRAPED = "dohle_operator_leader"

@@ -1,6 +1,6 @@
 # spdlog and the JSON library throw exceptions, so their adapter has a profile that allows them.
 dohle_library(base_log PROFILE plain
-  SRCS log.cc
+  SRCS log.cc repeated_lines.cc
   DEPS fmt::fmt spdlog::spdlog)
 
 dohle_library(base
@@ -15,5 +15,6 @@ dohle_library(base_command_line PROFILE plain
   DEPS base CLI11::CLI11)
 
 dohle_test(base_test
-  SRCS aligned_text_test.cc command_line_test.cc crc32c_test.cc metrics_test.cc strong_int_test.cc text_list_test.cc uuid_test.cc
+  SRCS aligned_text_test.cc command_line_test.cc crc32c_test.cc metrics_test.cc repeated_lines_test.cc
+    strong_int_test.cc text_list_test.cc uuid_test.cc
   DEPS base base_command_line prometheus-cpp::core)

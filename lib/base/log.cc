@@ -6,13 +6,18 @@
 
 #include <atomic>
 #include <memory>
+#include <mutex>
 #include <nlohmann/json.hpp>
+
+#include "lib/base/repeated_lines.h"
 
 namespace dohle::log {
 namespace {
 
 // Messages may quote a client, which must not be able to write megabytes with one request.
 constexpr size_t kMaxMessageBytes = 16 * 1024;
+// This must equal kAuditLoggerName in broker/authorizer/audit_log.h.
+constexpr std::string_view kAuditModule = "kafka.authorizer.logger";
 
 std::atomic<Level> g_level{Level::kInfo};
 std::atomic<Format> g_form{Format::kText};
@@ -52,6 +57,18 @@ spdlog::logger& Logger() {
   return g_stderr.load(std::memory_order_relaxed) ? *to_stderr : *to_stdout;
 }
 
+// Returns the result of RepeatedLines::Admit(). The audit log and a log at the debug level omit nothing.
+std::optional<int64_t> AdmitLine(std::string_view module, std::string_view message) {
+  if (module == kAuditModule || Enabled(Level::kDebug)) return 0;
+  static std::mutex mutex;
+  static RepeatedLines* const lines = new RepeatedLines;
+  const std::hash<std::string_view> hash;
+  const std::lock_guard lock(mutex);
+  // This is the clock of the timestamps in the log.
+  return lines->Admit(hash(module) * 31 + hash(message),
+                      spdlog::log_clock::to_time_t(spdlog::log_clock::now()));
+}
+
 }  // namespace
 
 void SetLevel(Level level) { g_level = level; }
@@ -65,6 +82,13 @@ bool Enabled(Level level) { return level >= g_level.load(std::memory_order_relax
 
 void Write(Level level, std::string_view module, std::string_view message) {
   message = message.substr(0, kMaxMessageBytes);
+  const std::optional<int64_t> omitted = AdmitLine(module, message);
+  if (!omitted) return;
+  std::string annotated;
+  if (*omitted > 0) {
+    annotated = fmt::format("{} (Identical lines that were omitted: {})", message, *omitted);
+    message = annotated;
+  }
   spdlog::logger& logger = Logger();
   if (g_form.load(std::memory_order_relaxed) == Format::kJson) {
     // The spdlog pattern adds the time. JSON escaping keeps the event on one line.

@@ -15,6 +15,7 @@
 #include "operator/api/condition.h"
 #include "operator/api/external_access.h"
 #include "operator/api/maintenance.h"
+#include "operator/api/observed.h"
 #include "operator/api/pod_template.h"
 #include "operator/api/security.h"
 #include "operator/api/value_types.h"
@@ -221,7 +222,7 @@ struct BrokerStatus {
   std::string pod, node, version;
   bool ready = false;
   // The number of partitions that the broker leads, the number of its replicas, and their total size.
-  int64_t leaders = 0, replicas = 0, bytes = 0;
+  Observed<int64_t> leaders, replicas, bytes;
 };
 
 // The status of a dedicated controller.
@@ -230,8 +231,8 @@ struct ControllerStatus {
   std::string pod, node, version;
   bool ready = false;
   // True if the controller is a voter in the metadata quorum.
-  bool votes = false;
-  bool active = false;  // True if the controller is the leader of the quorum.
+  Observed<bool> votes;
+  Observed<bool> active;  // True if the controller is the leader of the quorum.
 };
 
 struct ListenerStatus {
@@ -286,7 +287,7 @@ struct TopicAtRisk {
 inline constexpr size_t kMaxListedTopicsAtRisk = 50;
 
 struct FaultToleranceStatus {
-  int64_t topics_at_risk = 0;
+  Observed<int64_t> topics_at_risk;
   std::vector<TopicAtRisk> topics;  // Lists at most kMaxListedTopicsAtRisk of them, sorted by name.
 };
 
@@ -319,7 +320,9 @@ struct ClusterStatus {
   // The lowest stage that a node is in. It is unset until the operator has planned the Cluster once.
   std::optional<InternalTlsStage> internal_tls;
   std::vector<CertificateStatus> certificates;
-  int64_t offline_partitions = 0, under_replicated_partitions = 0;
+  Observed<int64_t> offline_partitions, under_replicated_partitions;
+  // The voters of the metadata quorum when it last had a leader, sorted by id.
+  std::vector<int32_t> last_known_voters;
   FaultToleranceStatus fault_tolerance;
   std::vector<PlanStep> plan;  // The next steps in order. EncodeStatus() writes at most kMaxPlanSteps.
   BalanceStatus balance;

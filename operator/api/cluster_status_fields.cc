@@ -19,9 +19,21 @@ void DescribeBroker(FieldVisitor& v, BrokerStatus& b) {
   v.PlainText({.name = "node", .doc = "The Node on which the broker runs."}, b.node);
   v.PlainText({.name = "version", .doc = "The version of the broker."}, b.version);
   v.Boolean({.name = "ready", .doc = "True if the broker serves clients."}, b.ready);
-  v.Integer64({.name = "leaders", .doc = "The number of partitions that the broker leads."}, b.leaders);
-  v.Integer64({.name = "replicas", .doc = "The number of replicas on the broker."}, b.replicas);
-  v.Integer64({.name = "bytes", .doc = "The total size of the broker's replicas in bytes."}, b.bytes);
+  v.ObservedInteger(
+      {.name = "leaders",
+       .doc = "The number of partitions that the broker leads. It is absent while it is unknown."},
+      b.leaders);
+  v.ObservedInteger(
+      {.name = "replicas", .doc = "The number of replicas on the broker. It is absent while it is unknown."},
+      b.replicas);
+  v.ObservedInteger(
+      {.name = "bytes",
+       .doc = "The total size of the broker's replicas in bytes. It is absent while it is unknown."},
+      b.bytes);
+}
+
+void DescribeLastKnownVoter(FieldVisitor& v, int32_t& id) {
+  v.Integer32({.name = "id", .doc = "The id of the broker or dedicated controller.", .required = true}, id);
 }
 
 void DescribeListenerStatus(FieldVisitor& v, ListenerStatus& l) {
@@ -76,10 +88,11 @@ void DescribeTopicAtRisk(FieldVisitor& v, TopicAtRisk& topic) {
 }
 
 void DescribeFaultTolerance(FieldVisitor& v, FaultToleranceStatus& status) {
-  v.Integer64({.name = "topicsAtRisk",
-               .doc = "The number of topics that the failure of one broker would take offline or make "
-                      "unavailable to producers that use `acks=all`."},
-              status.topics_at_risk);
+  v.ObservedInteger(
+      {.name = "topicsAtRisk",
+       .doc = "The number of topics that the failure of one broker would take offline or make "
+              "unavailable to producers that use `acks=all`. It is absent while it is unknown."},
+      status.topics_at_risk);
   v.ListOf({.name = "topics", .doc = "The first 50 of those topics, sorted by name."}, status.topics,
            DescribeTopicAtRisk);
 }
@@ -102,12 +115,17 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   v.ListOf({.name = "listeners", .doc = "The addresses to which clients connect.", .list_key = "name"},
            s.listeners, DescribeListenerStatus);
   DescribeSecurityStatus(v, s);
-  v.Integer64({.name = "offlinePartitions", .doc = "The number of partitions that have no leader."},
-              s.offline_partitions);
-  v.Integer64({.name = "underReplicatedPartitions",
-               .doc = "The number of partitions with a replica that is out of sync. Replicas that are still "
-                      "being added do not count."},
-              s.under_replicated_partitions);
+  v.ObservedInteger(
+      {.name = "offlinePartitions",
+       .doc = "The number of partitions that have no leader. It is absent while it is unknown."},
+      s.offline_partitions);
+  v.ObservedInteger(
+      {.name = "underReplicatedPartitions",
+       .doc = "The number of partitions with a replica that is out of sync. Replicas that are still "
+              "being added do not count. It is absent while it is unknown."},
+      s.under_replicated_partitions);
+  v.ListOf({.name = "lastKnownVoters", .doc = "The voters of the metadata quorum when it last had a leader."},
+           s.last_known_voters, DescribeLastKnownVoter);
   v.Group({.name = "faultTolerance", .doc = "Reports which topics depend on a single broker."},
           [&](FieldVisitor& w) { DescribeFaultTolerance(w, s.fault_tolerance); });
   v.ListOf({.name = "plan", .doc = "The operator's next steps, in order."}, s.plan, DescribePlanStep);

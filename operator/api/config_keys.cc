@@ -152,10 +152,10 @@ std::string ExplainUnknownBrokerKey(std::string_view key, std::span<const std::s
 }
 
 std::string ExplainTopicConfigError(std::string_view message) {
-  constexpr std::string_view kUnknown = "Unknown topic config name: ";
-  const size_t start = message.find(kUnknown);
+  constexpr std::string_view kUnknownName = "Unknown topic config name: ";
+  const size_t start = message.find(kUnknownName);
   if (start == std::string_view::npos) return std::string(message);
-  const std::string_view rest = message.substr(start + kUnknown.size());
+  const std::string_view rest = message.substr(start + kUnknownName.size());
   const std::string_view key = rest.substr(0, rest.find(' '));
   const std::string_view suggestion = SuggestTopicKey(key);
   std::string text = fmt::format("{}.", message);

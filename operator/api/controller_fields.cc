@@ -62,8 +62,13 @@ void DescribeController(FieldVisitor& v, ControllerStatus& c) {
   v.PlainText({.name = "node", .doc = "The Node on which the controller runs."}, c.node);
   v.PlainText({.name = "version", .doc = "The version of the controller."}, c.version);
   v.Boolean({.name = "ready", .doc = "True if the controller is ready."}, c.ready);
-  v.Boolean({.name = "votes", .doc = "True if the controller votes in the metadata quorum."}, c.votes);
-  v.Boolean({.name = "active", .doc = "True if this is the active controller."}, c.active);
+  v.ObservedBoolean(
+      {.name = "votes",
+       .doc = "True if the controller votes in the metadata quorum. It is absent while it is unknown."},
+      c.votes);
+  v.ObservedBoolean(
+      {.name = "active", .doc = "True if this is the active controller. It is absent while it is unknown."},
+      c.active);
 }
 
 }  // namespace

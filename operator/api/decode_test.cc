@@ -258,8 +258,8 @@ TEST(DecodeTest, ClusterStatusRoundTrips) {
   status.replicas = 1;
   status.selector = "a=b";
   status.cluster_id = "id";
-  status.brokers = {{0, "p", "n", "0.1.0", true, 3, 4, 5}};
-  status.controllers = {{1000, "p", "n", "0.1.0", true, true, false}};
+  status.brokers = {{0, "p", "n", "0.1.0", true, Observed<int64_t>(0), Observed<int64_t>(4), {}}};
+  status.controllers = {{1000, "p", "n", "0.1.0", true, Observed(true), Observed(false)}};
   status.listeners = {{"internal", "internal", "c-bootstrap.ns.svc:9092"}};
   status.plan.resize(60, {"CreatePod", "Pod/p", "there is none", ""});
   const Json json = EncodeStatus(status);
@@ -271,14 +271,18 @@ TEST(DecodeTest, ClusterStatusRoundTrips) {
   EXPECT_EQ(EncodeStatus(again), json);
   EXPECT_EQ(again.conditions[0].last_transition_time_ms, 1'700'000'000'000);
   EXPECT_TRUE(again.brokers[0].ready);
-  EXPECT_TRUE(again.controllers[0].votes && !again.controllers[0].active);
+  EXPECT_EQ(again.controllers[0].active, Observed(false));
+  EXPECT_EQ(json["brokers"][0]["leaders"], 0);
+  EXPECT_FALSE(json["brokers"][0].contains("bytes") || json.contains("offlinePartitions"));
+  static_assert(!std::is_convertible_v<Observed<int64_t>, int64_t> &&
+                !std::is_convertible_v<int64_t, Observed<int64_t>>);
   EXPECT_TRUE(EncodeStatus(ClusterStatus{}).contains("replicas"));
 }
 
 TEST(DecodeTest, TopicStatusRoundTrips) {
   TopicStatus status;
   status.topic_id = "abc";
-  status.bytes_in_per_second = 1.5;
+  status.bytes_in_per_second = Observed(1.5);
   EXPECT_FALSE(EncodeStatus(status).contains("largestLag"));
   status.largest_lag = TopicLag{"g", 12, 0.25, 3, 1};
   const Json json = EncodeStatus(status);

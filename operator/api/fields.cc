@@ -51,6 +51,29 @@ void FieldVisitor::Integer64(const Field& field, int64_t& value) {
   Integer(field, value, present);
 }
 
+void FieldVisitor::ObservedBoolean(const Field& field, Observed<bool>&) {
+  bool example = false;
+  Boolean(field, example);
+}
+
+void FieldVisitor::ObservedNumber(const Field& field, Observed<double>&) {
+  double example = 0;
+  Number(field, example);
+}
+
+void FieldVisitor::ObservedInteger(const Field& field, Observed<int64_t>& value) {
+  bool present = value.known();
+  int64_t plain = present ? *value.get() : 0;
+  Integer(field, plain, present);
+  if (present) value = Observed(plain);
+}
+
+void FieldVisitor::NonZeroInteger32(const Field& field, int32_t& value) {
+  std::optional<int32_t> set = value == 0 ? std::nullopt : std::optional(value);
+  OptionalInteger32(field, set);
+  value = set.value_or(0);
+}
+
 void FieldVisitor::PlainText(const Field& field, std::string& value) {
   bool present = !value.empty();
   Text(field, value, present);

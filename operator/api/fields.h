@@ -91,6 +91,9 @@ class FieldVisitor {
   virtual void Boolean(const Field& field, bool& value) = 0;
   virtual void Integer(const Field& field, int64_t& value, bool& present) = 0;
   virtual void Number(const Field& field, double& value) = 0;
+  // These two visit a value that may be unknown. By default, they only describe the type of the field.
+  virtual void ObservedBoolean(const Field& field, Observed<bool>& value);
+  virtual void ObservedNumber(const Field& field, Observed<double>& value);
   virtual void Text(const Field& field, std::string& value, bool& present) = 0;
   // Visits a time in milliseconds since the Unix epoch, whose JSON form is RFC 3339. 0 means unknown.
   virtual void Time(const Field& field, int64_t& ms) = 0;
@@ -104,7 +107,9 @@ class FieldVisitor {
   void Integer32(const Field& field, int32_t& value);
   void OptionalInteger32(const Field& field, std::optional<int32_t>& value);
   void Integer64(const Field& field, int64_t& value);
-  void PlainText(const Field& field, std::string& value);  // An empty string means unset.
+  void ObservedInteger(const Field& field, Observed<int64_t>& value);
+  void NonZeroInteger32(const Field& field, int32_t& value);  // 0 means unset.
+  void PlainText(const Field& field, std::string& value);     // An empty string means unset.
   void OptionalText(const Field& field, std::optional<std::string>& value);
   void TextChoice(const Field& field, std::span<const std::string_view> names, std::string& value);
   template <typename E>

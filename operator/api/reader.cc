@@ -138,6 +138,20 @@ void Reader::Number(const Field& field, double& value) {
   value = json->get<double>();
 }
 
+void Reader::ObservedBoolean(const Field& field, Observed<bool>& value) {
+  const Json* json = FindField(field);
+  if (json == nullptr) return;
+  if (!json->is_boolean()) return ReportWrongType(field, "a boolean", *json);
+  value = Observed(json->get<bool>());
+}
+
+void Reader::ObservedNumber(const Field& field, Observed<double>& value) {
+  const Json* json = FindField(field);
+  if (json == nullptr) return;
+  if (!json->is_number()) return ReportWrongType(field, "a number", *json);
+  value = Observed(json->get<double>());
+}
+
 void Reader::Text(const Field& field, std::string& value, bool& present) {
   const Json* json = FindField(field);
   if (json == nullptr) return;

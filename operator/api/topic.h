@@ -9,6 +9,7 @@
 
 #include "operator/api/cluster.h"
 #include "operator/api/condition.h"
+#include "operator/api/observed.h"
 
 namespace dohle::api {
 
@@ -92,9 +93,11 @@ struct TopicStatus {
   std::optional<TopicOrigin> origin;              // Unset if an earlier operator version took the topic.
   std::optional<DeletionPolicy> deletion_policy;  // The policy in effect, which outlives the spec's field.
   StringPairs kept_config;  // Overrides that the spec omits but whose removal would shorten retention.
+  // The last known shape of the topic, with which a lost topic is created again. Both are 0, and absent from
+  // the JSON form, until the topic has been observed.
   int32_t partitions = 0, replicas = 0;
-  int64_t bytes = 0;
-  double bytes_in_per_second = 0, bytes_out_per_second = 0, records_in_per_second = 0;
+  Observed<int64_t> bytes;
+  Observed<double> bytes_in_per_second, bytes_out_per_second, records_in_per_second;
   std::optional<TopicLag> largest_lag;
   std::optional<AutoscalingStatus> autoscaling;
 };

@@ -226,9 +226,12 @@ void DescribeOwnership(FieldVisitor& v, TopicStatus& s) {
 
 // The texts are derived from the figures whenever a status is encoded, so they never cause a write themselves.
 void DescribeSummary(FieldVisitor& v, const TopicStatus& s) {
-  std::string in = BytesText(s.bytes_in_per_second) + "/s";
-  std::string out = BytesText(s.bytes_out_per_second) + "/s";
-  std::string lag = s.largest_lag ? ShortDuration(std::llround(s.largest_lag->seconds)) : "-";
+  const auto rate = [](double bytes) { return BytesText(bytes) + "/s"; };
+  std::string in = s.bytes_in_per_second.Text(rate);
+  std::string out = s.bytes_out_per_second.Text(rate);
+  // Only a topic that has been measured is known to have no consumers.
+  std::string lag(s.records_in_per_second.known() ? "-" : kUnknown);
+  if (s.largest_lag) lag = ShortDuration(std::llround(s.largest_lag->seconds));
   v.PlainText({.name = "in", .doc = "`bytesInPerSecond` with a unit, such as `1.5 MiB/s`."}, in);
   v.PlainText({.name = "out", .doc = "`bytesOutPerSecond` with a unit."}, out);
   v.PlainText(
@@ -247,16 +250,21 @@ void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
            .doc = "Properties that `spec.config` omits and that the topic keeps, because the brokers' "
                   "defaults would delete records sooner."},
           s.kept_config);
-  v.Integer32({.name = "partitions", .doc = "The number of partitions."}, s.partitions);
-  v.Integer32({.name = "replicas", .doc = "The lowest number of replicas that any partition has."},
-              s.replicas);
-  v.Integer64({.name = "bytes", .doc = "The size of all replicas on disk, in bytes."}, s.bytes);
-  v.Number({.name = "bytesInPerSecond", .doc = "The bytes per second that producers write."},
-           s.bytes_in_per_second);
-  v.Number({.name = "bytesOutPerSecond", .doc = "The bytes per second that consumers read."},
-           s.bytes_out_per_second);
-  v.Number({.name = "recordsInPerSecond", .doc = "The records per second that producers write."},
-           s.records_in_per_second);
+  v.NonZeroInteger32({.name = "partitions", .doc = "The last known number of partitions."}, s.partitions);
+  v.NonZeroInteger32({.name = "replicas", .doc = "The lowest number of replicas that any partition has."},
+                     s.replicas);
+  v.ObservedInteger({.name = "bytes",
+                     .doc = "The size of all replicas on disk, in bytes. It is absent while it is unknown."},
+                    s.bytes);
+  v.ObservedNumber({.name = "bytesInPerSecond",
+                    .doc = "The bytes per second that producers write. It is absent while it is unknown."},
+                   s.bytes_in_per_second);
+  v.ObservedNumber({.name = "bytesOutPerSecond",
+                    .doc = "The bytes per second that consumers read. It is absent while it is unknown."},
+                   s.bytes_out_per_second);
+  v.ObservedNumber({.name = "recordsInPerSecond",
+                    .doc = "The records per second that producers write. It is absent while it is unknown."},
+                   s.records_in_per_second);
   v.OptionalObject({.name = "largestLag", .doc = "The consumer group that is furthest behind."},
                    s.largest_lag, DescribeLag);
   v.Group({.name = "summary", .doc = "The texts that `kubectl get` shows. Programs should not parse them."},

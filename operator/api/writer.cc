@@ -25,6 +25,14 @@ void Writer::Text(const Field& field, std::string& value, bool& present) {
   if (present) Set(field, value);
 }
 
+void Writer::ObservedBoolean(const Field& field, Observed<bool>& value) {
+  if (value.known()) Set(field, *value.get());
+}
+
+void Writer::ObservedNumber(const Field& field, Observed<double>& value) {
+  if (value.known()) Set(field, *value.get());
+}
+
 void Writer::Time(const Field& field, int64_t& ms) {
   if (ms != 0) Set(field, FormatTimestamp(ms));
 }

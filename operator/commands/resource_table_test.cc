@@ -18,17 +18,17 @@ TEST(ResourceTableTest, ShowsTheThroughputAndTheLagOfTopics) {
   status.conditions = {{.type = "Progressing", .status = "False"}, {.type = "Ready", .status = "True"}};
   status.partitions = 6;
   status.replicas = 3;
-  status.bytes_in_per_second = 1.5 * (1 << 20);
+  status.bytes_in_per_second = api::Observed(1.5 * (1 << 20));
   status.largest_lag = api::TopicLag{"billing", 7000, 199.6};
   Json orders = k8s::ReadJson(
       R"({"metadata":{"name":"orders","creationTimestamp":"1970-01-01T00:00:01Z"},"spec":{"cluster":"main"}})");
   orders["status"] = api::EncodeStatus(status);
   const Json fresh = k8s::ReadJson(R"({"metadata":{"name":"new"},"status":{"conditions":7}})");
   EXPECT_EQ(ResourceTable(api::TopicCrd(), {&orders, &fresh}, 46'000),
-            "NAME    CLUSTER  PARTITIONS  REPLICAS  READY  IN         OUT    LAG    AGE\n"
-            "orders  main     6           3         True   1.5 MiB/s  0 B/s  3m20s  45s\n"
+            "NAME    CLUSTER  PARTITIONS  REPLICAS  READY  IN         OUT      LAG    AGE\n"
+            "orders  main     6           3         True   1.5 MiB/s  Unknown  3m20s  45s\n"
             "new" +
-                std::string(68, ' ') + "\n");
+                std::string(70, ' ') + "\n");
 }
 
 TEST(ResourceTableTest, DurationsLookLikeThoseOfKubectl) {

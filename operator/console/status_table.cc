@@ -16,7 +16,7 @@ std::string LoggedName(const std::string& ns, const std::string& name) {
 }
 
 std::string Lag(const TopicRow& topic) {
-  if (!topic.largest_lag) return "-";
+  if (!topic.largest_lag) return std::string(topic.records_in_per_second.known() ? "-" : api::kUnknown);
   return fmt::format("{} records, {:.0f} s ({})", topic.largest_lag->records, topic.largest_lag->seconds,
                      topic.largest_lag->group);
 }
@@ -35,9 +35,21 @@ std::string AttentionMessage(const std::vector<api::Condition>& conditions) {
   return "";
 }
 
-bool Ready(const std::vector<api::Condition>& conditions) {
+api::Observed<bool> Ready(const std::vector<api::Condition>& conditions) {
   const api::Condition* ready = api::FindCondition(conditions, "Ready");
-  return ready != nullptr && ready->status == "True";
+  if (ready == nullptr || ready->status == api::kUnknown) return {};
+  return api::Observed(ready->status == "True");
+}
+
+std::string ReadyCell(bool ready) { return ready ? "yes" : "no"; }
+std::string CountCell(int64_t count) { return std::to_string(count); }
+std::string SizeCell(int64_t bytes) { return HumanBytes(static_cast<double>(bytes)); }
+std::string RateCell(double bytes) { return HumanBytes(bytes) + "/s"; }
+
+// Returns the key by which topics are sorted. Those with unknown traffic come last.
+double TrafficRank(const TopicRow* topic) {
+  const api::Observed<double> traffic = topic->bytes_in_per_second + topic->bytes_out_per_second;
+  return traffic.known() ? *traffic.get() : -1;
 }
 
 std::string Bootstrap(const api::ClusterStatus& cluster) {
@@ -60,6 +72,7 @@ TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status) {
   row.bytes = status.bytes;
   row.bytes_in_per_second = status.bytes_in_per_second;
   row.bytes_out_per_second = status.bytes_out_per_second;
+  row.records_in_per_second = status.records_in_per_second;
   row.largest_lag = status.largest_lag;
   return row;
 }
@@ -77,29 +90,27 @@ std::string HumanBytes(double bytes) {
 std::string StatusTable(const TableInput& input) {
   std::vector<TextRow> clusters = {{"CLUSTER", "PHASE", "BROKERS", "LEADERS", "BYTES", "BOOTSTRAP", ""}};
   for (const auto& [name, status] : input.clusters) {
-    int64_t leaders = 0;
-    int64_t bytes = 0;
+    api::Observed<int64_t> leaders, bytes;
+    if (!status.brokers.empty()) leaders = bytes = api::Observed<int64_t>(0);
     for (const api::BrokerStatus& broker : status.brokers) {
-      leaders += broker.leaders;
-      bytes += broker.bytes;
+      leaders = leaders + broker.leaders;
+      bytes = bytes + broker.bytes;
     }
     clusters.push_back({name.name, status.phase, fmt::format("{}/{}", status.ready_replicas, status.replicas),
-                        std::to_string(leaders), HumanBytes(static_cast<double>(bytes)), Bootstrap(status),
+                        leaders.Text(CountCell), bytes.Text(SizeCell), Bootstrap(status),
                         AttentionMessage(status.conditions)});
   }
   std::vector<const TopicRow*> ordered;
   for (const TopicRow& topic : input.topics) ordered.push_back(&topic);
-  std::stable_sort(ordered.begin(), ordered.end(), [](const TopicRow* a, const TopicRow* b) {
-    return a->bytes_in_per_second + a->bytes_out_per_second >
-           b->bytes_in_per_second + b->bytes_out_per_second;
-  });
+  std::stable_sort(ordered.begin(), ordered.end(),
+                   [](const TopicRow* a, const TopicRow* b) { return TrafficRank(a) > TrafficRank(b); });
   std::vector<TextRow> topics = {{"TOPIC", "READY", "PARTITIONS", "BYTES", "IN", "OUT", "LARGEST LAG", ""}};
   for (size_t i = 0; i < ordered.size() && i < kMaxTableTopics; ++i) {
     const TopicRow& topic = *ordered[i];
-    topics.push_back({topic.name, topic.ready ? "yes" : "no", std::to_string(topic.partitions),
-                      HumanBytes(static_cast<double>(topic.bytes)),
-                      HumanBytes(topic.bytes_in_per_second) + "/s",
-                      HumanBytes(topic.bytes_out_per_second) + "/s", Lag(topic), topic.message});
+    topics.push_back({topic.name, topic.ready.Text(ReadyCell),
+                      topic.partitions > 0 ? CountCell(topic.partitions) : std::string(api::kUnknown),
+                      topic.bytes.Text(SizeCell), topic.bytes_in_per_second.Text(RateCell),
+                      topic.bytes_out_per_second.Text(RateCell), Lag(topic), topic.message});
   }
   std::string text = AlignedText(clusters) + "\n" + AlignedText(topics);
   if (ordered.size() > kMaxTableTopics) {
@@ -134,7 +145,8 @@ std::vector<std::string> ChangedLines::Update(const TableInput& input) {
   }
   for (const TopicRow& topic : input.topics) {
     Add("Topic " + LoggedName(topic.ns, topic.name),
-        (topic.ready ? fmt::format("ready with {} partitions", topic.partitions) : "not ready") +
+        (topic.ready == api::Observed(true) ? fmt::format("ready with {} partitions", topic.partitions)
+                                            : "not ready") +
             (topic.message.empty() ? "" : ": " + topic.message),
         lines);
   }

@@ -20,11 +20,11 @@ namespace dohle {
 struct TopicRow {
   std::string ns;
   std::string name;
-  bool ready = false;
-  std::string message;  // The message of a condition that needs attention. It is usually empty.
-  int32_t partitions = 0;
-  int64_t bytes = 0;
-  double bytes_in_per_second = 0, bytes_out_per_second = 0;
+  api::Observed<bool> ready;
+  std::string message;     // The message of a condition that needs attention. It is usually empty.
+  int32_t partitions = 0;  // It is 0 until the topic has been observed.
+  api::Observed<int64_t> bytes;
+  api::Observed<double> bytes_in_per_second, bytes_out_per_second, records_in_per_second;
   std::optional<api::TopicLag> largest_lag;
 };
 // Builds the row of a Topic from its status. The row's name omits the namespace.

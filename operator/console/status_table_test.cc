@@ -25,8 +25,8 @@ api::ClusterStatus Cluster() {
   cluster.replicas = 1;
   cluster.ready_replicas = 1;
   cluster.brokers.resize(1);
-  cluster.brokers[0].leaders = 9;
-  cluster.brokers[0].bytes = 1536;
+  cluster.brokers[0].leaders = api::Observed<int64_t>(9);
+  cluster.brokers[0].bytes = api::Observed<int64_t>(1536);
   cluster.listeners.resize(2);
   cluster.listeners[0].bootstrap = "localhost:9092";
   cluster.conditions = {Condition("Ready", "True", "1 of 1 brokers serve")};
@@ -36,8 +36,9 @@ api::ClusterStatus Cluster() {
 api::TopicStatus Topic(double in) {
   api::TopicStatus topic;
   topic.partitions = 3;
-  topic.bytes = 2048;
-  topic.bytes_in_per_second = in;
+  topic.bytes = api::Observed<int64_t>(2048);
+  topic.bytes_in_per_second = api::Observed(in);
+  topic.bytes_out_per_second = topic.records_in_per_second = api::Observed(0.0);
   topic.conditions = {Condition("Ready", "True", "The topic is as asked for.")};
   return topic;
 }
@@ -70,6 +71,16 @@ TEST(StatusTable, AlignsItsColumns) {
             "TOPIC   READY  PARTITIONS  BYTES    IN       OUT    LARGEST LAG                  \n"
             "orders  yes    3           2.0 KiB  100 B/s  0 B/s  -                            \n"
             "a       yes    3           2.0 KiB  0 B/s    0 B/s  600 records, 12 s (readers)  \n");
+}
+
+TEST(StatusTable, ShowsUnobservedValuesAsUnknown) {
+  TableInput input;
+  (input.clusters[{"default", "main"}] = Cluster()).brokers.emplace_back();
+  Set(input, "orders", {});
+  const std::string table = StatusTable(input);
+  EXPECT_NE(table.find("1/1      Unknown  Unknown"), std::string::npos) << table;
+  EXPECT_NE(table.find("orders  Unknown  Unknown     Unknown  Unknown  Unknown  Unknown"), std::string::npos)
+      << table;
 }
 
 TEST(StatusTable, ShowsProblems) {
@@ -119,7 +130,7 @@ TEST(ChangedLines, ReportsEachChangeOnce) {
   EXPECT_THAT(changed.Update(input),
               ElementsAre("Cluster quickstart is Ready and accepts clients at localhost:9092",
                           "Topic orders is ready with 3 partitions"));
-  topic.bytes = 5;
+  topic.bytes = api::Observed<int64_t>(5);
   Set(input, "orders", topic);
   EXPECT_THAT(changed.Update(input), IsEmpty());
   topic.partitions = 5;

@@ -26,6 +26,7 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
     status = co_await RefreshTopicsAndGroups(client.get());
   } else {
     groups_.MarkStale();
+    results_.stored_bytes.clear();
   }
   if (!status.ok()) log::Debug("operator", "The measurement of lag is incomplete: {}", Message(status));
   results_.complete = status.ok();
@@ -52,6 +53,8 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
     published.merge(page.partial_lag);
   }
   results_.lag = lag;
+  results_.reachable = client != nullptr;
+  results_.pages_read = !pages.empty();
   if (!results_.groups_known) {
     results_.groups_known = status.ok() || ++measurements_ >= kMeasurementsToAwaitCoordinators;
   }
@@ -106,8 +109,8 @@ env::Task<void> ClusterMeter::ReadPage(env::Endpoint endpoint, std::vector<Page>
 env::Task<void> ClusterMeter::ReadStoredBytes(kafka::client::ClusterClient* client) {
   kafka::client::Admin admin(*client);
   const kafka::client::LogDirs dirs = co_await admin.DescribeLogDirs();
-  if (!dirs.status.ok()) co_return;
   results_.stored_bytes.clear();
+  if (!dirs.status.ok()) co_return;
   for (const auto& dir : dirs.dirs) {
     for (const auto& replica : dir.replicas) results_.stored_bytes[replica.topic] += replica.bytes;
   }

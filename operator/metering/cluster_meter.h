@@ -28,9 +28,11 @@ class ClusterMeter {
     // a committed offset. This snapshot holds the other partitions of those groups.
     kafka::lag::LagSnapshot unpublished_lags;
     reconcile::TopicThroughput throughput;
-    // The size of all replicas of each topic. It keeps its previous content if the sizes cannot be read.
+    // The size of all replicas of each topic. It is empty if the sizes cannot be read.
     StringMap<int64_t> stored_bytes;
-    bool complete = false;  // False if the cluster or one of its coordinators did not respond.
+    bool reachable = false;   // False if no broker responded. The rates in records are then unknown.
+    bool pages_read = false;  // False if no metrics page was read. The rates in bytes are then unknown.
+    bool complete = false;    // False if the cluster or one of its coordinators did not respond.
     // False while some groups may never have been seen, so that the largest lags may be too small. It becomes
     // true with the first complete measurement, or after about a minute if a coordinator stays unavailable.
     bool groups_known = false;
@@ -41,8 +43,8 @@ class ClusterMeter {
       : env_(env), executor_(executor), lag_meter_(env.clock) {}
 
   // Updates results(). `client` is null if the cluster is unreachable. The lag then keeps its last known
-  // value and the rates fall to zero. `metrics_pages` are the addresses of the brokers' metrics pages.
-  // Without them, the rates in bytes are zero.
+  // value and the rates are unknown. `metrics_pages` are the addresses of the brokers' metrics pages.
+  // Without them, the rates in bytes are unknown.
   env::Task<void> Measure(std::shared_ptr<kafka::client::ClusterClient> client,
                           std::vector<env::Endpoint> metrics_pages);
 

@@ -169,11 +169,13 @@ std::optional<reconcile::TopicMetrics> Measurements::Of(const std::string& key,
   if (!rates || !results.groups_known || (consumed && !lag->second)) return std::nullopt;
   reconcile::TopicMetrics metrics;
   if (const auto bytes = results.stored_bytes.find(topic); bytes != results.stored_bytes.end()) {
-    metrics.bytes = bytes->second;
+    metrics.bytes = api::Observed(bytes->second);
   }
-  metrics.bytes_in_per_second = rates->bytes_in;
-  metrics.bytes_out_per_second = rates->bytes_out;
-  metrics.records_in_per_second = rates->records_in;
+  if (results.pages_read) {
+    metrics.bytes_in_per_second = api::Observed(rates->bytes_in);
+    metrics.bytes_out_per_second = api::Observed(rates->bytes_out);
+  }
+  if (results.reachable) metrics.records_in_per_second = api::Observed(rates->records_in);
   if (consumed) metrics.largest_lag = lag->second;
   return metrics;
 }
@@ -259,7 +261,8 @@ void Measurements::CollectRates(runtime::MetricSink& sink) const {
   for (const Family& family : kFamilies) {
     sink.Gauge(family.name, family.help);
     for (const Cluster* cluster : MeasuredClusters()) {
-      if (family.needs_metrics_pages && !cluster->managed) continue;
+      if (!(family.needs_metrics_pages ? cluster->results().pages_read : cluster->results().reachable))
+        continue;
       for (const kafka::lag::TopicBounds& topic : cluster->results().lag->topics) {
         const std::optional<reconcile::Throughput> rates = cluster->results().throughput.Of(topic.topic);
         if (rates) sink.Sample(TopicLabels(cluster->key, topic.topic), (*rates).*family.value);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "absl/strings/ascii.h"
 #include "lib/base/byte_size_text.h"
@@ -44,7 +45,36 @@ Amount AmountOf(const Json& progress, std::string_view total_field, std::string_
   return {total - std::clamp<int64_t>(FindInt(progress, remaining_field, 0), 0, total), total};
 }
 
+bool HasStaleHeartbeat(const Json& cluster, int64_t now_ms) {
+  const std::string heartbeat = FindString(cluster, "status.lastHeartbeatTime");
+  return now_ms - api::ParseTimestamp(heartbeat).value_or(now_ms) > kMaxHeartbeatAgeMs;
+}
+
 }  // namespace
+
+Json WithoutStaleValues(Json cluster, int64_t now_ms) {
+  if (!HasStaleHeartbeat(cluster, now_ms)) return cluster;
+  Json& status = cluster["status"];
+  status["phase"] = api::kUnknown;
+  for (const char* field :
+       {"readyReplicas", "offlinePartitions", "underReplicatedPartitions", "progress", "plan"})
+    status.erase(field);
+  for (const char* list : {"brokers", "controllers"}) {
+    for (Json& node : status[list]) {
+      if (!node.is_object()) continue;
+      for (const char* field : {"ready", "leaders", "replicas", "bytes", "votes", "active"})
+        node.erase(field);
+    }
+  }
+  for (Json& condition : status["conditions"]) {
+    if (!condition.is_object()) continue;
+    condition["message"] = fmt::format("The last report was {} ({}).", FindString(condition, "status"),
+                                       FindString(condition, "reason"));
+    condition["status"] = api::kUnknown;
+    condition["reason"] = "StatusStale";
+  }
+  return cluster;
+}
 
 std::vector<std::string> StalenessWarnings(const Json& cluster, int64_t now_ms) {
   const int64_t observed = FindInt(cluster, "status.observedGeneration", 0);
@@ -54,12 +84,11 @@ std::vector<std::string> StalenessWarnings(const Json& cluster, int64_t now_ms) 
         "watches this namespace."};
   }
   std::vector<std::string> warnings;
-  const std::string heartbeat = FindString(cluster, "status.lastHeartbeatTime");
-  if (now_ms - api::ParseTimestamp(heartbeat).value_or(now_ms) > kMaxHeartbeatAgeMs) {
+  if (HasStaleHeartbeat(cluster, now_ms)) {
     warnings.push_back(
         fmt::format("The status is stale, because the operator has not confirmed it since {}. Check that the "
                     "operator is running, and that your clock is right.",
-                    heartbeat));
+                    FindString(cluster, "status.lastHeartbeatTime")));
   }
   if (const int64_t generation = FindInt(cluster, "metadata.generation", 0); generation > observed) {
     warnings.push_back(fmt::format(

@@ -16,6 +16,10 @@ namespace dohle::plugin {
 // Their texts do not change as time passes.
 std::vector<std::string> StalenessWarnings(const k8s::Json& cluster, int64_t now_ms);
 
+// Returns `cluster` with everything that describes its health made unknown, if the operator has stopped
+// confirming the status. Otherwise returns it unchanged.
+k8s::Json WithoutStaleValues(k8s::Json cluster, int64_t now_ms);
+
 struct ProgressBar {
   std::string operation;  // The name of the operation for people, such as "Rolling restart".
   int percent = 0;

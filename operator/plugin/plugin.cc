@@ -10,6 +10,7 @@
 
 #include "lib/base/text_list.h"
 #include "operator/k8s/object.h"
+#include "operator/plugin/cluster_progress.h"
 #include "operator/plugin/plugin_text.h"
 #include "operator/resources/names.h"
 #include "operator/resources/quorum.h"
@@ -155,7 +156,7 @@ env::Task<StatusOr<std::string>> RunOnce(k8s::Client* client, PluginCommand comm
   StatusOr<Json> cluster = co_await GetCluster(client, name);
   if (!cluster.ok()) co_return cluster.status();
   if (command.action == Action::kStatus) co_return StatusText(*cluster, now_ms);
-  if (command.action == Action::kPlan) co_return PlanText(*cluster);
+  if (command.action == Action::kPlan) co_return PlanText(WithoutStaleValues(*cluster, now_ms));
   if (command.action == Action::kReport) co_return co_await Report(client, *std::move(cluster), name);
   const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*cluster);
   if (!meta.ok()) co_return meta.status();

@@ -13,6 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "lib/base/aligned_text.h"
 #include "lib/base/byte_size_text.h"
+#include "operator/api/observed.h"
 #include "operator/k8s/object.h"
 #include "operator/plugin/cluster_progress.h"
 #include "operator/resources/names.h"
@@ -123,17 +124,43 @@ void AddVersion(const Json& cluster, absl::FunctionRef<void(std::string, std::st
     fact("Available", available + " is the operator's default image. Set spec.image to upgrade to it.");
 }
 
-std::string YesOrNo(bool yes) { return yes ? "yes" : "no"; }
+api::Observed<int64_t> FigureAt(const Json& object, std::string_view path) {
+  const int64_t figure = FindInt(object, path, -1);
+  return figure < 0 ? api::Observed<int64_t>() : api::Observed(figure);
+}
+
+std::string CountAt(const Json& object, std::string_view path) {
+  return FigureAt(object, path).Text([](int64_t count) { return std::to_string(count); });
+}
+
+std::string SizeAt(const Json& object, std::string_view path) {
+  return FigureAt(object, path).Text([](int64_t bytes) { return BytesText(static_cast<double>(bytes)); });
+}
+
+std::string YesOrNoAt(const Json& object, std::string_view path) {
+  if (Find(object, path) == nullptr) return std::string(api::kUnknown);
+  return k8s::FindBool(object, path, false) ? "yes" : "no";
+}
+
+// The plan is also empty if the operator could not make one.
+std::string_view EmptyPlanText(const Json& cluster) {
+  const std::string phase = FindString(cluster, "status.phase", "Unknown");
+  if (phase == api::kUnknown) return "Unknown, because no operator is reporting on this Cluster";
+  if (phase == "Invalid") return "Unknown, because the spec is invalid";
+  if (phase != "Hibernated" && !FigureAt(cluster, "status.offlinePartitions").known())
+    return "Unknown, because the operator cannot observe the cluster";
+  if (phase == "Degraded") return "the operator has no step that would help; see the condition Degraded";
+  return "nothing to do";
+}
 
 // Returns a table of the dedicated controllers, or an empty string if there are none.
 std::string ControllersText(const Json& cluster) {
   std::vector<TextRow> rows = {{"CONTROLLER", "POD", "NODE", "READY", "VOTES", "ACTIVE", "VERSION"}};
   for (const Json& controller : ListAt(cluster, "status.controllers")) {
-    rows.push_back(
-        {fmt::format("{}", FindInt(controller, "id", -1)), OrDash(FindString(controller, "pod")),
-         OrDash(FindString(controller, "node")), YesOrNo(k8s::FindBool(controller, "ready", false)),
-         YesOrNo(k8s::FindBool(controller, "votes", false)),
-         YesOrNo(k8s::FindBool(controller, "active", false)), OrDash(FindString(controller, "version"))});
+    rows.push_back({fmt::format("{}", FindInt(controller, "id", -1)), OrDash(FindString(controller, "pod")),
+                    OrDash(FindString(controller, "node")), YesOrNoAt(controller, "ready"),
+                    YesOrNoAt(controller, "votes"), YesOrNoAt(controller, "active"),
+                    OrDash(FindString(controller, "version"))});
   }
   return rows.size() == 1 ? "" : AlignedText(rows) + "\n";
 }
@@ -148,14 +175,10 @@ std::string BrokersText(const Json& cluster) {
   std::map<int64_t, TextRow> brokers;
   for (const Json& broker : ListAt(cluster, "status.brokers")) {
     const int64_t id = FindInt(broker, "id", -1);
-    brokers[id] = {fmt::format("{}", id),
-                   OrDash(FindString(broker, "pod")),
-                   OrDash(FindString(broker, "node")),
-                   YesOrNo(k8s::FindBool(broker, "ready", false)),
-                   fmt::format("{}", FindInt(broker, "leaders", 0)),
-                   fmt::format("{}", FindInt(broker, "replicas", 0)),
-                   BytesText(static_cast<double>(FindInt(broker, "bytes", 0))),
-                   OrDash(FindString(broker, "version"))};
+    brokers[id] = {
+        fmt::format("{}", id),      OrDash(FindString(broker, "pod")),    OrDash(FindString(broker, "node")),
+        YesOrNoAt(broker, "ready"), CountAt(broker, "leaders"),           CountAt(broker, "replicas"),
+        SizeAt(broker, "bytes"),    OrDash(FindString(broker, "version"))};
   }
   for (const int32_t id : resources::ParseIds(FenceAnnotation(cluster))) {
     if (resources::IsDedicated(id)) continue;
@@ -181,8 +204,7 @@ std::string BrokerCountText(const Json& cluster) {
   const int64_t desired = FindInt(cluster, "spec.brokers", 1);
   // status.replicas counts Pods, so it omits a broker whose Pod is being recreated.
   const int64_t total = std::max<int64_t>(FindInt(cluster, "status.replicas", 0), desired);
-  return fmt::format("{} of {} ready, {} desired", FindInt(cluster, "status.readyReplicas", 0), total,
-                     desired);
+  return fmt::format("{} of {} ready, {} desired", CountAt(cluster, "status.readyReplicas"), total, desired);
 }
 
 std::string FencedText(const Json& cluster) {
@@ -191,7 +213,8 @@ std::string FencedText(const Json& cluster) {
   return fmt::format("{}", fmt::join(resources::ParseIds(annotation), ", "));
 }
 
-std::string StatusText(const Json& cluster, int64_t now_ms) {
+std::string StatusText(const Json& stored, int64_t now_ms) {
+  const Json cluster = WithoutStaleValues(stored, now_ms);
   std::vector<TextRow> facts;
   const auto fact = [&](std::string name, std::string value) {
     facts.push_back({std::move(name), OrDash(std::move(value))});
@@ -204,8 +227,8 @@ std::string StatusText(const Json& cluster, int64_t now_ms) {
   fact("Brokers", BrokerCountText(cluster));
   if (std::string fenced = FencedText(cluster); !fenced.empty()) fact("Fenced", std::move(fenced));
   fact("Partitions",
-       fmt::format("{} offline, {} under-replicated", FindInt(cluster, "status.offlinePartitions", 0),
-                   FindInt(cluster, "status.underReplicatedPartitions", 0)));
+       fmt::format("{} offline, {} under-replicated", CountAt(cluster, "status.offlinePartitions"),
+                   CountAt(cluster, "status.underReplicatedPartitions")));
   AddVersion(cluster, fact);
   for (const Json& listener : ListAt(cluster, "status.listeners")) {
     const std::string protocol = FindString(listener, "protocol", "PLAINTEXT");
@@ -234,7 +257,7 @@ std::string StatusText(const Json& cluster, int64_t now_ms) {
 
 std::string PlanText(const Json& cluster) {
   const Json& plan = ListAt(cluster, "status.plan");
-  if (plan.empty()) return "Plan: nothing to do\n";
+  if (plan.empty()) return fmt::format("Plan: {}\n", EmptyPlanText(cluster));
   std::string text = fmt::format("Plan: {} step{}\n", plan.size(), plan.size() == 1 ? "" : "s");
   size_t number = 0;
   for (const Json& step : plan) {

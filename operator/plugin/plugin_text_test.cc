@@ -19,6 +19,7 @@ constexpr char kCluster[] = R"({
   "status": {
     "progress": {"operation": "RollingRestart", "unit": "restart", "total": 3, "remaining": 2},
     "observedGeneration": 1, "phase": "Updating", "clusterId": "abc", "replicas": 3, "readyReplicas": 2, "underReplicatedPartitions": 4,
+    "offlinePartitions": 0,
     "upgrade": {"image": "dohle-broker:2", "version": "0.2.0", "since": "2026-11-21T12:00:00Z",
       "levels": {"kraft.version": "1", "metadata.version": "30"}, "availableImage": "dohle-broker:3"},
     "listeners": [{"name": "internal", "bootstrap": "main-bootstrap.kafka.svc:9092"}],
@@ -52,9 +53,20 @@ TEST(PluginTextTest, Status) {
       "  1. RestartBroker Pod/main-broker-1: its configuration has changed\n"
       "  2. RestartBroker Pod/main-broker-2: likewise\n"
       "     Blocked: broker 1 restarts\n");
-  EXPECT_EQ(PlanText(Json::object()), "Plan: nothing to do\n");
+  EXPECT_THAT(PlanText(k8s::ReadJson(R"({"status":{"phase":"Degraded"}})")), HasSubstr("cannot observe"));
+  EXPECT_EQ(PlanText(k8s::ReadJson(R"({"status":{"phase":"Ready","offlinePartitions":0}})")),
+            "Plan: nothing to do\n");
   EXPECT_EQ(PlanText(k8s::ReadJson(R"({"status":{"plan":[{"action":"A","object":"B","reason":"c"}]}})")),
             "Plan: 1 step\n  1. A B: c\n");
+}
+
+TEST(PluginTextTest, AStaleStatusIsUnknown) {
+  Json cluster = k8s::ReadJson(kCluster);
+  cluster["status"]["lastHeartbeatTime"] = "1970-01-01T00:00:01Z";
+  for (const char* part :
+       {"Phase              Unknown", "Unknown of 3 ready", "Unknown offline", "Unknown (StatusStale)",
+        "n1    Unknown  Unknown  Unknown   Unknown", "Plan: Unknown"})
+    EXPECT_THAT(StatusText(cluster, 600'000), HasSubstr(part));
 }
 
 TEST(PluginTextTest, StatusShowsProtocolsAndCertificates) {
@@ -79,11 +91,11 @@ TEST(PluginTextTest, DedicatedControllersHaveATable) {
     {"id":1000,"pod":"main-controller-1000","node":"n1","ready":true,"votes":true,"active":true,"version":"0.2.0"},
     {"id":1001,"pod":"main-controller-1001","ready":false}]}})");
   EXPECT_THAT(StatusText(cluster, 0),
-              HasSubstr("CONTROLLER  POD                   NODE  READY  VOTES  ACTIVE  VERSION\n"
-                        "1000        main-controller-1000  n1    yes    yes    yes     0.2.0\n"
-                        "1001        main-controller-1001  -     no     no     no      -\n"
+              HasSubstr("CONTROLLER  POD                   NODE  READY  VOTES    ACTIVE   VERSION\n"
+                        "1000        main-controller-1000  n1    yes    yes      yes      0.2.0\n"
+                        "1001        main-controller-1001  -     no     Unknown  Unknown  -\n"
                         "\n"
-                        "Plan: nothing to do\n"));
+                        "Plan: Unknown"));
 }
 
 // No object from the API server may cause an exception.

@@ -50,7 +50,8 @@ std::string Frame(std::string_view text, Screen screen) {
 }
 
 // Returns one line about each subject whose changes are logged, except for the progress.
-std::map<std::string, std::string> LinesOf(const Json& cluster, const std::string& problem, int64_t now_ms) {
+std::map<std::string, std::string> LinesOf(const Json& stored, const std::string& problem, int64_t now_ms) {
+  const Json cluster = WithoutStaleValues(stored, now_ms);
   std::map<std::string, std::string> lines;
   lines["phase"] = fmt::format("Phase {}, brokers: {}", FindString(cluster, "status.phase", "-"),
                                BrokerCountText(cluster));

@@ -40,7 +40,8 @@ DesiredObject BuildServiceAccount(const ClusterContext& subject) {
 
 // The budget allows one broker, or a minority of the dedicated controllers, to be unavailable. It always
 // allows one eviction, because a brief outage of a single node is better than blocking a Node drain forever.
-// A Pod that is not ready may always be evicted, because it serves no clients.
+// A Pod that is not ready may be evicted only while the budget is met, because it may be the last survivor of
+// a quorum. Kubernetes enforces that even if the operator is paused or down.
 DesiredObject BuildPodDisruptionBudget(const ClusterContext& subject, Role role) {
   const bool brokers = role == Role::kBroker;
   const std::string_view component = brokers ? kBrokerComponent : kControllerComponent;
@@ -50,7 +51,7 @@ DesiredObject BuildPodDisruptionBudget(const ClusterContext& subject, Role role)
   const int32_t spare = brokers ? 1 : std::max(1, (nodes - 1) / 2);
   Json body = NewClusterObject(subject, k8s::kPodDisruptionBudgets, name, Ownership::kOwned, component);
   body["spec"] = {{"minAvailable", std::max(0, nodes - spare)},
-                  {"unhealthyPodEvictionPolicy", "AlwaysAllow"},
+                  {"unhealthyPodEvictionPolicy", nodes > spare ? "IfHealthyBudget" : "AlwaysAllow"},
                   {"selector", {{"matchLabels", SelectorLabels(subject, component)}}}};
   return {k8s::kPodDisruptionBudgets, std::move(body), ""};
 }

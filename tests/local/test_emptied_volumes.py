@@ -50,7 +50,7 @@ class TestTwoEmptiedVolumes:
             shutil.rmtree(logs[1])
         for broker in (0, 1):
             eventually(lambda b=broker: "does not take part in elections" in _log_of(world, b), "the node abstains", LONG)
-        cluster = world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == "NoBrokerReady",
+        cluster = world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") in ("NoQuorum", "QuorumLost"),
                               "the Cluster is Degraded", LONG)
         equal("False", condition(cluster)["status"], "the condition Ready")
         stored = b"".join(path.read_bytes() for path in logs[2].glob("orders-0/*.log"))

@@ -136,7 +136,7 @@ class TestScaling:
         before = _pods(world)
         spec = {"brokers": 3, "dedicatedControllers": {"replicas": 1}, "image": "localhost/dohle-broker:next"}
         edit_cluster(world, **spec)
-        cluster_until(world, lambda c: [controller["active"] for controller in c["status"].get("controllers", [])] == [True],
+        cluster_until(world, lambda c: [controller.get("active") for controller in c["status"].get("controllers", [])] == [True],
                       "the dedicated controller is active")
         _await_waiting(world, "The restart of 3 Pods waits")
         equal(before, _pods(world), "the Pods while the window is closed")

@@ -280,10 +280,15 @@ env::Task<bool> QuorumFollower::Fetch(const Plan& plan) {
 env::Task<bool> QuorumFollower::HandleFetchResponse(const Plan& plan, const kafka::FetchResponse& message) {
   std::optional<raft::FetchResponse> response = FromWire(message, member_.names());
   if (!response) {
-    log::Warning(kLogModule, "The node at {} rejected a fetch of the metadata log with error code {}.",
-                 env::ToString(plan.endpoint), message.error_code);
+    const ErrorCode error = kafka::ErrorFromCode(message.error_code);
+    log::Warning(kLogModule, "The node at {} rejected a fetch of the metadata log with {}.{}",
+                 env::ToString(plan.endpoint), kafka::Name(error),
+                 error == ErrorCode::kInconsistentClusterId
+                     ? " The volumes of the two nodes belong to different clusters. Compare cluster.id in "
+                       "their meta.properties files."
+                     : "");
     co_await ReportFailure(
-        plan, MakeStatus(StatusCode::kInvalidArgument, "the response has error code {}", message.error_code));
+        plan, MakeStatus(StatusCode::kInvalidArgument, "the response has the error {}", kafka::Name(error)));
     co_return false;
   }
   FetchedRecords fetched{RecordsOf(message), std::nullopt, false};
@@ -417,7 +422,8 @@ env::Task<StatusOr<std::string>> QuorumFollower::HandleChunk(const Plan& plan,
                                                              Download* download) {
   const std::optional<raft::FetchResponse> response = FromWire(message, member_.names());
   if (!response)
-    co_return MakeStatus(StatusCode::kInvalidArgument, "the response has error code {}", message.error_code);
+    co_return MakeStatus(StatusCode::kInvalidArgument, "the response has the error {}",
+                         kafka::Name(kafka::ErrorFromCode(message.error_code)));
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
     if (!IsStillValid(plan)) co_return PlanChanged();
@@ -427,7 +433,8 @@ env::Task<StatusOr<std::string>> QuorumFollower::HandleChunk(const Plan& plan,
   }
   const auto& chunk = message.topics[0].partitions[0];
   if (response->error != raft::RaftError::kNone)
-    co_return MakeStatus(StatusCode::kFailedPrecondition, "the response has error code {}", chunk.error_code);
+    co_return MakeStatus(StatusCode::kFailedPrecondition, "the response has the error {}",
+                         kafka::Name(kafka::ErrorFromCode(chunk.error_code)));
   const std::string_view bytes = chunk.unaligned_records.contiguous();
   const uint64_t end = download->position + bytes.size();
   const raft::OffsetAndEpoch id{Offset(chunk.snapshot_id.end_offset), LeaderEpoch(chunk.snapshot_id.epoch)};

@@ -77,8 +77,8 @@ env::Task<StatusOr<QuorumPeers::LinkPtr>> QuorumPeers::Open(env::Endpoint to) {
   if (absl::IsUnavailable(reply.status())) co_return Broken(reply.status());
   if (!reply.ok()) co_return reply.status();
   if (reply->message.error_code != 0) {
-    co_return MakeStatus(StatusCode::kUnimplemented, "{} refused ApiVersions with error {}",
-                         env::ToString(to), reply->message.error_code);
+    co_return MakeStatus(StatusCode::kUnimplemented, "{} refused ApiVersions with {}", env::ToString(to),
+                         kafka::Name(kafka::ErrorFromCode(reply->message.error_code)));
   }
   for (const auto& api : reply->message.api_keys)
     link->versions[api.api_key] = {api.min_version, api.max_version};

@@ -9,7 +9,6 @@
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/state/claim_state.h"
-#include "operator/reconcile/status/cluster_summary.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
 #include "operator/resources/security_config.h"
 
@@ -77,6 +76,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     observation.routes_condition = RoutesConditionOf(*cluster, observation.membership, *observed.routes);
     histories_[name].had_routes = observation.routes_condition.has_value();
   }
+  observation.node_states = observed.nodes.by_name;
   observation.upgrade = cluster->status.upgrade;
   co_return observed;
 }
@@ -132,7 +132,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   // short timeout, so that the missing Pod is recreated soon.
   const bool quorum_in_doubt = LacksControllerMajority(*cluster, dependencies_.live(cluster->meta.name));
   const bool all_brokers_ready = std::ssize(addresses) >= cluster->spec.brokers;
-  const absl::Duration timeout =
+  absl::Duration timeout =
       all_brokers_ready && !quorum_in_doubt ? absl::InfiniteDuration() : kObserveTimeoutWithMissingNodes;
   History& history = histories_[cluster->meta.name];
   std::stable_partition(addresses.begin(), addresses.end(), [&](const KafkaAddress& address) {
@@ -144,14 +144,17 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     if (!quorum_in_doubt) co_await dependencies_.rolls.RunCanaryIfDue(cluster, address);
     env::Task<StatusOr<Topology>> observe_task = dependencies_.kafka.Observe(address);
     StatusOr<Topology> topology = co_await env::WithTimeout(timeout, std::move(observe_task));
-    observation->observe_status = topology.status();
+    // A broker that has no quorum leader explains more than another broker that does not respond.
+    if (topology.ok() || !IsNoQuorumLeader(observation->observe_status))
+      observation->observe_status = topology.status();
+    // The status keeps its old content until this loop ends, so frozen brokers must not delay it for long.
+    timeout = kObserveTimeoutWithMissingNodes;
     if (!topology.ok() && quorum_in_doubt) break;  // Every other broker would time out too.
     if (!topology.ok()) continue;
     if (quorum_in_doubt) co_await dependencies_.rolls.RunCanaryIfDue(cluster, address);
     observation->topology = *std::move(topology);
     history.unreachable_voters.Observe(dependencies_.clock.Now().nanoseconds() / 1'000'000,
                                        &observation->topology.quorum);
-    observation->summary = Summarize(observation->topology);
     observation->bootstrap = address;
     history.last_responder = address.bootstrap;
     observation->features = co_await dependencies_.kafka.DescribeFeatures(address);

@@ -52,7 +52,7 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
   BlockPodsWithoutCertificates(observation.certificates, &desired.objects);
   SizeClaims(cluster, volumes, &desired.objects);
   AddNetworkPolicies(cluster, observed.live, options, &desired.objects);
-  if (observation.observe_status.ok()) HoldEvictions(cluster, observation.topology, &desired.objects);
+  HoldEvictions(cluster, observation.membership, observation.observed_topology(), &desired.objects);
   desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,
                                      ThrottleConfigs(throttle), &desired.objects);
   for (const DesiredObject& object : desired.objects) desired.creation_order.push_back(KeyOf(object));

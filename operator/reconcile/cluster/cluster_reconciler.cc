@@ -99,7 +99,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     co_return std::optional(kClusterResync);
   }
   if (!written.ok()) co_return written;
-  const bool catches_up = status.phase == "Updating" && status.under_replicated_partitions > 0;
+  const int64_t* lagging = status.under_replicated_partitions.get();
+  const bool catches_up = status.phase == "Updating" && lagging != nullptr && *lagging > 0;
   absl::Duration resync = catches_up ? RollPollInterval(observation.topology) : Resync(observation.topology);
   resync =
       std::min(resync, UntilNextChange(status, observation.certificates, dependencies_.clock.WallTimeMs()));

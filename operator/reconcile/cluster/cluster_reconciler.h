@@ -80,6 +80,10 @@ class ClusterReconciler {
   std::map<k8s::ObjectName, int64_t> DueSteps() const;
   // Returns the latest status of each existing Cluster, for metrics.
   const std::map<k8s::ObjectName, api::ClusterStatus>& statuses() const { return reporter_.statuses(); }
+  // See StatusReporter::UnwritableTopics().
+  std::map<std::string, std::string> UnwritableTopics(const k8s::ObjectName& cluster) const {
+    return reporter_.UnwritableTopics(cluster);
+  }
   // Returns the progress of the work on a Cluster, for metrics.
   WorkProgress ProgressOf(const k8s::ObjectName& cluster) const { return reporter_.ProgressOf(cluster); }
 

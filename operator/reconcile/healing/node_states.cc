@@ -58,8 +58,11 @@ FetchList ObjectsToFetch(const LiveObjects& live, int64_t now_ms) {
   for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
     const std::string node = k8s::FindString(*pod->body, "spec.nodeName");
     const bool stuck = now_ms - pod->meta.deletion_time_ms.value_or(now_ms) >= kStuckMs;
-    if (stuck && !node.empty()) to_fetch.nodes.insert(node);
-    if (ReadPodState(*pod).volume_affinity_conflict) unschedulable.insert(NodeLabel(pod->meta));
+    const PodState& state = ReadPodState(*pod);
+    const bool down = state.kubelet_silent || (!state.ready && !state.deleting && state.ready_since_ms > 0 &&
+                                               now_ms - state.ready_since_ms >= kStuckMs);
+    if ((stuck || down) && !node.empty()) to_fetch.nodes.insert(node);
+    if (state.volume_affinity_conflict) unschedulable.insert(NodeLabel(pod->meta));
   }
   for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
     const std::string_view node = claim->meta.Annotation(kSelectedNodeAnnotation);

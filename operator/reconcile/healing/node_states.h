@@ -1,4 +1,4 @@
-// Fetches the state of the Nodes behind Pods that are stuck or unschedulable. Nodes are read individually and
+// Fetches the state of the Nodes behind Pods that are down or unschedulable. Nodes are read individually and
 // only in those cases, so the operator needs no permission to read Nodes while the cluster is healthy.
 #pragma once
 
@@ -36,10 +36,10 @@ bool IsOnlyOn(const k8s::Json& volume, std::string_view node);
 // WaitForFirstConsumer).
 inline constexpr std::string_view kSelectedNodeAnnotation = "volume.kubernetes.io/selected-node";
 
-// Fetches the Nodes of the Pods that are kStuckMs past their deletion deadline, and the Nodes of local
-// volumes that keep a Pod from being scheduled. `now_ms` is the wall-clock time. `client` must outlive the
-// returned task. The task never fails. A Node that cannot be read is kUnknown, and a PersistentVolume that
-// cannot be read does not count as local.
+// Fetches the Nodes of the Pods that are kStuckMs past their deletion deadline, have not been ready for that
+// long or have a silent kubelet, and the Nodes of local volumes that keep a Pod from being scheduled.
+// `now_ms` is the wall-clock time. `client` must outlive the returned task. The task never fails. A Node that
+// cannot be read is kUnknown, and a PersistentVolume that cannot be read does not count as local.
 env::Task<NodeStates> FindNodeStates(k8s::Client* client, LiveObjects live, int64_t now_ms);
 
 }  // namespace dohle::reconcile

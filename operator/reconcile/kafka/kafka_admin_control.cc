@@ -128,6 +128,7 @@ Topology TopologyOf(const client::ClusterDescription& cluster,
     info->removing = removing;
   }
   AddSizes(dirs, start_indexes, &topology);
+  for (BrokerInfo& broker : topology.brokers) broker.silent = !broker.fenced && broker.log_dirs.empty();
   topology.quorum = ToQuorum(quorum);
   return topology;
 }
@@ -138,12 +139,15 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   const std::shared_ptr<KafkaClient> kafka = *cluster;
   const auto description = co_await kafka->cluster_admin.DescribeCluster();
   if (!description.ok()) co_return description.status();
+  const auto quorum = co_await kafka->cluster_admin.DescribeQuorum();
+  if (absl::IsPermissionDenied(quorum.status())) co_return quorum.status();
+  if (!quorum.ok())
+    co_return MakeStatus(quorum.status().code(), "{}: {}", kNoQuorumLeader, Message(quorum.status()));
+  if (quorum->leader == kNoNode) co_return MakeStatus(StatusCode::kUnavailable, "{}", kNoQuorumLeader);
   const auto reassignments = co_await kafka->cluster_admin.ListReassignments();
   if (!reassignments.ok()) co_return reassignments.status();
   const auto topics = co_await kafka->admin.ListTopics();
   if (!topics.ok()) co_return topics.status();
-  const auto quorum = co_await kafka->cluster_admin.DescribeQuorum();
-  if (!quorum.ok()) co_return quorum.status();
   // Log directory sizes are optional. The rest of the topology is valid without them.
   const client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
   Topology topology = TopologyOf(*description, *topics, *reassignments, *quorum, dirs);

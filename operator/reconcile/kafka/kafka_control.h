@@ -6,6 +6,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 
 #include "lib/base/status.h"
 #include "lib/env/task.h"
@@ -17,6 +18,11 @@
 
 namespace dohle::reconcile {
 
+// Begins the message of the error that Observe() returns if a broker responds but cannot confirm that the
+// quorum has a leader. The metadata of such a broker is stale.
+inline constexpr std::string_view kNoQuorumLeader = "the metadata quorum has no leader that responds";
+inline bool IsNoQuorumLeader(const Status& status) { return Message(status).starts_with(kNoQuorumLeader); }
+
 class KafkaControl {
  public:
   virtual ~KafkaControl() = default;
@@ -24,7 +30,7 @@ class KafkaControl {
   // Returns the error of the request if the brokers, reassignments, topics or quorum cannot be described.
   // Also fails if the min.insync.replicas of a topic is needed but cannot be fetched and is not cached.
   // Other failures do not cause an error, and the affected fields keep their defaults. For example, a broker
-  // that does not describe its log directories appears with 0 bytes and as not cordoned. The traffic of the
+  // that does not describe its log directories is marked as `silent`, and is not cordoned. The traffic of the
   // partitions is not measured here (see PartitionInfo::steady_traffic).
   virtual env::Task<StatusOr<Topology>> Observe(KafkaAddress bootstrap) = 0;
   // Executes `action` and returns the cluster's error if it fails. A partially applied action is not rolled

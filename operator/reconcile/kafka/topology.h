@@ -45,6 +45,8 @@ struct BrokerInfo {
   int64_t disk_bytes = -1, disk_free_bytes = -1;  // The sums over the online directories, or -1 if unknown.
   std::vector<LogDirInfo> log_dirs;               // The log directories that the broker reported.
   std::vector<std::string> failed_directories;    // The paths of the offline log directories (KIP-112).
+  // True if the broker is not fenced, but did not describe its log directories.
+  bool silent = false;
 };
 
 struct TopicInfo {

@@ -67,18 +67,26 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
   return desired;
 }
 
-void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
+void HoldEvictions(const ClusterResource& cluster, const Membership& membership, const Topology* topology,
                    std::vector<resources::DesiredObject>* desired) {
+  const bool has_served = membership.quorum.formed || !cluster.status.cluster_id.empty();
+  const bool unobserved = topology == nullptr && has_served && !cluster.spec.hibernated;
   const bool under_replicated =
-      std::any_of(topology.partitions.begin(), topology.partitions.end(),
-                  [](const auto& p) { return std::ssize(p.in_sync) < p.replication_factor(); });
-  if (!under_replicated) return;
-  const std::string name = resources::DisruptionBudgetName(cluster.meta.name.name);
+      topology != nullptr && std::ranges::any_of(topology->partitions, [](const auto& p) {
+        return std::ssize(p.in_sync) < p.replication_factor();
+      });
+  const std::string brokers_budget = resources::DisruptionBudgetName(cluster.meta.name.name);
   for (resources::DesiredObject& object : *desired) {
     if (object.resource != k8s::kPodDisruptionBudgets) continue;
-    if (k8s::FindString(object.body, "metadata.name") != name) continue;
-    k8s::Json& min_available = object.body["spec"]["minAvailable"];
-    if (min_available > 0) min_available = min_available.get<int64_t>() + 1;
+    const bool brokers = k8s::FindString(object.body, "metadata.name") == brokers_budget;
+    k8s::Json& spec = object.body["spec"];
+    if (unobserved) {
+      spec["minAvailable"] = std::ssize(brokers ? membership.brokers() : membership.controllers());
+      spec["unhealthyPodEvictionPolicy"] = "IfHealthyBudget";
+    } else if (under_replicated && brokers && spec["minAvailable"] > 0) {
+      spec["minAvailable"] = spec["minAvailable"].get<int64_t>() + 1;
+      spec["unhealthyPodEvictionPolicy"] = "AlwaysAllow";
+    }
   }
 }
 

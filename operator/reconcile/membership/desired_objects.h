@@ -24,11 +24,15 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
                                                      const Membership& membership, const LiveObjects& live,
                                                      const resources::Options& options);
 
-// Tightens the PodDisruptionBudget in `desired` while a partition is under-replicated, so that no ready
-// broker can be evicted. Otherwise a Node drain could take down more replicas. Replicas that a reassignment
-// is adding do not count as missing. The budget of the dedicated controllers, and a budget whose minAvailable
-// is 0, are not changed. Each call raises minAvailable by one, so call it only once for the same `desired`.
-void HoldEvictions(const ClusterResource& cluster, const Topology& topology,
+// Tightens the PodDisruptionBudgets in `desired`, so that a Node drain cannot make a failure worse. Call it only
+// once for the same `desired`.
+//
+// `topology` is null if the cluster has no quorum or cannot be observed. No broker or controller can be evicted
+// then, even if it is not ready, unless the Cluster is hibernated or has never had a quorum.
+//
+// While a partition is under-replicated, only brokers that are not ready can be evicted. Replicas that a
+// reassignment is adding do not count as missing, and a budget whose minAvailable is 0 is not changed.
+void HoldEvictions(const ClusterResource& cluster, const Membership& membership, const Topology* topology,
                    std::vector<resources::DesiredObject>* desired);
 
 // Returns one entry for each member that has a Pod or should have one, sorted by ID. The name is empty if the

@@ -167,7 +167,7 @@ TEST(ClusterPlanTest, BlocksEvictionsWhileUnderReplicated) {
   const ClusterResource cluster = TestCluster(R"({"brokers":3})");
   const auto min_available = [&](const Topology& topology) {
     std::vector<DesiredObject> desired = DesiredObjects(cluster, {}, {});
-    HoldEvictions(cluster, topology, &desired);
+    HoldEvictions(cluster, {}, &topology, &desired);
     for (const DesiredObject& object : desired) {
       if (object.resource == k8s::kPodDisruptionBudgets)
         return object.body["spec"]["minAvailable"].get<int>();
@@ -184,6 +184,24 @@ TEST(ClusterPlanTest, BlocksEvictionsWhileUnderReplicated) {
   partition.adding = {};
   partition.in_sync = partition.replicas;
   EXPECT_EQ(min_available(topology), 2);
+}
+
+TEST(ClusterPlanTest, BlocksAllEvictionsWithoutAQuorum) {
+  ClusterResource cluster = TestCluster(R"({"brokers":1,"dedicatedControllers":{"replicas":3}})");
+  const auto budgets = [&] {
+    std::vector<DesiredObject> desired = DesiredObjects(cluster, {}, {});
+    HoldEvictions(cluster, ComputeMembership(cluster, {}, nullptr), nullptr, &desired);
+    std::set<std::string> found;
+    for (const DesiredObject& object : desired) {
+      if (object.resource != k8s::kPodDisruptionBudgets) continue;
+      found.insert(fmt::format("{} {}", k8s::FindInt(object.body, "spec.minAvailable", -1),
+                               k8s::FindString(object.body, "spec.unhealthyPodEvictionPolicy")));
+    }
+    return found;
+  };
+  EXPECT_EQ(budgets(), (std::set<std::string>{"0 AlwaysAllow", "2 IfHealthyBudget"})) << "the Cluster is new";
+  cluster.status.cluster_id = "id";
+  EXPECT_EQ(budgets(), (std::set<std::string>{"1 IfHealthyBudget", "3 IfHealthyBudget"}));
 }
 
 TEST(ClusterPlanTest, MetadataUpdateKeepsSpecOfOlderPod) {

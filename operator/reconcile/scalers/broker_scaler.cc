@@ -63,13 +63,14 @@ std::string ScaleInBlocker(const ClusterResource& cluster) {
   if (status.ready_replicas < cluster.spec.brokers) {
     return fmt::format("only {} of {} brokers are ready", status.ready_replicas, cluster.spec.brokers);
   }
-  if (status.offline_partitions > 0) {
-    return fmt::format("the cluster has {} without a leader",
-                       CountText(status.offline_partitions, "partition"));
+  const int64_t* offline = status.offline_partitions.get();
+  const int64_t* lagging = status.under_replicated_partitions.get();
+  if (offline == nullptr || lagging == nullptr) return "the state of the partitions is unknown";
+  if (*offline > 0) {
+    return fmt::format("the cluster has {} without a leader", CountText(*offline, "partition"));
   }
-  if (status.under_replicated_partitions > 0) {
-    return fmt::format("the cluster has {}",
-                       CountText(status.under_replicated_partitions, "under-replicated partition"));
+  if (*lagging > 0) {
+    return fmt::format("the cluster has {}", CountText(*lagging, "under-replicated partition"));
   }
   if (status.phase != "Ready") return fmt::format("the Cluster's phase is {}", status.phase);
   return "";

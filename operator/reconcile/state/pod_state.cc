@@ -67,6 +67,36 @@ void ReadSidecar(const Json& container, PodState& state) {
       FindInt(container, backs_off ? "lastState.terminated.exitCode" : "state.terminated.exitCode", 0));
 }
 
+// `container` is the status of the broker container, and `limit` is its memory limit or "".
+void ReadMemoryKill(const Json& container, const std::string& limit, PodState& state) {
+  const Json* end = Find(container, "state.terminated");
+  if (end == nullptr) end = Find(container, "lastState.terminated");
+  if (end == nullptr) return;
+  // With a very low limit, the container runtime fails before the broker has started.
+  if (FindString(*end, "reason") != "OOMKilled" &&
+      FindString(*end, "message").find("OOM-killed") == std::string::npos)
+    return;
+  state.out_of_memory_ms = api::ParseTimestamp(FindString(*end, "finishedAt")).value_or(0);
+  state.out_of_memory = fmt::format(
+      "the {} in Pod {} was killed because it ran out of memory {}; raise spec.{}resources.{}.memory",
+      resources::ComponentOf(state.id.value()), state.name,
+      limit.empty() ? "on Node " + state.node : "with a limit of " + limit,
+      resources::IsDedicated(state.id.value()) ? "dedicatedControllers." : "",
+      limit.empty() ? "requests" : "limits");
+}
+
+// When a Node stops reporting, Kubernetes clears the condition Ready of its Pods but not ContainersReady.
+bool IsKubeletSilent(const Json& pod) {
+  const auto has = [&](std::string_view type, std::string_view status) {
+    const Json& conditions = ListAt(pod, "status.conditions");
+    return std::any_of(conditions.begin(), conditions.end(), [&](const Json& condition) {
+      return FindString(condition, "type") == type && FindString(condition, "status") == status;
+    });
+  };
+  return has("Ready", "False") && has("ContainersReady", "True") &&
+         ListAt(pod, "spec.readinessGates").empty();
+}
+
 // A single restart may be an accident, so a crash is reported only once the container is in CrashLoopBackOff.
 void ReadContainer(const Json& container, PodState& state) {
   state.restarts += FindInt(container, "restartCount", 0);
@@ -80,17 +110,12 @@ void ReadContainer(const Json& container, PodState& state) {
   if (sidecar) ReadSidecar(container, state);
   if (waiting == "CrashLoopBackOff" && !sidecar) {
     const int64_t code = FindInt(container, "lastState.terminated.exitCode", 0);
-    const std::string reason = FindString(container, "lastState.terminated.reason");
-    const bool dedicated = resources::IsDedicated(state.id.value());
     const std::string_view kind = resources::ComponentOf(state.id.value());
     state.crash_looping = true;
-    state.problem_reason = reason == "OOMKilled" ? "OutOfMemory" : "BrokerCrashLooping";
+    state.problem_reason = state.out_of_memory.empty() ? "BrokerCrashLooping" : "OutOfMemory";
     state.problem_message =
-        reason == "OOMKilled"
-            ? fmt::format(
-                  "the {} in Pod {} was killed because it ran out of memory; raise the memory in "
-                  "spec.{}resources",
-                  kind, state.name, dedicated ? "dedicatedControllers." : "")
+        !state.out_of_memory.empty()
+            ? state.out_of_memory
             : fmt::format("the {} in Pod {} exited with code {} after {}{}; see `kubectl logs {} --previous`",
                           kind, state.name, code, CountText(FindInt(container, "restartCount", 0), "restart"),
                           TerminationMessage(FindString(container, "lastState.terminated.message")),
@@ -138,9 +163,12 @@ PodState Read(const OwnedObject& pod) {
   state.node = FindString(body, "spec.nodeName");
   state.pod_ip = FindString(body, "status.podIP");
   state.host_ip = FindString(body, "status.hostIP");
+  state.kubelet_silent = IsKubeletSilent(body);
+  std::string memory_limit;
   for (const Json& container : ListAt(body, "spec.containers")) {
     if (FindString(container, "name") != resources::kBrokerContainer) continue;
     state.image = RequestedImage(pod.meta, FindString(container, "image"));
+    memory_limit = FindString(container, "resources.limits.memory");
     const Json& ports = ListAt(container, "ports");
     state.controller = std::any_of(ports.begin(), ports.end(),
                                    [](const Json& port) { return FindString(port, "name") == "controller"; });
@@ -167,6 +195,7 @@ PodState Read(const OwnedObject& pod) {
   for (const Json& container : ListAt(body, "status.containerStatuses")) {
     if (FindString(container, "name") != resources::kBrokerContainer) continue;  // Skip sidecars.
     state.started = state.started || FindBool(container, "started", false);
+    ReadMemoryKill(container, memory_limit, state);
     // While the container is terminated, lastState describes the exit before the latest one.
     state.exit_code = FindInt(container, "state.terminated.exitCode",
                               FindInt(container, "lastState.terminated.exitCode", 0));

@@ -40,6 +40,12 @@ struct PodState {
   api::InternalTlsStage internal_tls = api::InternalTlsStage::kDisabled;
   std::string plaintext_listener;  // See resources::RecordedSecurity.
   bool has_certificates = false;   // True if the Pod mounts the Secret with the nodes' certificates.
+  // If the broker container last ended for lack of memory, these hold a clause with the limit and the remedy,
+  // and the time of the kill. They stay set while the container runs again.
+  std::string out_of_memory;
+  int64_t out_of_memory_ms = 0;
+  // True if Kubernetes has marked the Pod as not ready because its kubelet has stopped reporting.
+  bool kubelet_silent = false;
 
   resources::Role role() const { return resources::RoleOf(id.value()); }
 };

@@ -1,7 +1,7 @@
 # Computes the status and the events of a Cluster.
 dohle_library(reconcile_status
-  SRCS cluster_events.cc cluster_status.cc cluster_summary.cc config_warnings.cc fault_tolerance.cc
-       kstatus_conditions.cc maintenance_report.cc operation.cc platform_conditions.cc progress.cc
+  SRCS cluster_events.cc cluster_status.cc cluster_summary.cc config_warnings.cc diagnosis.cc
+       fault_tolerance.cc kstatus_conditions.cc maintenance_report.cc operation.cc platform_conditions.cc progress.cc
        security_status.cc status_reporter.cc work_tracker.cc
   DEPS reconcile_balancer reconcile_healing reconcile_maintenance)
 

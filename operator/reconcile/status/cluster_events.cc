@@ -47,7 +47,9 @@ std::vector<ClusterEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus&
         {false, "OperationFinished",
          fmt::format("Finished after {} s. {}", (now_ms - started_ms_ + 500) / 1000, ready.message)});
   } else if (problem_changed || (ready_changed && stages_.empty())) {
-    events.push_back({ready.reason == kReasonOffline, ready.reason, ready.message});
+    const bool outage = ready.reason == kReasonOffline || ready.reason == kReasonNoQuorum ||
+                        ready.reason == kReasonBelowMinInSync;
+    events.push_back({outage, ready.reason, ready.message});
   }
   if (idle) stages_.clear();
   return events;

@@ -1,6 +1,7 @@
 // The input from which the status of a Cluster is computed.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -20,7 +21,6 @@
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/pod_state.h"
-#include "operator/reconcile/status/cluster_summary.h"
 #include "operator/reconcile/status/maintenance_report.h"
 #include "operator/reconcile/status/operation.h"
 
@@ -32,10 +32,9 @@ struct ClusterObservation {
   Membership membership;
   std::vector<PodState> pods;      // The result of NodePods().
   std::vector<PlannedStep> steps;  // The steps that have not been executed yet.
-  // The result of observing the Kafka cluster. `summary` and `topology` are valid only if it is OK. It is
+  // The result of observing the Kafka cluster. `topology` is valid only if it is OK. It is
   // kFailedPrecondition if no broker was ready.
   Status observe_status;
-  ClusterSummary summary;  // The summary of `topology`.
   Topology topology;
   std::map<NodeId, std::string> versions;  // The version of each node, or "" if unknown.
   KafkaAddress bootstrap;   // The address of the broker that responded. Actions are sent to it.
@@ -51,7 +50,9 @@ struct ClusterObservation {
   bool was_ready = false;  // The previous value of the Ready condition.
   // True while a problem that usually clears without intervention is too recent to be reported as Degraded.
   bool in_grace_period = false;
-  Features features;  // Empty if unknown.
+  std::vector<NodeId> overdue;                   // The nodes that have not been ready for kMaxStartMs.
+  std::map<std::string, NodeState> node_states;  // The Kubernetes Nodes that were read, by name.
+  Features features;                             // Empty if unknown.
   api::UpgradeStatus upgrade;
   Status step_failure;  // The error of a failed step, or OK.
   RackFindings racks;   // The racks of `pods`.
@@ -62,6 +63,10 @@ struct ClusterObservation {
 
   std::span<const PodState> brokers() const { return WithRole(pods, Role::kBroker); }
   std::span<const PodState> controllers() const { return WithRole(pods, Role::kController); }
+  int32_t ready_brokers() const {
+    return static_cast<int32_t>(std::ranges::count_if(brokers(), &PodState::ready));
+  }
+  bool all_ready() const { return std::ranges::all_of(pods, &PodState::ready); }
   // Returns the topology, or null if the cluster could not be observed.
   const Topology* observed_topology() const { return observe_status.ok() ? &topology : nullptr; }
 };

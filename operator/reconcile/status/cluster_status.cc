@@ -4,20 +4,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <set>
-#include <span>
+#include <optional>
 #include <utility>
 
-#include "absl/container/flat_hash_set.h"
 #include "operator/api/condition.h"
 #include "operator/reconcile/common/message_text.h"
-#include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/kafka/topology_queries.h"
-#include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/state/omitted_fields.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/cluster_summary.h"
 #include "operator/reconcile/status/config_warnings.h"
+#include "operator/reconcile/status/diagnosis.h"
 #include "operator/reconcile/status/fault_tolerance.h"
 #include "operator/reconcile/status/operation.h"
 #include "operator/reconcile/status/platform_conditions.h"
@@ -31,68 +28,12 @@ namespace {
 
 // The value of one condition.
 struct ConditionValue {
-  bool is_true = false;
+  std::optional<bool> status;  // It is unset if the status is Unknown.
   std::string_view reason;
   std::string message;
-  bool transient = false;  // Marks a problem that usually clears without intervention within seconds.
+
+  bool is_true() const { return status == true; }
 };
-
-// Returns the first step that needs the user's attention. A background step only counts if it sets
-// degraded_reason.
-const PlannedStep* FirstBlocked(const ClusterObservation& s) {
-  const auto it = std::find_if(s.steps.begin(), s.steps.end(), [](const auto& step) {
-    return step.blocked() && !step.waiting && (!step.background || !step.degraded_reason.empty());
-  });
-  return it == s.steps.end() ? nullptr : &*it;
-}
-
-const PodState* FirstPodWithProblem(const ClusterObservation& s) {
-  for (const std::span<const PodState> pods : {s.controllers(), s.brokers()}) {
-    const auto it =
-        std::ranges::find_if(pods, [](const PodState& pod) { return !pod.problem_reason.empty(); });
-    if (it != pods.end()) return &*it;
-  }
-  return nullptr;
-}
-
-int32_t CountReady(std::span<const PodState> pods) {
-  return static_cast<int32_t>(std::ranges::count_if(pods, &PodState::ready));
-}
-int32_t ReadyPods(const ClusterObservation& s) { return CountReady(s.brokers()); }
-
-bool AllReady(const ClusterObservation& s) { return std::ranges::all_of(s.pods, &PodState::ready); }
-
-// Returns text such as "3 of 3 brokers" or "3 of 3 brokers and 2 of 3 controllers".
-std::string ReadyCountText(const ClusterObservation& s) {
-  std::string text = fmt::format("{} of {} brokers", ReadyPods(s), s.brokers().size());
-  if (!s.controllers().empty())
-    text += fmt::format(" and {} of {} controllers", CountReady(s.controllers()), s.controllers().size());
-  return text;
-}
-
-// Returns true if the operator is in the middle of a change that may take replicas out of sync.
-bool IsChangeInProgress(const ClusterObservation& s) {
-  return !s.cluster->spec.paused && std::any_of(s.steps.begin(), s.steps.end(), [](const PlannedStep& step) {
-    return !step.long_wait && !step.background && (!step.blocked() || step.waiting);
-  });
-}
-
-// Returns true if all lagging replicas are on recently started brokers, which are expected to catch up.
-bool OnlyRestartedBrokersLag(const ClusterObservation& s, int64_t now_ms) {
-  constexpr int64_t kMaxCatchUpMs = 60'000;
-  if (!s.observe_status.ok() || s.summary.under_replicated_partitions == 0 || s.cluster->spec.paused)
-    return false;
-  absl::flat_hash_set<NodeId> recently_started;
-  for (const PodState& pod : s.brokers()) {
-    if (!pod.name.empty() && now_ms - pod.started_ms < kMaxCatchUpMs) recently_started.insert(pod.id);
-  }
-  const auto follows = [&](const PartitionInfo& partition) {
-    return std::all_of(partition.replicas.begin(), partition.replicas.end(), [&](NodeId id) {
-      return Has(partition.in_sync, id) || Has(partition.adding, id) || recently_started.contains(id);
-    });
-  };
-  return std::all_of(s.topology.partitions.begin(), s.topology.partitions.end(), follows);
-}
 
 // Returns true if no broker is running and none should be.
 bool Stopped(const ClusterObservation& s) {
@@ -108,120 +49,34 @@ ConditionValue StoppedCondition(const ClusterObservation& s) {
                       resources::kFenceAnnotation)};
 }
 
-ConditionValue Unreachable(const ClusterObservation& s) {
-  return {true, kReasonUnreachable,
-          fmt::format("{} are ready, but no broker answers the operator: {}", ReadyCountText(s),
-                      Message(s.observe_status)),
-          /*transient=*/true};
+ConditionValue NotObserved(const ClusterObservation& s) {
+  return {std::nullopt, kReasonNotObserved,
+          AsSentence(fmt::format("The operator cannot observe the cluster: {}", Message(s.observe_status)))};
 }
 
-ConditionValue PartitionsOffline(const ClusterObservation& s) {
-  std::set<int32_t> absent;
-  for (const PartitionInfo& partition : s.topology.partitions) {
-    if (partition.leader != kNoNode) continue;
-    for (const NodeId replica : partition.replicas) absent.insert(replica.value());
-  }
-  for (const BrokerSummary& broker : s.summary.brokers) absent.erase(broker.id);
-  std::string message = fmt::format("The cluster has {} without a leader.",
-                                    CountText(s.summary.offline_partitions, "partition"));
-  if (!absent.empty()) {
-    message += fmt::format(
-        " The election is waiting for broker {}, which may have records that no other replica has.",
-        fmt::join(absent, " and broker "));
-  }
-  // A partition with a single replica is offline for as long as its broker restarts.
-  return {true, kReasonOffline, std::move(message), /*transient=*/IsChangeInProgress(s) || !AllReady(s)};
+// Returns the first problem that keeps clients from writing, or null.
+const ClusterProblem* FindOutage(const Diagnosis& diagnosis) {
+  const auto found = std::ranges::find(diagnosis.problems, true, &ClusterProblem::stops_writes);
+  return found == diagnosis.problems.end() ? nullptr : &*found;
 }
 
-// Returns true if repeating the request that ended with `failure` may well succeed.
-bool IsRetriable(const Status& failure) {
-  return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure) || absl::IsAborted(failure) ||
-         absl::IsCancelled(failure) || absl::IsNotFound(failure) || absl::IsAlreadyExists(failure);
-}
-
-// Returns the most severe problem, or the first one if several are equally severe. `node_problems` must not
-// be empty.
-const NodeProblem& MostSevere(const std::vector<NodeProblem>& node_problems) {
-  // Reasons that are not listed rank last.
-  static constexpr std::string_view kBySeverity[] = {
-      "RepeatedVolumeFailure", "DiskFailed",       "VolumeLost",          "NodeLost",
-      "DataDamaged",           "VolumeUnwritable", "PodStuckTerminating", "BrokerHung"};
-  return *std::ranges::min_element(node_problems, {}, [](const NodeProblem& problem) {
-    return std::ranges::find(kBySeverity, std::string_view(problem.reason));
-  });
-}
-
-// Returns everything that is wrong with the Cluster, with the most important problem first.
-std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_up) {
-  std::vector<ConditionValue> problems;
-  if (!s.cluster->errors.empty())
-    problems.push_back({true, kReasonInvalid, api::ToString(s.cluster->errors)});
-  if (!s.step_failure.ok()) {
-    problems.push_back(
-        {true, kReasonStepFailed, std::string(Message(s.step_failure)), IsRetriable(s.step_failure)});
+// The Cluster is healthy only if it was observed and accepts writes.
+ConditionValue Degraded(const ClusterObservation& s, const Diagnosis& diagnosis) {
+  const ClusterProblem* outage = FindOutage(diagnosis);
+  for (const ClusterProblem& problem : diagnosis.problems) {
+    if (problem.transient && s.in_grace_period) continue;
+    if (outage == nullptr || outage == &problem || problem.self_contained)
+      return {true, problem.reason, problem.message};
+    return {true, problem.reason,
+            problem.message + (problem.message.ends_with('.') ? " " : ". ") + outage->message};
   }
-  // A Secret with which no node can start would also be the cause of most of the following problems.
-  if (const CertificateReport& report = s.certificates; !report.unusable_secrets.empty() && !report.ready)
-    problems.push_back({true, report.reason, report.message, report.transient});
-  if (!s.node_problems.empty()) {
-    const NodeProblem& problem = MostSevere(s.node_problems);
-    problems.push_back({true, problem.reason, problem.message});
-  }
-  // A new Pod is unschedulable until its volume has been provisioned.
-  if (const PodState* pod = FirstPodWithProblem(s))
-    problems.push_back({true, pod->problem_reason, AsSentence(pod->problem_message),
-                        pod->problem_reason == "Unschedulable"});
-  if (!s.roll_halted.empty()) {
-    problems.push_back({true, kReasonRollHalted,
-                        AsSentence(fmt::format("The rolling restart has halted: {}", s.roll_halted))});
-  }
-  // Many steps are blocked for a moment while the controller changes or replicas catch up.
-  if (const PlannedStep* step = FirstBlocked(s)) {
-    problems.push_back({true, step->degraded_reason.empty() ? kReasonBlocked : step->degraded_reason,
-                        AsSentence(fmt::format("The step {} on {} is blocked: {}", step->description.action,
-                                               step->description.object, step->description.blocked_by)),
-                        !s.observe_status.ok() || s.operation.has_value() || catches_up});
-  }
-  if (AllReady(s) && !s.brokers().empty() && !s.observe_status.ok()) problems.push_back(Unreachable(s));
-  const bool should_serve = !s.starting && !s.cluster->spec.hibernated && !IsChangeInProgress(s);
-  if (should_serve && !s.brokers().empty() && ReadyPods(s) == 0 && !s.observe_status.ok()) {
-    problems.push_back(
-        {true, kReasonNoBrokerReady,
-         "No broker is ready. The metadata quorum may lack a majority, for example because voters "
-         "have lost their disks. The logs of the brokers name the cause.",
-         /*transient=*/true});
-  }
-  // Partitions go offline while a cluster starts or hibernates, and that is expected.
-  const bool partitions_count =
-      s.observe_status.ok() && !s.cluster->spec.hibernated && !(s.starting && !AllReady(s));
-  if (partitions_count && s.summary.offline_partitions > 0) problems.push_back(PartitionsOffline(s));
-  if (partitions_count && s.summary.under_replicated_partitions > 0 && !catches_up &&
-      !IsChangeInProgress(s)) {
-    problems.push_back({true, kReasonUnderReplicated,
-                        fmt::format("The cluster has {} with a replica that is not in sync.",
-                                    CountText(s.summary.under_replicated_partitions, "partition")),
-                        /*transient=*/true});
-  }
-  if (s.membership.internal_tls.unsupported)
-    problems.push_back({true, kReasonBrokerTooOld, PendingSecurityMessage(s)});
-  if (std::string problem = RackProblem(s.racks); !problem.empty())
-    problems.push_back({true, kReasonRackUnknown, std::move(problem)});
-  if (const auto& routes = s.routes_condition; routes && !routes->ready)
-    problems.push_back({true, routes->reason, routes->message, routes->transient});
-  if (const CertificateReport& report = s.certificates; report.unusable_secrets.empty() && !report.ready)
-    problems.push_back({true, report.reason, report.message, report.transient});
-  return problems;
-}
-
-ConditionValue Degraded(const ClusterObservation& s, const std::vector<ConditionValue>& problems) {
-  for (const ConditionValue& problem : problems) {
-    if (!problem.transient || !s.in_grace_period) return problem;
-  }
+  if (Stopped(s)) return StoppedCondition(s);
+  if (!diagnosis.summary.known()) return NotObserved(s);
+  if (outage != nullptr) return {std::nullopt, kReasonWritesInterrupted, outage->message};
   return {false, kReasonHealthy, "The operator has found no problem."};
 }
 
-ConditionValue Progressing(const ClusterObservation& s, const std::vector<ConditionValue>& problems,
-                           bool catches_up) {
+ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnosis) {
   if (s.cluster->meta.deleting()) return {true, kReasonDeleting, "The Cluster is being deleted."};
   if (!s.cluster->errors.empty())
     return {false, kReasonInvalid, "The operator changes nothing until the spec is corrected."};
@@ -230,7 +85,9 @@ ConditionValue Progressing(const ClusterObservation& s, const std::vector<Condit
   if (s.operation) {
     Operation operation = *s.operation;
     // Earlier progress does not predict when a stuck rolling restart will continue.
-    if (operation.reason == "RollingRestart" && (!s.roll_halted.empty() || FirstPodWithProblem(s) != nullptr))
+    const bool failing =
+        std::ranges::any_of(s.pods, [](const PodState& pod) { return !pod.problem_reason.empty(); });
+    if (operation.reason == "RollingRestart" && (!s.roll_halted.empty() || failing))
       operation.estimate_ms.reset();
     return {true, operation.reason, ProgressMessage(operation)};
   }
@@ -242,67 +99,74 @@ ConditionValue Progressing(const ClusterObservation& s, const std::vector<Condit
             fmt::format("The next step is {} on {} ({}). See status.plan for all steps.",
                         step.description.action, step.description.object, step.description.reason)};
   }
-  if (!AllReady(s)) return {true, kReasonWaiting, ReadyCountText(s) + " are ready."};
+  if (!s.all_ready()) return {true, kReasonWaiting, ReadyCountText(s) + " are ready."};
   if (Stopped(s)) return StoppedCondition(s);
   // Balancing starts only when the controller has unfenced every broker.
-  if (s.observe_status.ok() && s.summary.brokers.size() < s.brokers().size()) {
+  const ClusterSummary* summary = diagnosis.summary.get();
+  if (summary != nullptr && summary->unfenced_brokers < s.brokers().size()) {
     return {true, kReasonWaiting,
-            fmt::format("{} of {} brokers have joined the cluster.", s.summary.brokers.size(),
+            fmt::format("{} of {} brokers have joined the cluster.", summary->unfenced_brokers,
                         s.brokers().size())};
   }
-  if (catches_up) {
+  if (summary != nullptr && diagnosis.catches_up) {
     return {true, kReasonCatchingUp,
             fmt::format("The replicas of {} are catching up after a restart.",
-                        CountText(s.summary.under_replicated_partitions, "partition"))};
+                        CountText(summary->under_replicated_partitions, "partition"))};
   }
-  const auto transient = std::ranges::find(problems, true, &ConditionValue::transient);
-  if (transient != problems.end() && s.in_grace_period) return *transient;
-  if (FirstBlocked(s) != nullptr)
+  const auto transient = std::ranges::find(diagnosis.problems, true, &ClusterProblem::transient);
+  if (transient != diagnosis.problems.end() && s.in_grace_period)
+    return {true, transient->reason, transient->message};
+  if (std::ranges::any_of(s.steps, NeedsAttention))
     return {false, kReasonBlocked,
             "The operator cannot apply the spec. The condition Degraded explains why."};
   if (s.deferred.restarts > 0)
     return {false, kReasonWaitingForWindow, "A rolling restart waits for a maintenance window."};
+  if (summary == nullptr) return NotObserved(s);
   return {false, kReasonUpToDate, "The cluster matches its spec."};
 }
 
 // Returns true if all brokers serve, and only background work such as balancing is left.
 bool Converged(const ClusterObservation& s) {
   const bool pending = std::ranges::any_of(s.steps, [](const PlannedStep& step) { return !step.background; });
-  return s.cluster->errors.empty() && AllReady(s) && s.observe_status.ok() &&
+  return s.cluster->errors.empty() && s.all_ready() && s.observe_status.ok() &&
          (!pending || s.cluster->spec.paused);
 }
 
 // Ready means that clients can use the cluster, whatever the operator is doing to it.
-ConditionValue Ready(const ClusterObservation& s, const ConditionValue& degraded,
+ConditionValue Ready(const ClusterObservation& s, const Diagnosis& diagnosis, const ConditionValue& degraded,
                      const ConditionValue& progressing) {
   if (s.cluster->meta.deleting()) return {false, kReasonDeleting, "The Cluster is being deleted."};
   if (Stopped(s)) return StoppedCondition(s);
   if (s.cluster->spec.hibernated && s.operation) return {false, kReasonHibernated, progressing.message};
+  const ClusterProblem* outage = FindOutage(diagnosis);
   // A script that waits for a new cluster expects to find all of its brokers.
-  if (s.starting && !degraded.is_true && !(Converged(s) && s.summary.offline_partitions == 0))
+  if (s.starting && !degraded.is_true() && !(Converged(s) && outage == nullptr))
     return {false, kReasonStarting, progressing.message};
-  const auto not_ready = [&](const ConditionValue& cause) {
-    return degraded.is_true ? ConditionValue{false, degraded.reason, degraded.message}
-                            : ConditionValue{false, cause.reason, cause.message};
+  const auto not_ready = [&](std::string_view reason, const std::string& message) {
+    return degraded.is_true() ? ConditionValue{false, degraded.reason, degraded.message}
+                              : ConditionValue{false, reason, message};
   };
-  if (ReadyPods(s) == 0) return not_ready({true, kReasonWaiting, ReadyCountText(s) + " are ready."});
-  if (!s.observe_status.ok()) {
-    // One failed request, for example during a change of controller, does not mean that clients are affected.
-    if (!s.in_grace_period || !s.was_ready) return not_ready(Unreachable(s));
-  } else if (s.summary.offline_partitions > 0) {
-    return not_ready(PartitionsOffline(s));
-  }
+  if (s.ready_brokers() == 0) return not_ready(kReasonWaiting, ReadyCountText(s) + " are ready.");
+  if (outage != nullptr) return not_ready(outage->reason, outage->message);
+  // The diagnosis ignores offline partitions during a start, even if something else degrades the Cluster.
+  if (const ClusterSummary* summary = diagnosis.summary.get();
+      summary != nullptr && summary->offline_partitions + summary->below_min_in_sync_partitions > 0)
+    return not_ready(kReasonWaiting, ReadyCountText(s) + " are ready.");
+  // One failed request, for example during a change of controller, does not mean that clients are affected.
+  if (!diagnosis.summary.known() && !(s.in_grace_period && s.was_ready))
+    return not_ready(kReasonUnreachable, NotObserved(s).message);
   std::string message = ReadyCountText(s) + " are serving.";
   if (s.operation) message += " " + progressing.message;
   const bool up_to_date = Converged(s) && s.deferred.restarts == 0 && !s.membership.internal_tls.held;
   return {true, up_to_date ? kReasonReady : kReasonServing, std::move(message)};
 }
 
-ConditionValue FaultTolerant(const api::FaultToleranceStatus& status) {
+ConditionValue FaultTolerant(const ClusterObservation& s, const api::FaultToleranceStatus& status) {
+  const int64_t* at_risk = status.topics_at_risk.get();
+  if (at_risk == nullptr) return NotObserved(s);
   if (status.topics.empty()) return {true, "NoTopicAtRisk", "No topic depends on a single broker."};
   const api::TopicAtRisk& first = status.topics.front();
-  const std::string others =
-      status.topics_at_risk == 1 ? "" : fmt::format(" and {} more", status.topics_at_risk - 1);
+  const std::string others = *at_risk == 1 ? "" : fmt::format(" and {} more", *at_risk - 1);
   return {false, "TopicsAtRisk",
           fmt::format(
               "The failure of one broker would make topic {}{} unavailable. {} See status.faultTolerance.",
@@ -313,15 +177,16 @@ std::string PhaseOf(const ClusterObservation& s, const ConditionValue& ready,
                     const ConditionValue& progressing, const ConditionValue& degraded, bool recovering) {
   if (s.cluster->meta.deleting()) return "Deleting";
   if (!s.cluster->errors.empty()) return "Invalid";
-  if (s.cluster->spec.paused) return "Paused";
+  // A pause must not hide an outage.
+  if (s.cluster->spec.paused) return degraded.is_true() && !ready.is_true() ? "Degraded" : "Paused";
   if (Stopped(s) && s.cluster->spec.hibernated) return "Hibernated";
-  if (degraded.is_true) return "Degraded";
-  if (ready.is_true && Converged(s) && !recovering) return "Ready";
-  if (progressing.is_true) return s.cluster->status.cluster_id.empty() ? "Creating" : "Updating";
+  if (degraded.is_true()) return "Degraded";
+  if (ready.is_true() && Converged(s) && !recovering) return "Ready";
+  if (progressing.is_true()) return s.cluster->status.cluster_id.empty() ? "Creating" : "Updating";
   return "Pending";
 }
 
-std::vector<api::BrokerStatus> BrokersOf(const ClusterObservation& s) {
+std::vector<api::BrokerStatus> BrokersOf(const ClusterObservation& s, const ClusterSummary* summary) {
   std::vector<api::BrokerStatus> brokers;
   for (const PodState& pod : s.brokers()) {
     if (pod.name.empty()) continue;
@@ -332,11 +197,11 @@ std::vector<api::BrokerStatus> BrokersOf(const ClusterObservation& s) {
     broker.ready = pod.ready;
     if (const auto reported = s.versions.find(pod.id); reported != s.versions.end())
       broker.version = reported->second;
-    for (const BrokerSummary& summary : s.summary.brokers) {
-      if (summary.id != broker.id || !s.observe_status.ok()) continue;
-      broker.leaders = summary.leaders;
-      broker.replicas = summary.replicas;
-      broker.bytes = summary.bytes;
+    if (summary != nullptr && summary->brokers.contains(pod.id)) {
+      const BrokerSummary& figures = summary->brokers.at(pod.id);
+      broker.leaders = api::Observed(figures.leaders);
+      broker.replicas = api::Observed(figures.replicas);
+      broker.bytes = figures.bytes;
     }
     brokers.push_back(std::move(broker));
   }
@@ -355,8 +220,8 @@ std::vector<api::ControllerStatus> ControllersOf(const ClusterObservation& s) {
     if (const auto reported = s.versions.find(pod.id); reported != s.versions.end())
       controller.version = reported->second;
     if (!s.observe_status.ok()) continue;
-    controller.votes = IsVoter(s.topology, pod.id);
-    controller.active = s.topology.quorum.leader == pod.id;
+    controller.votes = api::Observed(IsVoter(s.topology, pod.id));
+    controller.active = api::Observed(s.topology.quorum.leader == pod.id);
   }
   return controllers;
 }
@@ -367,6 +232,16 @@ std::string_view DegradedReason(const api::ClusterStatus& status) {
   const api::Condition* degraded = api::FindCondition(status.conditions, "Degraded");
   return degraded != nullptr && degraded->status == "True" ? std::string_view(degraded->reason)
                                                            : std::string_view();
+}
+
+std::string OutageMessage(const api::ClusterStatus& status) {
+  const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
+  if (ready == nullptr || ready->status == "True" || status.offline_partitions.known()) return "";
+  const bool stopped = ready->reason == kReasonHibernated || ready->reason == kReasonFenced;
+  if (!stopped && DegradedReason(status).empty()) return "";
+  // The text is constant, because each change would rewrite the status of every Topic and User.
+  return stopped ? "The brokers of the Cluster are stopped."
+                 : "The operator cannot observe the Cluster. Its status names the cause and the next step.";
 }
 
 int64_t CountDue(const std::vector<PlannedStep>& steps) {
@@ -384,25 +259,25 @@ bool IsStarting(const api::ClusterStatus& status) {
 }
 
 bool HasTransientProblem(const ClusterObservation& s, int64_t now_ms) {
-  if (!s.observe_status.ok() && ReadyPods(s) > 0) return true;
-  return std::ranges::any_of(Problems(s, OnlyRestartedBrokersLag(s, now_ms)), &ConditionValue::transient);
+  if (!s.observe_status.ok() && s.ready_brokers() > 0) return true;
+  return std::ranges::any_of(Diagnose(s, now_ms).problems, &ClusterProblem::transient);
 }
 
 api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
-  const bool catches_up = OnlyRestartedBrokersLag(s, now_ms);
-  const std::vector<ConditionValue> problems = Problems(s, catches_up);
-  const ConditionValue degraded = Degraded(s, problems);
-  const ConditionValue progressing = Progressing(s, problems, catches_up);
-  const ConditionValue ready = Ready(s, degraded, progressing);
+  const Diagnosis diagnosis = Diagnose(s, now_ms);
+  const ConditionValue degraded = Degraded(s, diagnosis);
+  const ConditionValue progressing = Progressing(s, diagnosis);
+  const ConditionValue ready = Ready(s, diagnosis, degraded, progressing);
 
   api::ClusterStatus status;
   status.observed_generation = s.cluster->meta.generation;
-  status.phase = PhaseOf(s, ready, progressing, degraded, catches_up || !problems.empty());
+  status.phase =
+      PhaseOf(s, ready, progressing, degraded, diagnosis.catches_up || !diagnosis.problems.empty());
   status.conditions = s.cluster->status.conditions;
   const auto set = [&](std::string type, const ConditionValue& condition_value) {
     api::Condition condition;
     condition.type = std::move(type);
-    condition.status = condition_value.is_true ? "True" : "False";
+    condition.status = !condition_value.status ? api::kUnknown : *condition_value.status ? "True" : "False";
     condition.reason = condition_value.reason;
     condition.message = condition_value.message;
     condition.observed_generation = s.cluster->meta.generation;
@@ -413,21 +288,26 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   set("Degraded", degraded);
   status.replicas = static_cast<int32_t>(
       std::ranges::count_if(s.brokers(), [](const PodState& pod) { return !pod.name.empty(); }));
-  status.ready_replicas = ReadyPods(s);
+  status.ready_replicas = s.ready_brokers();
   status.brokers_summary = fmt::format("{}/{}", status.ready_replicas, s.cluster->spec.brokers);
   // The selector matches only brokers, because a HorizontalPodAutoscaler scales by their load.
   const resources::Options any_options;  // The labels do not depend on the options.
   status.selector = resources::SelectorText({s.cluster->meta, s.cluster->spec, any_options});
-  // Keep the last known value while the cluster is unreachable.
-  status.cluster_id = s.observe_status.ok() ? s.summary.cluster_id : s.cluster->status.cluster_id;
-  if (s.observe_status.ok()) {
-    status.offline_partitions = s.summary.offline_partitions;
-    status.under_replicated_partitions = s.summary.under_replicated_partitions;
+  if (const ClusterSummary* summary = diagnosis.summary.get()) {
+    status.cluster_id = s.topology.cluster_id;
+    for (const QuorumVoter& voter : s.topology.quorum.voters)
+      status.last_known_voters.push_back(voter.id.value());
+    std::ranges::sort(status.last_known_voters);
+    status.offline_partitions = api::Observed(summary->offline_partitions);
+    status.under_replicated_partitions = api::Observed(summary->under_replicated_partitions);
+    status.fault_tolerance = FindTopicsAtRisk(s.topology);
+  } else {
+    // Only the identity of the cluster outlives an observation. Its health does not.
+    status.cluster_id = s.cluster->status.cluster_id;
+    status.last_known_voters = s.cluster->status.last_known_voters;
   }
-  status.fault_tolerance =
-      s.observe_status.ok() ? FindTopicsAtRisk(s.topology) : s.cluster->status.fault_tolerance;
-  if (s.observe_status.ok()) set("FaultTolerant", FaultTolerant(status.fault_tolerance));
-  status.brokers = BrokersOf(s);
+  set("FaultTolerant", FaultTolerant(s, status.fault_tolerance));
+  status.brokers = BrokersOf(s, diagnosis.summary.get());
   status.controllers = ControllersOf(s);
   status.listeners = s.listeners;
   status.balance = s.balance;

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -24,6 +25,13 @@ inline constexpr std::string_view kReasonStepFailed = "StepFailed";
 inline constexpr std::string_view kReasonStatusRefused = "StatusRefused";  // This is only used for an event.
 inline constexpr std::string_view kReasonUnreachable = "BrokerUnreachable";
 inline constexpr std::string_view kReasonNoBrokerReady = "NoBrokerReady";
+inline constexpr std::string_view kReasonNoQuorum = "NoQuorum";
+inline constexpr std::string_view kReasonNodeDown = "NodeDown";
+inline constexpr std::string_view kReasonOutOfMemory = "OutOfMemory";
+inline constexpr std::string_view kReasonStartOverdue = "StartOverdue";
+inline constexpr std::string_view kReasonNotObserved = "NotObserved";
+inline constexpr std::string_view kReasonWritesInterrupted = "WritesInterrupted";
+inline constexpr std::string_view kReasonBelowMinInSync = "BelowMinInSyncReplicas";
 inline constexpr std::string_view kReasonOffline = "PartitionsOffline";
 inline constexpr std::string_view kReasonUnderReplicated = "PartitionsUnderReplicated";
 inline constexpr std::string_view kReasonCatchingUp = "ReplicasCatchingUp";
@@ -35,6 +43,9 @@ inline constexpr std::string_view kReasonHealthy = "Healthy";
 
 // Returns the reason of the Degraded condition, or "" if the Cluster is not degraded.
 std::string_view DegradedReason(const api::ClusterStatus& status);
+// Returns a message for the Topics and Users of a Cluster that is stopped, or that is degraded and cannot be
+// observed. Otherwise returns "".
+std::string OutageMessage(const api::ClusterStatus& status);
 // Returns the number of steps that should complete soon. It excludes long waits and blocked background steps,
 // such as those that need approval. Other blocked steps are counted.
 int64_t CountDue(const std::vector<PlannedStep>& steps);
@@ -50,6 +61,8 @@ bool IsStarting(const api::ClusterStatus& status);
 // time.
 bool HasTransientProblem(const ClusterObservation& observation, int64_t now_ms);
 inline constexpr int64_t kTransientProblemGraceMs = 10'000;
+// A start or a restart excuses a node that is not ready for at most this time.
+inline constexpr int64_t kMaxStartMs = 300'000;
 
 // Returns the status for the wall clock time `now_ms`. docs/reference/conditions.md explains the conditions.
 // The fields of `observation` that depend on history must be set (see StatusReporter::Report()). status.plan

@@ -23,8 +23,8 @@ class ClusterStatusTest : public testing::Test {
   ClusterStatusTest() {
     observation_.cluster = &cluster_;
     observation_.pods = NodePods(cluster_, ConvergedObjects(cluster_));
-    observation_.summary.cluster_id = "id";
-    observation_.summary.brokers.emplace_back();
+    observation_.topology.cluster_id = "id";
+    observation_.topology.brokers.push_back({.id = NodeId(0)});
     observation_.observe_status = OkStatus();
   }
   ClusterResource cluster_ = TestCluster();
@@ -38,7 +38,6 @@ TEST_F(ClusterStatusTest, ReportsHealthyCluster) {
 
 TEST_F(ClusterStatusTest, NamesTheBrokersForWhichOfflinePartitionsWait) {
   cluster_.status.cluster_id = "id";
-  observation_.summary.offline_partitions = 1;
   observation_.topology.topics.emplace_back().name = "orders";
   observation_.topology.partitions.emplace_back().replicas = {NodeId(0), NodeId(2)};
   EXPECT_THAT(StatusOf(observation_, 1000).conditions,
@@ -58,7 +57,7 @@ TEST_F(ClusterStatusTest, PendingStepsAreShownAndDelayReady) {
   observation_.starting = true;
   observation_.observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
   EXPECT_EQ(Conditions(observation_),
-            "Creating\nReady=False Starting\nProgressing=True StepsPending\nDegraded=False Healthy\n");
+            "Creating\nReady=False Starting\nProgressing=True StepsPending\nDegraded=Unknown NotObserved\n");
   const api::ClusterStatus status = StatusOf(observation_, 1000);
   ASSERT_EQ(status.plan.size(), 8U);
   EXPECT_EQ(status.plan[7].object, "Pod/quickstart-broker-0");
@@ -67,7 +66,7 @@ TEST_F(ClusterStatusTest, PendingStepsAreShownAndDelayReady) {
 TEST_F(ClusterStatusTest, UnresponsiveBrokerInReadyPodDegradesCluster) {
   observation_.observe_status = MakeStatus(StatusCode::kDeadlineExceeded, "no answer in 2 s");
   EXPECT_EQ(Conditions(observation_),
-            "Degraded\nReady=False BrokerUnreachable\nProgressing=False AsAsked\nDegraded=True "
+            "Degraded\nReady=False BrokerUnreachable\nProgressing=Unknown NotObserved\nDegraded=True "
             "BrokerUnreachable\n");
 }
 
@@ -77,7 +76,7 @@ TEST_F(ClusterStatusTest, LaggingReplicasDegradeUnlessBrokerJustStarted) {
   PartitionInfo& partition = observation_.topology.partitions.emplace_back();
   partition.replicas = {observation_.pods[0].id, NodeId(7)};
   partition.in_sync = {NodeId(7)};
-  observation_.summary.under_replicated_partitions = 1;
+  partition.leader = NodeId(7);
   observation_.pods[0].started_ms = 500;
   EXPECT_EQ(
       Conditions(observation_),
@@ -101,6 +100,20 @@ TEST_F(ClusterStatusTest, ReportsCauseOfFailingPod) {
             "BrokerCrashLooping\n");
 }
 
+TEST_F(ClusterStatusTest, NamesTheMemoryLimitWhileAKilledContainerRunsAgain) {
+  cluster_ = TestCluster(R"({"resources":{"limits":{"memory":"256Mi"}}})");
+  LiveObjects live = ConvergedObjects(cluster_);
+  Store(live, k8s::kPods, *live["pods"].begin()->second->body,
+        k8s::ReadJson(R"({"status":{"conditions":[{"type":"Ready","status":"True"}],
+          "containerStatuses":[{"name":"broker","restartCount":1,"state":{"running":{}},
+            "lastState":{"terminated":{"reason":"OOMKilled","finishedAt":"1970-01-01T00:00:01Z"}}}]}})"));
+  observation_.pods = NodePods(cluster_, live);
+  const api::ClusterStatus status = StatusOf(observation_, 60'000);
+  EXPECT_EQ(DegradedReason(status), "OutOfMemory");
+  EXPECT_THAT(api::FindCondition(status.conditions, "Degraded")->message, testing::HasSubstr("256Mi"));
+  EXPECT_EQ(StatusOf(observation_, 700'000).phase, "Ready");
+}
+
 TEST_F(ClusterStatusTest, BlockedBackgroundStepDoesNotDegrade) {
   PlannedStep step;
   step.background = true;
@@ -117,8 +130,8 @@ TEST_F(ClusterStatusTest, BlockedBackgroundStepDoesNotDegrade) {
 
 TEST_F(ClusterStatusTest, HibernatingClusterIsNotDegraded) {
   cluster_.status.cluster_id = "id";
-  observation_.summary.offline_partitions = 2;
-  observation_.summary.under_replicated_partitions = 4;
+  observation_.topology.topics.emplace_back();
+  observation_.topology.partitions.emplace_back().replicas = {NodeId(0)};
   observation_.pods[0].ready = false;
   EXPECT_THAT(Conditions(observation_), testing::HasSubstr("Degraded=True PartitionsOffline"));
   cluster_.spec.hibernated = true;

@@ -50,7 +50,7 @@ api::FaultToleranceStatus FindTopicsAtRisk(const Topology& topology) {
     if (std::string risk = RiskOf(topology, partition); !risk.empty()) risks.emplace(topic, std::move(risk));
   }
   api::FaultToleranceStatus status;
-  status.topics_at_risk = std::ssize(risks);
+  status.topics_at_risk = api::Observed<int64_t>(std::ssize(risks));
   for (auto& [topic, risk] : risks) {
     if (status.topics.size() == api::kMaxListedTopicsAtRisk) break;
     status.topics.push_back({std::string(topic), std::move(risk)});

@@ -22,7 +22,7 @@ TEST(FaultToleranceTest, ReportsEachKindOfRisk) {
   topology->partitions[1].adding = {NodeId(1), NodeId(2)};
   topology->topics[2].min_in_sync_replicas = 2;
   const api::FaultToleranceStatus status = FindTopicsAtRisk(*topology);
-  ASSERT_EQ(status.topics_at_risk, 3);
+  ASSERT_EQ(status.topics_at_risk, api::Observed<int64_t>(3));
   EXPECT_EQ(status.topics[0].message, "Partition 0 has 1 of its 3 replicas in sync.");
   EXPECT_EQ(status.topics[1].message, "Partition 0 has only one replica.");
   EXPECT_THAT(status.topics[2].message, HasSubstr("min.insync.replicas=2 requires all of them"));
@@ -32,16 +32,16 @@ TEST(FaultToleranceTest, ASecondFailureWouldStopProducers) {
   TestTopology topology({0, 1, 2});
   topology.Topic("orders", {{0, 1, 2}});
   topology->topics[0].min_in_sync_replicas = 2;
-  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, 0);
+  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, api::Observed<int64_t>(0));
   topology->partitions[0].in_sync.pop_back();
-  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, 1);
+  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, api::Observed<int64_t>(1));
 }
 
 TEST(FaultToleranceTest, ReplicasDoNotHelpWithoutAQuorum) {
   TestTopology topology({0, 1}, /*voters=*/{0});
   topology.Topic("on-voter", {{0, 1}}).Topic("on-observer", {{1, 0}});
   const api::FaultToleranceStatus status = FindTopicsAtRisk(*topology);
-  ASSERT_EQ(status.topics_at_risk, 1);
+  ASSERT_EQ(status.topics_at_risk, api::Observed<int64_t>(1));
   EXPECT_EQ(status.topics[0].name, "on-voter");
 }
 
@@ -50,10 +50,10 @@ TEST(FaultToleranceTest, ALaggingVoterDoesNotCount) {
   topology.Topic("on-voter", {{0, 1, 3}})
       .Topic("on-lagging-voter", {{2, 1, 3}})
       .Topic("on-observer", {{3, 0, 1}});
-  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, 0);
+  EXPECT_EQ(FindTopicsAtRisk(*topology).topics_at_risk, api::Observed<int64_t>(0));
   topology->quorum.voters[2].ms_since_caught_up = 60'000;
   const api::FaultToleranceStatus status = FindTopicsAtRisk(*topology);
-  ASSERT_EQ(status.topics_at_risk, 1);
+  ASSERT_EQ(status.topics_at_risk, api::Observed<int64_t>(1));
   EXPECT_EQ(status.topics[0].name, "on-voter");
 }
 
@@ -61,7 +61,7 @@ TEST(FaultToleranceTest, CountsAllTopicsButListsFew) {
   TestTopology topology({0});
   for (int i = 0; i < 80; ++i) topology.Topic("topic-" + std::to_string(i), {{0}, {0}});
   const api::FaultToleranceStatus status = FindTopicsAtRisk(*topology);
-  EXPECT_EQ(status.topics_at_risk, 80);
+  EXPECT_EQ(status.topics_at_risk, api::Observed<int64_t>(80));
   EXPECT_EQ(status.topics.size(), api::kMaxListedTopicsAtRisk);
 }
 

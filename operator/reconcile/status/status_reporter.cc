@@ -5,12 +5,32 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "operator/reconcile/status/cluster_summary.h"
 #include "operator/reconcile/status/config_warnings.h"
 #include "operator/reconcile/status/kstatus_conditions.h"
 #include "operator/reconcile/status/maintenance_report.h"
 #include "operator/reconcile/status/progress.h"
 
 namespace dohle::reconcile {
+namespace {
+
+// Returns the nodes that have not been ready for kMaxStartMs, and updates `since_ms`. The time of a Pod's
+// condition survives a restart of the operator, and `since_ms` survives the replacement of the Pod.
+std::vector<NodeId> FindOverdueNodes(const std::vector<PodState>& pods, int64_t now_ms,
+                                     std::map<NodeId, int64_t>* since_ms) {
+  std::map<NodeId, int64_t> before = std::exchange(*since_ms, {});
+  std::vector<NodeId> overdue;
+  for (const PodState& pod : pods) {
+    if (pod.ready) continue;
+    const int64_t reported = pod.ready_since_ms > 0 && !pod.deleting ? pod.ready_since_ms : now_ms;
+    const int64_t since = before.try_emplace(pod.id, reported).first->second;
+    since_ms->emplace(pod.id, since);
+    if (now_ms - since >= kMaxStartMs) overdue.push_back(pod.id);
+  }
+  return overdue;
+}
+
+}  // namespace
 
 api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, ClusterObservation* observed) {
   const ClusterResource& cluster = *observed->cluster;
@@ -25,6 +45,7 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
   observed->was_ready = ready != nullptr && ready->status == "True";
   observed->starting = IsStarting(status);
+  observed->overdue = FindOverdueNodes(observed->pods, clock_.WallTimeMs(), &history.not_ready_since_ms);
 
   const int64_t now_ms = clock_.Now().nanoseconds() / 1'000'000;
   observed->operation = CurrentOperation(*observed);
@@ -48,6 +69,9 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
 
   const api::ClusterStatus previous = std::exchange(status, StatusOf(*observed, clock_.WallTimeMs()));
   status.progress = NextProgress(*observed, previous.progress);
+  history.unwritable_topics.clear();
+  if (observed->observe_status.ok() && !DegradedReason(status).empty())
+    history.unwritable_topics = FindUnwritableTopics(observed->topology);
   SetKstatusConditions(clock_.WallTimeMs(), &status);
   EmitConfigWarnings(cluster, previous.conditions, status.conditions, &events_);
   EmitMaintenanceEvents(cluster, previous, status, &events_);
@@ -76,6 +100,12 @@ void StatusReporter::StepDone(const ClusterResource& cluster, const PlannedStep&
 WorkProgress StatusReporter::ProgressOf(const k8s::ObjectName& cluster) const {
   const auto found = histories_.find(cluster);
   return found == histories_.end() ? WorkProgress() : found->second.work.progress();
+}
+
+std::map<std::string, std::string> StatusReporter::UnwritableTopics(const k8s::ObjectName& cluster) const {
+  const auto found = histories_.find(cluster);
+  if (found == histories_.end()) return {};
+  return found->second.unwritable_topics;
 }
 
 void StatusReporter::Forget(const k8s::ObjectName& cluster) {

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <string>
 
 #include "lib/env/clock.h"
 #include "operator/reconcile/common/event_sink.h"
@@ -24,7 +25,7 @@ class StatusReporter {
   // Returns the status for `observed`, and emits the events for what has changed. The caller stores the
   // status. `observed_at` is the time at which the observation began. The grace period of a new transient
   // problem starts at that time. Fills in the fields of `observed` that depend on history: `operation`,
-  // `starting`, `was_ready` and `in_grace_period`.
+  // `starting`, `was_ready`, `overdue` and `in_grace_period`.
   api::ClusterStatus Report(env::MonotonicTime observed_at, ClusterObservation* observed);
 
   // Logs that `step` has been carried out, and emits an event if the step is not routine.
@@ -37,6 +38,8 @@ class StatusReporter {
   const std::map<k8s::ObjectName, api::ClusterStatus>& statuses() const { return statuses_; }
   // Returns the progress of the work on a Cluster, which is idle if nothing has been reported for it.
   WorkProgress ProgressOf(const k8s::ObjectName& cluster) const;
+  // Returns the result of FindUnwritableTopics() if the Cluster is degraded, and otherwise no topics.
+  std::map<std::string, std::string> UnwritableTopics(const k8s::ObjectName& cluster) const;
 
  private:
   struct History {
@@ -45,6 +48,8 @@ class StatusReporter {
     WorkTracker work;
     ClusterEventFilter event_filter;
     std::optional<env::MonotonicTime> transient_problem_since;
+    std::map<NodeId, int64_t> not_ready_since_ms;  // These are wall-clock times.
+    std::map<std::string, std::string> unwritable_topics;
   };
 
   EventSink& events_;

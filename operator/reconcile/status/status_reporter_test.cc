@@ -3,8 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/kafka/testing/test_topology.h"
-#include "operator/reconcile/status/cluster_summary.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -35,13 +35,19 @@ class StatusReporterTest : public ::testing::Test, public EventSink, public env:
   std::string ReportAfter(int64_t seconds) {
     now_ms_ += seconds * 1000;
     observed_.topology = *topology_;
-    observed_.summary = Summarize(observed_.topology);
     status_ = reporter_.Report(Now(), &observed_);
     return fmt::format("{} Ready={} Degraded={}", status_.phase, Condition("Ready").status,
                        Condition("Degraded").status);
   }
   const api::Condition& Condition(std::string_view type) const {
     return *api::FindCondition(status_.conditions, type);
+  }
+  // Reports a healthy Cluster, and then takes away brokers 0 to 2.
+  void LoseQuorum() {
+    ReportAfter(1);
+    cluster_.status = status_;
+    for (size_t i = 0; i < 3; ++i) observed_.pods[i].ready = false;
+    observed_.observe_status = MakeStatus(StatusCode::kDeadlineExceeded, "timed out");
   }
 
   int64_t now_ms_ = 1'000'000;
@@ -103,11 +109,88 @@ TEST_F(StatusReporterTest, ABriefFailureIsNotReportedButALastingOneIs) {
   ReportAfter(1);
   cluster_.status = status_;
   observed_.observe_status = MakeStatus(StatusCode::kUnavailable, "no active controller");
-  EXPECT_EQ(ReportAfter(1), "Updating Ready=True Degraded=False");
+  EXPECT_EQ(ReportAfter(1), "Updating Ready=True Degraded=Unknown");
   EXPECT_EQ(ReportAfter(10), "Degraded Ready=False Degraded=True");
   observed_.observe_status = OkStatus();
   EXPECT_EQ(ReportAfter(1), "Ready Ready=True Degraded=False");
   EXPECT_THAT(events_, ::testing::ElementsAre("Warning BrokerUnreachable", "AllBrokersReady"));
+}
+
+TEST_F(StatusReporterTest, ALostQuorumIsNamedAndMakesAllFiguresUnknown) {
+  LoseQuorum();
+  EXPECT_EQ(ReportAfter(1), "Updating Ready=False Degraded=Unknown");
+  EXPECT_EQ(OutageMessage(status_), "");
+  cluster_.spec.paused = true;
+  EXPECT_EQ(ReportAfter(10), "Degraded Ready=False Degraded=True");
+  EXPECT_EQ(Condition("Degraded").reason, "NoQuorum");
+  EXPECT_THAT(Condition("Degraded").message, ::testing::HasSubstr("broker 0, broker 1 and broker 2 are not"));
+  EXPECT_EQ(Condition("FaultTolerant").status, "Unknown");
+  EXPECT_FALSE(status_.offline_partitions.known() || status_.brokers[4].leaders.known());
+  EXPECT_NE(OutageMessage(status_), "");
+}
+
+TEST_F(StatusReporterTest, AQuorumCanBeLostWhileAllPodsAreReady) {
+  ReportAfter(1);
+  observed_.observe_status = MakeStatus(StatusCode::kUnavailable, "{}", kNoQuorumLeader);
+  ReportAfter(1);
+  ReportAfter(10);
+  EXPECT_EQ(Condition("Ready").reason, "NoQuorum");
+}
+
+TEST_F(StatusReporterTest, CausesOutrankTheirSymptoms) {
+  LoseQuorum();
+  observed_.pods[0].problem_reason = "Unschedulable";
+  observed_.pods[1].node = "n2";
+  observed_.pods[1].kubelet_silent = true;
+  observed_.steps.emplace_back().description = {"RestartBroker", "Pod/p", "a change", "no broker answers"};
+  ReportAfter(1);
+  ReportAfter(10);
+  EXPECT_EQ(Condition("Degraded").reason, "NodeDown");
+  EXPECT_THAT(Condition("Degraded").message,
+              ::testing::ContainsRegex("Node n2 is down.*quorum has no leader"));
+  for (const char* reason : {"StorageClassNotFound", "QuorumLost", "ForeignVolume"}) {
+    observed_.steps.push_back({.description = {"A", "B", "c", "d"}, .degraded_reason = reason});
+    ReportAfter(1);
+    EXPECT_EQ(Condition("Ready").reason, reason);
+    // The following reasons are reported for a Cluster that is being created.
+    cluster_.meta.uid = reason;
+    cluster_.status = {};
+  }
+}
+
+TEST_F(StatusReporterTest, AStartDoesNotLastForEver) {
+  observed_.pods[4].ready = false;
+  ReportAfter(1);
+  EXPECT_EQ(ReportAfter(299), "Creating Ready=False Degraded=False");
+  ReportAfter(1);
+  EXPECT_EQ(Condition("Degraded").reason, "StartOverdue");
+}
+
+TEST_F(StatusReporterTest, IsNotReadyBelowMinInSyncReplicas) {
+  topology_->topics[0].min_in_sync_replicas = 4;
+  EXPECT_EQ(ReportAfter(1), "Ready Ready=True Degraded=False") << "all three replicas are in sync";
+  cluster_.status = status_;
+  topology_->partitions[1].in_sync.pop_back();
+  EXPECT_EQ(ReportAfter(1), "Updating Ready=False Degraded=Unknown");
+  ReportAfter(10);
+  EXPECT_EQ(Condition("Degraded").reason, "BelowMinInSyncReplicas");
+  EXPECT_TRUE(reporter_.UnwritableTopics(cluster_.meta.name).contains("orders"));
+}
+
+TEST_F(StatusReporterTest, IsNotReadyWhenALeaderHasOnlyItsReserveLeft) {
+  topology_.Broker(0).log_dirs = {{.path = "/data", .total_bytes = 1000 << 20, .free_bytes = 52 << 20}};
+  EXPECT_EQ(ReportAfter(1), "Ready Ready=True Degraded=False");
+  EXPECT_TRUE(status_.brokers[0].bytes.known() && !status_.brokers[1].bytes.known());
+  topology_.Broker(0).log_dirs[0].free_bytes = (50 << 20) + 100;
+  EXPECT_EQ(ReportAfter(1), "Degraded Ready=False Degraded=True");
+  EXPECT_EQ(Condition("Ready").reason, "VolumeFull");
+}
+
+TEST_F(StatusReporterTest, IsNotReadyWhenALeaderStaysSilent) {
+  ReportAfter(1);
+  topology_.Broker(0).silent = true;
+  ReportAfter(1);
+  EXPECT_EQ(ReportAfter(10), "Degraded Ready=False Degraded=True");
 }
 
 TEST_F(StatusReporterTest, AnOfflinePartitionIsReportedAtOnce) {

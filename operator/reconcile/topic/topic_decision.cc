@@ -1,5 +1,6 @@
 #include "operator/reconcile/topic/topic_decision.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "operator/reconcile/topic/topic_status.h"
@@ -29,6 +30,33 @@ void ReportNotReady(TopicDecision& decision, const TopicInput& input, const Obse
                     std::string_view cause, std::string message) {
   if (ReadyReason(*input.status) != cause) decision.events.push_back({true, std::string(cause), message});
   SetReady(decision, input, observed, false, cause, std::move(message));
+}
+
+void WithdrawUnsupportedClaims(TopicDecision& decision, const TopicInput& input,
+                               const ObservedCluster& observed) {
+  api::TopicStatus& status = decision.status;
+  const auto ready = std::ranges::find(status.conditions, "Ready", &api::Condition::type);
+  if (ready == status.conditions.end()) return;
+  const KafkaCluster& cluster = observed.cluster;
+  const auto unwritable = cluster.unwritable_topics.find(input.resource->KafkaName());
+  if (!observed.available() && !IsReady(status)) {
+    status.bytes = {};
+    status.bytes_in_per_second = status.bytes_out_per_second = status.records_in_per_second = {};
+    status.largest_lag.reset();
+    if (!cluster.outage || status.topic_id.empty() || ready->reason != topic_reason::kClusterNotReady) return;
+    ready->status = api::kUnknown;
+    ready->message = cluster.message;
+  } else if (IsReady(status) && unwritable != cluster.unwritable_topics.end()) {
+    ready->status = "False";
+    // The other reasons stay, because they record a change of the replicas for the next pass.
+    if (ready->reason == topic_reason::kReady) ready->reason = topic_reason::kUnwritable;
+    ready->message = unwritable->second + " The status of " + cluster.name + " names the next step.";
+  } else {
+    return;
+  }
+  const api::Condition* before = api::FindCondition(input.status->conditions, "Ready");
+  const bool unchanged = before != nullptr && before->status == ready->status;
+  ready->last_transition_time_ms = unchanged ? before->last_transition_time_ms : observed.now_ms;
 }
 
 void DropFinalizer(TopicDecision& decision, const TopicInput& input) {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -33,6 +34,7 @@ inline constexpr std::string_view kInvalidSpec = "InvalidSpec";
 inline constexpr std::string_view kClusterNotFound = "ClusterNotFound";
 inline constexpr std::string_view kClusterNotReady = "ClusterNotReady";
 inline constexpr std::string_view kBrokerUnreachable = "BrokerUnreachable";
+inline constexpr std::string_view kUnwritable = "PartitionsUnwritable";
 inline constexpr std::string_view kNotAllowed = "BootstrapServersNotAllowed";
 inline constexpr std::string_view kNoCredentials = "CredentialsUnavailable";
 inline constexpr std::string_view kResourceConflict = "ResourceConflict";
@@ -57,6 +59,10 @@ struct KafkaCluster {
   std::optional<int32_t> max_moves_in_flight;
   // The credentials for `bootstrap`, or null for plaintext.
   std::shared_ptr<const ClientSecurity> security;
+  // True if the state is kNotReady for longer than a restart, so that the state of the topics is unknown.
+  bool outage = false;
+  // Maps each topic that has refused writes for some seconds to a sentence with the cause. Empty if `external`.
+  std::map<std::string, std::string> unwritable_topics;
 };
 
 struct ObservedTopic {
@@ -86,8 +92,8 @@ struct ObservedCluster {
 
 // The measurements of a topic that appear in its status.
 struct TopicMetrics {
-  int64_t bytes = 0;
-  double bytes_in_per_second = 0, bytes_out_per_second = 0, records_in_per_second = 0;
+  api::Observed<int64_t> bytes;
+  api::Observed<double> bytes_in_per_second, bytes_out_per_second, records_in_per_second;
   std::optional<api::TopicLag> largest_lag;
 };
 
@@ -146,6 +152,10 @@ void SetReady(TopicDecision& decision, const TopicInput& input, const ObservedCl
 // Sets Ready to False, and emits a warning if the reason is new.
 void ReportNotReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
                     std::string_view cause, std::string message);
+// Withdraws the claims of `decision.status` that the observation does not support. The measurements of a topic
+// that cannot be observed become unknown, and a topic that refuses writes is not Ready.
+void WithdrawUnsupportedClaims(TopicDecision& decision, const TopicInput& input,
+                               const ObservedCluster& observed);
 // Makes `decision` remove the finalizer if the Topic has it.
 void DropFinalizer(TopicDecision& decision, const TopicInput& input);
 

@@ -323,8 +323,8 @@ void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, cons
       return ReportNotReady(decision, input, observed, reason::kClusterNotFound,
                             fmt::format("{} is being deleted.", cluster.name));
     case KafkaCluster::State::kNotReady:
-      // The Cluster reports its own state, so its Topics emit no event and a settled Topic stays Ready.
-      if (WasSettled(input)) return;
+      // The Cluster reports its own state, so its Topics emit no event. A restart leaves them Ready.
+      if (WasSettled(input) && !cluster.outage) return;
       return SetReady(decision, input, observed, false, reason::kClusterNotReady,
                       cluster.message.empty()
                           ? fmt::format("{} is not ready yet.", cluster.name)
@@ -384,6 +384,7 @@ TopicDecision DecideTopic(const TopicInput& input, const ObservedCluster& observ
     DecideExisting(decision, input, observed);
   }
   RecordDeletionPolicy(input.resource->spec, decision.status);
+  WithdrawUnsupportedClaims(decision, input, observed);
   CheckDecision(decision, input, observed);
   return decision;
 }

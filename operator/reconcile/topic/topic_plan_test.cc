@@ -264,12 +264,12 @@ TEST(TopicPlanTest, MatchesGoldenFile) { CheckPlanCases(DOHLE_TESTDATA "/topic_p
 
 TEST(TopicPlanTest, IgnoresSmallChangesOfMeasurements) {
   api::TopicStatus a, b;
-  a.bytes = 1000;
-  b.bytes = 1050;
+  a.bytes = api::Observed<int64_t>(1000);
+  b.bytes = api::Observed<int64_t>(1050);
   EXPECT_TRUE(SameStatus(a, b));
-  b.bytes = 1200;
+  b.bytes = api::Observed<int64_t>(1200);
   EXPECT_FALSE(SameStatus(a, b));
-  b.bytes = 1000;
+  b.bytes = api::Observed<int64_t>(1000);
   b.largest_lag = {"g", 5, 1.0};
   EXPECT_FALSE(SameStatus(a, b));
   a.largest_lag = {"g", 9000, 100.0};
@@ -278,7 +278,7 @@ TEST(TopicPlanTest, IgnoresSmallChangesOfMeasurements) {
   b.largest_lag->records = 9001;
   EXPECT_FALSE(SameStatus(a, b)) << "the lag in records is exact";
   b = a;
-  a.records_in_per_second = 0.5;
+  a.records_in_per_second = api::Observed(0.5);
   EXPECT_FALSE(SameStatus(a, b)) << "a rate returns to zero";
 }
 

@@ -22,7 +22,7 @@ KafkaAddress AddressOfCluster(const KafkaCluster& cluster) { return {cluster.boo
 // Returns the fields of `cluster` whose change can affect Topics that are settled.
 auto FieldsThatAffectTopics(const KafkaCluster& cluster) {
   return std::tuple(cluster.state, AddressOfCluster(cluster), cluster.brokers, cluster.ready_brokers,
-                    cluster.default_replicas);
+                    cluster.default_replicas, cluster.outage, cluster.unwritable_topics);
 }
 
 bool HasNoWork(const TopicChange& change) {

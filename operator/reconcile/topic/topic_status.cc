@@ -13,6 +13,12 @@ bool DiffersByOverTenPercent(double a, double b) {
   return std::abs(a - b) > 0.1 * std::max(std::abs(a), std::abs(b)) && std::abs(a - b) > 1;
 }
 
+template <typename T>
+bool DiffersByOverTenPercent(const api::Observed<T>& a, const api::Observed<T>& b) {
+  if (!a.known() || !b.known()) return a.known() != b.known();
+  return DiffersByOverTenPercent(static_cast<double>(*a.get()), static_cast<double>(*b.get()));
+}
+
 }  // namespace
 
 bool IsReady(const api::TopicStatus& status) {
@@ -54,7 +60,7 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
       a.kept_config != b.kept_config) {
     return false;
   }
-  if (DiffersByOverTenPercent(static_cast<double>(a.bytes), static_cast<double>(b.bytes)) ||
+  if (DiffersByOverTenPercent(a.bytes, b.bytes) ||
       DiffersByOverTenPercent(a.bytes_in_per_second, b.bytes_in_per_second) ||
       DiffersByOverTenPercent(a.bytes_out_per_second, b.bytes_out_per_second) ||
       DiffersByOverTenPercent(a.records_in_per_second, b.records_in_per_second)) {

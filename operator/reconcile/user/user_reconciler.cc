@@ -24,6 +24,10 @@ constexpr size_t kMaxUsernamesInEvent = 10;
 // The limit for the status writes of one pass. Like kMaxUserSecretsPerPass, it keeps passes short.
 constexpr size_t kMaxUserStatusesPerPass = 200;
 
+UserProblem OutageProblem(const UserCluster& cluster) {
+  return {user_reason::kClusterNotReady, cluster.outage, /*unknown=*/true};
+}
+
 // Without internal TLS, nothing proves who listens at a Pod's address. If that address has passed to another
 // Cluster, a pass would revoke all Users of that Cluster and give this Cluster's Users access to it.
 env::Task<Status> CheckUserClusterId(kafka::client::ClusterClient* client, std::string expected) {
@@ -122,7 +126,12 @@ env::Task<runtime::Reconciled> UserReconciler::Converge(SecurityAdmin* admin, co
   for (const PrincipalChange& owner : plan.owners) {
     owner_uids_.push_back(owner.user->meta.uid);
     changed = changed || (owner.changes_kafka() && owner.failure.ok());
-    if (IsTransientKafkaFailure(owner.failure)) {
+    if (!cluster->outage.empty()) {
+      // A broker without a quorum still answers, but from stale metadata.
+      failure.Update(owner.failure);
+      if (auto unknown = tracker_.ProblemStatus(*owner.user, OutageProblem(*cluster), now_ms))
+        writes.emplace_back(owner.user, *std::move(unknown));
+    } else if (IsTransientKafkaFailure(owner.failure)) {
       failure.Update(owner.failure);
     } else if (auto status = tracker_.OwnerStatus(owner, *snapshot, now_ms)) {
       writes.emplace_back(owner.user, *std::move(status));
@@ -183,17 +192,18 @@ env::Task<void> UserReconciler::SyncSecret(PrincipalChange* owner, const UserClu
 
 env::Task<Status> UserReconciler::ReportOutage(const UserCluster* cluster, const std::vector<UserRef>* users,
                                                UserProblem problem) {
+  if (!cluster->outage.empty()) problem = OutageProblem(*cluster);
   StatusWrites writes;
   std::set<std::string_view> vanished(owner_uids_.begin(), owner_uids_.end());
   for (const UserRef& user : *users) {
     if (user->meta.deleting()) continue;
     vanished.erase(user->meta.uid);
-    // An outage invalidates no credentials, so it must not cause two writes for every User.
+    // A restart invalidates no credentials, so it must not cause two writes for every User.
     const api::UserStatus& present = tracker_.StatusOf(*user);
     const api::Condition* ready = api::FindCondition(present.conditions, "Ready");
     const bool is_current = ready != nullptr && present.observed_generation == user->meta.generation &&
                             ready->reason != user_reason::kClusterNotFound;
-    if (problem.reason == user_reason::kClusterNotReady && is_current) continue;
+    if (problem.reason == user_reason::kClusterNotReady && is_current && !problem.unknown) continue;
     const UserProblem own =
         user->errors.empty() ? problem : UserProblem{user_reason::kInvalidSpec, user->errors};
     if (auto status = tracker_.ProblemStatus(*user, own, env_.clock.WallTimeMs()))

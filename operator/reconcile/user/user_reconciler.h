@@ -31,6 +31,7 @@ struct UserCluster {
   std::optional<KafkaAddress> address;  // It is unset while no broker is ready.
   UserIssuer issuer;
   std::string cluster_id;  // Kafka's id of the cluster, or "" if the Cluster's status has none yet.
+  std::string outage;  // Explains why the Cluster cannot be observed, or is "". Its Users are then not Ready.
 };
 
 class UserReconciler {

@@ -39,6 +39,7 @@ StatusOr<UserResource> ReadUserResource(const k8s::Json& object);
 struct UserProblem {
   std::string_view reason;  // One of the constants below.
   std::string message;
+  bool unknown = false;  // True if the User may well work, so that its Ready condition is Unknown.
 };
 
 namespace user_reason {

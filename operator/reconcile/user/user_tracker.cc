@@ -158,11 +158,11 @@ std::optional<api::UserStatus> UserTracker::IfChanged(const UserResource& user, 
                                                       const std::optional<UserProblem>& problem,
                                                       int64_t now_ms) const {
   status.observed_generation = user.meta.generation;
-  api::SetCondition(
-      status.conditions,
-      {"Ready", problem ? "False" : "True", std::string(problem ? problem->reason : user_reason::kReady),
-       problem ? problem->message : "", user.meta.generation},
-      now_ms);
+  api::SetCondition(status.conditions,
+                    {"Ready", problem ? (problem->unknown ? "Unknown" : "False") : "True",
+                     std::string(problem ? problem->reason : user_reason::kReady),
+                     problem ? problem->message : "", user.meta.generation},
+                    now_ms);
   if (ComparedStatusFields(status) == ComparedStatusFields(StatusOf(user))) return std::nullopt;
   return status;
 }

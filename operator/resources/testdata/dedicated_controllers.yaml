@@ -253,7 +253,7 @@ spec:
     matchLabels:
       app.kubernetes.io/component: controller
       dohle.dev/cluster: demo
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  unhealthyPodEvictionPolicy: IfHealthyBudget
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

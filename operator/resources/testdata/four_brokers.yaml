@@ -364,7 +364,7 @@ spec:
     matchLabels:
       app.kubernetes.io/component: broker
       dohle.dev/cluster: demo
-  unhealthyPodEvictionPolicy: AlwaysAllow
+  unhealthyPodEvictionPolicy: IfHealthyBudget
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -139,6 +139,11 @@ UNDER_MIN_ISR = "kafka_server_replicamanager_underminisrpartitioncount"
 IN_CLUSTER = '{namespace="a", dohle_cluster="b"}'
 
 
+def series_of(name):
+    """Returns the series of a metric, or of the Cluster's condition if `name` is capitalised."""
+    return f'dohle_cluster_condition{IN_CLUSTER[:-1]}, condition="{name}"}}' if name.istitle() else name + IN_CLUSTER
+
+
 def check_overview_query(query, series, samples, directory):
     """Checks with promtool that `query` returns `samples` after two minutes. `series` maps series to their values."""
     expected = {"expr": boards.expand(query, boards.load("cluster-overview"), {"namespace": "a", "cluster": "b"}), "eval_time": "2m",
@@ -159,6 +164,11 @@ def check_overview_query(query, series, samples, directory):
     ("Critical", {OFFLINE: "1x8"}),
     ("Critical", {UNDER_MIN_ISR: "1x8"}),
     ("Critical", {"up": "0x8"}),
+    ("Critical", {"dohle_log_dir_available_bytes": "0x8"}),
+    ("Critical", {"Ready": "0x8", "Degraded": "1x8"}),
+    ("Healthy", {"Ready": "1x8", "Degraded": "0x8"}),
+    (None, {"Ready": "1x8", "Degraded": "-1x8"}),
+    (None, {"Ready": "0x8", "Degraded": "0x8"}),
     (None, {CONTROLLERS: None, OFFLINE: None}),
     (None, {UNDER_REPLICATED: None, UNDER_MIN_ISR: None}),
     (None, {"kafka_brokers": "3x8"}),
@@ -168,8 +178,15 @@ def test_health(state, changes, tmp_path):
     """promtool evaluates the overview's verdict after two minutes in which some metrics differ from a healthy cluster."""
     query, words = boards.health()
     values = {"up": "1x8", "kafka_brokers": "1x8", CONTROLLERS: "1x8", OFFLINE: "0x8", UNDER_REPLICATED: "0x8", UNDER_MIN_ISR: "0x8", **changes}
-    series = {name + IN_CLUSTER: samples for name, samples in values.items() if samples}
+    series = {series_of(name): samples for name, samples in values.items() if samples}
     check_overview_query(query, series, [("{}", value) for value, word in words.items() if word == state], tmp_path)
+
+
+@pytest.mark.parametrize("title", ["Offline partitions", "Under-replicated"])
+@pytest.mark.parametrize("controllers, samples", [("1x8", [("{}", 0)]), ("0x8", [])])
+def test_zero_needs_an_active_controller(title, controllers, samples, tmp_path):
+    series = {series_of(CONTROLLERS): controllers, series_of(OFFLINE): "0x8", series_of(UNDER_REPLICATED): "0x8"}
+    check_overview_query(boards.query("cluster-overview", title), series, samples, tmp_path)
 
 
 RECORDED = "dohle_broker:start_time_seconds:max" + IN_CLUSTER
@@ -191,7 +208,7 @@ def test_missing_data_is_not_good_news(name):
         defaults = panel["fieldConfig"]["defaults"]
         texts = [mapping["options"]["result"]["text"] for mapping in defaults.get("mappings", []) if mapping["type"] == "special"]
         for text in [*texts, defaults.get("noValue", "No data")]:
-            check(text in ("No data", "Off or no data", "No operator", "–"), f"{panel['title']} shows '{text}' if its metrics are missing")
+            check(text in ("Unknown", "No data", "Off or no data", "No operator", "–"), f"{panel['title']} shows '{text}' if its metrics are missing")
 
 
 @each_dashboard

@@ -1,0 +1,370 @@
+#include "operator/reconcile/status/diagnosis.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "absl/container/flat_hash_set.h"
+#include "lib/base/byte_size_text.h"
+#include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/kafka/kafka_control.h"
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/status/cluster_status.h"
+#include "operator/reconcile/status/security_status.h"
+#include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// The reasons of blocked steps that explain why Pods do not start or form no quorum, in the order of their rank.
+constexpr std::string_view kRootCauseSteps[] = {"ForeignVolume", "QuorumLost", "StorageClassNotFound"};
+// A kill is reported for this long after the container has recovered. The kubelet resets its back-off then.
+constexpr int64_t kRecentKillMs = 600'000;
+
+// Returns true if the operator is in the middle of a change that may take replicas out of sync.
+bool IsChangeInProgress(const ClusterObservation& s) {
+  return !s.cluster->spec.paused && std::any_of(s.steps.begin(), s.steps.end(), [](const PlannedStep& step) {
+    return !step.long_wait && !step.background && (!step.blocked() || step.waiting);
+  });
+}
+
+// Returns true if all lagging replicas are on recently started brokers, which are expected to catch up.
+bool OnlyRestartedBrokersLag(const ClusterObservation& s, int64_t now_ms) {
+  constexpr int64_t kMaxCatchUpMs = 60'000;
+  absl::flat_hash_set<NodeId> recently_started;
+  for (const PodState& pod : s.brokers()) {
+    if (!pod.name.empty() && now_ms - pod.started_ms < kMaxCatchUpMs) recently_started.insert(pod.id);
+  }
+  const auto follows = [&](const PartitionInfo& partition) {
+    return std::all_of(partition.replicas.begin(), partition.replicas.end(), [&](NodeId id) {
+      return Has(partition.in_sync, id) || Has(partition.adding, id) || recently_started.contains(id);
+    });
+  };
+  return std::all_of(s.topology.partitions.begin(), s.topology.partitions.end(), follows);
+}
+
+// Returns true if repeating the request that ended with `failure` may well succeed.
+bool IsRetriable(const Status& failure) {
+  return absl::IsUnavailable(failure) || absl::IsDeadlineExceeded(failure) || absl::IsAborted(failure) ||
+         absl::IsCancelled(failure) || absl::IsNotFound(failure) || absl::IsAlreadyExists(failure);
+}
+
+// Returns the most severe problem, or the first one if several are equally severe. `node_problems` must not
+// be empty.
+const NodeProblem& MostSevere(const std::vector<NodeProblem>& node_problems) {
+  // Reasons that are not listed rank last.
+  static constexpr std::string_view kBySeverity[] = {
+      "RepeatedVolumeFailure", "DiskFailed",       "VolumeLost",          "NodeLost",
+      "DataDamaged",           "VolumeUnwritable", "PodStuckTerminating", "BrokerHung"};
+  return *std::ranges::min_element(node_problems, {}, [](const NodeProblem& problem) {
+    return std::ranges::find(kBySeverity, std::string_view(problem.reason));
+  });
+}
+
+// Returns the last known voters. If the status has none, returns the nodes that the operator would choose.
+std::vector<int32_t> PresumedVoters(const ClusterObservation& s) {
+  std::vector<int32_t> voters = s.cluster->status.last_known_voters;
+  if (!voters.empty()) return voters;
+  const int32_t wanted = WantedVoters(*s.cluster, s.membership);
+  for (const PodState& pod : s.controllers().empty() ? s.brokers() : s.controllers()) {
+    if (std::ssize(voters) < wanted) voters.push_back(pod.id.value());
+  }
+  return voters;
+}
+
+// Returns true if the user has asked for all brokers to stop.
+bool IsStopRequested(const ClusterObservation& s) {
+  return s.cluster->spec.hibernated || s.brokers().empty() ||
+         (!s.membership.fenced.empty() &&
+          std::ranges::none_of(s.membership.brokers(), &resources::Member::runs));
+}
+
+class ProblemFinder {
+ public:
+  ProblemFinder(const ClusterObservation& observation, int64_t now_ms, Diagnosis* diagnosis)
+      : s_(observation), now_ms_(now_ms), summary_(diagnosis->summary.get()), diagnosis_(*diagnosis) {}
+
+  // The order of these statements is the ranking of all problems.
+  void AddAll() {
+    const CertificateReport& certificates = s_.certificates;
+    const bool retriable = IsRetriable(s_.step_failure);
+    const NodeProblem* failure = s_.node_problems.empty() ? nullptr : &MostSevere(s_.node_problems);
+    const bool hung = failure != nullptr && failure->reason == "BrokerHung";
+
+    // These are causes that the user has to remove.
+    if (!s_.cluster->errors.empty()) Add({kReasonInvalid, api::ToString(s_.cluster->errors)});
+    AddRootCauseSteps();
+    if (!retriable) AddStepFailure();
+    if (!certificates.ready && !certificates.unusable_secrets.empty())
+      Add({certificates.reason, certificates.message, certificates.transient});
+    if (failure != nullptr && !hung) Add({failure->reason, failure->message});
+    AddDownNodes();
+    AddMemoryKills(/*recovered=*/false);
+    AddFullVolumes();
+    if (hung) Add({failure->reason, failure->message});
+    AddFailingPods();
+
+    // These often follow from the causes above. Without a quorum, most steps fail or are blocked too.
+    AddMissingQuorum();
+    if (retriable) AddStepFailure();
+    AddMemoryKills(/*recovered=*/true);
+    if (!s_.roll_halted.empty())
+      Add({kReasonRollHalted, AsSentence(fmt::format("The rolling restart has halted: {}", s_.roll_halted))});
+    AddBlockedSteps();
+    AddSilentBrokers();
+    AddPartitions();
+    AddOverdueNodes();
+
+    // The cluster serves despite these.
+    if (s_.membership.internal_tls.unsupported) Add({kReasonBrokerTooOld, PendingSecurityMessage(s_)});
+    if (std::string problem = RackProblem(s_.racks); !problem.empty())
+      Add({kReasonRackUnknown, std::move(problem)});
+    if (const auto& routes = s_.routes_condition; routes && !routes->ready)
+      Add({routes->reason, routes->message, routes->transient});
+    if (!certificates.ready && certificates.unusable_secrets.empty())
+      Add({certificates.reason, certificates.message, certificates.transient});
+  }
+
+ private:
+  void Add(ClusterProblem problem) { diagnosis_.problems.push_back(std::move(problem)); }
+
+  bool IsPodReady(NodeId id) const {
+    return std::ranges::any_of(s_.pods, [id](const PodState& pod) { return pod.id == id && pod.ready; });
+  }
+  std::string PodNameOf(NodeId id) const {
+    return resources::PodName(s_.cluster->meta.name.name, id.value());
+  }
+
+  // Returns true if a stop, a start, or the restart of an indispensable voter explains why the cluster is down.
+  bool IsDowntimeExpected() const {
+    if (IsStopRequested(s_)) return true;
+    if (s_.all_ready() || !s_.overdue.empty()) return false;
+    return s_.starting || (IsChangeInProgress(s_) && PresumedVoters(s_).size() < 3);
+  }
+
+  static std::string BlockedText(const PlannedStep& step) {
+    return AsSentence(fmt::format("The step {} on {} is blocked: {}", step.description.action,
+                                  step.description.object, step.description.blocked_by));
+  }
+
+  void AddRootCauseSteps() {
+    for (const std::string_view reason : kRootCauseSteps) {
+      for (const PlannedStep& step : s_.steps) {
+        if (step.degraded_reason == reason && NeedsAttention(step))
+          Add({.reason = reason, .message = BlockedText(step), .self_contained = true});
+      }
+    }
+  }
+
+  void AddBlockedSteps() {
+    // Many steps are blocked for a moment while the controller changes or replicas catch up.
+    const bool transient = summary_ == nullptr || s_.operation.has_value() || diagnosis_.catches_up;
+    for (const bool named : {true, false}) {
+      const auto step = std::ranges::find_if(s_.steps, [named](const PlannedStep& candidate) {
+        return NeedsAttention(candidate) && candidate.degraded_reason.empty() != named;
+      });
+      if (step != s_.steps.end())
+        Add({named ? step->degraded_reason : kReasonBlocked, BlockedText(*step), transient});
+    }
+  }
+
+  void AddStepFailure() {
+    if (s_.step_failure.ok()) return;
+    Add({kReasonStepFailed, std::string(Message(s_.step_failure)), IsRetriable(s_.step_failure)});
+  }
+
+  void AddDownNodes() {
+    std::set<std::string> down;
+    std::vector<std::string> affected;
+    for (const PodState& pod : s_.pods) {
+      // The Pod's own conditions are the only evidence if the operator may not read Nodes.
+      if (pod.kubelet_silent && !s_.local_mode) down.insert(pod.node);
+    }
+    for (const auto& [node, state] : s_.node_states) {
+      if (state == NodeState::kNotReady || state == NodeState::kOutOfService) down.insert(node);
+      if (state == NodeState::kReady) down.erase(node);
+    }
+    for (const PodState& pod : s_.pods) {
+      if (down.contains(pod.node) || pod.volume_affinity_conflict)
+        affected.push_back(resources::NodeText(pod.id.value()));
+    }
+    if (down.empty() || affected.empty()) return;
+    Add({kReasonNodeDown,
+         fmt::format("Node {} {} down, which affects {}. Start the machine or repair its kubelet. If you are "
+                     "sure that it is off for good, run `kubectl delete node {}`.",
+                     fmt::join(down, " and Node "), down.size() == 1 ? "is" : "are", JoinWithAnd(affected),
+                     fmt::join(down, " "))});
+  }
+
+  // Adds the kills in the Pods that are ready again if `recovered` is true, and otherwise in the other Pods.
+  void AddMemoryKills(bool recovered) {
+    for (const PodState& pod : s_.pods) {
+      if (pod.out_of_memory.empty() || pod.deleting || pod.ready != recovered) continue;
+      if (pod.crash_looping || now_ms_ - pod.out_of_memory_ms < kRecentKillMs)
+        Add({kReasonOutOfMemory, AsSentence(pod.out_of_memory)});
+    }
+  }
+
+  void AddFullVolumes() {
+    if (summary_ == nullptr) return;
+    for (const BrokerInfo& broker : s_.topology.brokers) {
+      const LogDirInfo* dir = FindFullLogDir(broker);
+      if (dir == nullptr) continue;
+      Add({.reason = kReasonVolumeFull,
+           .message = fmt::format(
+               "The volume of broker {} at {} ({}) is full, so the broker refuses new records. Raise its "
+               "size in spec.storage.volumes, shorten the retention of topics, or delete topics.",
+               broker.id.value(), dir->path, BytesText(static_cast<double>(dir->total_bytes))),
+           .stops_writes = summary_->brokers.at(broker.id).leaders > 0,
+           .self_contained = true});
+    }
+  }
+
+  void AddFailingPods() {
+    for (const std::span<const PodState> pods : {s_.controllers(), s_.brokers()}) {
+      for (const PodState& pod : pods) {
+        if (pod.problem_reason.empty()) continue;
+        // A new Pod is unschedulable until its volume has been provisioned.
+        Add({pod.problem_reason, AsSentence(pod.problem_message), pod.problem_reason == "Unschedulable"});
+      }
+    }
+  }
+
+  void AddMissingQuorum() {
+    if (summary_ != nullptr || IsDowntimeExpected() || s_.pods.size() + s_.membership.fenced.size() == 1)
+      return;
+    const std::vector<int32_t> voters = PresumedVoters(s_);
+    std::vector<std::string> missing;
+    for (const int32_t id : voters) {
+      const bool fenced = std::ranges::count(s_.membership.fenced, id) > 0;
+      if (!IsPodReady(NodeId(id))) missing.push_back(resources::NodeText(id) + (fenced ? " (fenced)" : ""));
+    }
+    const bool lacks_majority = !missing.empty() && 2 * missing.size() >= voters.size();
+    if (!lacks_majority && !IsNoQuorumLeader(s_.observe_status)) return;
+    const std::string evidence =
+        lacks_majority
+            ? fmt::format(
+                  "It needs {} of its {}, but {} {} not ready. Check the Pods, their logs and their Nodes.",
+                  voters.size() / 2 + 1, CountText(voters.size(), "voter"), JoinWithAnd(missing),
+                  missing.size() == 1 ? "is" : "are")
+            : fmt::format(
+                  "Enough of its voters ({}) have ready Pods, so check their logs and the network between "
+                  "them.",
+                  fmt::join(voters, ", "));
+    Add({.reason = kReasonNoQuorum,
+         .message = fmt::format("The metadata quorum has no leader. {} If the data of a majority is gone for "
+                                "good, run `kubectl dohle recover-quorum {} -n {}`.",
+                                evidence, s_.cluster->meta.name.name, s_.cluster->meta.name.ns),
+         .transient = true,
+         .stops_writes = lacks_majority || !s_.in_grace_period});
+  }
+
+  void AddSilentBrokers() {
+    if (IsDowntimeExpected()) return;
+    if (summary_ == nullptr && s_.ready_brokers() == 0) {
+      return Add({kReasonNoBrokerReady,
+                  fmt::format("No broker is ready. See `kubectl describe pod {0}` and `kubectl logs {0}`.",
+                              PodNameOf(s_.brokers().front().id)),
+                  /*transient=*/true});
+    }
+    if (summary_ == nullptr) {
+      return Add({kReasonUnreachable,
+                  fmt::format("{} are ready, but no broker answers the operator: {}", ReadyCountText(s_),
+                              Message(s_.observe_status)),
+                  /*transient=*/true});
+    }
+    for (const BrokerInfo& broker : s_.topology.brokers) {
+      if (!broker.silent || !IsPodReady(broker.id)) continue;
+      Add({.reason = kReasonUnreachable,
+           .message = fmt::format(
+               "Pod {} is ready, but its broker does not answer the operator. Check its log and the network.",
+               PodNameOf(broker.id)),
+           .transient = true,
+           .stops_writes = !s_.in_grace_period && summary_->brokers.at(broker.id).leaders > 0});
+    }
+  }
+
+  std::string OfflineText() const {
+    std::set<int32_t> absent;
+    for (const PartitionInfo& partition : s_.topology.partitions) {
+      if (partition.leader != kNoNode) continue;
+      for (const NodeId replica : partition.replicas) absent.insert(replica.value());
+    }
+    std::erase_if(absent, [this](int32_t id) { return IsServing(s_.topology, NodeId(id)); });
+    std::string message = fmt::format("The cluster has {} without a leader.",
+                                      CountText(summary_->offline_partitions, "partition"));
+    if (absent.empty()) return message;
+    return message +
+           fmt::format(
+               " The election is waiting for broker {}, which may have records that no other replica has.",
+               fmt::join(absent, " and broker "));
+  }
+
+  void AddPartitions() {
+    // Partitions go offline while a cluster starts or hibernates, and that is expected.
+    const bool starts = s_.starting && !s_.all_ready() && s_.overdue.empty();
+    if (summary_ == nullptr || s_.cluster->spec.hibernated || starts) return;
+    const bool changing = IsChangeInProgress(s_);
+    // A partition with a single replica is offline for as long as its broker restarts.
+    if (summary_->offline_partitions > 0) {
+      Add({.reason = kReasonOffline,
+           .message = OfflineText(),
+           .transient = changing || !s_.all_ready(),
+           .stops_writes = true});
+    }
+    if (summary_->below_min_in_sync_partitions > 0) {
+      Add({.reason = kReasonBelowMinInSync,
+           .message =
+               fmt::format("The cluster has {} with fewer in-sync replicas than min.insync.replicas, so "
+                           "writes with acks=all fail there. Bring back the brokers that are down or behind.",
+                           CountText(summary_->below_min_in_sync_partitions, "partition")),
+           .transient = true,
+           .stops_writes = true});
+    }
+    if (summary_->under_replicated_partitions > 0 && !diagnosis_.catches_up && !changing) {
+      Add({kReasonUnderReplicated,
+           fmt::format("The cluster has {} with a replica that is not in sync.",
+                       CountText(summary_->under_replicated_partitions, "partition")),
+           /*transient=*/true});
+    }
+  }
+
+  void AddOverdueNodes() {
+    if (s_.overdue.empty() || IsStopRequested(s_)) return;
+    Add({kReasonStartOverdue, fmt::format("Pod {0} has not been ready for more than {1} minutes. See "
+                                          "`kubectl describe pod {0}` and `kubectl logs {0}`.",
+                                          PodNameOf(s_.overdue.front()), kMaxStartMs / 60'000)});
+  }
+
+  const ClusterObservation& s_;
+  const int64_t now_ms_;
+  const ClusterSummary* const summary_;  // It is null if the cluster was not observed.
+  Diagnosis& diagnosis_;
+};
+
+}  // namespace
+
+Diagnosis Diagnose(const ClusterObservation& s, int64_t now_ms) {
+  Diagnosis diagnosis{Summarize(s.observed_topology())};
+  const ClusterSummary* summary = diagnosis.summary.get();
+  diagnosis.catches_up = summary != nullptr && summary->under_replicated_partitions > 0 &&
+                         !s.cluster->spec.paused && OnlyRestartedBrokersLag(s, now_ms);
+  ProblemFinder(s, now_ms, &diagnosis).AddAll();
+  return diagnosis;
+}
+
+bool NeedsAttention(const PlannedStep& step) {
+  return step.blocked() && !step.waiting && (!step.background || !step.degraded_reason.empty());
+}
+
+std::string ReadyCountText(const ClusterObservation& s) {
+  std::string text = fmt::format("{} of {} brokers", s.ready_brokers(), s.brokers().size());
+  if (s.controllers().empty()) return text;
+  return text + fmt::format(" and {} of {} controllers",
+                            std::ranges::count_if(s.controllers(), &PodState::ready), s.controllers().size());
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,81 @@
+"""Tests that no status claims health while a client cannot write."""
+
+import contextlib
+import re
+import signal
+
+import pytest
+
+from harness.scenario import check, contains, equal, eventually
+from local.operations import await_in_sync, volume_of
+from local.world import LONG, condition, topic
+
+pytestmark = pytest.mark.story
+
+USER = {"apiVersion": "dohle.dev/v1alpha1", "kind": "User", "metadata": {"name": "shop"},
+        "spec": {"cluster": "main", "authentication": {"type": "scram-sha-512"}}}
+
+
+@pytest.fixture(scope="module")
+def world(module_world):
+    strict = topic("strict", partitions=1, replicas=3, config={"min.insync.replicas": "3"})
+    module_world.up(topic("orders", partitions=3), strict, brokers=3)
+    module_world.write("user.yaml", USER)
+    module_world.ready("User", "shop")
+    return module_world
+
+
+@contextlib.contextmanager
+def _frozen(world, *brokers):
+    """Suspends brokers during the block, and then waits until everything is Ready and accepts writes again."""
+    for broker in brokers:
+        world.signal_broker(signal.SIGSTOP, broker=broker)
+    yield
+    for broker in brokers:
+        world.signal_broker(signal.SIGCONT, broker=broker)
+    await_in_sync(world)
+    for kind, name in (("Topic", "orders"), ("Topic", "strict"), ("User", "shop")):
+        world.ready(kind, name, LONG)
+    world.produce("strict", ["again"])
+
+
+def _await_ready(world, kind, name, status):
+    return world.until(kind, name, lambda o: condition(o).get("status") == status, f"Ready is {status}", LONG)
+
+
+def test_frozen_majority(world):
+    with _frozen(world, 1, 2):
+        contains(world.not_ready("main", "NoQuorum", LONG, kind="Cluster"), "recover-quorum", "the message")
+        status = _await_ready(world, "Topic", "orders", "Unknown")["status"]
+        equal({"in": "Unknown", "out": "Unknown", "lag": "Unknown"}, status["summary"], "the Topic's figures")
+        _await_ready(world, "User", "shop", "Unknown")
+        cluster = world.get("Cluster", "main")
+        equal("Unknown", condition(cluster, "FaultTolerant")["status"], "the condition FaultTolerant")
+        equal([None] * 3, [broker.get("bytes") for broker in cluster["status"]["brokers"]], "the sizes")
+        equal(None, world.metric("dohle_cluster_offline_partitions"), "the metric of offline partitions")
+    equal(0, world.metric("dohle_cluster_offline_partitions"), "the metric after the recovery")
+
+
+def test_paused_cluster_below_min_in_sync_replicas(world):
+    world.write("cluster.yaml", world.cluster(brokers=3, paused=True))
+    world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Paused", "Paused")
+    world.signal_broker(signal.SIGSTOP, broker=2)
+    contains(world.not_ready("strict", "PartitionsUnwritable", LONG), "min.insync.replicas", "the message")
+    cluster = world.get("Cluster", "main")
+    equal(("Degraded", "False"), (cluster["status"]["phase"], condition(cluster)["status"]), "phase and Ready")
+    equal([True, True, False], ["bytes" in broker for broker in cluster["status"]["brokers"]], "known sizes")
+    world.ready("Topic", "orders", LONG)
+    world.signal_broker(signal.SIGCONT, broker=2)
+    world.ready("Topic", "strict", LONG)
+    world.produce("strict", ["again"])
+
+
+def test_node_of_another_cluster_logs_the_name_of_the_error(world):
+    properties = volume_of(world, 2) / "log/meta.properties"
+    properties.write_text(re.sub(r"cluster.id=.*", "cluster.id=MkU3OEVBNTcwNTJENDM2Qg", properties.read_text()))
+    world.signal_broker(signal.SIGKILL, broker=2)
+
+    def logs():
+        return "".join(path.read_text() for path in (world.state / "logs").rglob("*") if path.is_file())
+    eventually(lambda: "Identical lines that were omitted" in logs(), "repeated lines are counted", LONG, 1)
+    check(0 < logs().count("INCONSISTENT_CLUSTER_ID") < 200, f"the error is missing or floods:\n{logs()[-3000:]}")
