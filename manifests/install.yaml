@@ -1560,6 +1560,7 @@ spec:
                   properties:
                     bytes:
                       description: The total size of the broker's replicas in bytes.
+                        It is absent while it is unknown.
                       format: int64
                       type: integer
                     id:
@@ -1568,6 +1569,7 @@ spec:
                       type: integer
                     leaders:
                       description: The number of partitions that the broker leads.
+                        It is absent while it is unknown.
                       format: int64
                       type: integer
                     node:
@@ -1580,7 +1582,8 @@ spec:
                       description: True if the broker serves clients.
                       type: boolean
                     replicas:
-                      description: The number of replicas on the broker.
+                      description: The number of replicas on the broker. It is absent
+                        while it is unknown.
                       format: int64
                       type: integer
                     version:
@@ -1663,7 +1666,8 @@ spec:
                 items:
                   properties:
                     active:
-                      description: True if this is the active controller.
+                      description: True if this is the active controller. It is absent
+                        while it is unknown.
                       type: boolean
                     id:
                       description: The controller's id (`node.id`).
@@ -1683,6 +1687,7 @@ spec:
                       type: string
                     votes:
                       description: True if the controller votes in the metadata quorum.
+                        It is absent while it is unknown.
                       type: boolean
                   required:
                   - id
@@ -1715,7 +1720,7 @@ spec:
                   topicsAtRisk:
                     description: The number of topics that the failure of one broker
                       would take offline or make unavailable to producers that use
-                      `acks=all`.
+                      `acks=all`. It is absent while it is unknown.
                     format: int64
                     type: integer
                 type: object
@@ -1730,6 +1735,20 @@ spec:
                   is more than two minutes old means that it has stopped.
                 format: date-time
                 type: string
+              lastKnownVoters:
+                description: The voters of the metadata quorum when it last had a
+                  leader.
+                items:
+                  properties:
+                    id:
+                      description: The id of the broker or dedicated controller.
+                      format: int32
+                      type: integer
+                  required:
+                  - id
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               listeners:
                 description: The addresses to which clients connect.
                 items:
@@ -1797,7 +1816,8 @@ spec:
                 format: int64
                 type: integer
               offlinePartitions:
-                description: The number of partitions that have no leader.
+                description: The number of partitions that have no leader. It is absent
+                  while it is unknown.
                 format: int64
                 type: integer
               phase:
@@ -1871,7 +1891,8 @@ spec:
                 type: object
               underReplicatedPartitions:
                 description: The number of partitions with a replica that is out of
-                  sync. Replicas that are still being added do not count.
+                  sync. Replicas that are still being added do not count. It is absent
+                  while it is unknown.
                 format: int64
                 type: integer
               upgrade:
@@ -2266,14 +2287,17 @@ spec:
                     type: integer
                 type: object
               bytes:
-                description: The size of all replicas on disk, in bytes.
+                description: The size of all replicas on disk, in bytes. It is absent
+                  while it is unknown.
                 format: int64
                 type: integer
               bytesInPerSecond:
-                description: The bytes per second that producers write.
+                description: The bytes per second that producers write. It is absent
+                  while it is unknown.
                 type: number
               bytesOutPerSecond:
-                description: The bytes per second that consumers read.
+                description: The bytes per second that consumers read. It is absent
+                  while it is unknown.
                 type: number
               clusterId:
                 description: The id of the Kafka cluster.
@@ -2352,11 +2376,12 @@ spec:
                   It is absent if an earlier version of the operator did so.
                 type: string
               partitions:
-                description: The number of partitions.
+                description: The last known number of partitions.
                 format: int32
                 type: integer
               recordsInPerSecond:
-                description: The records per second that producers write.
+                description: The records per second that producers write. It is absent
+                  while it is unknown.
                 type: number
               replicas:
                 description: The lowest number of replicas that any partition has.

@@ -1244,7 +1244,7 @@ spec:
                   items:
                     properties:
                       bytes:
-                        description: The total size of the broker's replicas in bytes.
+                        description: The total size of the broker's replicas in bytes. It is absent while it is unknown.
                         format: int64
                         type: integer
                       id:
@@ -1252,7 +1252,7 @@ spec:
                         format: int32
                         type: integer
                       leaders:
-                        description: The number of partitions that the broker leads.
+                        description: The number of partitions that the broker leads. It is absent while it is unknown.
                         format: int64
                         type: integer
                       node:
@@ -1265,7 +1265,7 @@ spec:
                         description: True if the broker serves clients.
                         type: boolean
                       replicas:
-                        description: The number of replicas on the broker.
+                        description: The number of replicas on the broker. It is absent while it is unknown.
                         format: int64
                         type: integer
                       version:
@@ -1346,7 +1346,7 @@ spec:
                   items:
                     properties:
                       active:
-                        description: True if this is the active controller.
+                        description: True if this is the active controller. It is absent while it is unknown.
                         type: boolean
                       id:
                         description: The controller's id (`node.id`).
@@ -1365,7 +1365,7 @@ spec:
                         description: The version of the controller.
                         type: string
                       votes:
-                        description: True if the controller votes in the metadata quorum.
+                        description: True if the controller votes in the metadata quorum. It is absent while it is unknown.
                         type: boolean
                     required:
                       - id
@@ -1395,7 +1395,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     topicsAtRisk:
-                      description: The number of topics that the failure of one broker would take offline or make unavailable to producers that use `acks=all`.
+                      description: The number of topics that the failure of one broker would take offline or make unavailable to producers that use `acks=all`. It is absent while it is unknown.
                       format: int64
                       type: integer
                   type: object
@@ -1406,6 +1406,19 @@ spec:
                   description: The time at which the operator last wrote this status. It writes an unchanged status again after a minute, so a time that is more than two minutes old means that it has stopped.
                   format: date-time
                   type: string
+                lastKnownVoters:
+                  description: The voters of the metadata quorum when it last had a leader.
+                  items:
+                    properties:
+                      id:
+                        description: The id of the broker or dedicated controller.
+                        format: int32
+                        type: integer
+                    required:
+                      - id
+                    type: object
+                  type: array
+                  x-kubernetes-list-type: atomic
                 listeners:
                   description: The addresses to which clients connect.
                   items:
@@ -1468,7 +1481,7 @@ spec:
                   format: int64
                   type: integer
                 offlinePartitions:
-                  description: The number of partitions that have no leader.
+                  description: The number of partitions that have no leader. It is absent while it is unknown.
                   format: int64
                   type: integer
                 phase:
@@ -1538,7 +1551,7 @@ spec:
                       type: string
                   type: object
                 underReplicatedPartitions:
-                  description: The number of partitions with a replica that is out of sync. Replicas that are still being added do not count.
+                  description: The number of partitions with a replica that is out of sync. Replicas that are still being added do not count. It is absent while it is unknown.
                   format: int64
                   type: integer
                 upgrade:

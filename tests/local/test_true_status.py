@@ -13,7 +13,7 @@ from local.world import LONG, condition, topic
 pytestmark = pytest.mark.story
 
 USER = {"apiVersion": "dohle.dev/v1alpha1", "kind": "User", "metadata": {"name": "shop"},
-        "spec": {"cluster": "main", "authentication": {"type": "scram-sha-512"}}}
+        "spec": {"cluster": "main", "authentication": {"type": "scram"}}}
 
 
 @pytest.fixture(scope="module")

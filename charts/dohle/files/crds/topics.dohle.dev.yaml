@@ -249,14 +249,14 @@ spec:
                       type: integer
                   type: object
                 bytes:
-                  description: The size of all replicas on disk, in bytes.
+                  description: The size of all replicas on disk, in bytes. It is absent while it is unknown.
                   format: int64
                   type: integer
                 bytesInPerSecond:
-                  description: The bytes per second that producers write.
+                  description: The bytes per second that producers write. It is absent while it is unknown.
                   type: number
                 bytesOutPerSecond:
-                  description: The bytes per second that consumers read.
+                  description: The bytes per second that consumers read. It is absent while it is unknown.
                   type: number
                 clusterId:
                   description: The id of the Kafka cluster.
@@ -331,11 +331,11 @@ spec:
                   description: Whether this resource created the topic or adopted it. It is absent if an earlier version of the operator did so.
                   type: string
                 partitions:
-                  description: The number of partitions.
+                  description: The last known number of partitions.
                   format: int32
                   type: integer
                 recordsInPerSecond:
-                  description: The records per second that producers write.
+                  description: The records per second that producers write. It is absent while it is unknown.
                   type: number
                 replicas:
                   description: The lowest number of replicas that any partition has.
