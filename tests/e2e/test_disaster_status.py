@@ -35,30 +35,6 @@ def _exhaust_memory(pod):
     run(["sh", "-c", f"echo $$ > {group}/cgroup.procs && head -c 400M /dev/zero | tail | wc -c"], check=False)
 
 
-def test_status_of_memory_kill_and_node_down(world, site):
-    site.start(resources={"requests": {"memory": "16Mi"}, "limits": {"memory": "128Mi"}})
-    pod = site.get("pods", "main-broker-1")
-    _exhaust_memory(pod)
-    site.degraded("OutOfMemory")
-    world.broker_ready(CLUSTER, 1, site.namespace, unlike=pod)
-    site.until(lambda c: c["status"]["readyReplicas"] == 3, "the killed broker serves again")
-    contains(site.degraded("OutOfMemory"), "limit of 128Mi", "the message")
-    site.edit(resources={"limits": {"memory": "256Mi"}})
-    site.healthy()
-
-    # The last of the brokers' Nodes runs no shared Pods.
-    node, broker = max((site.get("pods", f"main-broker-{i}")["spec"]["nodeName"], i) for i in range(3))
-    world.lab.cut_off(node)
-    try:
-        world.lab.stop_pods(node)
-        contains(site.degraded("NodeDown"), f"Node {node} is down, which affects broker {broker}", "the message")
-        site.until(lambda c: condition(c, "Ready")["status"] == "True", "the other brokers serve")
-        world.note(site.kubectl("dohle", "status", CLUSTER)[1])
-    finally:
-        world.lab.power_on(node)
-    site.recovered()
-
-
 def test_status_of_lost_quorum(world, site):
     site.start()
     eventually(lambda: not _eviction_error(site, SURVIVOR), "an eviction is allowed", deadlines.CHANGE_SEEN)
@@ -87,3 +63,27 @@ def test_status_of_lost_quorum(world, site):
     world.signal(site.get("pods", SURVIVOR), "broker")
     site.until(lambda c: c["status"]["readyReplicas"] == 0, "the survivor is not ready")
     contains(_eviction_error(site, SURVIVOR), "disruption budget", "the error of the eviction")
+
+
+def test_status_of_memory_kill_and_node_down(world, site):
+    site.start(resources={"requests": {"memory": "16Mi"}, "limits": {"memory": "128Mi"}})
+    pod = site.get("pods", "main-broker-1")
+    _exhaust_memory(pod)
+    site.degraded("OutOfMemory")
+    world.broker_ready(CLUSTER, 1, site.namespace, unlike=pod)
+    site.until(lambda c: c["status"]["readyReplicas"] == 3, "the killed broker serves again")
+    contains(site.degraded("OutOfMemory"), "limit of 128Mi", "the message")
+    site.edit(resources={"limits": {"memory": "256Mi"}})
+    site.healthy()
+
+    # The last of the brokers' Nodes runs no shared Pods.
+    node, broker = max((site.get("pods", f"main-broker-{i}")["spec"]["nodeName"], i) for i in range(3))
+    world.lab.cut_off(node)
+    try:
+        world.lab.stop_pods(node)
+        contains(site.degraded("NodeDown"), f"Node {node} is down, which affects broker {broker}", "the message")
+        site.until(lambda c: condition(c, "Ready")["status"] == "True", "the other brokers serve")
+        world.note(site.kubectl("dohle", "status", CLUSTER)[1])
+    finally:
+        world.lab.power_on(node)
+    site.recovered()
