@@ -41,7 +41,8 @@ rbac:
   # racks of brokers (spec.rack) and to recover from lost Nodes (spec.healing). The value is true, false or auto.
   # With auto, the chart adds the ClusterRole unless watch.namespaced is true.
   readNodes: auto
-  # Lets the built-in roles view, edit and admin work with Clusters and Topics. The value is true, false or auto.
+  # Lets the built-in roles view, edit and admin work with Clusters, Topics and Users. An editor can then create
+  # Users, and so gain access to records. The value is true, false or auto.
   # With auto, the chart adds these ClusterRoles unless watch.namespaced is true.
   aggregatedRoles: auto
   # Lets the operator manage TCPRoutes, which listeners of type gateway need. The CRDs need not be installed.
