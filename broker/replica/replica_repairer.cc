@@ -262,8 +262,10 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
     const bool absent = absl::IsNotFound(batches.status());
     if (unavailable || (absent && !absence_is_final))
       failure = MakeStatus(StatusCode::kUnavailable, "{}", Message(batches.status()));
-    // The high watermark of an in-sync peer may merely lag behind.
-    peer_may_have_records = peer_may_have_records || unavailable || (absent && in_sync);
+    // A peer hides the records above its high watermark, which may merely lag behind. After a crash, that is
+    // also true of a peer outside the ISR that holds the only copy of a lost range.
+    const bool hidden = absent && (in_sync || attempt.damage->kind == Damage::Kind::kMissing);
+    peer_may_have_records = peer_may_have_records || unavailable || hidden;
     if (!batches.ok()) continue;
     const std::optional<kafka::RecordBatchView> first = FirstIntactBatch(*batches);
     if (!first) continue;
@@ -281,7 +283,8 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
   }
   // A peer may lack the records because it is damaged itself, so a gap is accepted only as a last resort.
   // Even a replica outside the ISR may hold the only copy.
-  if (gaps.empty() || !in_sync_peer_responded || peer_may_have_records) co_return failure;
+  if (gaps.empty() || !in_sync_peer_responded) co_return failure;
+  if (peer_may_have_records) co_return MakeStatus(StatusCode::kUnavailable, "{}", Message(failure));
   const StatusOr<bool> accepted = co_await Offer(attempt, gaps.begin()->second);
   if (!accepted.ok() || *accepted) co_return accepted.status();
   co_return failure;

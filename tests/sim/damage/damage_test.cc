@@ -88,6 +88,13 @@ std::vector<std::string> RunInChild(uint64_t first, uint64_t end) {
   return outcomes;
 }
 
+// Two replicas lose a segment. The third has most of it, but above its high watermark.
+TEST(DamageTest, ARepairDoesNotSkipRecordsThatALaggingReplicaHides) {
+  constexpr uint64_t kSeed = 15259;
+  if (NumberFromEnvironment("DOHLE_SEED")) GTEST_SKIP() << "Another combination was selected.";
+  EXPECT_FALSE(RunInChild(kSeed, kSeed + 1).front().starts_with(kFailed));
+}
+
 TEST(DamageTest, IntactCopiesSurvive) {
   log::LogToStderr();
   const auto only = NumberFromEnvironment("DOHLE_SEED");
