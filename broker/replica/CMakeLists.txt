@@ -5,7 +5,7 @@ dohle_library(broker_replica
        log_maintenance.cc log_compactor.cc maintenance.cc io_throttle.cc replication_quota.cc
        fetch_plan.cc log_truncation.cc followed_partitions.cc replica_fetcher.cc replica_fetchers.cc
        damage_tracker.cc log_scrubber.cc log_verification.cc peer_reader.cc replica_repairer.cc verification_guards.cc
-       leaderless_logs.cc
+       leaderless_logs.cc key_scan.cc
   DEPS broker_metadata broker_storage kafka_client env)
 
 dohle_test(broker_replica_test

@@ -3,16 +3,43 @@
 #include <memory>
 #include <vector>
 
+#include "broker/replica/key_scan.h"
 #include "broker/replica/log_verification.h"
 #include "lib/base/log.h"
+#include "lib/env/time_slice.h"
 
 namespace dohle::replica {
 namespace {
 
 // Shorter passes are repeated so often that they would fill the log.
 constexpr absl::Duration kLongPass = absl::Minutes(10);
+constexpr double kKeyScanRateFactor = 4;
+// FindKeys() returns after this time, so that its next call includes the partitions that have a new leader.
+constexpr absl::Duration kMaxKeyScanTime = absl::Minutes(1);
 
 }  // namespace
+
+LogScrubber::LogScrubber(env::Env& env, const PartitionRegistry& partitions, IoThrottle::Rate rate)
+    : env_(env),
+      partitions_(partitions),
+      throttle_(env.clock, rate),
+      key_throttle_(env.clock, [rate] { return rate ? kKeyScanRateFactor * rate() : -1.0; }) {}
+
+env::Task<void> LogScrubber::FindKeys() {
+  const env::MonotonicTime started = env_.clock.Now();
+  std::vector<std::shared_ptr<Partition>> pending = partitions_.All();
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  // The partitions take turns, so that a long log does not delay the short gaps that a restart leaves.
+  while (!pending.empty() && env_.clock.Now() - started < kMaxKeyScanTime && !key_throttle_.paused()) {
+    for (std::shared_ptr<Partition>& partition : pending) {
+      if (key_throttle_.stopped()) co_return;
+      if (slice.IsOver()) co_await slice.Pause();
+      const bool advanced = co_await ScanForKeys(*partition, env_.blocking_pool, key_throttle_);
+      if (!advanced) partition = nullptr;
+    }
+    std::erase(pending, nullptr);
+  }
+}
 
 env::Task<void> LogScrubber::ScrubAll() {
   if (throttle_.paused()) co_return;

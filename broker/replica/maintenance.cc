@@ -54,6 +54,7 @@ void Maintenance::Start(env::Executor& executor) {
   every(options_.producer_expiration_interval, [&logs] { return logs.ExpireProducers(); });
   every(absl::Milliseconds(250), [this] { return repairer_.RepairAll(); });
   after(absl::Seconds(10), absl::Seconds(30), [this] { return scrubber_.ScrubAll(); });
+  every(absl::Seconds(5), [this] { return scrubber_.FindKeys(); });
   if (options_.clean_logs)
     start([this] { return replicas_.compactor().CleanLogs(); }, options_.cleaning_interval,
           options_.cleaning_interval);

@@ -154,7 +154,7 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
   DOHLE_RETURN_IF_ERROR(local_.ClaimSpace(
       from_client ? storage::SpaceUse::kNewRecords : storage::SpaceUse::kCoordination, batches.size()));
   const auto append = [&] {
-    return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms);
+    return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms, options.has_keys);
   };
   if (marker != nullptr) {
     // The open transaction is the producer's next one, so the marker is a late duplicate.
@@ -187,7 +187,7 @@ env::Task<StatusOr<Appended>> Partition::AppendMarker(kafka::TransactionMarker m
   std::string batch = kafka::EndTransactionBatch(producer, marker.commit, marker.coordinator_epoch, now_ms);
   const std::span<char> bytes(batch.data(), batch.size());
   const AppendOptions options{
-      .origin = storage::AppendOrigin::kCoordinator, .now_ms = now_ms, .acks_all = true};
+      .origin = storage::AppendOrigin::kCoordinator, .now_ms = now_ms, .acks_all = true, .has_keys = false};
   co_return co_await AppendBatches(bytes, options, &marker);
 }
 
@@ -430,6 +430,7 @@ env::Task<PartitionSummary> Partition::Summarize() {
   summary.high_watermark = local_.high_watermark();
   summary.last_stable_offset = local_.LastStableOffset();
   summary.size_bytes = log.size_bytes();
+  summary.has_keys = log.HasKeys();
   summary.segment_count = log.segment_count();
   summary.producer_ids = log.producer_count();
   summary.oldest_transaction_timestamp_ms = log.producers().oldest_transaction_timestamp_ms();

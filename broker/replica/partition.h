@@ -42,6 +42,7 @@ struct AppendOptions {
   const kafka::AppendVerification* verification = nullptr;
   // If this is set and is not the log end offset, the append fails with kFailedPrecondition.
   Offset expected_offset = kNoOffset;
+  std::optional<bool> has_keys = std::nullopt;  // See storage::Log::Append().
 };
 
 struct Appended : storage::AppendResult {
@@ -81,7 +82,8 @@ struct PartitionSummary {
   size_t producer_ids = 0;  // The number of producers for which the log keeps state.
   // The timestamp of the latest batch of the oldest open transaction, if a transaction is open.
   std::optional<int64_t> oldest_transaction_timestamp_ms;
-  storage::RetentionHeadroom retention;  // It is set only on the leader.
+  storage::RetentionHeadroom retention;         // It is set only on the leader.
+  std::optional<bool> has_keys = std::nullopt;  // See storage::Log::HasKeys().
 };
 
 // The parts of a replica that verification and repair work with. The references are valid only during

@@ -34,6 +34,7 @@ struct RecordChecks {
   size_t max_decompressed_bytes;
   int64_t max_timestamp = -1;
   bool wrong_timestamp = false;
+  bool has_keys = false;
   size_t error_count = 0;  // Includes the errors that exceed kMaxRecordErrors.
 
   // The message is formatted only if it is reported, because a batch can have millions of invalid records.
@@ -49,6 +50,7 @@ struct RecordChecks {
 
   void CheckRecord(int32_t index, int64_t timestamp, bool has_key) {
     max_timestamp = std::max(max_timestamp, timestamp);
+    has_keys |= has_key;
     const bool plainly_valid = timestamp >= oldest && timestamp <= newest &&
                                (has_key || !config.cleanup_compact) && !batch_has_append_time;
     if (!plainly_valid) [[unlikely]]
@@ -302,6 +304,7 @@ ValidationResult ValidateProduced(std::span<char> records, const LogConfig& conf
                                                     : WalkCompressed(*batch, checks, nullptr);
   DOHLE_CHECK(result.ok() == (read && result.record_errors.empty()));
   if (!read) return result;
+  result.has_keys = checks.has_keys;
   if (!result.record_errors.empty()) {
     result.message = RejectionSummary(checks);
     result.include_message_in_response = true;

@@ -55,6 +55,7 @@ struct ValidationResult {
   std::span<char> batch;
   std::string rewritten;
   int32_t record_count = 0;
+  bool has_keys = false;  // True if at least one record has a key, which may be empty.
   size_t decompressed_bytes = 0;
   // If this is true, the error is kMessageTooLarge, and the records are unchanged.
   bool exceeded_decompression_limit = false;

@@ -31,7 +31,34 @@ Log::Log(LogState state, const LogOpenOptions& options)
 
 StatusOr<std::unique_ptr<Log>> Log::Open(const LogOpenOptions& options) {
   DOHLE_ASSIGN_OR_RETURN(LogState state, LoadLog(options));
-  return std::unique_ptr<Log>(new Log(std::move(state), options));
+  std::unique_ptr<Log> log(new Log(std::move(state), options));
+  log->RestoreKeysAndHistory(options);
+  return log;
+}
+
+void Log::RestoreKeysAndHistory(const LogOpenOptions& options) {
+  const PartitionCheckpoint* manifest = options.manifest;
+  Offset known_to(0);
+  history_.arrivals = kafka::ArrivalTimes(log_start_offset().value());
+  // Records that were replaced after the manifest was written, perhaps by Apache Kafka, have other leader epochs.
+  if (manifest != nullptr && !manifest->inventory.segments.empty() &&
+      manifest->recovery_point <= log_end_offset() &&
+      epochs().CrcBelow(manifest->recovery_point) == manifest->inventory.epochs_crc) {
+    known_to = manifest->recovery_point;
+    keys_ = manifest->inventory.keys;
+    history_ = kafka::PartitionHistory::Parse(manifest->inventory.history).value_or(history_);
+  }
+  keys_.Truncate(log_end_offset());
+  keys_.Add(known_to, log_end_offset(), std::nullopt);
+  history_.arrivals.Trim(log_start_offset().value(), log_end_offset().value());
+  // The remaining records arrived no later than the last write to their file.
+  for (size_t i = 0; i < segments_.size(); ++i) {
+    const int64_t end = segments_.EndOf(i, log_end_offset()).value();
+    if (end <= history_.arrivals.end()) continue;
+    const StatusOr<int64_t> modified_ms =
+        file_system().ModifiedTimeMs(segments_.at(i).place().Path(kLogSuffix));
+    history_.arrivals.Add(end, std::nullopt, std::min(modified_ms.value_or(options.now_ms), options.now_ms));
+  }
 }
 
 std::unique_ptr<Log> Log::Begin(const LogOpenOptions& options, const TopicId& topic_id) {
@@ -52,7 +79,9 @@ Status Log::CreateFiles() {
 
 LogInventory Log::Inventory() const {
   LogInventory inventory{.epochs_crc = epochs().CrcBelow(recovery_point()),
-                         .latest_snapshot = snapshots_.digest()};
+                         .latest_snapshot = snapshots_.digest(),
+                         .keys = keys_,
+                         .history = history_.Encode()};
   inventory.segments.reserve(segments_.size());
   for (size_t i = 0; i < segments_.size(); ++i) inventory.segments.push_back(segments_.at(i).Inventory());
   // The next start must read these segments again, so that it also finds the undecided transactions.
@@ -78,7 +107,7 @@ std::optional<AppendResult> Log::CheckProducers(const ParsedBatches& batches, Ap
 }
 
 StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, LeaderEpoch leader_epoch,
-                                   int64_t now_ms) {
+                                   int64_t now_ms, std::optional<bool> has_keys) {
   DOHLE_ASSIGN_OR_RETURN(ParsedBatches batches, ParsedBatches::Parse({bytes.data(), bytes.size()}));
   if (batches.headers.empty() || batches.bytes.size() != bytes.size())
     return MakeStatus(StatusCode::kInvalidArgument, "the records for {} end with an incomplete batch",
@@ -97,7 +126,7 @@ StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, L
   if (config_->timestamp_type == TimestampType::kLogAppendTime && origin != AppendOrigin::kRaftLeader)
     append_time_ms = now_ms;
   DOHLE_RETURN_IF_ERROR(batches.AssignOffsets(bytes, log_end_offset(), leader_epoch, append_time_ms));
-  DOHLE_ASSIGN_OR_RETURN(AppendResult result, Write(batches, now_ms));
+  DOHLE_ASSIGN_OR_RETURN(AppendResult result, Write(batches, now_ms, has_keys));
   result.log_append_time_ms = append_time_ms.value_or(-1);
   return result;
 }
@@ -107,16 +136,19 @@ StatusOr<AppendResult> Log::AppendReplicated(std::span<const char> bytes, int64_
   if (batches.headers.empty()) return AppendResult{.log_start_offset = log_start_offset()};
   DOHLE_RETURN_IF_ERROR(batches.CheckReplicated(log_end_offset(), partition()));
   DOHLE_RETURN_IF_ERROR(FinishTruncation());
-  return Write(batches, now_ms);
+  return Write(batches, now_ms, std::nullopt);
 }
 
-StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms) {
+StatusOr<AppendResult> Log::Write(const ParsedBatches& batches, int64_t now_ms,
+                                  std::optional<bool> has_keys) {
   DOHLE_CHECK(!truncation_unfinished_ && batches.headers.front().base_offset >= log_end_offset());
   DOHLE_RETURN_IF_ERROR(CreateFiles());
   DOHLE_RETURN_IF_ERROR(RollIfNeeded(batches, now_ms));
   Segment& active = segments_.active();
   DOHLE_RETURN_IF_ERROR(active.Append(batches, config_->index_interval_bytes));
   offsets_.OnAppend(batches.headers.back().next_offset(), batches.bytes.size());
+  keys_.Add(batches.headers.front().base_offset, log_end_offset(), has_keys);
+  history_.arrivals.Add(log_end_offset().value(), now_ms, now_ms);
   snapshots_.AddBytes(batches.bytes.size());
   segments_.recent().Add(log_end_offset(), active.base_offset(), active.size());
   const bool aborts = ApplyBatches(batches);
@@ -350,6 +382,8 @@ Status Log::AbortTruncation(const Status& cause) {
 
 Status Log::FinishTruncation() {
   if (!truncation_unfinished_) return OkStatus();
+  keys_.Truncate(log_end_offset());
+  history_.arrivals.Trim(log_start_offset().value(), log_end_offset().value());
   Segment& active = segments_.active();
   DOHLE_RETURN_IF_ERROR(active.FinishTruncation(log_end_offset()));
   epochs_.Truncate(std::nullopt, log_end_offset());
@@ -376,6 +410,8 @@ Status Log::TruncateFullyAndStartAt(Offset offset) {
   producers_.Clear();
   producers_.set_end_offset(offset);
   offsets_ = LogOffsets(offset);
+  keys_ = {};
+  history_ = {kafka::ArrivalTimes(offset.value()), {}};
   epochs_.Replace({});
   DOHLE_RETURN_IF_ERROR(snapshots_.RemoveAll());
   truncation_unfinished_ = false;
@@ -392,6 +428,7 @@ Status Log::AdvanceLogStartOffset(Offset offset) {
                       ToString(partition()), log_end_offset().value());
   if (offset <= log_start_offset()) return OkStatus();
   offsets_.SetStart(offset);
+  history_.arrivals.Trim(offset.value(), log_end_offset().value());
   segments_.ClearUndecided(Offset(0), offset + 1);
   epochs_.Truncate(offset, std::nullopt);
   producers_.OnHighWatermark(offset);
@@ -465,6 +502,8 @@ Status Log::InstallRepaired(const Segment& copy, bool has_new_transactions) {
   const size_t i = segments_.IndexOf(copy.base_offset());
   DOHLE_CHECK(segments_.HasBase(copy.base_offset()) && !segments_.is_active(i));
   segments_.BeginRewrite();  // Compactions and verifications that are in progress have read the old file.
+  // The copy may have records that a scan for keys did not see.
+  keys_.Add(copy.base_offset(), segments_.EndOf(i, log_end_offset()), std::nullopt);
   if (!has_new_transactions) return segments_.at(i).ReplaceFilesWith(copy);
   // The snapshots are removed first, so that a restart completes the rebuild.
   DOHLE_RETURN_IF_ERROR(snapshots_.RemoveAbove(copy.base_offset()));
@@ -503,6 +542,8 @@ Status Log::CopyMetadataFrom(const Log& source) {
     return MakeStatus(StatusCode::kAborted, "a truncation of {} has not finished yet", ToString(partition()));
   DOHLE_RETURN_IF_ERROR(FinishTruncation());
   config_ = source.config_;
+  keys_ = source.keys_;
+  history_ = source.history_;
   offsets_.SetStart(source.log_start_offset());
   epochs_.CopyFrom(source.epochs_);
   DOHLE_RETURN_IF_ERROR(snapshots_.Take(source.producers_));

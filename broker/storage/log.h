@@ -34,6 +34,7 @@
 #include "broker/storage/log_loader.h"
 #include "broker/storage/log_reader.h"
 #include "broker/storage/timestamp_search.h"
+#include "lib/kafka/partition_history.h"
 
 namespace dohle::storage {
 
@@ -69,9 +70,9 @@ class Log {
   // Appends validated batches on the leader. It modifies `batches` in place to assign the offsets and the
   // leader epoch, and also the timestamp and the CRC if the topic uses LogAppendTime. A client appends
   // exactly one batch, and the other origins may append several. Rejections and duplicates are reported in
-  // the result.
+  // the result. `has_keys` states whether any of the records has a key, if the caller knows that.
   StatusOr<AppendResult> Append(std::span<char> batches, AppendOrigin origin, LeaderEpoch leader_epoch,
-                                int64_t now_ms);
+                                int64_t now_ms, std::optional<bool> has_keys = std::nullopt);
   // Appends batches on a follower, exactly as the leader stored them. An incomplete last batch is ignored.
   // Returns kInvalidArgument if a batch overlaps earlier offsets, and kDataLoss if a batch is corrupt. In
   // both cases, nothing is written.
@@ -119,6 +120,13 @@ class Log {
   const LogConfig& config() const { return *config_; }
   const std::shared_ptr<const LogConfig>& shared_config() const { return config_; }
   void set_config(std::shared_ptr<const LogConfig> config) { config_ = std::move(config); }
+
+  // The log updates the keys and the arrival times with every append and truncation. Callers add the results of
+  // scans for keys and the offsets that clients look up.
+  KeyTracker& keys() { return keys_; }
+  kafka::PartitionHistory& history() { return history_; }
+  // Returns whether any record of the log has a key, or nothing if that is unknown.
+  std::optional<bool> HasKeys() const { return keys_.HasKeys(log_start_offset()); }
 
   // Returns the first offset of the oldest transaction that is open or whose marker is not yet committed, if
   // there is one. The last stable offset is the minimum of this offset and the high watermark.
@@ -232,8 +240,10 @@ class Log {
  private:
   Log(LogState state, const LogOpenOptions& options);
 
+  // Takes the keys and the history from the manifest, as far as it describes the loaded records. Blocks.
+  void RestoreKeysAndHistory(const LogOpenOptions& options);
   std::optional<AppendResult> CheckProducers(const ParsedBatches& batches, AppendOrigin origin) const;
-  StatusOr<AppendResult> Write(const ParsedBatches& batches, int64_t now_ms);
+  StatusOr<AppendResult> Write(const ParsedBatches& batches, int64_t now_ms, std::optional<bool> has_keys);
   // Returns true if one of the batches aborts a transaction that has records in this log.
   bool ApplyBatches(const ParsedBatches& batches);
   Status RollIfNeeded(const ParsedBatches& batches, int64_t now_ms);
@@ -260,6 +270,8 @@ class Log {
   ProducerStates producers_;
   LogOffsets offsets_;
   LoadFindings findings_;
+  KeyTracker keys_;
+  kafka::PartitionHistory history_;
   std::shared_ptr<const LogConfig> config_;
   int64_t last_flush_ms_;
   // True if a truncation has removed something, and FinishTruncation() has not succeeded since.

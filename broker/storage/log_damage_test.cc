@@ -536,5 +536,29 @@ TEST_F(LogDamageTest, AfterACleanStop) { DamageEverything(StopKind::kClean); }
 TEST_F(LogDamageTest, AfterAKill) { DamageEverything(StopKind::kKill); }
 TEST_F(LogDamageTest, AfterAPowerLoss) { DamageEverything(StopKind::kPowerLoss); }
 
+TEST(LogKeysTest, TheManifestVouchesOnlyForTheRecordsThatItDescribes) {
+  const auto append = [](TestReplica& replica, int32_t epoch, bool has_key) {
+    const testing::TestBatch batch{.records = {{has_key ? "key" : "", "value"}}};
+    std::string bytes = testing::Assemble(batch, testing::EncodeRecords(batch));
+    ASSERT_TRUE(replica.log->Append(bytes, AppendOrigin::kClient, LeaderEpoch(epoch), 5000, has_key).ok());
+  };
+  TestReplica first({}, false);
+  append(first, 0, false);
+  append(first, 0, false);
+  const DiskImage keyless = first.Stop(StopKind::kClean);
+  for (const Offset kept : {Offset(2), Offset(1)}) {
+    TestReplica restarted(keyless, false);
+    EXPECT_EQ(restarted.log->HasKeys(), false);
+    EXPECT_EQ(restarted.log->history().arrivals.Of(1).value().time_ms, 5000);
+    ASSERT_TRUE(restarted.log->TruncateTo(kept).ok());
+    append(restarted, 1, true);
+    DiskImage keyed = restarted.Stop(StopKind::kClean);
+    EXPECT_EQ(TestReplica(keyed, false).log->HasKeys(), true);
+    // Apache Kafka appends and replaces records without updating the manifest.
+    keyed[kManifestPath] = keyless.at(kManifestPath);
+    EXPECT_EQ(TestReplica(keyed, false).log->HasKeys(), std::nullopt);
+  }
+}
+
 }  // namespace
 }  // namespace dohle::storage

@@ -5,8 +5,10 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
+#include "broker/storage/key_tracker.h"
 #include "lib/base/ids.h"
 
 namespace dohle::storage {
@@ -45,6 +47,8 @@ struct LogInventory {
   std::vector<SegmentInventory> segments;  // In ascending order. It is empty if the files are unknown.
   uint32_t epochs_crc = 0;                 // See LeaderEpochCache::CrcBelow(). It ends at the recovery point.
   SnapshotDigest latest_snapshot;
+  KeyTracker keys = {};
+  std::string history = {};  // An encoded kafka::PartitionHistory.
 };
 
 }  // namespace dohle::storage

@@ -9,12 +9,16 @@ namespace {
 
 // The file starts with the CRC-32C of all later bytes. The version and the entries follow.
 constexpr size_t kManifestCrcBytes = 4;
-constexpr int16_t kManifestVersion = 0;
+constexpr int16_t kManifestVersion = 1;
 
 void WriteInventory(const LogInventory& inventory, kafka::Writer& writer) {
   writer.Uint32(inventory.epochs_crc);
   writer.Varlong(inventory.latest_snapshot.offset.value());
   writer.Uint32(inventory.latest_snapshot.crc);
+  for (const Offset offset :
+       {inventory.keys.keyed_to, inventory.keys.unchecked_from, inventory.keys.unchecked_to})
+    writer.Varlong(offset.value());
+  writer.Bytes(inventory.history, /*flexible=*/true);
   writer.UnsignedVarint(static_cast<uint32_t>(inventory.segments.size()));
   for (const SegmentInventory& segment : inventory.segments) {
     writer.Varlong(segment.base_offset.value());
@@ -31,6 +35,8 @@ LogInventory ReadInventory(kafka::Reader& reader) {
   LogInventory inventory;
   inventory.epochs_crc = reader.Uint32();
   inventory.latest_snapshot = {Offset(reader.Varlong()), reader.Uint32()};
+  inventory.keys = {Offset(reader.Varlong()), Offset(reader.Varlong()), Offset(reader.Varlong())};
+  inventory.history = reader.Bytes(/*flexible=*/true).view();
   Offset previous = kNoOffset;
   for (uint32_t left = reader.UnsignedVarint(); left > 0 && reader.ok(); --left) {
     SegmentInventory& segment = inventory.segments.emplace_back();

@@ -127,8 +127,17 @@ groups:
           summary: Consumer group {{ $labels.consumergroup }} can lose unread records of topic {{ $labels.topic }} in {{ $value | humanizeDuration }}.
           description: Retention in cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} will delete records before the group reads them. Raise the topic's retention, and then repair the consumers.
           runbook: docs/runbooks/DohleUnreadRecordsExpireSoon.md
+      # The lag of a group on Apache Kafka starts again from zero when the operator restarts. The second term
+      # keeps the alert active across that gap for as long as the committed offset stands still.
       - alert: DohleConsumerLag
-        expr: max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 300
+        expr: >-
+          max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) > 300
+          or max by (namespace, dohle_cluster, consumergroup, topic) (
+            max_over_time(kafka_consumergroup_lag_seconds[10m]) > 300
+            and on (namespace, dohle_cluster, consumergroup, topic, partition)
+              min by (namespace, dohle_cluster, consumergroup, topic, partition) (min_over_time(kafka_consumergroup_current_offset[10m]))
+              == max by (namespace, dohle_cluster, consumergroup, topic, partition) (max_over_time(kafka_consumergroup_current_offset[3m]))
+            unless on (namespace, dohle_cluster, consumergroup, topic, partition) kafka_consumergroup_lag == 0)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -168,8 +168,10 @@ tests:
       - {series: 'dohle_partition_retention_headroom_seconds{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "18000-60x90"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+10x90"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+60x90"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+60x90"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="steady", topic="t", partition="0"}', values: "10x90"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="steady", topic="t", partition="0"}', values: "60x90"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="steady", topic="t", partition="0"}', values: "60x90"}
     promql_expr_test:
       - {expr: 'ALERTS{alertname="DohleUnreadRecordsExpireSoon", alertstate="firing"}', eval_time: 62m}
       - expr: ALERTS{alertname="DohleUnreadRecordsExpireSoon", alertstate="firing"}
@@ -186,6 +188,16 @@ tests:
       - expr: ALERTS{alertname="DohleConsumerLag", alertstate="firing"}
         eval_time: 10m
         exp_samples: [{labels: 'ALERTS{alertname="DohleConsumerLag", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 1}]
+  - name: DohleConsumerLag continues through a restart of the operator, and ends when the group moves
+    interval: 1m
+    input_series:
+      - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="g", topic="t", partition="0"}', values: "400+60x9 stale NaN 60 120 5"}
+      - {series: 'kafka_consumergroup_current_offset{namespace="n", dohle_cluster="c", consumergroup="g", topic="t", partition="0"}', values: "7x9 stale 7 7 7 90"}
+    promql_expr_test:
+      - expr: ALERTS{alertname="DohleConsumerLag"}
+        eval_time: 13m
+        exp_samples: [{labels: 'ALERTS{alertname="DohleConsumerLag", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 1}]
+      - {expr: 'ALERTS{alertname="DohleConsumerLag"}', eval_time: 14m}
   - name: DohleOperatorAbsent
     interval: 1m
     input_series:

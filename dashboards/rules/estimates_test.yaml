@@ -29,14 +29,19 @@ tests:
       - {series: 'dohle_partition_retention_headroom_seconds{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "9x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="slow", topic="t", partition="0"}', values: "9x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="slow", topic="t", partition="0"}', values: "600+30x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="slow", topic="t", partition="0"}', values: "600+30x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="gaining", topic="t", partition="0"}', values: "9x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="gaining", topic="t", partition="0"}', values: "900-30x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="gaining", topic="t", partition="0"}', values: "900-30x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="current", topic="t", partition="0"}', values: "9x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="current", topic="t", partition="0"}', values: "0+2x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="current", topic="t", partition="0"}', values: "0+2x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="overdue", topic="t", partition="0"}', values: "9x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="overdue", topic="t", partition="0"}', values: "5000-30x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="overdue", topic="t", partition="0"}', values: "5000-30x10"}
     promql_expr_test:
       - expr: round(dohle_consumergroup:time_to_loss:seconds)
         eval_time: 10m
@@ -52,6 +57,7 @@ tests:
       - {series: 'dohle_topic_retention_seconds{namespace="n", dohle_cluster="c", topic="t"}', values: "3600x10"}
       - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="g", topic="t", partition="0"}', values: "1x7 60 NaN 180"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="g", topic="t", partition="0"}', values: "1x7 60 NaN 180"}
     promql_expr_test:
       - expr: round(dohle_consumergroup:time_to_loss:seconds)
         eval_time: 10m
@@ -66,6 +72,7 @@ tests:
       - {series: 'dohle_partition_retention_headroom_seconds{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "3600-60x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "9x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "9000+60x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "9000+60x10"}
     promql_expr_test:
       - expr: round(dohle_consumergroup:time_to_loss:seconds)
         eval_time: 10m
@@ -80,6 +87,7 @@ tests:
       - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "9x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
     promql_expr_test:
       - expr: round(dohle_consumergroup:time_to_loss:seconds)
         eval_time: 10m
@@ -98,8 +106,10 @@ tests:
       - {series: 'dohle_partition_retention_headroom_seconds{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+120x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+60x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+60x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="steady", topic="t", partition="0"}', values: "600x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="steady", topic="t", partition="0"}', values: "300x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="steady", topic="t", partition="0"}', values: "300x10"}
     promql_expr_test:
       - expr: round(dohle_consumergroup:time_to_loss:seconds)
         eval_time: 10m
@@ -117,6 +127,7 @@ tests:
       - {series: 'kafka_topic_partition_current_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0+120x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "9000+120x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
     promql_expr_test:
       - expr: round(dohle_consumergroup:time_to_loss:seconds)
         eval_time: 10m
@@ -133,6 +144,7 @@ tests:
       - {series: 'kafka_topic_partition_current_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "9000x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "9000x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
     promql_expr_test:
       - expr: round(dohle_consumergroup:time_to_loss:seconds)
         eval_time: 10m
@@ -146,6 +158,7 @@ tests:
       - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+120x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
     promql_expr_test:
       - expr: round(dohle_consumergroup:time_to_loss:seconds)
         eval_time: 10m
@@ -157,6 +170,7 @@ tests:
       - {series: 'kafka_topic_partition_oldest_offset{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "0x10"}
       - {series: 'kafka_consumergroup_lag{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "0+120x10"}
       - {series: 'kafka_consumergroup_lag_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
+      - {series: 'dohle_consumergroup_record_age_seconds{namespace="n", dohle_cluster="c", consumergroup="stopped", topic="t", partition="0"}', values: "600+60x10"}
     promql_expr_test:
       - {expr: 'round(dohle_consumergroup:time_to_loss:seconds)', eval_time: 10m}
   - name: Records below the log start offset are lost

@@ -11,7 +11,7 @@ from .shared import BY_GROUP, GROUP_AND_TOPIC
 def _state():
     unmeasured = f"({total('dohle_consumergroup_stale_partitions', GROUP)} or vector(0)) + {total('dohle_cluster_lags_left_out')}"
     return [
-        stat("Largest lag", "The age of the oldest record that a selected group has not read.", styles.LAG, largest(q.LAG_SECONDS, GROUP), width=4),
+        stat("Largest lag", "The longest time that a record has waited for a selected group.", styles.LAG, largest(q.LAG_SECONDS, GROUP), width=4),
         stat("Unread records", "The records that the selected groups have not read.", styles.RECORDS, total(q.LAG_RECORDS, GROUP), width=4),
         stat("Catches up in", "The estimated time until all selected groups have caught up. A group that is not gaining reads no faster than "
              "the producers write. The estimate needs about a minute to follow a change of speed.",
@@ -19,7 +19,7 @@ def _state():
         stat("Loses data in", "The estimated time until retention deletes a record that a selected group has not read. To gain time, "
              "lengthen the retention of the topic.", styles.TIME_TO_LOSS, estimate(q.TIME_TO_LOSS, GROUP), width=4),
         stat("Lost records", "The records after the committed offsets that are already deleted.", styles.LOST, total(q.LOST_RECORDS, GROUP), width=4),
-        stat("Unmeasured partitions", "The partitions whose lag is unknown or outdated because their leader did not respond, and those that "
+        stat("Unmeasured partitions", "The partitions whose lag is unknown, outdated or only a lower bound, and those that "
              "exceed the limit on series. Above 0, this dashboard may show too little lag. The panel does not show 0 while a group "
              "coordinator is not scraped.", styles.WARN_IF_ANY,
              q.zero_unless(unmeasured, f"{largest('dohle_cluster:coordinators_scraped:ratio')} < 1"), width=4)]

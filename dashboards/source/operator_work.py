@@ -16,6 +16,8 @@ DECISIONS = {"WithinTargets": ("Within targets", GOOD), "Stabilizing": ("Stabili
              "FewerBrokersDo": ("Scaling in", BUSY), "MinBrokers": ("Below minimum", BUSY), "MaxBrokers": ("Above maximum", BUSY),
              "NothingKnownYet": ("Measuring", NEUTRAL), "Lag": ("Scaling for lag", BUSY), "MaxPartitions": ("At maximum", WARNING),
              "ClusterIsFull": ("The cluster has no room", WARNING), "KeyOrderStrict": ("Blocked by keyOrder: Strict", WARNING),
+             "Compacted": ("Blocked by compaction", WARNING),
+             "CleanupPolicyUnknown": ("The cleanup policy is unknown", WARNING),
              "FewerConsumersThanPartitions": ("The group needs more consumers", WARNING), "ConsumerStuck": ("A consumer is stuck", WARNING),
              "ConsumersUnknown": ("The consumers are unknown", NEUTRAL), "FewPartitionsBehind": ("Only a few partitions lag", WARNING)}
 NO_AUTOSCALING = "Off or no data"

@@ -75,7 +75,7 @@ def topic_table(where, **size):
 def group_table(where, **size):
     by = GROUP_AND_TOPIC
     return table(
-        "Consumer groups by lag", "The lag is the age of the oldest unread record. The two estimates assume that producers and consumers "
+        "Consumer groups by lag", "The lag is the time since the oldest unread record arrived. The two estimates assume that producers and consumers "
         "keep their speed of the last few minutes. Lost records were deleted before the group read them. Click a name to open that group or topic.",
         ["consumergroup", "topic"],
         Column("Lag", largest(q.LAG_SECONDS, where, by), styles.LAG),
@@ -86,7 +86,7 @@ def group_table(where, **size):
 
 
 def lag_graph(where, **size):
-    return graph("Lag in time", "The age of the oldest unread record, for the ten largest lags. A line that rises by one second per second "
+    return graph("Lag in time", "The time since the oldest unread record arrived, for the ten largest lags. A line that rises by one second per second "
                  "belongs to a group that has stopped.", styles.LAG, Series(q.top_values(q.LAG_SECONDS, where, GROUP_AND_TOPIC), BY_GROUP),
                  link="consumergroup", **size)
 

@@ -110,7 +110,7 @@ spec:
                   properties:
                     keyOrder:
                       default: Strict
-                      description: Whether the records of one key must stay in one partition. With `Strict`, autoscaling does not add partitions once the topic has received a record, and the status shows how many the load would need. With `Relaxed`, new records of a key may go to another partition than its older records. Choose `Relaxed` for records without keys. If omitted, it is `Strict`.
+                      description: Whether the records of one key must stay in one partition. With `Strict`, autoscaling does not add partitions unless the brokers confirm that no record of the topic has a key, and the status shows how many the load would need. With `Relaxed`, new records of a key may go to another partition than its older records. A compacted topic never grows automatically. If omitted, it is `Strict`.
                       enum:
                         - Strict
                         - Relaxed
@@ -320,7 +320,7 @@ spec:
                       format: int64
                       type: integer
                     seconds:
-                      description: The age of the oldest unread record in seconds.
+                      description: The time since the oldest unread record arrived, in seconds. It is a lower bound if the arrival was not observed.
                       type: number
                   type: object
                 observedGeneration:

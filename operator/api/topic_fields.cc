@@ -91,9 +91,10 @@ void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
   v.EnumChoice(
       {.name = "keyOrder",
        .doc = "Whether the records of one key must stay in one partition. With `Strict`, autoscaling does "
-              "not add partitions once the topic has received a record, and the status shows how many the "
-              "load would need. With `Relaxed`, new records of a key may go to another partition than its "
-              "older records. Choose `Relaxed` for records without keys. If omitted, it is `Strict`."},
+              "not add partitions unless the brokers confirm that no record of the topic has a key, and the "
+              "status shows how many the load would need. With `Relaxed`, new records of a key may go to "
+              "another partition than its older records. A compacted topic never grows automatically. If "
+              "omitted, it is `Strict`."},
       KeyOrderNames(), a.key_order);
 }
 
@@ -204,7 +205,10 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
 void DescribeLag(FieldVisitor& v, TopicLag& lag) {
   v.PlainText({.name = "group", .doc = "The name of the consumer group."}, lag.group);
   v.Integer64({.name = "records", .doc = "The number of records that the group has not read."}, lag.records);
-  v.Number({.name = "seconds", .doc = "The age of the oldest unread record in seconds."}, lag.seconds);
+  v.Number({.name = "seconds",
+            .doc = "The time since the oldest unread record arrived, in seconds. It is a lower bound if the "
+                   "arrival was not observed."},
+           lag.seconds);
   v.Integer32({.name = "members", .doc = "The number of members of the group."}, lag.members);
   v.Integer32({.name = "idleMembers",
                .doc = "The number of members of the group that have no partition of any topic."},

@@ -39,8 +39,6 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
   std::vector<kafka::lag::ConsumerGroup> groups = groups_.groups();
   std::shared_ptr<kafka::lag::LogReader> reader = std::make_shared<kafka::lag::RemoteLogReader>(client);
   const int64_t began_ms = env_.clock.WallTimeMs();
-  const auto lag =
-      co_await lag_meter_.Measure(std::move(reader), std::move(topics), std::move(groups), kLeaderTimeout);
   std::vector<Page> pages;
   auto read_page = [&](size_t i) { return ReadPage(metrics_pages[i], &pages); };
   co_await env::ForEachBounded(metrics_pages.size(), kConcurrentPages, read_page);
@@ -49,8 +47,15 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
   reconcile::PartialLag published;
   for (Page& page : pages) {
     counters.push_back(std::move(page.counters));
-    published.merge(page.partial_lag);
+    published.merge(page.info.partial_lag);
+    // Only the coordinator knows when a group has joined.
+    for (kafka::lag::ConsumerGroup& group : groups) {
+      const auto found = page.info.start_offsets.find(group.id);
+      if (found != page.info.start_offsets.end()) group.start_offsets = std::move(found->second);
+    }
   }
+  const auto lag =
+      co_await lag_meter_.Measure(std::move(reader), std::move(topics), std::move(groups), kLeaderTimeout);
   results_.lag = lag;
   if (!results_.groups_known) {
     results_.groups_known = status.ok() || ++measurements_ >= kMeasurementsToAwaitCoordinators;
@@ -86,8 +91,7 @@ env::Task<Status> ClusterMeter::RefreshTopicsAndGroups(kafka::client::ClusterCli
 
 env::Task<void> ClusterMeter::ReadPage(env::Endpoint endpoint, std::vector<Page>* pages) {
   Page page;
-  reconcile::BrokerPageInfo info;
-  reconcile::TopicBytesReader reader(&page.counters.topics, &info);
+  reconcile::TopicBytesReader reader(&page.counters.topics, &page.info);
   http::HttpGetOptions options;
   options.timeout = kScrapeTimeout;
   options.max_body_bytes = kMaxPageBytes;
@@ -98,8 +102,7 @@ env::Task<void> ClusterMeter::ReadPage(env::Endpoint endpoint, std::vector<Page>
   if (!response.ok() || response->status != 200) co_return;
   reader.Finish();
   page.counters.address = ToString(endpoint);
-  page.counters.start_time_ms = info.start_time_ms;
-  page.partial_lag = std::move(info.partial_lag);
+  page.counters.start_time_ms = page.info.start_time_ms;
   pages->push_back(std::move(page));
 }
 

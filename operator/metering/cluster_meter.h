@@ -51,8 +51,7 @@ class ClusterMeter {
  private:
   struct Page {
     reconcile::BrokerCounters counters;
-    // The partitions of each group whose lag an older broker publishes. It is empty for a newer broker.
-    reconcile::PartialLag partial_lag;
+    reconcile::BrokerPageInfo info;
   };
 
   env::Task<Status> RefreshTopicsAndGroups(kafka::client::ClusterClient* client);

@@ -97,9 +97,10 @@ def test_lag(broker, admin):
         [packages.command("kcat", "kcat"), "-b", broker.bootstrap, "-G", group, "-X", "auto.offset.reset=earliest", "-X",
          "auto.commit.interval.ms=100", "-q", topic], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
     try:
-        eventually(lambda: admin.scrape().get("kafka_consumergroup_lag", **labels) == 0, "the active group has no lag")
+        eventually(lambda: admin.scrape().get("kafka_consumergroup_current_offset", **labels) == 10,
+                   "the group commits")
         scrape = admin.scrape()
-        equal(10, scrape.get("kafka_consumergroup_current_offset", **labels), "the committed offset")
+        equal(0, scrape.get("kafka_consumergroup_lag", **labels), "the lag of the active group")
         equal(0, scrape.get("kafka_consumergroup_lag_seconds", **labels),
               "the lag in seconds of a group that has read everything")
         equal(1, scrape.get("kafka_consumergroup_members", consumergroup=group), "the number of members")
@@ -119,7 +120,7 @@ def test_lag(broker, admin):
     seconds = scrape.get("kafka_consumergroup_lag_seconds", **labels)
     check(before - produced - 0.01 <= seconds <= time.time() - began + 0.01,
           f"the lag of {seconds} s is not the age of the oldest unread record")
-    # The age must keep growing after the broker has looked up the record's timestamp.
+    # The age must keep growing after the broker has looked up the record's arrival.
     looked = time.time()
     eventually(lambda: time.time() - looked > 0.3, "0.3 s have passed")
     later = admin.scrape().get("kafka_consumergroup_lag_seconds", **labels)

@@ -31,11 +31,11 @@ def scaled(name, max_partitions=16, **autoscaling):
     return topic(name, partitions=4, autoscaling={"maxPartitions": max_partitions, "targetBytesPerSecondPerPartition": TARGET, "keyOrder": "Relaxed", **autoscaling})
 
 
-def _load(world, name, rate):
+def _load(world, name, rate, *options):
     """Starts a producer of numbered records of SIZE bytes."""
     return NumberedProducer([packages.command("kcat", "kcat")], world.bootstrap, name, world.log.parent / f"{name}.producer.err",
                             "-X", f"topic.metadata.refresh.interval.ms={REFRESH_MS}", "-X", "sticky.partitioning.linger.ms=0",
-                            rate=rate, record=lambda number: f"{number:08d}".ljust(SIZE, "x"))
+                            *options, rate=rate, record=lambda number: f"{number:08d}".ljust(SIZE, "x"))
 
 
 def new_partitions_used(world, name):
@@ -46,12 +46,12 @@ def new_partitions_used(world, name):
 
 
 def test_autoscaling_strict(shared_world):
-    """A topic with records and a strict key order does not grow.
+    """A topic with keys and a strict key order does not grow.
 
     Its status reports how many partitions the load needs.
     """
     world = shared_world
-    load = _load(world, "ordered", BURST)
+    load = _load(world, "ordered", BURST, "-k", "customer")
     try:
         contains(world.event("ordered", "PartitionsNotGrown"), "keyOrder is Strict", "the event")
         held = world.until("Topic", "ordered", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "KeyOrderStrict", "held up")

@@ -139,11 +139,13 @@ def test_topics_on_apache_lag(world, apache, rng):
     ledger = Ledger(apache.bootstrap, world.log.parent / "lag-clients.err")
     try:
         ledger.set_partitions("measured", 3)
-        ledger.produce("measured", rng)
-        ledger.consume("billing", "measured", 1, rng)
+        ledger.lower_bounds = True
         for protocol in ("classic", "consumer"):
             ledger.join(f"idle-{protocol}", "measured", protocol)
         operator = (world.state / "http-address").read_text()
+        eventually(lambda: ledger.check_series(operator) is None, "the new groups have no lag", LONG, 0.5)
+        ledger.produce("measured", rng)
+        ledger.consume("billing", "measured", 1, rng)
         eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None,
                    "the published lag is correct", LONG, 0.5)
         for group in ("billing", "idle-consumer"):

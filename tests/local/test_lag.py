@@ -17,7 +17,7 @@ import pytest
 from harness import packages
 from harness.broker import free_port
 from harness.cluster import BOTH, DOHLE, Cluster
-from harness.lag_ledger import Ledger, by_labels, check_age, scrape
+from harness.lag_ledger import Ledger, by_labels, scrape
 from harness.process import Child, Failure
 from harness.prometheus import SCRAPE_INTERVAL_S, Prometheus, Target
 from harness.scenario import check, equal, eventually
@@ -91,8 +91,9 @@ class Run:
         self.prometheus.await_scrapes(1)
         self.ledger.call("stream", "stream", STREAM_PARTITIONS, STREAM_RATE, STREAM_BYTES)
         threading.Thread(target=self.sample_rates, daemon=True).start()
-        self.ledger.produce("guest", self.rng)
         self.ledger.join("idle", "guest")
+        world.await_broker_total("kafka_coordinator_group_groupmetadatamanager_numgroupsstable", 1)
+        self.ledger.produce("guest", self.rng)
 
     def close(self):
         self.finished.set()
@@ -136,7 +137,7 @@ class Run:
         for name in ("orders", "plain"):
             self.ledger.produce(name, self.rng)
             for group in self.rng.sample(GROUPS, 2):
-                self.ledger.consume(group, name, self.rng.randrange(len(self.ledger.timestamps[name])), self.rng)
+                self.ledger.consume(group, name, self.rng.randrange(len(self.ledger.arrivals[name])), self.rng)
 
     def grow(self):
         added = range(self.partitions, self.partitions + self.rng.randint(1, 6))
@@ -154,15 +155,15 @@ class Run:
             self.ledger.call("move_leaders", ["orders", "plain", "guest", "stream", "__consumer_offsets"])
 
     def expire_records(self):
-        ends = [len(timestamps) for timestamps in self.ledger.timestamps["orders"]]
+        ends = [len(arrivals) for arrivals in self.ledger.arrivals["orders"]]
         self.write_topics(**{"retention.ms": "1"})
         eventually(lambda: self.ledger.call("start_offsets", "orders", len(ends)) == ends, "retention deletes all records", LONG, 1)
         self.write_topics()
         self.ledger.starts.update({("orders", partition): end for partition, end in enumerate(ends)})
 
     def delete_records(self):
-        for partition, timestamps in enumerate(self.ledger.timestamps["plain"]):
-            offset = self.rng.randint(self.ledger.starts["plain", partition], len(timestamps))
+        for partition, arrivals in enumerate(self.ledger.arrivals["plain"]):
+            offset = self.rng.randint(self.ledger.starts["plain", partition], len(arrivals))
             self.ledger.call("delete_records", "plain", partition, offset)
             self.ledger.starts["plain", partition] = offset
 
@@ -172,7 +173,9 @@ class Run:
     def restart_broker(self):
         broker = self.rng.randrange(self.brokers)
         self.broker_stops.append(time.time())
-        pid = self.world.signal_broker(self.rng.choice([signal.SIGTERM, signal.SIGKILL]), broker=broker)
+        number = self.rng.choice([signal.SIGTERM, signal.SIGKILL])
+        self.ledger.lower_bounds |= number == signal.SIGKILL
+        pid = self.world.signal_broker(number, broker=broker)
         eventually(lambda: self.world.broker_pid(broker=broker) not in (None, pid), "the broker starts again", LONG)
         eventually(lambda: scrape(*self.pages), "all brokers serve metrics", LONG)
         # As in Apache Kafka, a crash of the only replica can bring back deleted records, because the log
@@ -206,7 +209,7 @@ class Run:
         seconds = query("dohle_consumergroup:lag_seconds:max")
         equal(sums.keys(), seconds.keys(), "the series of dohle_consumergroup:lag_seconds:max")
         for key, (_, oldest) in sums.items():
-            check_age(seconds[key], oldest, began, time.time(), f"dohle_consumergroup:lag_seconds:max of {key}")
+            self.ledger.check_age(seconds[key], oldest, began, time.time(), f"dohle_consumergroup:lag_seconds:max of {key}")
 
     def check_largest(self, name, group, records, seconds, delay_s, what):
         """Checks the largest lag of a topic. `group` is None if the source does not name the group."""
@@ -216,7 +219,7 @@ class Run:
             candidates = [oldest for g, (n, oldest) in sums.items() if n == records and group in (None, g)]
             check(candidates, f"{what} of {name} names the group {group}, but the lags are {sums}")
             oldest = min(candidates, key=lambda t: t or 0)
-            check_age(seconds, oldest, time.time() - delay_s, time.time() + 0.5, f"{what} of {name}")
+            self.ledger.check_age(seconds, oldest, time.time() - delay_s, time.time() + 0.5, f"{what} of {name}")
 
     def check_operator_lag(self, topics):
         samples = scrape(self.operator)
@@ -287,7 +290,7 @@ class Run:
         first = next(count for count in counts if count["time"] >= counts[-1]["time"] - 300)
         written, read = (counts[-1][field] - first[field] for field in ("written", "read"))
         # The other topics add a little to the stream, and Prometheus misses the last second before a broker stops.
-        others = sum(len(timestamps) for partitions in self.ledger.timestamps.values() for timestamps in partitions)
+        others = sum(len(arrivals) for partitions in self.ledger.arrivals.values() for arrivals in partitions)
         for rule, streamed, more in (("records_in", written, others), ("bytes_in", written * STREAM_BYTES, others * 2000),
                                      ("bytes_out", read * STREAM_BYTES, others * 2000 * len(GROUPS))):
             rows = self.prometheus.query(f"dohle_cluster:{rule}:rate5m * 300")

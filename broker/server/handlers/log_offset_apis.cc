@@ -13,6 +13,7 @@
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/offset_for_leader_epoch_request.h"
 #include "lib/kafka/messages/offset_for_leader_epoch_response.h"
+#include "lib/kafka/partition_history.h"
 
 namespace dohle::server {
 namespace {
@@ -57,6 +58,11 @@ int16_t FirstVersionOf(int64_t timestamp) {
 
 // Returns whether the lookup must search the segment files. The other timestamps are resolved from memory.
 bool IsSearch(int64_t timestamp) { return timestamp >= 0 || timestamp == kMaxTimestamp; }
+
+// These clients poll all partitions, and their lookups would only take up memory in the histories.
+bool MeasuresLag(std::string_view client_id) {
+  return client_id == "dohle-operator" || client_id == "dohle-lag-monitor";
+}
 
 // Replaces the count of a duplicated partition once its single error result has been added.
 constexpr int kReported = -1;
@@ -112,8 +118,9 @@ env::Task<Status> SearchWithWorkers(RequestContext& context, RecordWorkers& work
 }
 
 env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartitions& partitions,
-                                   RecordWorkers& workers, const ListOffsetsRequest& request,
-                                   std::string_view topic, const RequestedOffset& requested) {
+                                   RecordWorkers& workers, const env::Clock& clock,
+                                   const ListOffsetsRequest& request, std::string_view topic,
+                                   const RequestedOffset& requested) {
   OffsetResult result;
   result.partition_index = requested.partition_index;
   const bool known = requested.timestamp >= kEarliestPendingUpload;
@@ -139,8 +146,15 @@ env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartition
   if (request.isolation_level == kReadCommittedLevel) upper = check.last_stable_offset;
   if (request.replica_id != kConsumer) upper = check.log_end_offset;
   storage::DeferredRecordSearch deferred;
-  auto inspect = [&](storage::Log& log, Offset) {
-    return FindOffset(log, requested.timestamp, upper, &deferred, &result);
+  auto inspect = [&](storage::Log& log, Offset) -> Status {
+    DOHLE_RETURN_IF_ERROR(FindOffset(log, requested.timestamp, upper, &deferred, &result));
+    if (request.history_format && request.history_format->view() == kafka::PartitionHistory::kFormat)
+      result.history = kafka::Text(log.history().Encode());
+    const bool refused = check.high_watermark_lags && requested.timestamp == kLatest;
+    if (request.replica_id == kConsumer && result.offset >= 0 && !refused && !MeasuresLag(context.client_id))
+      log.history().lookups.Add(kafka::OffsetLookups::HashClientId(context.client_id), result.offset,
+                                clock.WallTimeMs());
+    return OkStatus();
   };
   env::Task<Status> inspection =
       IsSearch(requested.timestamp)
@@ -265,7 +279,8 @@ env::Task<void> DeleteFromPartition(RequestContext& context, const LocalPartitio
 }  // namespace
 
 env::Task<ListOffsetsResponse> HandleListOffsets(RequestContext& context, const ListOffsetsRequest& request,
-                                                 LocalPartitions partitions, RecordWorkers& workers) {
+                                                 LocalPartitions partitions, RecordWorkers& workers,
+                                                 const env::Clock& clock) {
   ListOffsetsResponse response;
   using Topic = ListOffsetsRequest::ListOffsetsTopic;
   if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::name, &Topic::partitions)))
@@ -294,7 +309,8 @@ env::Task<ListOffsetsResponse> HandleListOffsets(RequestContext& context, const 
         result.partition_index = requested.partition_index;
         result.error_code = Code(refusal != ErrorCode::kNone ? refusal : ErrorCode::kInvalidRequest);
       } else {
-        result = co_await ListOffset(context, partitions, workers, request, topic.name.view(), requested);
+        result =
+            co_await ListOffset(context, partitions, workers, clock, request, topic.name.view(), requested);
       }
       topic_result.partitions.push_back(result);
     }
@@ -340,7 +356,7 @@ env::Task<DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
 
 void AddLogOffsetApis(ApiTable& table, LocalPartitions partitions, RecordWorkers& workers,
                       const env::Clock& clock) {
-  table.Add(Route::kLocal, {1, 11}, CheckedByHandler(), &HandleListOffsets, partitions, workers);
+  table.Add(Route::kLocal, {1, 11}, CheckedByHandler(), &HandleListOffsets, partitions, workers, clock);
   table.Add(Route::kLocal, {2, 4}, CheckedByHandler(), &HandleOffsetForLeaderEpoch, partitions);
   table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleDeleteRecords, partitions, clock);
 }

@@ -14,10 +14,12 @@
 namespace dohle::server {
 
 // Serves ListOffsets (key 2), which finds the offset for a timestamp. Special timestamps select the earliest
-// offset, the latest offset, or the record with the highest timestamp.
+// offset, the latest offset, or the record with the highest timestamp. On request, the response also contains the
+// history of each partition (see lib/kafka/partition_history.h).
 env::Task<kafka::ListOffsetsResponse> HandleListOffsets(RequestContext& context,
                                                         const kafka::ListOffsetsRequest& request,
-                                                        LocalPartitions partitions, RecordWorkers& workers);
+                                                        LocalPartitions partitions, RecordWorkers& workers,
+                                                        const env::Clock& clock);
 
 // Serves DeleteRecords (key 21), which advances the log start offset of partitions.
 env::Task<kafka::DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,

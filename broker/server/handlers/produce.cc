@@ -152,6 +152,7 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
     CountRefusal(components.metrics, topic, reply, bytes);
     co_return reply;
   }
+  options.has_keys = valid.has_keys;
   auto appended = co_await partition->Append(valid.batch, options);
   if (!appended.ok()) {
     Refuse(PartitionError(appended.status()), "", &reply);

@@ -37,6 +37,7 @@ struct PartitionSample {
   bool offline = false;  // True if the replica's log directory has failed.
   // True if an open transaction has been silent for five minutes longer than transaction.max.timeout.ms.
   bool has_late_transaction = false;
+  std::optional<bool> has_keys;  // Whether any record has a key. It is empty if that is unknown.
   int32_t partitions_of_topic = 0;
   int32_t replicas = 0;
   int32_t replication_factor = 0;  // Excludes the replicas that a reassignment is adding.

@@ -54,6 +54,7 @@ void WriteLedPartitions(const std::vector<Row>& rows, Exposition& out) {
   using P = const PartitionSample&;
   led("dohle_partition_bytes_in_total", [](P p) { return p.bytes_in; });
   led("dohle_partition_bytes_out_total", [](P p) { return p.bytes_out; });
+  led("dohle_partition_keys", [](P p) { return p.has_keys ? int{*p.has_keys} : -1; });
   led("kafka_cluster_partition_atminisr", AtMinIsr);
   led("kafka_cluster_partition_insyncreplicascount", [](P p) { return p.in_sync_replicas; });
   led("kafka_cluster_partition_laststableoffsetlag",

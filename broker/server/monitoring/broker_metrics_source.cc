@@ -52,14 +52,17 @@ void CountGroup(const coordinator::GroupView& view, GroupCounts* counts) {
   counts->consumer_stable += view.group.Is(GroupState::kStable);
 }
 
-// Adds the subscribed topics and the idle members of a group of the consumer protocol (KIP-848).
+// Adds the subscribed topics and the members of a group of the consumer protocol (KIP-848).
 void AddConsumerMembers(const coordinator::ConsumerGroup& source, const metadata::MetadataImage& image,
                         kafka::lag::ConsumerGroup* group) {
   for (const auto& [topic, subscribers] : source.subscribed_topics()) {
     if (image.topics.Find(topic) != nullptr) group->topics.try_emplace(topic);
   }
-  for (const coordinator::ConsumerMember* member : source.SortedMembers())
+  if (source.assignment_timestamp_ms() > 0) group->assigned_ms = source.assignment_timestamp_ms();
+  for (const coordinator::ConsumerMember* member : source.SortedMembers()) {
     group->idle_members += member->current.assigned.empty() && member->target.empty();
+    group->clients.push_back(kafka::OffsetLookups::HashClientId(member->metadata.client_id));
+  }
 }
 
 kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
@@ -78,6 +81,7 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
     return group;
   }
   if (!view.group.UsesConsumerProtocol()) return group;
+  if (view.group.state_timestamp_ms() > 0) group.assigned_ms = view.group.state_timestamp_ms();
   // Members can name any number of topics, but only those that exist have a lag.
   coordinator::SubscriptionParser parser(
       [&image](std::string_view topic) { return image.topics.Find(topic) != nullptr; });
@@ -85,6 +89,8 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
     // A member subscribes to the same topics in each of its protocols.
     if (!member.protocols.empty()) parser.AddSubscription(member.protocols.front().metadata);
     parser.AddAssignment(member.assignment);
+    if (view.group.Is(coordinator::GroupState::kStable))
+      group.clients.push_back(kafka::OffsetLookups::HashClientId(member.client_id));
     group.idle_members += view.group.Is(coordinator::GroupState::kStable) &&
                           kafka::client::IsEmptyAssignment(member.assignment);
   }
@@ -216,6 +222,7 @@ env::Task<std::vector<PartitionSample>> BrokerMetricsSource::CollectPartitions(s
     }
     sample.is_leader = summary.leader;
     sample.offline = summary.offline;
+    sample.has_keys = summary.has_keys;
     sample.producer_ids = static_cast<int32_t>(summary.producer_ids);
     const int64_t late_before_ms =
         env_.clock.WallTimeMs() - config_.transactions.max_timeout_ms - kLateTransactionMarginMs;

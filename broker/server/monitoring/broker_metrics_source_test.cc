@@ -160,9 +160,9 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     return partition;
   }
 
-  void Append(replica::Partition& partition, int64_t timestamp_ms) {
-    std::string bytes = storage::testing::SimpleBatch(1, timestamp_ms);
-    ASSERT_TRUE(Run(partition.Append({bytes.data(), bytes.size()}, {})).ok());
+  void Append(replica::Partition& partition, int64_t now_ms) {
+    std::string bytes = storage::testing::SimpleBatch(1, 1000);
+    ASSERT_TRUE(Run(partition.Append({bytes.data(), bytes.size()}, {.now_ms = now_ms})).ok());
   }
 
   void Commit(int32_t partition, int64_t offset) {

@@ -92,6 +92,26 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
     co_return bounds;
   }
 
+  env::Task<std::vector<std::optional<std::string>>> ReadHistories(
+      NodeId leader, std::vector<TopicPartition> partitions) override {
+    std::vector<std::optional<std::string>> histories(partitions.size());
+    if (leader != config_.node_id) {
+      std::optional<kafka::lag::RemoteLogReader> remote = RemoteReader(leader);
+      if (remote) histories = co_await remote->ReadHistories(leader, std::move(partitions));
+      co_return histories;
+    }
+    for (size_t i = 0; i < partitions.size(); ++i) {
+      if (i % kBoundsBetweenYields == 0) co_await env::Yield();
+      const auto partition = partitions_.Find(partitions[i].topic, partitions[i].partition);
+      auto encode = [&](storage::Log& log, Offset) {
+        histories[i] = log.history().Encode();
+        return OkStatus();
+      };
+      if (partition != nullptr) (co_await partition->WithLog(encode)).IgnoreError();
+    }
+    co_return histories;
+  }
+
   env::Task<std::vector<std::optional<FetchedBatches>>> ReadBatches(NodeId leader,
                                                                     std::vector<BatchRequest> requests,
                                                                     bool read_committed) override {

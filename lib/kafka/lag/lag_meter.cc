@@ -20,6 +20,7 @@ constexpr double kReadBytesPerSecond = 1 << 20;
 constexpr double kMaxBudgetBytes = 16 << 20;
 constexpr int kMaxFetchesPerMeasurement = 256;
 constexpr int64_t kMaxFetchBytes = 4 << 20;
+constexpr size_t kMaxHistoriesPerRequest = 1000;
 
 // The size of a batch is unknown before it is read. A read therefore starts small, and grows if it returns no
 // whole batch.
@@ -51,11 +52,13 @@ bool ContinueSearch(const FetchedBatches& fetched, RecordSearch* search) {
     if (batch->next_offset().value() <= search->next_offset) continue;
     const bool aborted = batch->is_transactional() && aborting.contains(batch->producer_id().value());
     if (!batch->is_control() && !aborted) {
+      search->is_append_time = batch->timestamp_type() == TimestampType::kLogAppendTime;
       StatusOr<RecordReader> reader = RecordReader::Open(*batch, kMaxDecompressedBytes);
       RecordOutline record;
       while (reader.ok() && reader->Skim(&record)) {
         if (record.offset.value() < search->next_offset) continue;
         search->timestamp_ms = record.timestamp_ms;
+        search->record_offset = record.offset.value();
         return true;
       }
       // The header still gives an approximate time for a batch that cannot be decoded.
@@ -136,7 +139,19 @@ env::Task<void> LagMeter::ReadLeader(std::shared_ptr<Round> round, NodeId leader
   State& state = *round->state;
   const std::vector<std::optional<LogBounds>> bounds = co_await round->reader->ReadBounds(leader, partitions);
   for (size_t i = 0; i < partitions.size(); ++i) {
-    if (bounds[i]) state.tracker.SetBounds(partitions[i], *bounds[i]);
+    if (bounds[i]) state.tracker.SetBounds(partitions[i], *bounds[i], state.clock.WallTimeMs());
+  }
+  for (size_t next = 0; next < partitions.size();) {
+    std::vector<TopicPartition> wanted;
+    for (; next < partitions.size() && wanted.size() < kMaxHistoriesPerRequest; ++next) {
+      if (state.tracker.NeedsHistory(partitions[next])) wanted.push_back(partitions[next]);
+    }
+    if (wanted.empty()) break;
+    const std::vector<std::optional<std::string>> histories =
+        co_await round->reader->ReadHistories(leader, wanted);
+    for (size_t i = 0; i < wanted.size(); ++i) {
+      if (histories[i]) state.tracker.SetHistory(wanted[i], PartitionHistory::Parse(*histories[i]));
+    }
   }
   std::vector<RecordSearch> searches = state.tracker.PendingSearches(partitions, state.clock.WallTimeMs());
   co_await Search(round.get(), leader, std::move(searches));

@@ -1,8 +1,9 @@
-// Measures consumer lag. The meter reads the bounds of each partition from its leader, and then reads the
-// oldest unread record of each group to learn its timestamp. LagTracker computes the result.
+// Measures consumer lag. The meter reads the bounds and the history of each partition from its leader. It then
+// reads the oldest unread record of each group, to skip transaction markers and to learn the record's timestamp.
+// LagTracker computes the result.
 //
-// The cost is bounded. A timestamp is read only when a group's position has changed, or once a minute, and
-// the meter reads about 1 MiB per second from each leader at most. Timestamps beyond that budget are read by
+// The cost is bounded. A record is read only when a group's position has changed, or once a minute, and the
+// meter reads about 1 MiB of records per second from each leader at most. Records beyond that budget are read by
 // later measurements, and the affected partitions are marked as stale until then.
 //
 // A meter must be used on one executor, and its measurements must not overlap.

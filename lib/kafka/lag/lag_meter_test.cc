@@ -22,6 +22,7 @@ class FakeLogs : public LogReader {
     std::vector<std::pair<int64_t, int64_t>> aborted;
     absl::Duration delay;
     bool fails = false;
+    PartitionHistory history;
   };
 
   env::Task<std::vector<std::optional<LogBounds>>> ReadBounds(
@@ -33,6 +34,14 @@ class FakeLogs : public LogReader {
       bounds.push_back(log.fails ? std::nullopt : std::optional(log.bounds));
     }
     co_return bounds;
+  }
+
+  env::Task<std::vector<std::optional<std::string>>> ReadHistories(
+      NodeId, std::vector<TopicPartition> partitions) override {
+    std::vector<std::optional<std::string>> histories;
+    for (const TopicPartition& partition : partitions)
+      histories.emplace_back(is_kafka ? "" : logs[partition.partition.value()].history.Encode());
+    co_return histories;
   }
 
   env::Task<std::vector<std::optional<FetchedBatches>>> ReadBatches(NodeId,
@@ -52,21 +61,25 @@ class FakeLogs : public LogReader {
 
   std::map<int32_t, Log> logs;
   size_t bytes_read = 0;
+  bool is_kafka = false;
 };
 
 class LagMeterTest : public testing::Test {
  protected:
   ~LagMeterTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
 
-  // Appends one batch with a record of each age.
+  int64_t NowMs() { return node_.env().clock.WallTimeMs(); }
+
+  // Appends one batch, whose records have arrived the given times ago.
   void Append(int32_t partition, const std::vector<int64_t>& ages_seconds, BatchOptions options = {},
               size_t value_bytes = 1) {
     FakeLogs::Log& log = logs_->logs[partition];
     options.base_offset = Offset(log.bounds.end);
     RecordBatchBuilder builder(options);
     for (const int64_t age : ages_seconds) {
-      builder.Append(node_.env().clock.WallTimeMs() - age * 1000, std::nullopt,
-                     std::string(value_bytes, 'x'));
+      const int64_t arrival_ms = NowMs() - age * 1000;
+      builder.Append(timestamp_ms_.value_or(arrival_ms), std::nullopt, std::string(value_bytes, 'x'));
+      log.history.arrivals.Add(builder.next_offset().value(), arrival_ms, arrival_ms);
     }
     log.bounds.end = builder.next_offset().value();
     log.batches[log.bounds.end - 1] = *builder.Build();
@@ -77,6 +90,8 @@ class LagMeterTest : public testing::Test {
     TopicLeaders topic{"t", id_, {}};
     for (const auto& [index, log] : logs_->logs) topic.leaders.emplace_back(one_leader_ ? 0 : index);
     ConsumerGroup group{"g", 1, {{"t", std::move(committed)}, {"deleted", {{0, 5}}}}};
+    group.assigned_ms = assigned_ms_;
+    group.clients = {kMember};
     snapshot_ = env::RunInWorld(world_, *node_.env().executors.front(),
                                 meter_.Measure(logs_, {topic}, {group}, absl::Seconds(1)))
                     .value();
@@ -96,6 +111,9 @@ class LagMeterTest : public testing::Test {
   LagMeter meter_{node_.env().clock};
   TopicId id_{1, 1};
   bool one_leader_ = false;
+  static constexpr uint32_t kMember = 7;
+  std::optional<int64_t> assigned_ms_ = 0;
+  std::optional<int64_t> timestamp_ms_;  // The timestamp that the producer sets instead of the current time.
   std::shared_ptr<const LagSnapshot> snapshot_;
 };
 
@@ -145,6 +163,100 @@ TEST_F(LagMeterTest, CountsOnlyWhatReadCommittedCanRead) {
   EXPECT_EQ(Samples(LagSeries::kLag), (std::vector<double>{5, 0, 1}));
   EXPECT_EQ(lag.partitions[1].seconds, 0);
   EXPECT_NEAR(lag.partitions[2].seconds.value(), 30, 0.5) << "this group reads uncommitted records";
+}
+
+TEST_F(LagMeterTest, OnlyTheRecordAgeDependsOnTimestamps) {
+  int32_t partition = 0;
+  for (const int64_t timestamp_ms : {NowMs() - 3'600'000, NowMs() + 3'600'000, int64_t{-1}}) {
+    timestamp_ms_ = timestamp_ms;
+    Append(partition++, {20});
+  }
+  const TopicLag lag = Measure({{0, 0}});
+  const std::vector<double> ages = {3600, 0, 20};
+  for (size_t i = 0; i < ages.size(); ++i) {
+    EXPECT_NEAR(lag.partitions[i].seconds.value(), 20, 0.5) << i;
+    EXPECT_NEAR(lag.partitions[i].record_age_seconds.value(), ages[i], 0.5) << i;
+  }
+}
+
+TEST_F(LagMeterTest, WithoutAHistoryAnOldBacklogIsUnknownAndThenALowerBound) {
+  logs_->is_kafka = true;
+  timestamp_ms_ = 1;
+  Append(0, {500});
+  EXPECT_EQ(Measure({{0, 0}}).partitions[0].seconds, std::nullopt);
+  world_.RunFor(absl::Seconds(5));
+  Append(0, {0});
+  EXPECT_NEAR(Measure({{0, 0}}).Seconds(), 5, 0.5);
+  EXPECT_EQ(Samples(LagSeries::kStalePartitions).at(0), 1);
+  world_.RunFor(absl::Seconds(20));
+  EXPECT_NEAR(Measure({{0, 1}}).Seconds(), 20, 0.5);
+  EXPECT_EQ(Samples(LagSeries::kStalePartitions).at(0), 0);
+}
+
+TEST_F(LagMeterTest, ALeaderThatHasJustCopiedTheRecordsDoesNotResetTheLag) {
+  Append(0, {1});
+  Append(1, {900, 800});
+  Measure({{1, 0}});
+  one_leader_ = true;
+  logs_->logs[1].history = {};
+  logs_->logs[1].history.arrivals.Add(2, NowMs(), NowMs());
+  EXPECT_NEAR(Measure({{1, 1}}).Seconds(), 800, 0.5);
+}
+
+TEST_F(LagMeterTest, ANewGroupStartsWhereItJoinedOrWhereItsMemberLookedUp) {
+  assigned_ms_ = NowMs() - 30'000;
+  for (int32_t partition = 0; partition < 3; ++partition) Append(partition, {90, 60});
+  Append(1, {10});
+  logs_->logs[0].history.lookups.Add(kMember, 0, *assigned_ms_ - 5000);
+  logs_->logs[2].history.lookups.Add(kMember, 0, *assigned_ms_ + 100);
+  for (int i = 0; i < 100; ++i) {
+    for (auto& [index, log] : logs_->logs) log.history.lookups.Add(kMember + 1, 1, *assigned_ms_ + 200);
+  }
+  Measure({});
+  EXPECT_EQ(Samples(LagSeries::kLag), (std::vector<double>{0, 1, 2}));
+  // Neither a rebalance nor a commit in another partition moves the start. A new partition counts as a whole.
+  Append(3, {5, 5, 5});
+  assigned_ms_ = NowMs();
+  Measure({{2, 2}});
+  EXPECT_EQ(Samples(LagSeries::kLag), (std::vector<double>{0, 1, 0, 3}));
+}
+
+TEST_F(LagMeterTest, WithoutAHistoryANewGroupStartsWhereItWasFirstSeen) {
+  logs_->is_kafka = true;
+  Append(0, {90, 60});
+  EXPECT_EQ(Measure({}).Records(), 0);
+  Append(0, {0});
+  EXPECT_EQ(Measure({}).Records(), 1);
+}
+
+TEST(PartitionHistoryTest, AWeekOfBurstsFitsIntoAKilobyteWithAnErrorProportionalToTheAge) {
+  PartitionHistory history;
+  std::map<int64_t, int64_t> arrivals;
+  int64_t now_ms = 1'000'000;
+  for (int64_t i = 1; i <= 60'000; ++i) {
+    arrivals[history.arrivals.end()] = now_ms += 10'000;
+    history.arrivals.Add(history.arrivals.end() + (i % 7919 == 0 ? 1'000'000 : 1), now_ms, now_ms);
+  }
+  const std::string bytes = history.Encode();
+  EXPECT_LT(bytes.size(), 1024u);
+  for (size_t size = 0; size < bytes.size(); ++size)
+    EXPECT_FALSE(PartitionHistory::Parse(bytes.substr(0, size)));
+  history = PartitionHistory::Parse(bytes).value();
+  for (const auto& [offset, time_ms] : arrivals)
+    ASSERT_LE(std::abs(history.arrivals.Of(offset).value().time_ms - time_ms), (now_ms - time_ms) / 3)
+        << offset;
+}
+
+TEST(PartitionHistoryTest, SurvivesTruncationAndAClockThatIsSetBack) {
+  PartitionHistory history;
+  for (const int64_t end : {10, 20, 30}) history.arrivals.Add(end, end * 1000, end * 1000);
+  history.arrivals.Trim(10, 25);
+  history.arrivals.Add(40, 22'000, 22'000);
+  history = PartitionHistory::Parse(history.Encode()).value();
+  EXPECT_FALSE(history.arrivals.Of(9));
+  EXPECT_EQ(history.arrivals.Of(10)->time_ms, 20'000);
+  EXPECT_EQ(history.arrivals.Of(24)->time_ms, 22'000);
+  EXPECT_EQ(history.arrivals.FirstAfter(21'000), 20);
 }
 
 TEST_F(LagMeterTest, ALeaderThatHangsKeepsItsLastLag) {

@@ -17,13 +17,17 @@ constexpr LagFamily kLagFamilies[] = {
      "The sum of the group's committed offsets in the topic."},
     {LagSeries::kLag, "kafka_consumergroup_lag", "The number of records that the group has not read."},
     {LagSeries::kLagSeconds, "kafka_consumergroup_lag_seconds",
-     "The age of the oldest record that the group has not read."},
+     "The time since the oldest record that the group has not read arrived."},
     {LagSeries::kLagSum, "kafka_consumergroup_lag_sum", "The group's lag in all partitions of the topic."},
     {LagSeries::kMembers, "kafka_consumergroup_members", "The number of members of the group."},
     {LagSeries::kIdleMembers, "dohle_consumergroup_idle_members",
      "The number of members of the group that have no partition and wait for none."},
     {LagSeries::kStalePartitions, "dohle_consumergroup_stale_partitions",
-     "The number of partitions whose lag is unknown or comes from an earlier measurement."},
+     "The number of partitions whose lag is unknown, a lower bound, or from an earlier measurement."},
+    {LagSeries::kRecordAge, "dohle_consumergroup_record_age_seconds",
+     "The age of the oldest unread record according to its own timestamp, which retention uses."},
+    {LagSeries::kStartOffset, "dohle_consumergroup_start_offset",
+     "The offset from which the lag is counted while the group has not committed an offset."},
     {LagSeries::kLeftOut, "dohle_cluster_lags_left_out",
      "The number of pairs of group and partition that exceed the limit on series."},
 };
@@ -60,6 +64,9 @@ double ValueOrNan(const std::optional<Number>& value) {
 std::optional<double> PartitionValue(const PartitionLag& lag, LagSeries series) {
   if (series == LagSeries::kLag) return ValueOrNan(lag.records);
   if (series == LagSeries::kLagSeconds) return ValueOrNan(lag.seconds);
+  if (series == LagSeries::kRecordAge) return lag.record_age_seconds;
+  if (series == LagSeries::kStartOffset && !lag.committed && lag.records)
+    return static_cast<double>(lag.position);
   if (series == LagSeries::kCurrentOffset && lag.committed) return static_cast<double>(*lag.committed);
   return std::nullopt;
 }

@@ -21,7 +21,9 @@ enum class LagSeries {
   kCurrentOffset,     // The committed offset, for each group and partition that has one.
   kCurrentOffsetSum,  // The sum of the committed offsets, for each group and topic.
   kLag,               // The number of unread records, for each group and partition.
-  kLagSeconds,        // The age of the oldest unread record, for each group and partition.
+  kLagSeconds,        // The time since the oldest unread record arrived, for each group and partition.
+  kRecordAge,         // The age of that record by its timestamp, for each group and partition that has one.
+  kStartOffset,       // The position, for each group and partition without a committed offset.
   kLagSum,            // The number of unread records, for each group and topic.
   kMembers,           // The number of members, for each group.
   kIdleMembers,       // The number of members without partitions, for each group.

@@ -28,23 +28,34 @@ struct LogBounds {
   }
 };
 
+// States how the position of a group in a partition was determined.
+enum class PositionSource : uint8_t {
+  kCommit,    // The group has committed an offset. All other values mean that it has not.
+  kUnknown,   // The leader has not responded yet, or the group is still joining.
+  kLogStart,  // The group has committed offsets only in other partitions, so all records count as unread.
+  kJoin,      // The records that arrived after the group joined count as unread.
+  kObserved,  // A member has looked up the position, or the partition was added after the group joined.
+};
+
 // The lag of one group in one partition.
 struct PartitionLag {
   int32_t partition = 0;
   // Empty if the group has not committed an offset for this partition.
   std::optional<int64_t> committed;
-  // The first unread offset, which is the committed offset or the log start offset, whichever is larger.
+  // The first unread offset, which is at least the log start offset.
   int64_t position = 0;
   // The number of offsets from `position` to LogBounds::EndFor(), without the transaction markers and aborted
-  // records that directly follow `position`. Empty if no leader has ever responded.
+  // records that directly follow `position`. Empty if the position or the bounds are unknown.
   std::optional<int64_t> records;
-  // The age of the oldest unread record, or 0 if there is none. If the record has not been read yet, this is
-  // an estimate from the previous measurement. Empty if there is no estimate, or if the record has no
-  // timestamp.
+  // The time since the oldest unread record arrived. It is 0 only if there is no such record, and empty if it is
+  // unknown. It never depends on a timestamp that a producer has set.
   std::optional<double> seconds;
-  // True if a value could not be read in this measurement, so that it is unknown or was carried over from an
-  // earlier one. A record without a timestamp leaves `seconds` empty, but does not make the lag stale.
+  // True if a value is unknown, was carried over from an earlier measurement, or is only a lower bound.
   bool stale = false;
+  PositionSource source = PositionSource::kCommit;
+  // The age of the oldest unread record according to its timestamp, which retention goes by. It equals `seconds`
+  // for a record without a timestamp. It is empty if there is no such record or if it has not been read yet.
+  std::optional<double> record_age_seconds = std::nullopt;
 };
 
 // The lag of one group in one topic.
@@ -63,7 +74,7 @@ struct TopicLag {
     return sum;
   }
 
-  // Returns the age of the oldest unread record among the partitions for which that age is known.
+  // Returns the largest lag in seconds among the partitions for which it is known.
   double Seconds() const {
     double oldest = 0;
     for (const PartitionLag& lag : partitions) oldest = std::max(oldest, lag.seconds.value_or(0));

@@ -9,6 +9,21 @@ namespace {
 
 // Compaction can remove the record that a search found, so a search is repeated after this time.
 constexpr int64_t kSearchLifetimeMs = 60'000;
+// Records that appear between two measurements are spread over at most this time before the second one. That
+// limits by how much their lag can be overstated.
+constexpr int64_t kMaxSpreadMs = 10'000;
+// The arrival of records is unknown if the measurements around it are further apart than this.
+constexpr int64_t kMaxSampleGapMs = 120'000;
+// A leader's arrival times are ignored if they are later than the known ones by more than this.
+constexpr int64_t kMaxCopyDelayMs = 60'000;
+// The lag of a new group is unknown while it waits for its assignment and then looks up its first offset, but
+// for no longer than these times. A consumer that starts at `earliest` would otherwise briefly have no lag.
+constexpr int64_t kAssignmentWaitMs = 10'000;
+constexpr int64_t kLookupWaitMs = 2000;
+// A smaller lower bound is meaningless, so the lag is reported as unknown instead.
+constexpr double kMinLowerBoundSeconds = 1;
+// A record that has just arrived has this lag, because 0 means that no record is unread.
+constexpr double kMinLagSeconds = 0.001;
 
 // Returns how many times each partition of a group counts towards the limit on a measurement. The result
 // repeats the group id for every topic, and the id can be 32 KiB long.
@@ -16,6 +31,17 @@ size_t GroupWeight(const std::string& group) { return 1 + group.size() / 128; }
 
 double SecondsBetween(int64_t from_ms, int64_t to_ms) {
   return static_cast<double>(std::max<int64_t>(to_ms - from_ms, 0)) / 1000;
+}
+
+std::optional<int64_t> OffsetIn(const TopicOffsets& offsets, const std::string& topic, size_t partition) {
+  const auto partitions = offsets.find(topic);
+  if (partitions == offsets.end()) return std::nullopt;
+  const auto found = partitions->second.find(static_cast<int32_t>(partition));
+  return found == partitions->second.end() ? std::nullopt : std::optional(found->second);
+}
+
+bool IsSettled(PositionSource source) {
+  return source == PositionSource::kCommit || source == PositionSource::kObserved;
 }
 
 }  // namespace
@@ -33,22 +59,36 @@ void LagTracker::Begin(std::vector<TopicLeaders> topics, std::vector<ConsumerGro
       Partition& partition = topic.partitions[i];
       partition.leader = i < leaders.leaders.size() ? leaders.leaders[i] : kNoNode;
       partition.bounds_are_current = false;
-      partition.committed.clear();
+      partition.positions.clear();
     }
   }
   groups_ = std::move(groups);
   std::ranges::sort(groups_, {}, &ConsumerGroup::id);
   DropExcessTopics();
-  for (const ConsumerGroup& group : groups_) {
+  for (ConsumerGroup& group : groups_) {
+    std::ranges::sort(group.clients);
     for (const auto& [name, offsets] : group.topics) {
-      const auto topic = topics_.find(name);
-      if (topic == topics_.end()) continue;
-      int32_t index = 0;
-      for (Partition& partition : topic->second.partitions) {
-        const auto committed = offsets.find(index++);
-        partition.committed.push_back(committed == offsets.end() ? 0 : committed->second);
-      }
+      if (const auto topic = topics_.find(name); topic != topics_.end())
+        AddPositions(group, name, topic->second);
     }
+  }
+}
+
+void LagTracker::AddPositions(const ConsumerGroup& group, const std::string& name, Topic& topic) const {
+  const TopicLag* previous = topic.measured ? PreviousLag(group.id, name) : nullptr;
+  const bool has_commits = !group.topics.at(name).empty();
+  for (size_t i = 0; i < topic.partitions.size(); ++i) {
+    Position position{&group, 0, has_commits ? PositionSource::kLogStart : PositionSource::kUnknown};
+    if (const std::optional<int64_t> committed = OffsetIn(group.topics, name, i)) {
+      position = {&group, *committed, PositionSource::kCommit};
+    } else if (const std::optional<int64_t> start = OffsetIn(group.start_offsets, name, i)) {
+      position = {&group, *start, PositionSource::kObserved};
+    } else if (previous != nullptr && i >= previous->partitions.size()) {
+      position.source = PositionSource::kObserved;
+    } else if (previous != nullptr && !previous->partitions[i].committed) {
+      position = {&group, previous->partitions[i].position, previous->partitions[i].source};
+    }
+    topic.partitions[i].positions.push_back(position);
   }
 }
 
@@ -103,13 +143,73 @@ LagTracker::Partition* LagTracker::Find(const TopicPartition& partition) {
   return &topic->second.partitions[index];
 }
 
-void LagTracker::SetBounds(const TopicPartition& name, LogBounds bounds) {
+void LagTracker::SetBounds(const TopicPartition& name, LogBounds bounds, int64_t now_ms) {
   Partition* partition = Find(name);
   if (partition == nullptr) return;
+  ArrivalTimes& arrivals = partition->arrivals;
   // The log was truncated, so its offsets may now hold other records.
-  if (partition->bounds && bounds.end < partition->bounds->end) partition->results.clear();
+  if (partition->bounds && bounds.end < partition->bounds->end) {
+    partition->results.clear();
+    partition->truncated = true;
+    arrivals.Trim(bounds.start, std::max<int64_t>(bounds.end, 0));
+  }
+  if (partition->positions.empty()) {
+    arrivals = {};
+  } else if (bounds.end > arrivals.end()) {
+    std::optional<int64_t> first_ms;
+    const int64_t gap_ms = now_ms - partition->bounds_ms;
+    if (partition->bounds && arrivals.end() >= partition->bounds->end && gap_ms <= kMaxSampleGapMs) {
+      const int64_t spread_ms = std::min(gap_ms, kMaxSpreadMs);
+      first_ms = now_ms - spread_ms + spread_ms / (bounds.end - arrivals.end());
+    }
+    arrivals.Add(bounds.end, first_ms, now_ms);
+  }
   partition->bounds = bounds;
+  partition->bounds_ms = now_ms;
   partition->bounds_are_current = true;
+}
+
+bool LagTracker::NeedsHistory(const TopicPartition& name) {
+  const Partition* partition = Find(name);
+  if (partition == nullptr || !partition->bounds_are_current) return false;
+  return std::ranges::any_of(partition->positions, [&](const Position& position) {
+    return !IsSettled(position.source) ||
+           std::max(position.offset, partition->bounds->start) < partition->bounds->end;
+  });
+}
+
+void LagTracker::SetHistory(const TopicPartition& name, std::optional<PartitionHistory> history) {
+  Partition* partition = Find(name);
+  if (partition == nullptr || !partition->bounds) return;
+  int64_t oldest = partition->bounds->end;
+  for (Position& position : partition->positions) {
+    const ConsumerGroup& group = *position.group;
+    const bool has_times = history && group.assigned_ms;
+    if (has_times && !IsSettled(position.source)) {
+      if (const std::optional<int64_t> start = history->lookups.StartOf(group.clients, *group.assigned_ms))
+        position = {&group, *start, PositionSource::kObserved};
+    }
+    if (position.source == PositionSource::kUnknown) {
+      const int64_t joined =
+          has_times ? history->arrivals.FirstAfter(*group.assigned_ms) : partition->bounds->end;
+      const int64_t wait_ms = group.clients.empty() ? kAssignmentWaitMs : kLookupWaitMs;
+      const bool expects_lookup = has_times && partition->bounds_ms - wait_ms < *group.assigned_ms;
+      if (!expects_lookup || joined <= partition->bounds->start)
+        position = {&group, joined, PositionSource::kJoin};
+    }
+    oldest = std::min(oldest, std::max(position.offset, partition->bounds->start));
+  }
+  if (!history) return;
+  if (const std::optional<Arrival> known = partition->arrivals.Of(oldest)) {
+    const std::optional<Arrival> reported = history->arrivals.Of(oldest);
+    // A replica that has crashed has lost its latest times.
+    if (!reported || (reported->may_be_earlier && reported->time_ms > known->time_ms)) return;
+    // A replica that was rebuilt or reassigned knows only when it copied the records.
+    if (partition->arrivals_from != partition->leader && reported->time_ms > known->time_ms + kMaxCopyDelayMs)
+      return;
+  }
+  partition->arrivals = std::move(history->arrivals);
+  partition->arrivals_from = partition->leader;
 }
 
 std::vector<RecordSearch> LagTracker::PendingSearches(const std::vector<TopicPartition>& names,
@@ -120,8 +220,9 @@ std::vector<RecordSearch> LagTracker::PendingSearches(const std::vector<TopicPar
     if (partition == nullptr || !partition->bounds_are_current) continue;
     const LogBounds bounds = *partition->bounds;
     std::vector<int64_t> positions;
-    for (const int64_t committed : partition->committed) {
-      const int64_t position = std::max(committed, bounds.start);
+    for (const Position& of_group : partition->positions) {
+      if (of_group.source == PositionSource::kUnknown) continue;
+      const int64_t position = std::max(of_group.offset, bounds.start);
       if (position < bounds.EndFor(position)) positions.push_back(position);
     }
     std::ranges::sort(positions);
@@ -149,7 +250,9 @@ std::vector<RecordSearch> LagTracker::PendingSearches(const std::vector<TopicPar
 void LagTracker::SetResult(const RecordSearch& search, int64_t now_ms) {
   Partition* partition = Find(search.partition);
   if (partition == nullptr || !partition->bounds) return;
-  partition->results[search.position] = {search.next_offset, search.timestamp_ms, now_ms};
+  partition->results[search.position] = {search.next_offset, search.timestamp_ms, now_ms,
+                                         search.is_append_time,
+                                         std::max(search.record_offset, search.next_offset)};
   partition->searched_ms = now_ms;
 }
 
@@ -161,11 +264,23 @@ const TopicLag* LagTracker::PreviousLag(const std::string& group, const std::str
   return found != previous_->lags.end() && key_of(*found) == key ? &*found : nullptr;
 }
 
+void LagTracker::FillSeconds(const Partition& partition, int64_t offset, std::optional<double> carried,
+                             int64_t now_ms, PartitionLag* lag) {
+  const Arrival arrival = partition.arrivals.Of(offset).value_or(Arrival{now_ms, true});
+  const double seconds = std::max(SecondsBetween(arrival.time_ms, now_ms), kMinLagSeconds);
+  if (!arrival.may_be_earlier) {
+    lag->seconds = seconds;
+    return;
+  }
+  lag->stale = true;
+  const double lower_bound = std::max(seconds, carried.value_or(0));
+  if (lower_bound >= kMinLowerBoundSeconds) lag->seconds = lower_bound;
+}
+
 void LagTracker::FillLag(const Partition& partition, const PartitionLag* previous, int64_t now_ms,
                          PartitionLag* lag) const {
-  lag->position = lag->committed.value_or(0);
-  if (!partition.bounds_are_current) lag->stale = true;
-  if (!partition.bounds) return;
+  if (!partition.bounds_are_current || lag->source == PositionSource::kUnknown) lag->stale = true;
+  if (!partition.bounds || lag->source == PositionSource::kUnknown) return;
   lag->position = std::max(lag->position, partition.bounds->start);
   const int64_t end = partition.bounds->EndFor(lag->position);
   lag->records = std::max<int64_t>(end - lag->position, 0);
@@ -173,12 +288,22 @@ void LagTracker::FillLag(const Partition& partition, const PartitionLag* previou
     lag->seconds = 0;
     return;
   }
+  std::optional<double> carried;
+  if (previous != nullptr && previous->position == lag->position && previous->seconds > 0.0)
+    carried = *previous->seconds + SecondsBetween(previous_->time_ms, now_ms);
   if (const auto found = partition.results.find(lag->position); found != partition.results.end()) {
     const SearchResult& result = found->second;
     lag->records = std::max<int64_t>(end - result.next_offset, 0);
     if (result.timestamp_ms) {
-      // A producer may write records without a timestamp. Their age is unknown.
-      if (*result.timestamp_ms >= 0) lag->seconds = SecondsBetween(*result.timestamp_ms, now_ms);
+      if (*result.timestamp_ms >= 0) lag->record_age_seconds = SecondsBetween(*result.timestamp_ms, now_ms);
+      if (result.is_append_time && lag->record_age_seconds) {
+        lag->seconds = std::max(*lag->record_age_seconds, kMinLagSeconds);
+      } else if (carried && !previous->stale) {
+        lag->seconds = carried;  // The history becomes coarser with age, so the first result is the best one.
+      } else {
+        FillSeconds(partition, result.record_offset, carried, now_ms, lag);
+      }
+      if (!lag->record_age_seconds) lag->record_age_seconds = lag->seconds;
       return;
     }
     if (result.next_offset >= end) {
@@ -186,40 +311,48 @@ void LagTracker::FillLag(const Partition& partition, const PartitionLag* previou
       return;
     }
   }
-  // The record has not been read yet. The previous age is the best estimate for a group that makes progress,
-  // and it keeps growing for a group that does not.
+  // The record has not been read yet. Unless the group has just moved, its position may be at a transaction marker
+  // that is much older than the record.
   lag->stale = true;
-  if (previous == nullptr || !previous->seconds) return;
-  const bool stuck = previous->position == lag->position;
-  lag->seconds = *previous->seconds + (stuck ? SecondsBetween(previous_->time_ms, now_ms) : 0);
+  lag->seconds = carried;
+  if (previous != nullptr && previous->position != lag->position)
+    FillSeconds(partition, lag->position, std::nullopt, now_ms, lag);
 }
 
 std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
   auto snapshot = std::make_shared<LagSnapshot>();
   snapshot->time_ms = now_ms;
   snapshot->unmeasured_partitions = unmeasured_partitions_;
+  std::map<const Topic*, size_t> visited_groups;
   for (const ConsumerGroup& group : groups_) {
     snapshot->groups.push_back({group.id, group.members, group.idle_members});
     for (const auto& [name, offsets] : group.topics) {
       const auto topic = topics_.find(name);
       if (topic == topics_.end()) continue;
-      const TopicLag* previous = PreviousLag(group.id, name);
+      const TopicLag* previous = topic->second.measured ? PreviousLag(group.id, name) : nullptr;
+      const size_t group_index = visited_groups[&topic->second]++;
       TopicLag& lags = snapshot->lags.emplace_back(TopicLag{group.id, name, {}});
       lags.partitions.resize(topic->second.partitions.size());
       for (size_t i = 0; i < lags.partitions.size(); ++i) {
         PartitionLag& lag = lags.partitions[i];
         lag.partition = static_cast<int32_t>(i);
         lag.stale = group.stale;
-        if (const auto found = offsets.find(lag.partition); found != offsets.end())
-          lag.committed = found->second;
-        const bool was_known = previous != nullptr && i < previous->partitions.size();
-        FillLag(topic->second.partitions[i], was_known ? &previous->partitions[i] : nullptr, now_ms, &lag);
+        const Partition& partition = topic->second.partitions[i];
+        lag.position = partition.positions[group_index].offset;
+        lag.source = partition.positions[group_index].source;
+        if (lag.source == PositionSource::kCommit) lag.committed = lag.position;
+        const bool was_known = previous != nullptr && i < previous->partitions.size() && !partition.truncated;
+        FillLag(partition, was_known ? &previous->partitions[i] : nullptr, now_ms, &lag);
       }
     }
   }
-  for (const auto& [name, topic] : topics_) {
+  for (auto& [name, topic] : topics_) {
+    topic.measured = true;
     TopicBounds& bounds = snapshot->topics.emplace_back(TopicBounds{name, topic.id, {}});
-    for (const Partition& partition : topic.partitions) bounds.partitions.push_back(partition.bounds);
+    for (Partition& partition : topic.partitions) {
+      bounds.partitions.push_back(partition.bounds);
+      partition.truncated = false;
+    }
   }
   previous_ = std::move(snapshot);
   return previous_;

@@ -1,8 +1,11 @@
-// Computes consumer lag from committed offsets, log bounds and record timestamps. The tracker performs no
+// Computes consumer lag from committed offsets, log bounds and arrival times. The tracker performs no
 // I/O: LagMeter asks it what must be read, and passes the responses back. It is not thread-safe.
 //
 // The tracker remembers the last response for each partition. A leader that does not respond therefore leaves
 // the lag at its last known value, marked as stale, and never removes the partition from a sum.
+//
+// A Dohle leader reports when its records arrived. For other leaders, the tracker records how the end offset
+// grows. The lag of records that existed before its first measurement is then a lower bound.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +17,7 @@
 
 #include "lib/base/ids.h"
 #include "lib/kafka/lag/lag_snapshot.h"
+#include "lib/kafka/partition_history.h"
 
 namespace dohle::kafka::lag {
 
@@ -23,15 +27,25 @@ struct TopicLeaders {
   std::vector<NodeId> leaders;  // Indexed by partition. kNoNode marks an offline partition.
 };
 
+// Maps topics to offsets by partition.
+using TopicOffsets = std::map<std::string, std::map<int32_t, int64_t>, std::less<>>;
+
 struct ConsumerGroup {
   std::string id;
   int32_t members = 0;
   // Maps each topic that the group consumes to the committed offsets by partition, which may be empty.
-  std::map<std::string, std::map<int32_t, int64_t>, std::less<>> topics;
+  TopicOffsets topics;
   // True if the coordinator did not respond, so that these values come from an earlier response.
   bool stale = false;
   // The members that have no partition and wait for none. It is 0 while a classic group rebalances.
   int32_t idle_members = 0;
+
+  // The remaining fields are optional. They locate the group in partitions without a committed offset. Without
+  // them, a new group is assumed to have joined when the tracker first saw it.
+  std::optional<int64_t> assigned_ms = std::nullopt;  // The time of the latest rebalance.
+  std::vector<uint32_t> clients =
+      {};                           // OffsetLookups::HashClientId() of the members that have an assignment.
+  TopicOffsets start_offsets = {};  // The positions that the group's coordinator has determined.
 };
 
 // The search for the oldest record that a group has not read.
@@ -43,6 +57,9 @@ struct RecordSearch {
   int64_t end = 0;                      // The search stops at this offset.
   std::optional<int64_t> timestamp_ms;  // Set when the record has been found.
   bool read_committed = false;          // If true, the records of aborted transactions are skipped.
+  bool is_append_time = false;          // True if the broker has set `timestamp_ms`.
+  int64_t record_offset =
+      0;  // The offset of the record, if it was decoded. Compaction can leave a gap before it.
 
   bool finished() const { return timestamp_ms.has_value() || next_offset >= end; }
 };
@@ -65,7 +82,12 @@ class LagTracker {
 
   // Returns the partitions whose bounds must be read, by leader.
   std::map<NodeId, std::vector<TopicPartition>> PartitionsByLeader() const;
-  void SetBounds(const TopicPartition& partition, LogBounds bounds);
+  void SetBounds(const TopicPartition& partition, LogBounds bounds, int64_t now_ms);
+
+  // Returns whether the history of `partition`, whose bounds have been set, must be read.
+  bool NeedsHistory(const TopicPartition& partition);
+  // Stores the leader's response. `history` is empty if the leader keeps none.
+  void SetHistory(const TopicPartition& partition, std::optional<PartitionHistory> history);
 
   // Returns the searches that are needed in `partitions`, whose bounds have been set. The partitions that
   // have waited longest come first, so that a caller with a limited budget serves all of them in turn.
@@ -81,26 +103,45 @@ class LagTracker {
     int64_t next_offset = 0;
     std::optional<int64_t> timestamp_ms;
     int64_t searched_ms = 0;
+    bool is_append_time = false;
+    int64_t record_offset = 0;
+  };
+  // The position of one group in one partition.
+  struct Position {
+    const ConsumerGroup* group = nullptr;
+    int64_t offset = 0;
+    PositionSource source = PositionSource::kUnknown;
   };
   struct Partition {
     NodeId leader = kNoNode;
     std::optional<LogBounds> bounds;
     bool bounds_are_current = false;
-    std::vector<int64_t> committed;  // One offset for each consuming group, or 0 if it has not committed.
+    int64_t bounds_ms = 0;            // The time when `bounds` was read.
+    bool truncated = false;           // True if the log has become shorter since the previous snapshot.
+    ArrivalTimes arrivals;            // It is kept only while a group consumes the partition.
+    NodeId arrivals_from = kNoNode;   // The last leader whose arrival times were adopted.
+    std::vector<Position> positions;  // One entry for each consuming group, in the order of `groups_`.
     std::map<int64_t, SearchResult> results;  // The key is the position at which the search began.
     int64_t searched_ms = 0;
   };
   struct Topic {
     TopicId id;
     std::vector<Partition> partitions;
+    bool measured = false;  // True if the previous snapshot describes this topic, and not a deleted one.
   };
 
   // Removes topics from `groups_` until the rest fits into kMaxMeasuredPartitions.
   void DropExcessTopics();
+  // Adds the position of `group` to each partition of the topic `name`.
+  void AddPositions(const ConsumerGroup& group, const std::string& name, Topic& topic) const;
   Partition* Find(const TopicPartition& partition);
   const TopicLag* PreviousLag(const std::string& group, const std::string& topic) const;
   void FillLag(const Partition& partition, const PartitionLag* previous, int64_t now_ms,
                PartitionLag* lag) const;
+  // Sets the lag in seconds from the arrival of the record at `offset`. `carried` is the lag that follows from
+  // the previous snapshot if the group has not moved.
+  static void FillSeconds(const Partition& partition, int64_t offset, std::optional<double> carried,
+                          int64_t now_ms, PartitionLag* lag);
 
   std::map<std::string, Topic, std::less<>> topics_;
   std::vector<ConsumerGroup> groups_;  // Sorted by id.

@@ -6,12 +6,16 @@
 #include "lib/kafka/client/log_admin.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"
+#include "lib/kafka/messages/list_offsets_request.h"
+#include "lib/kafka/messages/list_offsets_response.h"
+#include "lib/kafka/partition_history.h"
 #include "lib/kafka/replica_id.h"
 
 namespace dohle::kafka::lag {
 namespace {
 
 constexpr VersionRange kFetchByTopicName{7, 12};
+constexpr int64_t kLatestOffsetTimestamp = -1;
 
 FetchRequest ToFetchRequest(const std::vector<BatchRequest>& requests) {
   FetchRequest fetch;
@@ -49,6 +53,34 @@ env::Task<std::vector<std::optional<LogBounds>>> RemoteLogReader::ReadBounds(
       bounds[i] = LogBounds{*starts[i], *ends[i], *stable[i]};
   }
   co_return bounds;
+}
+
+env::Task<std::vector<std::optional<std::string>>> RemoteLogReader::ReadHistories(
+    NodeId leader, std::vector<TopicPartition> partitions) {
+  ListOffsetsRequest request;
+  request.replica_id = kDebuggingReplicaId;
+  request.history_format = Text(PartitionHistory::kFormat);
+  std::map<std::pair<std::string_view, int32_t>, size_t> indexes;
+  for (size_t i = 0; i < partitions.size(); ++i) {
+    const auto& [topic, index] = partitions[i];
+    if (request.topics.empty() || request.topics.back().name.view() != topic)
+      request.topics.emplace_back().name = topic;
+    request.topics.back().partitions.push_back(
+        {.partition_index = index.value(), .timestamp = kLatestOffsetTimestamp});
+    indexes[{topic, index.value()}] = i;
+  }
+  const auto response = co_await client_->Call<ListOffsetsResponse>(
+      client::Route::Broker(leader), std::move(request), ListOffsetsRequest::kVersions);
+  std::vector<std::optional<std::string>> histories(partitions.size());
+  if (!response.ok()) co_return histories;
+  for (const auto& topic : response->message.topics) {
+    for (const auto& partition : topic.partitions) {
+      const auto index = indexes.find({topic.name.view(), partition.partition_index});
+      if (index == indexes.end() || partition.error_code != 0) continue;
+      histories[index->second].emplace(partition.history ? partition.history->view() : std::string_view());
+    }
+  }
+  co_return histories;
 }
 
 env::Task<std::vector<std::optional<FetchedBatches>>> RemoteLogReader::ReadBatches(

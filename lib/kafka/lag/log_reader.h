@@ -1,5 +1,5 @@
-// LogReader is the interface through which LagMeter reads log bounds and record batches from partition
-// leaders.
+// LogReader is the interface through which LagMeter reads log bounds, histories and record batches from
+// partition leaders.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,7 @@ struct FetchedBatches {
   std::vector<std::pair<int64_t, int64_t>> aborted;
 };
 
-// Both functions return one result for each element of their argument, in the same order. A result is nullopt
+// All functions return one result for each element of their argument, in the same order. A result is nullopt
 // if the read failed, for example because `leader` is unreachable or no longer leads the partition. Empty
 // bytes from ReadBatches() mean that the read succeeded and returned no data. A partition may appear only
 // once in a call. All calls are made on one executor.
@@ -37,6 +37,11 @@ class LogReader {
   virtual ~LogReader() = default;
 
   virtual env::Task<std::vector<std::optional<LogBounds>>> ReadBounds(
+      NodeId leader, std::vector<TopicPartition> partitions) = 0;
+
+  // Reads the encoded PartitionHistory of each partition. The bytes are empty if the leader keeps no history,
+  // as in Apache Kafka.
+  virtual env::Task<std::vector<std::optional<std::string>>> ReadHistories(
       NodeId leader, std::vector<TopicPartition> partitions) = 0;
 
   // Reads record batches without waiting for new records. As in a Fetch request (KIP-74), the first partition
@@ -54,6 +59,8 @@ class RemoteLogReader : public LogReader {
   explicit RemoteLogReader(std::shared_ptr<client::ClusterClient> client) : client_(std::move(client)) {}
 
   env::Task<std::vector<std::optional<LogBounds>>> ReadBounds(
+      NodeId leader, std::vector<TopicPartition> partitions) override;
+  env::Task<std::vector<std::optional<std::string>>> ReadHistories(
       NodeId leader, std::vector<TopicPartition> partitions) override;
   env::Task<std::vector<std::optional<FetchedBatches>>> ReadBatches(NodeId leader,
                                                                     std::vector<BatchRequest> requests,

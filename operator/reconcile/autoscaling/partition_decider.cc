@@ -201,12 +201,31 @@ PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObse
     decision.note += " " + std::move(note);
     return decision;
   };
-  if (limits.key_order == api::KeyOrder::kStrict && observed.has_records.value_or(true)) {
+  if (observed.compacted == true) {
+    return blocked_decision(
+        partition_reason::kCompacted,
+        fmt::format(
+            "The load needs {} partitions, but a compacted topic never grows automatically, because the "
+            "old value of a key would stay in its old partition. Raise spec.partitions if the consumers "
+            "tolerate that.",
+            decision.wanted));
+  }
+  if (!observed.compacted.has_value()) {
+    return blocked_decision(
+        partition_reason::kUnknownPolicy,
+        fmt::format(
+            "The load needs {} partitions, but the topic's cleanup.policy could not be read. Check that "
+            "the operator may describe the topic's configuration.",
+            decision.wanted));
+  }
+  if (!IsSafeToGrow(limits, observed)) {
     return blocked_decision(
         partition_reason::kKeyOrder,
-        fmt::format("The load needs {} partitions, but keyOrder is Strict and the topic has received "
-                    "records. Set keyOrder to Relaxed if no consumer relies on the order of keys.",
-                    decision.wanted));
+        fmt::format(
+            "The load needs {} partitions, but keyOrder is Strict, and the topic has records with keys or "
+            "its brokers have not ruled that out. Set keyOrder to Relaxed if no consumer relies on the order "
+            "of keys.",
+            decision.wanted));
   }
   const bool full = observed.max_partitions_that_fit < limits.max_partitions;
   const int32_t max_partitions = std::min(limits.max_partitions, observed.max_partitions_that_fit);
@@ -238,6 +257,14 @@ PartitionDecision DecideNow(const PartitionLimits& limits, const PartitionObserv
   }
   return NoGrowth(observed, partition_reason::kWithinTargets,
                   "The topic has enough partitions for its load.");
+}
+
+// Returns true if `reason` states something about the topic's keys or its policy that is no longer true.
+bool IsOutdated(std::string_view reason, const PartitionLimits& limits,
+                const PartitionObservation& observed) {
+  if (reason == partition_reason::kCompacted) return observed.compacted == false;
+  if (reason == partition_reason::kUnknownPolicy) return observed.compacted.has_value();
+  return reason == partition_reason::kKeyOrder && IsSafeToGrow(limits, observed);
 }
 
 // Keeps reporting why growth is prevented while the load fluctuates around the threshold.
@@ -278,6 +305,10 @@ PartitionLimits LimitsOf(const api::TopicAutoscaling& autoscaling) {
   return limits;
 }
 
+bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed) {
+  return observed.compacted == false && (observed.keyless || limits.key_order == api::KeyOrder::kRelaxed);
+}
+
 PartitionDecision DecidePartitions(const PartitionLimits& limits, const PartitionObservation& observed,
                                    PartitionScalingState& state) {
   if (observed.bytes_in_per_second && state.last_ms >= 0) {
@@ -295,7 +326,7 @@ PartitionDecision DecidePartitions(const PartitionLimits& limits, const Partitio
     // Partitions cannot be removed again, so no path may bypass the limits or the key order.
     DOHLE_CHECK(observed.partitions < limits.max_partitions);
     DOHLE_CHECK(decision.wanted <= std::min(limits.max_partitions, observed.max_partitions_that_fit));
-    DOHLE_CHECK(limits.key_order == api::KeyOrder::kRelaxed || observed.has_records == false);
+    DOHLE_CHECK(IsSafeToGrow(limits, observed));
     state.grown_ms = observed.time_ms;
     state.blocked_ms.reset();
     // Measure the lag from scratch, because the group will rebalance over the new partitions.
@@ -303,6 +334,9 @@ PartitionDecision DecidePartitions(const PartitionLimits& limits, const Partitio
     state.groups.clear();
     return decision;
   }
+  if (IsOutdated(state.blocked_decision.reason, limits, observed) ||
+      (decision.reason == partition_reason::kCompacted && state.blocked_decision.reason != decision.reason))
+    state.blocked_ms.reset();
   return KeepBlockedDecision(observed, std::move(decision), state);
 }
 

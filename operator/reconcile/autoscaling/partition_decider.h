@@ -31,7 +31,7 @@ struct PartitionLimits {
   int32_t max_partitions = 1;   // The maximum number of partitions.
   double bytes_per_second = 0;  // The target produce rate of each partition.
   double lag_seconds = 0;       // The target consumer lag.
-  // With kStrict, the topic grows only if it is known never to have had a record, because adding partitions
+  // With kStrict, the topic grows only if it is known to have no record with a key, because adding partitions
   // changes the partition of a key.
   api::KeyOrder key_order = api::KeyOrder::kStrict;
 };
@@ -43,7 +43,7 @@ struct GroupLag {
     int32_t index = 0;
     int64_t committed = 0;
     int64_t records = 0;  // The lag in records.
-    double seconds = 0;   // The lag in seconds.
+    double seconds = 0;   // The lag in seconds, or a lower bound for it. It is 0 if nothing is known.
   };
   std::string group;
   std::optional<int> members;  // The number of consumers, or nullopt if unknown.
@@ -55,7 +55,8 @@ struct PartitionObservation {
   int32_t partitions = 0;
   // The produce rate since the previous observation, or nullopt if unknown.
   std::optional<double> bytes_in_per_second;
-  std::optional<bool> has_records;  // True if the topic has ever had a record, or nullopt if unknown.
+  bool keyless = false;           // True if it is known that no record of the topic has a key.
+  std::optional<bool> compacted;  // Whether cleanup.policy includes `compact`, or nullopt if unknown.
   // The largest number of partitions that the brokers can hold for this topic.
   int32_t max_partitions_that_fit = INT32_MAX;
   // The consumer groups, or nullopt if there is no new measurement. Lag is measured only every few seconds.
@@ -72,6 +73,8 @@ inline constexpr std::string_view kNoData = "NothingKnownYet";
 inline constexpr std::string_view kMaxPartitions = "MaxPartitions";
 inline constexpr std::string_view kClusterFull = "ClusterIsFull";
 inline constexpr std::string_view kKeyOrder = "KeyOrderStrict";
+inline constexpr std::string_view kCompacted = "Compacted";
+inline constexpr std::string_view kUnknownPolicy = "CleanupPolicyUnknown";
 // These explain why more partitions would not help a lagging group.
 inline constexpr std::string_view kFewConsumers = "FewerConsumersThanPartitions";
 inline constexpr std::string_view kUnknownConsumers = "ConsumersUnknown";
@@ -109,6 +112,9 @@ struct PartitionScalingState {
   int64_t lag_ms = 0;                    // The time when that window ended.
   int32_t lag_partitions = 0;            // The number of partitions at that time.
 };
+
+// Returns true if adding partitions cannot separate records that must stay in one partition.
+bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed);
 
 // Returns the decision for the observation `observed` and updates `state`. Call it for every observation, in
 // chronological order. A decision to grow is returned only once, so the caller must remember it until the

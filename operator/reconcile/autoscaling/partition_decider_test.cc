@@ -65,7 +65,8 @@ class TopicRun {
     observed.time_ms = now_ms_;
     observed.partitions = partitions_;
     observed.bytes_in_per_second = rate;
-    observed.has_records = true;
+    observed.compacted = compacted_;
+    observed.keyless = keyless_;
     observed.max_partitions_that_fit = max_partitions_that_fit_;
     const PartitionDecision decision = DecidePartitions(limits_, observed, state_);
     if (decision.grow) {
@@ -79,6 +80,8 @@ class TopicRun {
     }
   }
 
+  std::optional<bool> compacted_ = false;
+  bool keyless_ = false;
   PartitionLimits limits_;
   PartitionScalingState state_;
   int32_t partitions_;
@@ -150,13 +153,27 @@ TEST(PartitionDecider, RespectsClusterCapacity) {
   EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kClusterFull);
 }
 
-TEST(PartitionDecider, StrictOrderOfKeysForbidsGrowthOnceThereAreRecords) {
+TEST(PartitionDecider, StrictOrderOfKeysForbidsGrowthUntilTheTopicIsKeyless) {
   TopicRun topic(4);
   topic.limits_.key_order = api::KeyOrder::kStrict;
   topic.Run(kHourMs, Steady(100));
   EXPECT_EQ(topic.partitions_, 4);
   EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kKeyOrder);
   EXPECT_EQ(topic.state_.blocked_decision.wanted, 100);
+  topic.keyless_ = true;
+  topic.Run(2 * kHourMs, Steady(100));
+  EXPECT_EQ(topic.partitions_, 64);
+}
+
+TEST(PartitionDecider, ATopicThatMayBeCompactedNeverGrows) {
+  TopicRun topic(4);
+  topic.compacted_.reset();
+  topic.Run(10'000, Steady(100));
+  EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kUnknownPolicy);
+  topic.compacted_ = true;
+  topic.Run(20'000, Steady(100));
+  EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kCompacted);
+  EXPECT_EQ(topic.partitions_, 4);
 }
 
 TEST(PartitionDecider, BlockingReasonDoesNotFlapUnderNoise) {
@@ -260,7 +277,7 @@ class LagTest : public testing::Test {
       PartitionObservation observed;
       observed.time_ms = now_ms_;
       observed.partitions = partitions;
-      observed.has_records = true;
+      observed.compacted = false;
       GroupLag group;
       group.group = "readers";
       group.members = members;

@@ -15,10 +15,14 @@ std::optional<double> LargestLagSeconds(const PartitionObservation& observed, co
     return kept == previous.inputs.end() ? std::nullopt : kept->value;
   }
   double largest = 0;
+  bool has_backlog = false;
   for (const GroupLag& group : *observed.groups) {
-    for (const GroupLag::Partition& partition : group.partitions)
+    for (const GroupLag::Partition& partition : group.partitions) {
       largest = std::max(largest, partition.seconds);
+      has_backlog = has_backlog || partition.records > 0;
+    }
   }
+  if (has_backlog && largest == 0) return std::nullopt;
   return largest;
 }
 

@@ -5,6 +5,8 @@
 
 #include "lib/base/log.h"
 #include "lib/http/http_client.h"
+#include "lib/kafka/messages/describe_configs_request.h"
+#include "lib/kafka/messages/describe_configs_response.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -50,6 +52,36 @@ int32_t MaxPartitionsThatFit(const kafka::client::TopicDescription& topic, int64
       std::min<int64_t>(static_cast<int64_t>(topic.partitions.size()) + more, INT32_MAX));
 }
 
+// Returns whether each topic is compacted, by its own cleanup.policy or by the brokers' default. A topic whose
+// policy cannot be read is missing from the result.
+env::Task<StringMap<bool>> FindCompacted(kafka::client::ClusterClient* client,
+                                         const std::vector<std::string>* topics) {
+  constexpr int8_t kTopicResource = 2;
+  constexpr size_t kTopicsPerRequest = 500;
+  constexpr std::string_view kPolicy = "cleanup.policy";
+  StringMap<bool> compacted;
+  for (size_t next = 0; next < topics->size();) {
+    kafka::DescribeConfigsRequest request;
+    while (next < topics->size() && request.resources.size() < kTopicsPerRequest) {
+      auto& resource = request.resources.emplace_back();
+      resource.resource_type = kTopicResource;
+      resource.resource_name = (*topics)[next++];
+      resource.configuration_keys.emplace().emplace_back(kPolicy);
+    }
+    const auto response = co_await client->Call<kafka::DescribeConfigsResponse>(
+        kafka::client::Route::Any(), std::move(request), kafka::DescribeConfigsRequest::kVersions);
+    if (!response.ok()) break;
+    for (const auto& result : response->message.results) {
+      for (const auto& config : result.configs) {
+        if (result.error_code != 0 || config.name.view() != kPolicy || !config.value) continue;
+        compacted[std::string(result.resource_name.view())] =
+            config.value->view().find("compact") != std::string_view::npos;
+      }
+    }
+  }
+  co_return compacted;
+}
+
 }  // namespace
 
 // There may be thousands of Topics, so the list is rebuilt only when a Topic or the number of Kafka clusters
@@ -82,9 +114,9 @@ env::Task<void> PartitionScaler::Run(TopicController* topics, env::StopSignal* s
         if (known != clusters_.end()) clusters_.erase(known);
         continue;
       }
-      EvaluationInput input{scaled->second, group.reconciler->admin(),
+      EvaluationInput input{scaled->second, group.reconciler->client(),
                             ReplicasOf(group.reconciler->topics())};
-      if (input.admin == nullptr) continue;
+      if (input.client == nullptr) continue;
       clusters_[key].busy = true;
       // Each cluster has its own task, so that an unresponsive one does not delay the others.
       env::Spawn(dependencies_.executor, EvaluateAndNotify(key, std::move(input), topics, stop));
@@ -102,13 +134,13 @@ env::Task<void> PartitionScaler::EvaluateAndNotify(std::string key, EvaluationIn
 }
 
 env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input) {
-  const std::shared_ptr<kafka::client::Admin> admin = input.admin;
+  kafka::client::Admin* const admin = &input.client->admin;
   Names names;
   for (const TopicRef& resource : input.resources)
     names.emplace(resource->KafkaName(), &*resource->spec.autoscaling);
   Cluster& cluster = clusters_[key];
   std::erase_if(cluster.topics, [&](const auto& entry) { return !names.contains(entry.first); });
-  const bool rates_known = co_await ReadPages(key, &names);
+  const bool all_responded = co_await ReadPages(key, &names);
   std::vector<std::string> requested;
   for (const auto& [name, autoscaling] : names) requested.push_back(name);
   std::vector<StatusOr<kafka::client::TopicDescription>> described =
@@ -117,18 +149,21 @@ env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input
   for (auto& topic : described) {
     if (topic.ok()) existing.push_back(*std::move(topic));
   }
-  co_await CountBrokers(&cluster, admin.get());
-  co_await FindRecords(&cluster, admin.get(), &existing, &names);
+  co_await CountBrokers(&cluster, admin);
+  const StringMap<bool> compacted = co_await FindCompacted(&input.client->client, &requested);
   GroupsByTopic groups = NewLag(key, cluster, existing, names);
-  co_await CountConsumers(admin.get(), &groups, &names);
+  co_await CountConsumers(admin, &groups, &names);
   bool changed = false;
   for (const auto& topic : existing) {
     PartitionObservation observed;
     observed.time_ms = NowMs();
     observed.partitions = static_cast<int32_t>(topic.partitions.size());
-    if (rates_known) observed.bytes_in_per_second = cluster.rates.Of(topic.name).in;
+    if (all_responded) observed.bytes_in_per_second = cluster.rates.Of(topic.name).in;
     Topic& known = cluster.topics[topic.name];
-    observed.has_records = known.has_records;
+    // A broker that did not respond may have taken over a partition from one that did.
+    observed.keyless = all_responded && IsKeyless(cluster.keyless, topic.name, observed.partitions);
+    if (const auto found = compacted.find(topic.name); found != compacted.end())
+      observed.compacted = found->second;
     observed.max_partitions_that_fit = MaxPartitionsThatFit(topic, cluster.brokers, input.replicas);
     if (const auto found = groups.find(topic.name); found != groups.end()) {
       observed.groups = std::move(found->second);
@@ -149,13 +184,15 @@ env::Task<bool> PartitionScaler::ReadPages(std::string key, const Names* names) 
   bool all_responded = !pages.empty();
   Cluster& cluster = clusters_[key];
   cluster.page_bytes = 0;
+  cluster.keyless.clear();
+  for (const auto& [name, autoscaling] : *names) cluster.keyless.try_emplace(name);
   for (const env::Endpoint& page : pages) {
     brokers.push_back(ToString(page));
     http::HttpGetOptions options;
     options.timeout = kPageTimeout;
     options.max_body_bytes = kMaxPageBytes;
     StringMap<TopicBytes> totals;
-    TopicBytesReader reader(&totals);
+    TopicBytesReader reader(&totals, nullptr, &cluster.keyless);
     options.on_body = [&reader, &cluster](std::string_view piece) {
       cluster.page_bytes += static_cast<double>(piece.size());
       reader.Feed(piece);
@@ -185,28 +222,6 @@ env::Task<void> PartitionScaler::CountBrokers(Cluster* cluster, kafka::client::A
   if (!view.ok()) co_return;
   cluster->brokers = static_cast<int64_t>(view->brokers.size());
   cluster->brokers_ms = NowMs();
-}
-
-// Finds out which topics with keyOrder Strict have had records, because those must not grow.
-env::Task<void> PartitionScaler::FindRecords(Cluster* cluster, kafka::client::Admin* admin,
-                                             const Topics* topics, const Names* names) {
-  std::vector<kafka::client::PartitionWithLeader> partitions;
-  for (const auto& topic : *topics) {
-    const bool requested = names->at(topic.name)->key_order == api::KeyOrder::kStrict;
-    std::optional<bool>& has_records = cluster->topics[topic.name].has_records;
-    if (!requested || has_records == true) continue;
-    has_records = false;
-    for (const auto& partition : topic.partitions) {
-      partitions.push_back({topic.name, partition.index, partition.leader});
-    }
-  }
-  if (partitions.empty()) co_return;
-  const std::vector<StatusOr<int64_t>> ends = co_await admin->LatestOffsets(partitions);
-  for (size_t i = 0; i < ends.size(); ++i) {
-    std::optional<bool>& has_records = cluster->topics[partitions[i].topic].has_records;
-    if (ends[i].ok() && *ends[i] > 0) has_records = true;
-    if (!ends[i].ok() && has_records == false) has_records.reset();
-  }
 }
 
 // Returns the lag of each topic, or an empty map if it has not been measured since the previous call.
@@ -256,6 +271,7 @@ bool PartitionScaler::Decide(Topic& topic, const api::TopicAutoscaling& autoscal
     log::Info("operator", "Autoscaling requests {} partitions instead of {}. {}", now.wanted,
               observed.partitions, now.note);
   } else if (topic.scaling.partitions > observed.partitions &&
+             IsSafeToGrow(LimitsOf(autoscaling), observed) &&
              observed.time_ms - topic.requested_ms < kGrowthRequestTtlMs) {
     // The partitions have not been added yet, so keep the decision that requested them.
     topic.scaling.decision = before;

@@ -62,12 +62,10 @@ class PartitionScaler {
     TopicScaling scaling;
     ScalerReport report;
     int64_t requested_ms = 0;  // The time when scaling.partitions was last set.
-    // Whether the topic has ever had a record. It is unset while a leader does not respond, and stays true
-    // once set.
-    std::optional<bool> has_records;
   };
   struct Cluster {
     TopicByteRates rates;
+    KeylessPartitions keyless;  // The result of the latest scrape.
     std::map<std::string, Topic, std::less<>> topics;
     std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // The snapshot that was last evaluated.
     std::optional<int64_t> brokers_ms;                   // The time when the brokers were last counted.
@@ -83,7 +81,7 @@ class PartitionScaler {
   // The input of one evaluation of a Kafka cluster.
   struct EvaluationInput {
     std::vector<TopicRef> resources;  // The Topics that have autoscaling.
-    std::shared_ptr<kafka::client::Admin> admin;
+    std::shared_ptr<KafkaClient> client;
     int64_t replicas = 0;  // The number of replicas of all topics.
   };
   void FindAutoscaledTopics(const TopicController& topics);
@@ -93,8 +91,6 @@ class PartitionScaler {
   env::Task<bool> Evaluate(std::string key, EvaluationInput input);
   env::Task<bool> ReadPages(std::string key, const Names* names);
   env::Task<void> CountBrokers(Cluster* cluster, kafka::client::Admin* admin);
-  env::Task<void> FindRecords(Cluster* cluster, kafka::client::Admin* admin, const Topics* topics,
-                              const Names* names);
   GroupsByTopic NewLag(const std::string& key, Cluster& cluster, const Topics& topics,
                        const Names& names) const;
   env::Task<void> CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics, const Names* names);

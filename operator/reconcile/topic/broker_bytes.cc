@@ -11,15 +11,31 @@ namespace {
 constexpr std::string_view kStartTimeMetric = "process_start_time_seconds";
 // Only brokers that publish the complete lag of their groups have this metric.
 constexpr std::string_view kCoordinatorMetric = "dohle_group_coordinator_partitions";
+constexpr std::string_view kGroupStartMetric = "dohle_consumergroup_start_offset";
+constexpr std::string_view kPartitionKeysMetric = "dohle_partition_keys";
 
-std::vector<std::string_view> WantedMetrics(bool with_info) {
-  if (!with_info) return {kBytesInMetric, kBytesOutMetric};
-  return {kBytesInMetric,
-          kBytesOutMetric,
-          kStartTimeMetric,
-          kCoordinatorMetric,
-          "kafka_consumergroup_members",
-          "kafka_consumergroup_lag"};
+std::vector<std::string_view> WantedMetrics(bool with_info, bool with_keys) {
+  std::vector<std::string_view> names = {kBytesInMetric, kBytesOutMetric};
+  if (with_keys) names.push_back(kPartitionKeysMetric);
+  if (with_info) {
+    names.insert(names.end(), {kStartTimeMetric, kCoordinatorMetric, kGroupStartMetric,
+                               "kafka_consumergroup_members", "kafka_consumergroup_lag"});
+  }
+  return names;
+}
+
+std::optional<int32_t> PartitionLabel(const MetricSample& sample) {
+  int32_t partition = 0;
+  if (!absl::SimpleAtoi(std::string(sample.Label("partition")), &partition) || partition < 0)
+    return std::nullopt;
+  return partition;
+}
+
+void AddPartitionKeys(const MetricSample& sample, KeylessPartitions& keyless) {
+  const auto topic = keyless.find(sample.Label("topic"));
+  const std::optional<int32_t> partition = PartitionLabel(sample);
+  if (topic == keyless.end() || !partition) return;
+  topic->second.try_emplace(*partition, true).first->second &= sample.value == 0.0;
 }
 
 void AddTopicBytes(const MetricSample& sample, StringMap<TopicBytes>& topics) {
@@ -35,27 +51,45 @@ void AddPageInfo(const MetricSample& sample, BrokerPageInfo& info) {
     constexpr double kMaxStartTimeSeconds = 1e12;
     info.start_time_ms =
         static_cast<int64_t>(std::min(sample.value.value_or(0), kMaxStartTimeSeconds) * 1000);
+  } else if (sample.name == kGroupStartMetric) {
+    constexpr double kMaxOffset = 9e18;
+    const std::optional<int32_t> partition = PartitionLabel(sample);
+    if (!partition || !sample.value || *sample.value > kMaxOffset) return;
+    kafka::lag::TopicOffsets& offsets = info.start_offsets[std::string(sample.Label("consumergroup"))];
+    offsets[std::string(sample.Label("topic"))][*partition] = static_cast<int64_t>(*sample.value);
   } else if (sample.name == kCoordinatorMetric) {
     info.has_complete_lag = true;
     info.partial_lag.clear();
   } else if (!info.has_complete_lag && !sample.labels.empty()) {
     auto& partitions = info.partial_lag[std::string(sample.Label("consumergroup"))];
-    int32_t partition = 0;
-    if (absl::SimpleAtoi(std::string(sample.Label("partition")), &partition))
-      partitions.emplace(sample.Label("topic"), partition);
+    if (const auto partition = PartitionLabel(sample)) partitions.emplace(sample.Label("topic"), *partition);
   }
 }
 
 }  // namespace
 
-TopicBytesReader::TopicBytesReader(StringMap<TopicBytes>* topics, BrokerPageInfo* info)
-    : parser_(WantedMetrics(info != nullptr), [topics, info](const MetricSample& sample) {
-        if (sample.name == kBytesInMetric || sample.name == kBytesOutMetric) {
-          AddTopicBytes(sample, *topics);
-        } else {
-          AddPageInfo(sample, *info);
-        }
-      }) {}
+bool IsKeyless(const KeylessPartitions& keyless, std::string_view topic, int32_t partitions) {
+  const auto found = keyless.find(topic);
+  if (found == keyless.end()) return false;
+  int32_t next = 0;
+  for (const auto& [partition, has_no_keys] : found->second) {
+    if (partition != next++ || !has_no_keys) return false;
+  }
+  return next >= partitions;
+}
+
+TopicBytesReader::TopicBytesReader(StringMap<TopicBytes>* topics, BrokerPageInfo* info,
+                                   KeylessPartitions* keyless)
+    : parser_(WantedMetrics(info != nullptr, keyless != nullptr),
+              [topics, info, keyless](const MetricSample& sample) {
+                if (sample.name == kBytesInMetric || sample.name == kBytesOutMetric) {
+                  AddTopicBytes(sample, *topics);
+                } else if (sample.name == kPartitionKeysMetric) {
+                  AddPartitionKeys(sample, *keyless);
+                } else {
+                  AddPageInfo(sample, *info);
+                }
+              }) {}
 
 void TopicByteRates::Add(const std::string& name, int64_t time_ms, StringMap<TopicBytes> totals) {
   Broker& broker = brokers_[name];

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -10,6 +11,7 @@
 #include <vector>
 
 #include "lib/base/string_map.h"
+#include "lib/kafka/lag/lag_tracker.h"
 #include "operator/reconcile/scraping/metrics_parser.h"
 
 namespace dohle::reconcile {
@@ -32,14 +34,23 @@ struct BrokerPageInfo {
   int64_t start_time_ms = 0;
   bool has_complete_lag = false;
   PartialLag partial_lag;  // Stays empty if the broker publishes complete lag.
+  // The positions of each group in the partitions for which it has not committed an offset.
+  StringMap<kafka::lag::TopicOffsets> start_offsets;
 };
+
+// Maps topics and their partitions to whether every broker that claims to lead the partition has found no keys.
+using KeylessPartitions = StringMap<std::map<int32_t, bool>>;
+
+// Returns true if all `partitions` partitions of `topic` are known to have no record with a key.
+bool IsKeyless(const KeylessPartitions& keyless, std::string_view topic, int32_t partitions);
 
 // Reads a page that arrives in pieces.
 class TopicBytesReader {
  public:
-  // Adds the counters of the page to `topics`, and updates `info` unless it is null. Both must outlive the
-  // reader.
-  explicit TopicBytesReader(StringMap<TopicBytes>* topics, BrokerPageInfo* info = nullptr);
+  // Adds the counters of the page to `topics`. Updates `info` and the topics that `keyless` already contains,
+  // unless those arguments are null. All three must outlive the reader.
+  explicit TopicBytesReader(StringMap<TopicBytes>* topics, BrokerPageInfo* info = nullptr,
+                            KeylessPartitions* keyless = nullptr);
 
   void Feed(std::string_view piece) { parser_.Feed(piece); }
   // Parses the last line. Call it after the final piece.

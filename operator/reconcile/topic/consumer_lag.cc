@@ -10,7 +10,8 @@ StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapsho
   StringMap<std::optional<api::TopicLag>> largest;
   for (const kafka::lag::TopicLag& lag : snapshot.lags) {
     std::optional<api::TopicLag> candidate;
-    if (const std::optional<int64_t> records = lag.Records())
+    // A backlog of unknown age must not appear as a lag of 0 seconds.
+    if (const std::optional<int64_t> records = lag.Records(); records && (*records == 0 || lag.Seconds() > 0))
       candidate = {lag.group, *records, lag.Seconds()};
     const auto [entry, first] = largest.try_emplace(lag.topic, candidate);
     std::optional<api::TopicLag>& known = entry->second;

@@ -46,12 +46,10 @@ class TopicReconciler {
   // Makes a pass in progress end soon. The caller must not start another pass afterwards.
   void Close();
 
-  // Returns the admin client of the cluster, or null if the cluster has not been ready yet. If the address or
+  // Returns the client of the cluster, or null if the cluster has not been ready yet. If the address or
   // the credentials change, a client that was returned earlier stays valid, but it is closed and its requests
   // fail.
-  std::shared_ptr<kafka::client::Admin> admin() const {
-    return kafka_ == nullptr ? nullptr : std::shared_ptr<kafka::client::Admin>(kafka_, &kafka_->admin);
-  }
+  std::shared_ptr<KafkaClient> client() const { return kafka_; }
   // Returns true if the reconciler has no state left, so that it can be destroyed and recreated later.
   bool idle() const { return tracker_.empty() && !reassigner_.may_be_throttled(); }
   // Returns all Kafka topics as of the last full resync. The map is empty before the first one.

@@ -15,7 +15,8 @@ import zipfile
 
 LAST = 32767
 # Dohle adds these tagged fields, which Apache Kafka skips.
-EXTENSIONS = {("BrokerHeartbeatRequest", "leaderless_logs")}
+EXTENSIONS = {("BrokerHeartbeatRequest", "leaderless_logs"), ("ListOffsetsRequest", "history_format"),
+              ("ListOffsetsResponse", "history")}
 JARS = {  # For each jar, maps Kafka's message types to their names in Dohle's schemas.
     "kafka-clients": {},
     "kafka-metadata": {"metadata": "metadata_record"},
@@ -180,7 +181,7 @@ def parse_schema(path):
             scopes.append(("struct " + words[1] + ".", versions))
             continue
         facts = parse_field(words, outer)
-        if (message.name, (prefix + words[0]).split(".")[0]) not in EXTENSIONS:
+        if not any((message.name, name) in EXTENSIONS for name in (prefix + words[0]).split(".")):
             message.add(prefix + words[0], **facts)
         scopes.append((prefix + words[0] + ".", facts["versions"]))
     return message

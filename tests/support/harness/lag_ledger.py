@@ -11,6 +11,7 @@ from .process import PATIENCE, Child, Failure
 from .scenario import check, equal
 
 CLIENTS = packages.ROOT / "tests/interop/clients/python"
+ARRIVAL_ERROR_S = 2 * PATIENCE  # A client learns of an arrival only through the acknowledgement.
 
 Sample = collections.namedtuple("Sample", "name labels value")
 
@@ -49,10 +50,12 @@ def same_series(expected, actual, what):
 class Ledger:
     def __init__(self, bootstrap, log_path):
         self.clients = Child([packages.python_venv(CLIENTS / "requirements.txt"), CLIENTS / "lag_clients.py", bootstrap], log_path)
-        self.timestamps = {}  # For each topic and partition, the list of record timestamps in ms, indexed by offset.
+        self.arrivals = {}  # For each topic and partition, the arrival times in ms, indexed by offset.
         self.starts = collections.defaultdict(int)  # The log start offset of each (topic, partition).
         self.committed = {}  # The committed offset of each (group, topic, partition).
         self.subscribed = {}  # The topic of each group that has a member.
+        # True if arrival times may have been lost or not observed, so that the lag in seconds is a lower bound.
+        self.lower_bounds = False
 
     def close(self):
         self.clients.kill()
@@ -70,19 +73,19 @@ class Ledger:
         return [json.loads(line) for line in list(self.clients.lines) if line.startswith('{"time"')]
 
     def set_partitions(self, topic, count):
-        partitions = self.timestamps.setdefault(topic, [])
+        partitions = self.arrivals.setdefault(topic, [])
         partitions += [[] for _ in range(count - len(partitions))]
 
     def produce(self, topic, rng):
-        """Writes a few records to each partition. They are up to ten minutes old and differ within a batch."""
+        """Writes a few records to each partition. Their timestamps are up to ten minutes off."""
         now_ms = int(time.time() * 1000)
         records = []
-        for partition in range(len(self.timestamps[topic])):
-            ages_ms = sorted((rng.randrange(600_000) for _ in range(rng.randint(2, 40))), reverse=True)
+        for partition in range(len(self.arrivals[topic])):
+            ages_ms = sorted((rng.randrange(-600_000, 600_000) for _ in range(rng.randint(2, 40))), reverse=True)
             records += [[partition, now_ms - age_ms, rng.choice([10, 10, 2000])] for age_ms in ages_ms]
-        for partition, offset, timestamp_ms in self.call("produce", topic, records, rng.choice(["none", "gzip", "lz4", "zstd"])):
-            equal(len(self.timestamps[topic][partition]), offset, "the offset of an acknowledged record")
-            self.timestamps[topic][partition].append(timestamp_ms)
+        for partition, offset, arrival_ms in self.call("produce", topic, records, rng.choice(["none", "gzip", "lz4", "zstd"])):
+            equal(len(self.arrivals[topic][partition]), offset, "the offset of an acknowledged record")
+            self.arrivals[topic][partition].append(arrival_ms)
 
     def position(self, group, topic, partition):
         return max(self.committed.get((group, topic, partition), 0), self.starts[topic, partition])
@@ -90,14 +93,14 @@ class Ledger:
     def consume(self, group, topic, partition, rng):
         """Reads and commits some of the unread records of a partition."""
         position = self.position(group, topic, partition)
-        unread = len(self.timestamps[topic][partition]) - position
+        unread = len(self.arrivals[topic][partition]) - position
         if unread:
             count = rng.choice([unread, rng.randint(1, unread), rng.randint(1, unread)])
             equal(position + count, self.call("consume", group, topic, partition, count), "the committed offset")
             self.committed[group, topic, partition] = position + count
 
     def join(self, group, topic, protocol="classic"):
-        self.call("join", group, topic, protocol)
+        self.call("join", group, topic, protocol, "earliest")
         self.subscribed[group] = topic
 
     def delete_group(self, group):
@@ -108,7 +111,7 @@ class Ledger:
 
     def delete_topic(self, topic):
         self.call("delete_topic", topic)
-        for partition in range(len(self.timestamps.pop(topic))):
+        for partition in range(len(self.arrivals.pop(topic))):
             self.starts.pop((topic, partition), None)
         self.committed = {key: offset for key, offset in self.committed.items() if key[1] != topic}
 
@@ -120,8 +123,8 @@ class Ledger:
         """Maps each (group, topic, partition) to its unread records and the time of the oldest one, which may be None."""
         lags = {}
         for group, topic in self.consumed():
-            for partition, timestamps in enumerate(self.timestamps[topic]):
-                unread = timestamps[self.position(group, topic, partition):]
+            for partition, arrivals in enumerate(self.arrivals[topic]):
+                unread = arrivals[self.position(group, topic, partition):]
                 lags[group, topic, partition] = len(unread), unread[0] / 1000 if unread else None
         return lags
 
@@ -151,19 +154,23 @@ class Ledger:
         members = {group: n for (group,), n in series("members").items()}
         same_series({group: 1 for group in self.subscribed}, {group: n for group, n in members.items() if n}, "kafka_consumergroup_members")
         check({group for group, _ in sums} <= members.keys(), f"kafka_consumergroup_members lacks a group: {members}")
-        same_series({key: 0 for key in sums}, by_labels(samples, "dohle_consumergroup_stale_partitions", "consumergroup", "topic"), "stale partitions")
+        if not self.lower_bounds:
+            stale = by_labels(samples, "dohle_consumergroup_stale_partitions", "consumergroup", "topic")
+            same_series({key: 0 for key in sums}, stale, "stale partitions")
         offsets = {name: by_labels(samples, f"kafka_topic_partition_{name}_offset", "topic", "partition") for name in ("oldest", "current")}
-        for topic, partitions in self.timestamps.items():
-            for partition, timestamps in enumerate(partitions):
-                equal((self.starts[topic, partition], len(timestamps)), tuple(found.get((topic, partition)) for found in offsets.values()),
+        for topic, partitions in self.arrivals.items():
+            for partition, arrivals in enumerate(partitions):
+                equal((self.starts[topic, partition], len(arrivals)), tuple(found.get((topic, partition)) for found in offsets.values()),
                       f"the oldest and the current offset of {topic}-{partition}")
         seconds = series("lag_seconds", "topic", "partition")
         equal(lags.keys(), seconds.keys(), "the series of kafka_consumergroup_lag_seconds")
         for key, (_, oldest) in lags.items():
-            check_age(seconds[key], oldest, began, ended, f"kafka_consumergroup_lag_seconds of {key}")
+            self.check_age(seconds[key], oldest, began, ended, f"kafka_consumergroup_lag_seconds of {key}")
 
-
-def check_age(seconds, oldest, earliest, latest, what):
-    """Fails unless `seconds` is the age of a record of the time `oldest`, as measured between `earliest` and `latest`."""
-    low, high = (0, 0) if oldest is None else (earliest - oldest - 0.01, latest - oldest + 0.01)
-    check(low <= seconds <= high, f"{what}: expected {low:.2f} to {high:.2f} s, got {seconds}")
+    def check_age(self, seconds, oldest, earliest, latest, what):
+        """Fails unless `seconds` is the time since `oldest`, as measured between `earliest` and `latest`."""
+        low = high = 0
+        if oldest is not None:
+            low = max(0.001, 0 if self.lower_bounds else earliest - oldest - ARRIVAL_ERROR_S)
+            high = latest - oldest + ARRIVAL_ERROR_S
+        check(low <= seconds <= high, f"{what}: expected {low:.2f} to {high:.2f} s, got {seconds}")

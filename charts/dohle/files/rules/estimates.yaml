@@ -32,15 +32,18 @@ groups:
       # beyond that limit. A series exists only where the group is more than 30 seconds behind. A lag that does not
       # grow is divided by a tiny speed, and the last comparison drops that result. The subqueries leave out
       # unknown values, and the time before the group fell behind, which would make the speed too low.
+      # Retention goes by the timestamps of the records, and not by their arrival.
       - record: dohle_consumergroup_partition:time_to_limit:seconds
         labels: {limit: time}
         expr: >-
           clamp_min(
             min by (namespace, dohle_cluster, topic) (dohle_topic_retention_seconds)
             - on (namespace, dohle_cluster, topic) group_right
-            max by (namespace, dohle_cluster, consumergroup, topic, partition) (kafka_consumergroup_lag_seconds > 30), 0)
+            max by (namespace, dohle_cluster, consumergroup, topic, partition) (
+              dohle_consumergroup_record_age_seconds and kafka_consumergroup_lag_seconds > 30), 0)
           / clamp(max by (namespace, dohle_cluster, consumergroup, topic, partition) (
-            deriv((kafka_consumergroup_lag_seconds > 30)[5m:]) and kafka_consumergroup_lag_seconds > 30), 1e-12, 1) < 1e9
+            deriv((dohle_consumergroup_record_age_seconds and kafka_consumergroup_lag_seconds > 30)[5m:])
+            and kafka_consumergroup_lag_seconds > 30), 1e-12, 1) < 1e9
       - record: dohle_consumergroup_partition:time_to_limit:seconds
         labels: {limit: size}
         expr: >-

@@ -41,7 +41,8 @@ class Clients:
         return Producer({**self.config, "enable.idempotence": True, **config})
 
     def _consumer(self, group, **config):
-        return Consumer({**self.config, **config, "group.id": group, "enable.auto.commit": False, "auto.offset.reset": "earliest"})
+        return Consumer({**self.config, "group.id": group, "enable.auto.commit": False,
+                         "auto.offset.reset": "earliest", **config})
 
     def create_topic(self, topic, partitions):
         self.admin.create_topics([NewTopic(topic, partitions)])[topic].result(TIMEOUT_S)
@@ -50,14 +51,14 @@ class Clients:
         self.admin.delete_topics([topic])[topic].result(TIMEOUT_S)
 
     def produce(self, topic, records, compression):
-        """Writes records of [partition, timestamp in ms, bytes]. Returns [partition, offset, timestamp in ms] of each."""
+        """Writes records of [partition, timestamp in ms, bytes]. Returns [partition, offset, arrival in ms] of each."""
         producer = self._producer(**{"compression.type": compression, "linger.ms": 50})
         written = []
 
         def delivered(error, message):
             if error:
                 raise KafkaException(error)
-            written.append([message.partition(), message.offset(), message.timestamp()[1]])
+            written.append([message.partition(), message.offset(), time.time() * 1000])
 
         def find_partitions():
             if len(producer.list_topics(topic, TIMEOUT_S).topics[topic].partitions) <= max(record[0] for record in records):
@@ -88,9 +89,9 @@ class Clients:
         finally:
             consumer.close()
 
-    def join(self, group, topic, protocol):
+    def join(self, group, topic, protocol, reset):
         """Adds a member that subscribes to the topic, but never fetches or commits."""
-        consumer = self._consumer(group, **{"group.protocol": protocol})
+        consumer = self._consumer(group, **{"group.protocol": protocol, "auto.offset.reset": reset})
 
         def pause(_, partitions):
             (consumer.assign if protocol == "classic" else consumer.incremental_assign)(partitions)
