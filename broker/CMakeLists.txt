@@ -24,7 +24,7 @@ dohle_library(broker
 dohle_library(broker_command_line SRCS command_line.cc DEPS base_command_line)
 
 dohle_program(dohle-broker
-  SRCS main.cc migrate_command.cc storage_command.cc
+  SRCS main.cc migrate_command.cc recover_command.cc storage_command.cc
   DEPS broker broker_command_line broker_migrate env_posix)
 
 dohle_test(broker_command_line_test

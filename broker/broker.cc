@@ -8,6 +8,7 @@
 #include "broker/format/directory_identity.h"
 #include "broker/format/metadata_directory.h"
 #include "broker/metadata/metadata_log.h"
+#include "broker/metadata/quorum_recovery.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/api/record_workers.h"
 #include "broker/server/config/cordoned_log_dirs.h"
@@ -50,6 +51,7 @@
 #include "broker/startup/listeners.h"
 #include "broker/startup/node_authorization.h"
 #include "broker/startup/node_security.h"
+#include "broker/startup/recovery_file.h"
 #include "broker/startup/transaction_participant.h"
 #include "broker/startup/transaction_plane.h"
 #include "broker/storage/log_registry.h"
@@ -115,10 +117,14 @@ struct Broker::Parts {
   server::ApiTable MakeApiTable();
   env::Task<Status> JoinQuorum(const server::ApiTable& apis);
   void StartPings();
+  void OfferQuorumRecovery();
   env::Task<Status> WaitForMetadata();
   env::Task<Status> Register();
   void ServeMetrics();
 
+  void Fail(const Status& status) {
+    if (!stopping && !reported_failure.exchange(true)) on_failure(status);
+  }
   env::Task<void> Stop();
   env::Task<Status> CloseLogs();
   // Returns whether another active broker exists that could take over this broker's leaderships.
@@ -150,6 +156,7 @@ struct Broker::Parts {
   Listeners broker_listeners;
   std::unique_ptr<storage::LogRegistry> logs;
   MetadataDirectory metadata_directory;
+  RecoveryFile recovery_file{env, live_config.startup_config()};
   Uuid incarnation_id;  // Identifies this broker process. It is set before any metadata is applied.
   std::unique_ptr<metadata::MetadataLog> metadata_log;
   std::unique_ptr<ControlPlane> control;
@@ -165,6 +172,7 @@ struct Broker::Parts {
   std::unique_ptr<server::MetricsScraper> scraper;
   std::shared_ptr<env::OneShot<bool>> start_ended;  // Null before Start(), and set when Start() ends.
   std::atomic<bool> stopping{false};
+  std::atomic<bool> reported_failure{false};
   bool stopped = false;
 };
 
@@ -219,12 +227,11 @@ Status Broker::Parts::OpenStorage() {
   options.metrics = {{&env.clock, server_metrics.log_flush_time_us},
                      server_metrics.controller_queue_time_us,
                      server_metrics.controller_processing_time_us};
-  options.on_fatal = [this](const Status& status) {
-    if (!stopping) on_failure(status);
-  };
+  options.on_fatal = [this](const Status& status) { Fail(status); };
   options.on_loaded = [this](const metadata::MetadataImage& image) {
     security.authentication().RememberUsersOnDisk(image);
   };
+  DOHLE_RETURN_IF_ERROR(recovery_file.Apply(options));
   DOHLE_ASSIGN_OR_RETURN(metadata_log, metadata::MetadataLog::Open(std::move(options)));
   return security.authentication().AttachMetadata(*metadata_log, cluster_id);
 }
@@ -329,6 +336,14 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   co_return co_await metadata_log->Start();
 }
 
+void Broker::Parts::OfferQuorumRecovery() {
+  if (admin == nullptr) return;
+  admin->ServeQuorum(metadata_log->quorum_api());
+  if (!config().controller_role) return;
+  const auto restart = [this] { Fail(metadata::RestartForRecovery()); };
+  env::Spawn(*env.executors.front(), recovery_file.Watch(metadata_log->quorum_api(), restart));
+}
+
 void Broker::Parts::StartPings() {
   if (!config().controller.pings_enabled) return;
   const std::vector<std::string>& names = config().listeners.controller_listener_names;
@@ -414,6 +429,7 @@ env::Task<Status> Broker::Parts::Start() {
   status = co_await JoinQuorum(apis);
   // If Stop() was called while the storage was being opened, it could not yet cancel the following waits.
   if (!status.ok() || stopping) co_return status;
+  OfferQuorumRecovery();
   StartPings();
   env::Spawn(*env.executors.front(), security.authentication().FollowMetadata(*metadata_log));
   if (config().broker_role) {
@@ -483,6 +499,7 @@ env::Task<void> Broker::Parts::Stop() {
   if (admin != nullptr) admin->NotReady();
   stopping = true;
   progress.Stop();
+  recovery_file.Stop();
   if (start_ended != nullptr && !start_ended->settled()) {
     // Start() can only be blocked on the quorum or on a controller. Stopping these components unblocks it.
     if (registration != nullptr) co_await registration->Stop();

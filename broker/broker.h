@@ -22,7 +22,7 @@ class Broker {
  public:
   // Reports that the metadata log has failed. The node cannot continue, because it would never learn about
   // leader changes again, so the owner must call Stop(). The function is called at most once, on any thread,
-  // and not while the broker is stopping.
+  // and not while the broker is stopping. After metadata::RestartForRecovery(), the owner must start a new Broker.
   using OnFailure = std::function<void(const Status&)>;
 
   // `host_name` replaces an empty host in the listener configuration. `env` must outlive the broker. Only

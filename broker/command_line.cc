@@ -46,6 +46,12 @@ constexpr std::string_view kHelp =
         --command-config FILE         Connect with the TLS and SASL settings in these client properties.
         -c, --config FILE             Also check the properties, stores and logs of the node on this machine.
 
+  dohle-broker recover-quorum -c SERVER.PROPERTIES --nodes HOST:PORT,... [--yes]
+      Rebuilds a metadata quorum that has lost its majority from the node with the newest metadata. Run it on
+      that node while all remaining nodes run. It shows what may be lost and asks for confirmation.
+        --nodes LIST                  The metrics addresses of all brokers and controllers (port 9404).
+        --yes                         Do not ask for confirmation.
+
   dohle-broker await-file FILE
       Waits until FILE exists and is not empty. Use it in an init container to delay the start of a broker.
 
@@ -81,6 +87,10 @@ StatusOr<Command> TakeCommand(std::span<const char* const>& arguments) {
     arguments = arguments.subspan(1);
     return Command::kAwaitFile;
   }
+  if (first == "recover-quorum") {
+    arguments = arguments.subspan(1);
+    return Command::kRecoverQuorum;
+  }
   if (first == "migrate") {
     if (arguments.size() < 2 || std::string_view(arguments[1]) != "check")
       return Usage("migrate requires the subcommand check");
@@ -106,6 +116,12 @@ std::vector<cli::Option> OptionsOf(CommandLine& line, std::vector<std::string>* 
     return {{"--bootstrap-server", &line.bootstrap_servers},
             {"--command-config", &line.command_config},
             {"-c,--config", &line.properties_file}};
+  }
+  if (line.command == Command::kRecoverQuorum) {
+    return {{"--override", overrides},
+            {"-c,--config", &line.properties_file},
+            {"--nodes", &line.nodes},
+            {"--yes", &line.yes}};
   }
   if (line.command == Command::kStorageInfo) {
     return {{"--override", overrides}, {"-c,--config", &line.properties_file}};
@@ -149,6 +165,8 @@ StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
   if (parsed.version) return CommandLine{.command = Command::kVersion};
   for (const std::string& word : parsed.words) {
     if (line.command == Command::kMigrateCheck) return Usage("migrate does not accept the argument " + word);
+    if (line.command == Command::kRecoverQuorum)
+      return Usage("recover-quorum does not accept the argument " + word);
     if (line.command != Command::kServe) return Usage("storage does not accept the argument " + word);
     if (line.properties_file) {
       return Usage(fmt::format("only one properties file can be given, but found {} and {}",
@@ -161,6 +179,9 @@ StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
   }
   for (const std::string& text : features) DOHLE_RETURN_IF_ERROR(AddFeature(text, &line));
   if (line.command == Command::kStorageFormat) DOHLE_RETURN_IF_ERROR(CheckFormatOptions(line));
+  if (line.command == Command::kRecoverQuorum && line.nodes.empty())
+    return Usage(
+        "recover-quorum requires --nodes with the metrics address of each node, such as a:9404,b:9404");
   if (line.command == Command::kMigrateCheck && line.bootstrap_servers.empty())
     return Usage("migrate check requires --bootstrap-server HOST:PORT");
   return line;

@@ -20,6 +20,7 @@ struct CommandLine {
     kStorageRandomUuid,
     kAwaitFile,
     kMigrateCheck,
+    kRecoverQuorum,
     kHelp,
     kVersion
   };
@@ -32,6 +33,9 @@ struct CommandLine {
   // The options of `migrate check`, which also uses `properties_file`.
   std::string bootstrap_servers;  // --bootstrap-server host:port,...
   std::string command_config;     // The path of the client's properties. It is empty if there are none.
+  // The options of `recover-quorum`.
+  std::string nodes;  // --nodes host:port,...
+  bool yes = false;
   // The remaining fields are the options of `storage format`.
   std::string cluster_id;
   bool ignore_formatted = false;

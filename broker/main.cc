@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 
+#include <atomic>
 #include <cstdio>
 #include <cstdlib>
 #include <string>
@@ -11,7 +12,9 @@
 #include "broker/broker.h"
 #include "broker/command_line.h"
 #include "broker/format/metadata_directory.h"
+#include "broker/metadata/quorum_recovery.h"
 #include "broker/migrate_command.h"
+#include "broker/recover_command.h"
 #include "broker/server/config/config_sources.h"
 #include "broker/server/config/kafka_environment.h"
 #include "broker/storage/disk_diagnosis.h"
@@ -19,6 +22,7 @@
 #include "broker/version.h"
 #include "lib/base/log.h"
 #include "lib/env/posix/posix_env.h"
+#include "lib/env/posix/posix_process_launcher.h"
 #include "lib/env/sleep.h"
 
 namespace dohle {
@@ -80,11 +84,12 @@ void SetUpLog(const server::DohleConfig& config) {
 
 // Starts the broker on the first executor while the main thread waits for a termination signal. Startup may
 // wait for other nodes indefinitely, and must not prevent a shutdown.
-env::Task<void> StartOrTerminate(Broker* broker, env::PosixEnv* posix, Status* outcome) {
+env::Task<void> StartOrTerminate(Broker* broker, env::PosixEnv* posix, Status* outcome,
+                                 std::function<void()> terminate) {
   const int64_t began_ms = posix->env().clock.WallTimeMs();
   *outcome = co_await broker->Start();
   if (!outcome->ok()) {
-    posix->RequestTermination();
+    terminate();
     co_return;
   }
   for (const std::string& listener : broker->ListenerUrls())
@@ -128,7 +133,8 @@ env::Task<void> ReturnFreeMemoryPeriodically() {
   }
 }
 
-int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
+// `arguments` is the command line, with which the process restarts itself during a recovery of the quorum.
+int Serve(env::PosixEnv& posix, server::LoadedConfig config, const std::vector<std::string>& arguments) {
   posix.Start();
   env::Spawn(*posix.env().background_executor, ReturnFreeMemoryPeriodically());
   const std::vector<std::string> log_dirs = StorageDirectories(config.config);
@@ -136,21 +142,32 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config) {
   env::PosixEnv for_pings({.event_loops = 1, .io_threads = 1, .own_process = false});
   for_pings.Start();
   Status failure;  // It is only read after all other threads have stopped.
+  bool restarts = false;
+  // A second signal would stay pending and end the restarted process.
+  std::atomic<bool> terminating{false};
+  const auto terminate = [&] {
+    if (!terminating.exchange(true)) posix.RequestTermination();
+  };
   Broker broker(posix.env(), std::move(config), env::LocalHostName(), [&](const Status& status) {
+    restarts = status == metadata::RestartForRecovery();
     failure = MakeStatus(status.code(), "This node must stop, because its metadata log has failed: {}",
                          Message(status));
     if (env::IsDeviceFailure(status)) failure = env::MarkDeviceFailure(std::move(failure));
-    posix.RequestTermination();
+    terminate();
   });
   broker.SetPingExecutor(*for_pings.env().executors.front());
   Status started;
-  env::Spawn(*posix.env().executors.front(), StartOrTerminate(&broker, &posix, &started));
+  env::Spawn(*posix.env().executors.front(), StartOrTerminate(&broker, &posix, &started, terminate));
   posix.WaitForTermination();
   log::Info("broker", "Shutting down.");
   broker.Stop();
   // The I/O threads of `posix` may still work for a connection attempt of the other loop, so they stop first.
   posix.Stop();
   for_pings.Stop();
+  if (restarts) {
+    log::Info("broker", "{}", Message(metadata::RestartForRecovery()));
+    return Fail(env::ExecProgram(arguments));
+  }
   if (failure.ok() && !absl::IsCancelled(started)) failure = started;
   if (!failure.ok()) {
     log::Error("broker", "{}", Message(failure));
@@ -195,11 +212,15 @@ int Main(int argc, char** argv, char** variables) {
   if (!config.ok()) return Fail(config.status());
   SetUpLog(config->config.dohle);
   for (const std::string& warning : config->warnings) log::Warning("config", "{}", warning);
+  if (line->command == CommandLine::Command::kRecoverQuorum) {
+    const Status recovered = RunRecoverQuorum(*line, *config);
+    return recovered.ok() ? 0 : Fail(recovered);
+  }
   const server::DohleConfig& own = config->config.dohle;
   env::PosixEnv posix({.event_loops = own.event_loops,
                        .io_threads = own.io_threads > 0 ? own.io_threads : 8,
                        .background_loop = true});
-  if (serve) return Serve(posix, std::move(*config));
+  if (serve) return Serve(posix, std::move(*config), {argv, argv + argc});
   Status done = line->command == CommandLine::Command::kStorageFormat
                     ? RunStorageFormat(posix.env(), *line, config->config, env::LocalHostName())
                     : RunStorageInfo(posix.env(), config->config);

@@ -6,6 +6,7 @@
 #include <tuple>
 
 #include "broker/controller/replica_lists.h"
+#include "broker/metadata/recovered_image.h"
 
 namespace dohle::controller {
 namespace {
@@ -138,6 +139,15 @@ LogComparison CompareLogs(const DecisionContext& context, const PartitionView& p
       logs.emplace_back(id, *log);
     }
   }
+  const Replicas& last_leader = state.isr.empty() ? state.last_known_elr : state.isr;
+  // The administrator gave up the brokers that were absent from a recovery of the quorum. They are still awaited
+  // unless a replica that was last known to be complete has survived.
+  if (std::ranges::any_of(logs, [&](const auto& each) { return Contains(last_leader, each.first); })) {
+    const auto lost = std::ranges::remove_if(comparison.awaited, [&](NodeId id) {
+      return metadata::IsPresumedLost(*context.image.cluster.Broker(id));
+    });
+    comparison.awaited.erase(lost.begin(), lost.end());
+  }
   // A log that cannot be loaded is no intact copy, but an administrator may be able to save most of its records.
   // The election therefore proceeds without such logs only if they are a minority.
   if (2 * unloadable.size() >= state.replicas.size())
@@ -146,7 +156,6 @@ LogComparison CompareLogs(const DecisionContext& context, const PartitionView& p
   RankLogs(logs, comparison);
   if (incomparable.empty()) return comparison;
 
-  const Replicas& last_leader = state.isr.empty() ? state.last_known_elr : state.isr;
   if (last_leader.size() != 1) {
     comparison.best.clear();
   } else if (Contains(incomparable, last_leader.front())) {

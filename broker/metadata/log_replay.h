@@ -35,6 +35,10 @@ class LogReplay {
 
   // Returns the image with all applied records, including those of an open transaction.
   const MetadataImage& image() const { return delta_.image(); }
+  // Returns the image without the records of an open transaction.
+  const MetadataImage& image_before_transaction() const {
+    return before_transaction_ ? before_transaction_->image() : image();
+  }
   bool in_transaction() const { return before_transaction_.has_value(); }
   const ControlState& control() const { return control_; }
   // Replaces the control state, and sets the kraft.version of the image to match it.

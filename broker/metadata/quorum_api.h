@@ -8,6 +8,7 @@
 
 #include "lib/env/task.h"
 #include "lib/kafka/codec.h"
+#include "lib/recovery/messages.h"
 
 namespace dohle::kafka {
 struct AddRaftVoterRequest;
@@ -35,6 +36,9 @@ namespace dohle::metadata {
 class QuorumApi {
  public:
   virtual ~QuorumApi() = default;
+
+  // Describes this node's log, even without a leader. Returns nothing once the log has stopped or failed.
+  virtual env::Task<std::optional<recovery::Report>> Report() = 0;
 
   virtual env::Task<kafka::VoteResponse> Vote(const kafka::VoteRequest& request, int16_t version) = 0;
   virtual env::Task<kafka::BeginQuorumEpochResponse> BeginQuorumEpoch(

@@ -195,11 +195,6 @@ def test_two_reformatted_voters_elect_no_leader(new_cluster, voters):
         node.launch()
     for node in emptied:
         eventually(lambda n=node: "Start these voters: 3." in n.log_path.read_text(), "the node waits for the survivor")
-        node.kill()
-    shutil.rmtree(metadata_directory(emptied[0]))
-    shutil.copytree(metadata_directory(survivor), metadata_directory(emptied[0]))
-    (emptied[0].data / "metadata-progress").unlink()
-    cluster.start().await_whole("orders")
 
 
 @pytest.mark.parametrize("voters", ["static", "dynamic"])

@@ -54,6 +54,7 @@ class ImageBuilder {
                                                std::optional<Offset> leader_high_watermark, bool is_leader);
 
   const MetadataImage& image() const { return replay_.image(); }
+  const MetadataImage& image_before_transaction() const { return replay_.image_before_transaction(); }
   bool in_transaction() const { return replay_.in_transaction(); }
   // Returns the size of the batches that were applied since the last snapshot.
   uint64_t bytes_since_snapshot() const { return bytes_since_snapshot_; }

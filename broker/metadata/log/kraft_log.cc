@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/metadata/quorum_recovery.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/blocking_pool.h"
@@ -50,8 +51,8 @@ Status KraftLog::Load() {
                       log_.store().directory());
   }
   // No other node is known that could have a history.
-  if (log_.repair().may_be_new() && voters.IsOnlyVoter(member_.local()) &&
-      options_.bootstrap_servers.size() <= 1)
+  if (log_.repair().may_be_new() && log_.store().end_offset() == Offset(0) &&
+      voters.IsOnlyVoter(member_.local()) && options_.bootstrap_servers.size() <= 1)
     DOHLE_RETURN_IF_ERROR(log_.repair().Finish());
   // The only voter will commit everything that is in its log, so it keeps the replayed state. On other nodes,
   // the tail of the log may be uncommitted. It is replayed again when the high watermark is known.
@@ -199,7 +200,8 @@ void KraftLog::OnControlAppended() {
 }
 
 void KraftLog::OnFailure(const Status& status) {
-  log::Error(kLogModule, "The metadata log has failed and no longer accepts writes: {}", Message(status));
+  if (status != RestartForRecovery())
+    log::Error(kLogModule, "The metadata log has failed and no longer accepts writes: {}", Message(status));
   OnStepped();
   waiters_.FailWrites(CheckWritable());
   waiters_.FailCatchUps(CheckWritable());

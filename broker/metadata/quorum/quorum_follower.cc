@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/metadata/quorum_recovery.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/blocking_pool.h"
@@ -161,11 +162,8 @@ env::Task<void> QuorumFollower::ReviewAbstention() {
     log::Warning(
         kLogModule,
         "This node does not take part in elections until it has fetched the metadata log from a leader. "
-        "If a majority of the voters is in this state, no leader can be elected. In that case, stop all "
-        "controllers, replace {} with a copy from the most up-to-date intact controller, and delete {}. "
-        "In a dynamic quorum, also restore this voter's directory.id in meta.properties. "
-        "Metadata changes that the intact controller had not received are then lost.",
-        quorum_log.store().directory(), quorum_log.progress_path());
+        "If a majority of the voters is in this state, no leader can be elected. In that case, run "
+        "`kubectl dohle recover-quorum`, or `dohle-broker recover-quorum` without Kubernetes.");
   } else if (const std::vector<int32_t> missing = new_quorum_.Missing(voters); !missing.empty()) {
     log::Warning(kLogModule,
                  "This node has no metadata, and cannot distinguish a new cluster from a lost disk until all "
@@ -494,7 +492,11 @@ env::Task<Status> QuorumFollower::Install(const Plan& plan, Download* download) 
     co_return PlanChanged();
   }
   MetadataStore& store = member_.log().store();
-  absl::AnyInvocable<Status()> name = [file_system, download, &store]() -> Status {
+  const int64_t generation = recovery::GenerationOf(download->id.offset.value());
+  const bool recovered =
+      plan.log_end.offset > Offset(0) && generation > recovery::GenerationOf(plan.log_end.offset.value());
+  absl::AnyInvocable<Status()> name = [file_system, download, &store, recovered, generation]() -> Status {
+    if (recovered) DOHLE_RETURN_IF_ERROR(KeepLogBeforeRecovery(*file_system, store.directory(), generation));
     DOHLE_RETURN_IF_ERROR(file_system->MakeReadOnly(download->path));
     return file_system->Rename(download->path, store.SnapshotPath(download->id));
   };
@@ -508,6 +510,8 @@ env::Task<Status> QuorumFollower::Install(const Plan& plan, Download* download) 
   };
   if (status.ok())
     status = co_await env::RunBlocking<Status>(*member_.options().blocking_pool, std::move(take));
+  // A process that has never learned a high watermark has published no metadata.
+  if (status.ok() && recovered && member_.raft().high_watermark() > Offset(0)) status = RestartForRecovery();
   if (!status.ok()) {
     member_.Fail(status);
     co_return status;

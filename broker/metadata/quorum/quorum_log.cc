@@ -54,6 +54,27 @@ raft::VotersChanged QuorumLog::LatestVoters() const {
   return latest;
 }
 
+recovery::Report QuorumLog::Report() {
+  const raft::OffsetAndEpoch end = store_.End();
+  recovery::Report report{.cluster_id = options_.cluster_id,
+                          .node = options_.node_id.value(),
+                          .directory = ToString(options_.directory_id),
+                          .controller = options_.is_controller,
+                          .abstains = repair_.abstains(),
+                          .last_epoch = end.epoch.value(),
+                          .end_offset = end.offset.value()};
+  for (const raft::Voter& voter : control_.Latest().voters.voters)
+    report.voters[voter.id().value()] =
+        voter.key.directory_id.is_zero() ? "" : ToString(voter.key.directory_id);
+  const MetadataStore::Sink keep_time = [&report](const kafka::RecordBatchView& batch) {
+    report.last_record_ms = batch.max_timestamp();
+    return OkStatus();
+  };
+  // The time stays unknown if the read fails.
+  if (end.offset > store_.StartOffset()) (void)store_.Read(end.offset - 1, end.offset, 1, keep_time);
+  return report;
+}
+
 kafka::RecordBatchBuilder QuorumLog::NewBatch(LeaderEpoch epoch, bool control) const {
   kafka::BatchOptions options;
   options.base_offset = store_.end_offset();

@@ -15,6 +15,7 @@
 #include "broker/metadata/quorum/control_history.h"
 #include "broker/metadata/quorum/log_repair.h"
 #include "broker/metadata/quorum/metadata_store.h"
+#include "lib/recovery/messages.h"
 
 namespace dohle::metadata {
 
@@ -83,6 +84,8 @@ class QuorumLog {
   raft::VotersChanged LatestVoters() const;
   // Returns the kraft.version that is in effect on this node, whether or not it is committed.
   int16_t KraftVersion() const;
+  // Describes this log for a recovery of the quorum. The caller must set `leads`.
+  recovery::Report Report();
   const ControlHistory& control() const { return control_; }
   MetadataStore& store() { return store_; }
   LogRepair& repair() { return repair_; }

@@ -50,14 +50,6 @@ Status QuorumMember::CreateRaft() {
         "and {} on each node, and start them again.",
         end.epoch.value(), log_.store().directory(), log_.progress_path());
   }
-  // An administrator needs the directory ids to restore a quorum that has lost its majority.
-  if (const ControlState& control = log_.control().Latest();
-      control.kraft_version > 0 && control.voters.voters.size() > 1) {
-    std::string keys;
-    for (const raft::Voter& voter : control.voters.voters)
-      keys += fmt::format(" {}:{}", voter.id().value(), ToString(voter.key.directory_id));
-    log::Info(kLogModule, "The voters of the metadata quorum are{} (node.id:directory.id).", keys);
-  }
   config.local = local();
   config.log = &log_.store();
   // If the voters are only in the initial snapshot, the first leader must write them to the log.

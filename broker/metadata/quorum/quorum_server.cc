@@ -69,4 +69,12 @@ env::Task<kafka::EndQuorumEpochResponse> QuorumServer::EndQuorumEpoch(
                                                            &raft::Raft::EndQuorumEpoch);
 }
 
+env::Task<std::optional<recovery::Report>> QuorumServer::Report() {
+  const env::LaneGuard in_lane = co_await member_.lane().Enter();
+  if (member_.ended()) co_return std::nullopt;
+  recovery::Report report = member_.log().Report();
+  report.leads = member_.raft().is_leader();
+  co_return report;
+}
+
 }  // namespace dohle::metadata

@@ -36,6 +36,7 @@ class QuorumServer final : public QuorumApi {
                                                             int16_t) override {
     return HandleUpdateRaftVoter(member_, request);
   }
+  env::Task<std::optional<recovery::Report>> Report() override;
 
  private:
   QuorumMember& member_;

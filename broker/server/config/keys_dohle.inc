@@ -22,6 +22,9 @@
 {"dohle.initial.controllers", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The initial voters of a new metadata quorum, as a comma-separated list of id@host:port:directory-id. These nodes "
  "format their directories with this list and dohle.cluster.id. Other nodes and formatted nodes ignore it."},
+{"dohle.quorum.recovery.file", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
+ "The file from which this node reads a request to recover the metadata quorum. By default, it is quorum-recovery in "
+ "the metadata log directory."},
 {"dohle.sasl.refused.users", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The user names that cannot log in with SASL, separated by semicolons. List the super users that authenticate with "
  "certificates, so that an identity provider cannot issue a token in their name."},

@@ -29,6 +29,7 @@ StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, co
   routes.push_back({"/readyz", [self] { return self->Readiness(); }});
   routes.push_back({"/version", [line = std::move(version) + "\n"] { return RespondWith(line); }});
   routes.push_back({"/certificates", [self] { return self->Certificates(); }});
+  routes.push_back({"/quorum", [self] { return self->Quorum(); }});
   auto http = http::HttpServer::Listen(env, endpoint, std::move(routes), limits);
   if (!http.ok()) {
     return MakeStatus(http.status().code(),
@@ -73,6 +74,13 @@ env::Task<http::HttpResponse> AdminEndpoint::Readiness() {
 env::Task<http::HttpResponse> AdminEndpoint::Certificates() {
   if (!has_certificates_) co_return Text(503, "The broker has not loaded its certificates yet.\n");
   co_return Text(200, certificates_page_());
+}
+
+env::Task<http::HttpResponse> AdminEndpoint::Quorum() {
+  std::optional<recovery::Report> report;
+  if (quorum_ != nullptr) report = co_await quorum_.load()->Report();
+  if (!report) co_return Text(503, "The metadata log is not open.\n");
+  co_return Text(200, Encode(*report));
 }
 
 env::Task<http::HttpResponse> AdminEndpoint::Metrics() {

@@ -1,5 +1,5 @@
-// The broker's HTTP endpoint, which serves /metrics, /healthz, /readyz, /version and /certificates. It starts listening
-// before log recovery and stops last, so that liveness probes succeed for the whole life of the process.
+// The broker's HTTP endpoint, which serves /metrics, /healthz, /readyz, /version, /certificates and /quorum. It
+// starts listening before log recovery and stops last, so that liveness probes succeed for the whole life of the process.
 //
 // The broker creates the endpoint at startup and notifies it of state changes with Ready() and NotReady().
 // HTTP requests are served on any executor.
@@ -10,6 +10,7 @@
 #include <memory>
 #include <string>
 
+#include "broker/metadata/quorum_api.h"
 #include "broker/server/metrics/metrics_scraper.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
@@ -29,6 +30,9 @@ class AdminEndpoint {
   // Makes /certificates return the result of `page` instead of 503. Must be called at most once. `page` is called
   // on any executor until the environment has stopped.
   void ServeCertificates(std::function<std::string()> page);
+  // Makes /quorum return the report of `quorum` instead of 503. `quorum` must stay alive until the environment has
+  // stopped.
+  void ServeQuorum(metadata::QuorumApi* quorum) { quorum_ = quorum; }
   // Marks the broker as ready, so that /readyz and /metrics return 200. Must be called at most once.
   // `scraper` must stay alive until the environment has stopped. While `check` returns an error, /readyz
   // returns 503 with its message. `check` is called on any executor, and may be empty.
@@ -47,7 +51,9 @@ class AdminEndpoint {
   env::Task<http::HttpResponse> Metrics();
   env::Task<http::HttpResponse> Readiness();
   env::Task<http::HttpResponse> Certificates();
+  env::Task<http::HttpResponse> Quorum();
 
+  std::atomic<metadata::QuorumApi*> quorum_{nullptr};
   std::function<std::string()> certificates_page_;  // It may be read once `has_certificates_` is true.
   std::atomic<bool> has_certificates_{false};
   std::function<Status()> check_;  // It may be read once `ready_` is true.

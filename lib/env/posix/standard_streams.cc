@@ -40,4 +40,15 @@ StatusOr<std::string> ReadStream(const std::string& path, size_t max_bytes) {
   return text;
 }
 
+Status Confirm(const std::string& question) {
+  std::printf("%s [yes/no] ", question.c_str());
+  std::fflush(stdout);
+  std::array<char, 16> line{};
+  if (std::fgets(line.data(), line.size(), stdin) == nullptr || ::isatty(STDIN_FILENO) == 0) std::puts("");
+  std::string_view answer = line.data();
+  if (answer.ends_with('\n')) answer.remove_suffix(1);
+  if (answer == "yes" || answer == "y") return OkStatus();
+  return MakeStatus(StatusCode::kCancelled, "Nothing was changed. To proceed, answer yes or pass --yes.");
+}
+
 }  // namespace dohle::env

@@ -22,4 +22,8 @@ std::optional<TerminalSize> StandardOutputTerminal();
 // than `max_bytes`. The function blocks, so call it from main() before a PosixEnv is started.
 StatusOr<std::string> ReadStream(const std::string& path, size_t max_bytes);
 
+// Prints `question` and reads one line of standard input. Returns kCancelled unless the answer is "yes" or "y",
+// also if the input has ended. The function blocks, so call it on the main thread.
+Status Confirm(const std::string& question);
+
 }  // namespace dohle::env

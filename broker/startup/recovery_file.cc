@@ -1,0 +1,35 @@
+#include "broker/startup/recovery_file.h"
+
+#include "broker/metadata/quorum_api.h"
+#include "broker/metadata/quorum_recovery.h"
+#include "lib/env/blocking_pool.h"
+
+namespace dohle {
+
+std::string RecoveryFilePath(const server::LoadedConfig& loaded) {
+  const std::string path = loaded.values.String("dohle.quorum.recovery.file");
+  return path.empty() ? env::JoinPath(loaded.config.metadata_log.dir, "quorum-recovery") : path;
+}
+
+Status RecoveryFile::Apply(const metadata::MetadataLogOptions& options) {
+  if (!env_.file_system.Exists(path_)) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(handled_, env_.file_system.ReadFileToString(path_));
+  const std::optional<recovery::Request> request = recovery::ParseRequest(handled_);
+  return request ? metadata::ApplyRecoveryRequest(options, *request) : OkStatus();
+}
+
+env::Task<void> RecoveryFile::Watch(metadata::QuorumApi* quorum, std::function<void()> restart) {
+  const auto read = [this] { return env_.file_system.ReadFileToString(path_).value_or(""); };
+  while (!co_await stop_.SleepFor(absl::Seconds(1))) {
+    const std::string text = co_await env::RunBlocking<std::string>(env_.blocking_pool, read);
+    if (text == handled_ || stop_.stopped()) continue;
+    handled_ = text;
+    const std::optional<recovery::Request> request = recovery::ParseRequest(text);
+    const std::optional<recovery::Report> own = co_await quorum->Report();
+    if (!request || !own) continue;
+    if (request->Promotes(*own) || (request->Supersedes(own->generation()) && !own->abstains))
+      co_return restart();
+  }
+}
+
+}  // namespace dohle

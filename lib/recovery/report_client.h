@@ -1,0 +1,16 @@
+// Collects the reports that nodes publish at /quorum on their HTTP port.
+#pragma once
+
+#include <vector>
+
+#include "lib/env/task.h"
+#include "lib/env/transport.h"
+#include "lib/recovery/messages.h"
+
+namespace dohle::recovery {
+
+// Queries `endpoints` concurrently, and returns the reports sorted by node id. It omits the nodes that send no
+// valid report within a second. The task must run on an executor, and `transport` must outlive it.
+env::Task<std::vector<Report>> FetchReports(env::Transport* transport, std::vector<env::Endpoint> endpoints);
+
+}  // namespace dohle::recovery
