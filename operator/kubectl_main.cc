@@ -17,6 +17,7 @@
 #include "operator/plugin/import_command.h"
 #include "operator/plugin/plugin.h"
 #include "operator/plugin/plugin_command.h"
+#include "operator/plugin/recover_command.h"
 #include "operator/plugin/status_watch.h"
 #include "operator/version.h"
 
@@ -73,12 +74,37 @@ std::optional<Screen> CurrentScreen() {
   return size ? std::optional(Screen{size->columns, size->rows}) : std::nullopt;
 }
 
+Status RecoverQuorum(env::Env& env, k8s::Client* client, PluginCommand command, const std::string& ns) {
+  env::Executor& executor = *env.executors[0];
+  const k8s::ObjectName name{ns, command.cluster};
+  DOHLE_ASSIGN_OR_RETURN(const RecoveryPlan plan, env::RunAndWait(executor, AwaitRecoveryPlan(client, name)));
+  Write(stdout, plan.description);
+  if (!command.yes) DOHLE_RETURN_IF_ERROR(env::Confirm("Recover the quorum?"));
+  DOHLE_ASSIGN_OR_RETURN(const RecoveryPlan now, env::RunAndWait(executor, AwaitRecoveryPlan(client, name)));
+  if (now.id != plan.id) {
+    return MakeStatus(
+        StatusCode::kAborted,
+        "Nothing was changed, because the operator now proposes another plan. Run the command again.");
+  }
+  command.action = PluginCommand::Action::kApprove;
+  command.plan_id = plan.id;
+  DOHLE_ASSIGN_OR_RETURN(const std::string approved,
+                         env::RunAndWait(executor, RunPlugin(client, command, ns, env.clock.WallTimeMs())));
+  Write(stdout, fmt::format("{}Run `kubectl dohle status {} --watch` to follow the progress.\n", approved,
+                            name.name));
+  return OkStatus();
+}
+
 // Executes a command that needs the API server, and returns the exit code.
 int Execute(env::Env& env, k8s::Client* client, const PluginCommand& command, const std::string& ns) {
   env::Executor& executor = *env.executors[0];
   if (command.action == PluginCommand::Action::kImport) {
     const auto objects = env::RunAndWait(executor, ListStrimziResources(client, ns));
     return objects.ok() ? PrintImport(*objects, command) : Fail(objects.status());
+  }
+  if (command.action == PluginCommand::Action::kRecoverQuorum) {
+    const Status status = RecoverQuorum(env, client, command, ns);
+    return status.ok() ? 0 : Fail(status);
   }
   if (command.watch) {
     const WatchOutput output{CurrentScreen, [](std::string_view text) { return Write(stdout, text); }};

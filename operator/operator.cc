@@ -8,6 +8,7 @@
 #include "lib/env/running_tasks.h"
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
+#include "lib/recovery/report_client.h"
 #include "operator/k8s/event_recorder.h"
 #include "operator/metering/certificate_metrics.h"
 #include "operator/metering/measurements.h"
@@ -90,7 +91,8 @@ struct Operator::Parts {
                   Observer(), reconcile::MakeHttpVersionFetcher(environment.transport, executor),
                   reconcile::MakeHttpTrafficFetcher(environment.transport, executor), &copies,
                   [this] { return IsLeader(); },
-                  reconcile::MakeHttpCertificatesFetcher(environment.transport, executor)}),
+                  reconcile::MakeHttpCertificatesFetcher(environment.transport, executor),
+                  std::bind_front(recovery::FetchReports, &environment.transport)}),
         topics(
             {environment, executor, gated, events, options.ns, [this] { return IsLeader(); },
              [this](const k8s::ObjectName& name) { return Locate(name); },

@@ -60,6 +60,7 @@
 "dohle.log.level",
 "dohle.log.scrub.bytes.per.second",
 "dohle.operator.listener",
+"dohle.quorum.recovery.file",
 "dohle.release.version",
 "dohle.restart.permit.until.ms",
 "dohle.sasl.jaas.file",

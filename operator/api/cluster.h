@@ -298,6 +298,15 @@ struct ProgressStatus {
   int64_t total_bytes = 0, remaining_bytes = 0;
 };
 
+// See reconcile/recovery/recovery_tracker.h.
+struct QuorumRecoveryStatus {
+  std::string phase;  // Observing, Proposed, Recovering or empty.
+  std::string plan;   // The id of the proposal that waits for approval.
+  std::string message;
+  std::string request;     // The approved recovery::Request, until it has been carried out.
+  int64_t generation = 0;  // The generation that the last recovery began, or 0.
+};
+
 // The operator writes an unchanged status of a Cluster again after this time, to show that it is running.
 inline constexpr int64_t kHeartbeatIntervalMs = 60'000;
 
@@ -324,6 +333,7 @@ struct ClusterStatus {
   std::vector<PlanStep> plan;  // The next steps in order. EncodeStatus() writes at most kMaxPlanSteps.
   BalanceStatus balance;
   UpgradeStatus upgrade;
+  std::optional<QuorumRecoveryStatus> quorum_recovery;
   std::optional<MaintenanceStatus> maintenance;
   std::optional<AutoscalingStatus> autoscaling;
   // Records the settings in effect, in the shape of a spec, so that omitting a field from the spec later does

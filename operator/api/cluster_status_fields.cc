@@ -70,6 +70,22 @@ void DescribeUpgradeStatus(FieldVisitor& v, UpgradeStatus& u) {
            u.images, DescribeImageRecord);
 }
 
+void DescribeQuorumRecovery(FieldVisitor& v, QuorumRecoveryStatus& status) {
+  v.PlainText({.name = "phase",
+               .doc = "`Observing` while nodes may only be restarting, `Proposed` while a plan waits for "
+                      "approval, and `Recovering` after the approval."},
+              status.phase);
+  v.PlainText({.name = "plan", .doc = "The id with which the proposed recovery can be approved."},
+              status.plan);
+  v.PlainText(
+      {.name = "message", .doc = "Describes the proposal and what may be lost, or why there is no proposal."},
+      status.message);
+  v.PlainText({.name = "request",
+               .doc = "The approved request, until the survivor has carried it out. Its format is internal."},
+              status.request);
+  v.Integer64({.name = "generation", .doc = "Increases with each finished recovery."}, status.generation);
+}
+
 void DescribeTopicAtRisk(FieldVisitor& v, TopicAtRisk& topic) {
   v.PlainText({.name = "name", .doc = "The name of the Kafka topic."}, topic.name);
   v.PlainText({.name = "message", .doc = "Explains why the topic is at risk."}, topic.message);
@@ -120,6 +136,9 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
           });
   v.Group({.name = "upgrade", .doc = "Describes the image and the feature levels of the brokers."},
           [&](FieldVisitor& w) { DescribeUpgradeStatus(w, s.upgrade); });
+  v.OptionalObject(
+      {.name = "quorumRecovery", .doc = "The recovery of a metadata quorum that has lost its majority."},
+      s.quorum_recovery, DescribeQuorumRecovery);
   DescribeMaintenanceStatus(v, s.maintenance);
   DescribeAutoscaling(v, s.autoscaling);
   v.Raw({.name = "effective",

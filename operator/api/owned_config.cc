@@ -7,9 +7,10 @@ namespace dohle::api {
 namespace {
 
 constexpr std::array<std::string_view, 3> kIdentity = {"node.id", "broker.id", "process.roles"};
-constexpr std::array<std::string_view, 6> kQuorum = {
+constexpr std::array<std::string_view, 7> kQuorum = {
     "controller.listener.names",          "controller.quorum.voters", "controller.quorum.bootstrap.servers",
-    "controller.quorum.auto.join.enable", "dohle.cluster.id",         "dohle.initial.controllers"};
+    "controller.quorum.auto.join.enable", "dohle.cluster.id",         "dohle.initial.controllers",
+    "dohle.quorum.recovery.file"};
 constexpr std::array<std::string_view, 6> kListeners = {"listeners",
                                                         "advertised.listeners",
                                                         "listener.security.protocol.map",

@@ -101,9 +101,12 @@ class Planner {
       for (const Json& source : ArrayAt(volume, "projected.sources"))
         DOHLE_RETURN_IF_ERROR(
             PlanSecret(k8s::Find(source, "secret"), "name", directory, path + ".projected"));
+    } else if (k8s::Find(volume, "downwardAPI") != nullptr) {
+      DOHLE_RETURN_IF_ERROR(PlanDownwardApi(volume, directory, path + ".downwardAPI"));
     } else if (k8s::Find(volume, "emptyDir") == nullptr) {
-      return InvalidFieldError(
-          path, "only persistentVolumeClaim, configMap, secret and emptyDir are supported in local mode");
+      return InvalidFieldError(path,
+                               "only persistentVolumeClaim, configMap, secret, downwardAPI and emptyDir are "
+                               "supported in local mode");
     }
     plan_.directories.push_back(directory);
     volumes_.emplace_back(name, directory);
@@ -124,6 +127,17 @@ class Planner {
       volume.items.emplace_back(k8s::FindString(item, "key"), std::move(file));
     }
     plan_.secrets.push_back(std::move(volume));
+    return OkStatus();
+  }
+
+  Status PlanDownwardApi(const Json& volume, const std::string& directory, const std::string& path) {
+    for (const Json& item : ArrayAt(volume, "downwardAPI.items")) {
+      const std::string file = k8s::FindString(item, "path");
+      std::string value;
+      if (!IsSafeName(file) || !FieldOf(k8s::FindString(item, "fieldRef.fieldPath"), value))
+        return InvalidFieldError(path + ".items", "local mode does not support the item " + file);
+      plan_.files.emplace_back(env::JoinPath(directory, file), std::move(value));
+    }
     return OkStatus();
   }
 

@@ -131,7 +131,10 @@ void PodRunner::OnPod(const ObjectName& name, const std::shared_ptr<const Json>&
     pod->deleting = true;
     return StopPod(*pod, absl::ZeroDuration());
   }
+  const auto annotations = [](const Json& of) { return of["metadata"].value("annotations", Json()); };
+  const bool annotated = annotations(*object) != annotations(*pod->object);
   pod->object = object;
+  if (annotated && pod->begun) env::Spawn(executor_, RefreshFiles(pod));
   const std::string when = k8s::FindString(*object, "metadata.deletionTimestamp");
   if (when.empty()) return;
   if (!std::exchange(pod->deleting, true)) MarkChanged(pod);
@@ -225,7 +228,7 @@ env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
     const ObjectName name{pod->name.ns, claim};
     const StatusOr<Json> found = co_await client_.Get(k8s::kPersistentVolumeClaims, name);
     if (!found.ok()) co_return found.status();
-    if (IsDeleting(*found))
+    if (IsDeleting(*found) && !pod->begun)
       co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is being deleted", claim);
     if (k8s::FindString(*found, "status.phase") != "Bound")
       co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is not bound yet", claim);
@@ -274,6 +277,13 @@ Status PodRunner::WriteFiles(const PodPlan& plan) {
   for (const auto& [path, content] : plan.files)
     DOHLE_RETURN_IF_ERROR(env_.file_system.WriteFileAtomically(path, content));
   return OkStatus();
+}
+
+env::Task<void> PodRunner::RefreshFiles(std::shared_ptr<Pod> pod) {
+  do {
+    const StatusOr<PodPlan> plan = co_await Plan(pod);
+    if (pod->stop.stopped() || (plan.ok() && WriteFiles(*plan).ok())) co_return;
+  } while (!co_await pod->stop.SleepFor(kRetryDelay));
 }
 
 env::Task<bool> PodRunner::Prepare(std::shared_ptr<Pod> pod) {

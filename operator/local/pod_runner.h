@@ -3,7 +3,7 @@
 // and runs the volume controller (claim_directories.h). The class is not thread-safe and must be used on one
 // executor.
 //
-// A ConfigMap's files are written once, when the Pod starts, so a change takes effect only when the Pod is
+// A ConfigMap's files are written when the Pod starts or is annotated, so a change may wait until the Pod is
 // recreated. The files of a Secret follow its changes (secret_files.h).
 #pragma once
 
@@ -60,6 +60,8 @@ class PodRunner {
   // Returns kResourceExhausted if kMaxPods Pods are running.
   Status CheckCapacity() const;
   Status WriteFiles(const PodPlan& plan);
+  // Writes the files of a running Pod again, so that its downwardAPI volumes follow its annotations.
+  env::Task<void> RefreshFiles(std::shared_ptr<Pod> pod);
   void StartContainers(const std::shared_ptr<Pod>& pod, const PodPlan& plan);
   env::Task<void> RunContainer(std::shared_ptr<Pod> pod, std::shared_ptr<ContainerRunner> container);
   env::Task<void> Remove(std::shared_ptr<Pod> pod);

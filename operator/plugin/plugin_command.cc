@@ -22,6 +22,7 @@ constexpr cli::Command<Action> kCommands[] = {
     {"unfence", Action::kUnfence, 2, SIZE_MAX, "CLUSTER BROKER... (or all)"},
     {"hibernate", Action::kHibernate, 1, 1, "CLUSTER"},
     {"wake", Action::kWake, 1, 1, "CLUSTER"},
+    {"recover-quorum", Action::kRecoverQuorum, 1, 1, "CLUSTER [--yes]"},
     {"logs", Action::kLogs, 1, 2, "CLUSTER [BROKER] [--follow]"},
     {"report", Action::kReport, 1, 1, "CLUSTER"},
     {"import", Action::kImport, 0, 1, "[KAFKA] [-f FILE]... [--name NAME] [--allow-plaintext]"},
@@ -53,6 +54,7 @@ std::vector<cli::Option> OptionsOf(std::string_view verb, PluginCommand& command
                                       {"--context", &command.context}};
   if (verb == "status") options.push_back({"-w,--watch", &command.watch});
   if (verb == "logs") options.push_back({"-f,--follow", &command.follow});
+  if (verb == "recover-quorum") options.push_back({"--yes", &command.yes});
   if (verb == "import") {
     options.push_back({"-f,--filename", &command.files});
     options.push_back({"--name", &command.new_name});
@@ -121,6 +123,8 @@ std::string_view PluginHelpText() {
   kubectl dohle unfence CLUSTER BROKER...    Starts fenced brokers again.
   kubectl dohle hibernate CLUSTER            Stops all brokers and keeps their volumes and configuration.
   kubectl dohle wake CLUSTER                 Starts a hibernated cluster again.
+  kubectl dohle recover-quorum CLUSTER       Rebuilds a metadata quorum that has lost its majority.
+        --yes         Shows what may be lost, but does not ask for confirmation.
   kubectl dohle logs CLUSTER [BROKER] [-f]   Prints the logs of one broker or of all brokers.
   kubectl dohle report CLUSTER               Prints a JSON report for support requests, with secrets redacted.
   kubectl dohle import [KAFKA]               Converts Strimzi's resources and prints them. It changes nothing.

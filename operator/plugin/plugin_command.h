@@ -22,6 +22,7 @@ struct PluginCommand {
     kUnfence,
     kHibernate,
     kWake,
+    kRecoverQuorum,
     kLogs,
     kReport,
     kImport,
@@ -36,6 +37,7 @@ struct PluginCommand {
   std::string plan_id;  // Used only by approve.
   bool follow = false;  // Used only by logs.
   bool watch = false;   // Used only by status.
+  bool yes = false;     // Used only by recover-quorum.
   // These are used only by import. Without files, it reads the API server. The file "-" is standard input.
   std::vector<std::string> files;
   std::string new_name;

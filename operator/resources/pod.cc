@@ -21,6 +21,7 @@ namespace {
 using k8s::Json;
 
 constexpr std::string_view kRackNodeFile = "rack-node";
+constexpr std::string_view kQuorumRecoveryFile = "quorum-recovery";
 // On the Pod of an initial voter: the value of dohle.initial.controllers. Unlike an argument, an annotation can be
 // cleared while the Pod runs, and the kubelet reads it again whenever it restarts the container.
 constexpr std::string_view kInitialControllersAnnotation = "dohle.dev/initial-controllers";
@@ -99,6 +100,7 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
     if (member.role() == Role::kController) add("process.roles", "controller");
     if (!controller) add("process.roles", "broker");
     add("controller.quorum.bootstrap.servers", QuorumBootstrap(subject));
+    add("dohle.quorum.recovery.file", fmt::format("{}/{}", kPodInfoMountPath, kQuorumRecoveryFile));
     if (IsFounder(subject, member)) add("dohle.initial.controllers", "$(INITIAL_CONTROLLERS)");
   } else if (!subject.quorum.standalone()) {
     add("process.roles", controller ? "broker,controller" : "broker");
@@ -143,6 +145,7 @@ Json Mounts(const ClusterContext& subject, Role role) {
   // A mount with subPath would not follow renewed certificates.
   for (const SecretMount& mount : SecretMounts(subject, role))
     mounts.push_back({{"name", mount.volume}, {"mountPath", mount.path}, {"readOnly", true}});
+  mounts.push_back({{"name", "pod"}, {"mountPath", kPodInfoMountPath}, {"readOnly", true}});
   return mounts;
 }
 
@@ -154,10 +157,13 @@ Json Volumes(const ClusterContext& subject, const Member& member) {
   }
   for (const SecretMount& mount : SecretMounts(subject, member.role()))
     volumes.push_back({{"name", mount.volume}, {"secret", {{"secretName", mount.secret}}}});
-  if (HasRack(subject, member)) {
-    Json item = {{"path", kRackNodeFile}, {"fieldRef", {{"fieldPath", AnnotationPath(kRackNodeAnnotation)}}}};
-    volumes.push_back({{"name", "pod"}, {"downwardAPI", {{"items", Json::array({std::move(item)})}}}});
-  }
+  Json items = Json::array();
+  const auto add_file = [&items](std::string_view file, std::string_view annotation) {
+    items.push_back({{"path", file}, {"fieldRef", {{"fieldPath", AnnotationPath(annotation)}}}});
+  };
+  if (HasRack(subject, member)) add_file(kRackNodeFile, kRackNodeAnnotation);
+  add_file(kQuorumRecoveryFile, kQuorumRecoveryAnnotation);
+  volumes.push_back({{"name", "pod"}, {"downwardAPI", {{"items", std::move(items)}}}});
   return volumes;
 }
 

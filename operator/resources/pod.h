@@ -26,6 +26,9 @@
 
 namespace dohle::resources {
 
+// On a Pod: the node's request to recover the metadata quorum, which the node reads as a file.
+inline constexpr std::string_view kQuorumRecoveryAnnotation = "dohle.dev/quorum-recovery";
+
 // Builds the Pod with two annotations. kPodSettingsAnnotation records its settings and determines when it is
 // restarted (see pod_settings.h). kRevisionAnnotation is a digest of the Pod's spec and of server.properties,
 // and identifies Pods that were built from an older template. Neither covers labels and annotations, because

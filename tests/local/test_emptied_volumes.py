@@ -6,20 +6,15 @@ import re
 import shutil
 import signal
 
-from harness.scenario import check, equal, eventually
+from harness.scenario import check, eventually
 from local.operations import await_in_sync, await_scaled, volume_of
-from local.world import LONG, condition, topic
+from local.world import LONG, topic
 
 ORDERS = [f"order-{number:03}" for number in range(100)]
 
 
 def _directory_id(world, broker):
     return re.search(r"directory.id=(.*)", (volume_of(world, broker) / "log/meta.properties").read_text())[1]
-
-
-def _log_of(world, broker):
-    return "".join(path.read_text() for path in (world.state / "logs").rglob("*")
-                   if path.is_file() and f"main-broker-{broker}" in str(path))
 
 
 def _store_orders(world):
@@ -38,34 +33,6 @@ def _all_brokers_killed(world):
     yield
     for pid in pids:
         os.kill(pid, signal.SIGKILL)
-
-
-class TestTwoEmptiedVolumes:
-    def test_survivor_keeps_its_records_until_the_quorum_is_restored(self, world):
-        world.up(brokers=3)
-        _store_orders(world)
-        logs = [volume_of(world, broker) / "log" for broker in range(3)]
-        with _all_brokers_killed(world):
-            shutil.rmtree(logs[0])
-            shutil.rmtree(logs[1])
-        for broker in (0, 1):
-            eventually(lambda b=broker: "does not take part in elections" in _log_of(world, b), "the node abstains", LONG)
-        cluster = world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == "NoBrokerReady",
-                              "the Cluster is Degraded", LONG)
-        equal("False", condition(cluster)["status"], "the condition Ready")
-        stored = b"".join(path.read_bytes() for path in logs[2].glob("orders-0/*.log"))
-        check(all(order.encode() in stored for order in ORDERS), "the survivor has lost records")
-
-        # These are the steps in docs/robustness.md.
-        voter = re.findall(r"The voters of the metadata quorum are 0:(\S+)", _log_of(world, 2))[-1]
-        with _all_brokers_killed(world):
-            shutil.rmtree(logs[0] / "__cluster_metadata-0")
-            shutil.copytree(logs[2] / "__cluster_metadata-0", logs[0] / "__cluster_metadata-0")
-            (logs[0] / "metadata-progress").unlink()
-            properties = logs[0] / "meta.properties"
-            properties.write_text(properties.read_text().replace(_directory_id(world, 0), voter))
-        world.ready("Cluster", "main", LONG)
-        world.await_records("orders", ORDERS)
 
 
 class TestEmptiedFounder:

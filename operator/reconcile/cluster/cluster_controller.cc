@@ -41,7 +41,8 @@ ClusterController::ClusterController(Dependencies dependencies)
                    dependencies.executor.clock(), clusters_,
                    [this](const k8s::ObjectName& cluster) { return LiveOf(cluster); }, dependencies.options,
                    credentials_, dependencies.fetch_certificates, dependencies.fetch_version,
-                   dependencies.fetch_traffic, dependencies.copies, dependencies.is_leader}),
+                   dependencies.fetch_traffic, dependencies.copies, dependencies.is_leader,
+                   dependencies.fetch_reports}),
       controller_(
           "cluster", dependencies.executor, dependencies.random,
           [this](k8s::ObjectName name) { return reconciler_.Reconcile(std::move(name)); },

@@ -42,6 +42,7 @@ class ClusterController {
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
     std::function<bool()> is_leader = nullptr;
     CertificatesFetcher fetch_certificates = nullptr;  // If it is not set, all nodes count as up to date.
+    QuorumReportFetcher fetch_reports = nullptr;       // If it is not set, no recovery is proposed.
   };
   // The objects that `dependencies` refers to must outlive the controller.
   explicit ClusterController(Dependencies dependencies);

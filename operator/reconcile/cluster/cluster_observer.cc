@@ -33,6 +33,21 @@ SwitchSupport SwitchSupportIn(const api::ClusterStatus& status) {
                                                                       : SwitchSupport::kUnknown;
 }
 
+// Returns the HTTP addresses of `pods` if their reports about the quorum are needed, and otherwise none.
+std::vector<env::Endpoint> ReportEndpoints(const ClusterObservation& observation,
+                                           const std::vector<PodState>& pods) {
+  const ClusterResource& cluster = *observation.cluster;
+  const Topology* topology = observation.observed_topology();
+  const bool recovering = cluster.status.quorum_recovery && !cluster.status.quorum_recovery->request.empty();
+  const bool has_leader = topology != nullptr && topology->quorum.leader != kNoNode;
+  std::vector<env::Endpoint> endpoints;
+  if (cluster.spec.hibernated || (has_leader && !recovering)) return endpoints;
+  for (const PodState& pod : pods) {
+    if (!pod.pod_ip.empty()) endpoints.push_back({pod.pod_ip, static_cast<uint16_t>(api::kMetricsPort)});
+  }
+  return endpoints;
+}
+
 }  // namespace
 
 ClusterObserver::ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version,
@@ -59,6 +74,8 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     observation.racks = co_await FindRacks(&dependencies_.client, cluster, before);
     if (MayHaveRoutes(*cluster)) observed.routes = co_await ListRoutes(&dependencies_.client, name);
   }
+  const std::vector<env::Endpoint> reporters = ReportEndpoints(observation, with_version);
+  if (dependencies_.fetch_reports) observed.quorum_reports = co_await dependencies_.fetch_reports(reporters);
   const LiveObjects for_nodes = dependencies_.live(name);
   observed.nodes =
       co_await FindNodeStates(&dependencies_.client, for_nodes, dependencies_.clock.WallTimeMs());
@@ -78,6 +95,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     histories_[name].had_routes = observation.routes_condition.has_value();
   }
   observation.upgrade = cluster->status.upgrade;
+  observation.quorum_recovery = cluster->status.quorum_recovery;
   co_return observed;
 }
 

@@ -15,6 +15,7 @@
 #include "operator/reconcile/healing/node_states.h"
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/membership/voters.h"
+#include "operator/reconcile/recovery/recovery_tracker.h"
 #include "operator/reconcile/rolling/roll_monitor.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/live_objects.h"
@@ -30,6 +31,8 @@ struct ClusterSnapshot {
   LiveObjects live;                // The objects that `observation` is based on.
   NodeStates nodes;                // The state of the Kubernetes Nodes, which healing needs.
   std::optional<ObservedRoutes> routes;  // Set if the Cluster may have routes. `live` then contains them too.
+  // The nodes are asked for these only while the quorum has no known leader or is being recovered.
+  std::vector<recovery::Report> quorum_reports;
 };
 
 class ClusterObserver {
@@ -42,6 +45,7 @@ class ClusterObserver {
     RollMonitor& rolls;
     std::function<LiveObjects(const k8s::ObjectName& cluster)> live;
     resources::Options options;
+    QuorumReportFetcher fetch_reports = nullptr;
   };
   ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version, TrafficFetcher fetch_traffic);
 

@@ -22,6 +22,7 @@
 #include "operator/reconcile/membership/volume_replacement_steps.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/plan/step_order.h"
+#include "operator/reconcile/recovery/recovery_steps.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
 #include "operator/reconcile/volumes/volume_steps.h"
@@ -115,6 +116,7 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
   const int64_t now_ms = dependencies_.clock.WallTimeMs();
   DOHLE_CHECK(cluster.errors.empty());
   observation.deferred.windows = WindowsAt(cluster, now_ms);
+  const RecoveryState recovery = PlanRecovery(observed);
 
   // Decide which nodes join, vote and stop, and where the replicas go.
   const PlannedSteps scaling = PlanScale(cluster, membership, observation.pods, topology, options.addressing);
@@ -123,7 +125,8 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
 
   // Compare the desired objects with the existing ones.
   const VolumeStates volumes = FindVolumes(cluster, membership.members, live, topology, now_ms);
-  const DesiredState desired = BuildDesiredState(*observed, volumes, moves.throttle, options);
+  DesiredState desired = BuildDesiredState(*observed, volumes, moves.throttle, options);
+  AddRecoveryRequests(recovery, &desired.objects);
   const ObjectSteps objects = PlanObjects(cluster, desired.objects, live, RemovalReasons(membership));
 
   // Grow, replace and delete volumes.
@@ -147,7 +150,8 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
       cluster, options, {observation.pods, observation.versions, observation.features, restarting, now_ms});
 
   // Combine the steps into one plan, and publish the other results for the status.
-  observation.steps = OrderSteps({.refused_scaling = RefusedScaling(cluster, membership),
+  observation.steps = OrderSteps({.quorum_recovery = RecoverySteps(recovery, cluster, live),
+                                  .refused_scaling = RefusedScaling(cluster, membership),
                                   .healing = repairs.steps,
                                   .elections = roll.elections,
                                   .updates = objects.updates,
@@ -170,6 +174,27 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
   observation.roll_halted = roll.halted;
   observation.node_problems = repairs.problems;
   observation.upgrade = upgrade.status;
+}
+
+RecoveryState ClusterPlanner::PlanRecovery(ClusterSnapshot* observed) {
+  ClusterObservation& observation = observed->observation;
+  const ClusterResource& cluster = *observation.cluster;
+  Membership& membership = observation.membership;
+  RecoveryInput input{.cluster_uid = cluster.meta.uid,
+                      .stored = cluster.status.quorum_recovery.value_or(api::QuorumRecoveryStatus{}),
+                      .approved = std::string(cluster.meta.Annotation(resources::kApproveAnnotation)),
+                      .now_ms = MonotonicMs()};
+  for (const resources::Member& member : membership.members) input.members.insert(member.id);
+  for (const recovery::Report& report : observed->quorum_reports) {
+    if (membership.quorum.dynamic() && report.cluster_id == membership.quorum.cluster_id)
+      input.reports.push_back(report);
+  }
+  RecoveryState state = recovery_.Update(input);
+  LetSurvivorVote(state, &membership);
+  const bool relevant = state.status.generation > 0 || !state.status.phase.empty() ||
+                        (membership.quorum.formed && !state.status.message.empty());
+  observation.quorum_recovery = relevant ? std::optional(state.status) : std::nullopt;
+  return state;
 }
 
 BalanceSteps ClusterPlanner::PlanMoves(const ClusterSnapshot& observed) {

@@ -55,12 +55,15 @@ class ClusterPlanner {
   RestartSteps PlanRollingRestart(const ClusterObservation& observation,
                                   const std::vector<PendingRestart>& pending, const PlannedSteps& scaling);
   Repairs PlanRepairs(const ClusterSnapshot& observed);
+  // Advances the recovery of a lost quorum. It must come first, because it can change the membership.
+  RecoveryState PlanRecovery(ClusterSnapshot* observed);
 
   // Returns the topics that wait for a throttle before they copy replicas.
   std::set<std::string> RequestedCopies(const ClusterResource& cluster) const;
   int64_t MonotonicMs() const { return dependencies_.clock.Now().nanoseconds() / 1'000'000; }
 
   const Dependencies dependencies_;
+  RecoveryTracker recovery_;
   Balancer balancer_;
   HealingTracker healing_;
 };

@@ -52,7 +52,7 @@ ClusterReconciler::ClusterReconciler(Dependencies dependencies)
       rolls_(dependencies_.kafka, dependencies_.clock),
       reporter_(dependencies_.events, dependencies_.clock),
       observer_({dependencies_.client, dependencies_.kafka, dependencies_.clock, rolls_, dependencies_.live,
-                 dependencies_.options},
+                 dependencies_.options, dependencies_.fetch_reports},
                 dependencies_.fetch_version, dependencies_.fetch_traffic),
       executor_({dependencies_.client, dependencies_.kafka, dependencies_.events, expected_, reporter_,
                  dependencies_.is_leader}) {}

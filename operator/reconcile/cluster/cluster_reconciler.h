@@ -59,6 +59,7 @@ class ClusterReconciler {
     // Returns true if this operator is the elected leader. It is checked before each action in Kafka, just as
     // `client` checks it before each write. If it is not set, acting is always allowed.
     std::function<bool()> is_leader = nullptr;
+    QuorumReportFetcher fetch_reports = nullptr;
   };
   explicit ClusterReconciler(Dependencies dependencies);
 

@@ -75,7 +75,7 @@ env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const Appl
     DOHLE_CO_RETURN_IF_ERROR(mountable);
   }
   k8s::ApplyOptions options;
-  options.field_manager = kFieldManager;
+  options.field_manager = apply.field_manager.empty() ? kFieldManager : apply.field_manager;
   const StatusOr<k8s::Json> applied =
       co_await dependencies_.client.Apply(apply.key.resource, *apply.body, options);
   if (!applied.ok()) co_return ExplainRejection(apply, applied.status());

@@ -154,7 +154,8 @@ class Planner {
     *waiting = true;
     if (input_.topology == nullptr)
       return "no broker answers, so the operator cannot check whether other replicas exist";
-    const WipeScope scope = failure.all_claims ? WipeScope::kBroker : WipeScope::kDirectory;
+    WipeScope scope = failure.all_claims ? WipeScope::kBroker : WipeScope::kDirectory;
+    if (failure.problem == "NodeLost" && !IsVoter(*input_.topology, broker.id)) scope = WipeScope::kLostNode;
     if (std::string blocker = WipeBlocker(*input_.topology, broker.id, scope); !blocker.empty()) {
       *waiting = false;
       return blocker + "; repair the disk, or delete the claim and the Pod manually";
@@ -331,7 +332,9 @@ HealPlan PlanHealing(const HealingInput& input) {
     }
     if (step.cause.empty()) continue;
     // Every wipe discards at least one log directory, so the check for that scope applies to all of them.
-    DOHLE_CHECK(WipeBlocker(*input.topology, step.broker, WipeScope::kDirectory).empty());
+    const WipeScope scope = step.cause.starts_with("NodeLost") ? WipeScope::kLostNode : WipeScope::kDirectory;
+    DOHLE_CHECK(WipeBlocker(*input.topology, step.broker, WipeScope::kDirectory).empty() ||
+                WipeBlocker(*input.topology, step.broker, scope).empty());
     wiped.insert(step.broker);
   }
   // One node at a time is restarted, and one node at a time loses its data.

@@ -35,6 +35,8 @@ struct ApplyObject {
   // True if the object does not exist yet. The executor then checks first that no foreign object has its
   // name. Without that check, the apply would take over such an object.
   bool creates = false;
+  // If it is set, `body` has only some fields, and this manager owns them instead of the usual one.
+  std::string_view field_manager;
 };
 
 struct DeleteObject {

@@ -87,6 +87,7 @@ PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context) {
   PlannedSteps healing = WithoutRepeatedDeletions(std::move(steps.healing), changes);
   PlannedSteps plan =
       Concatenate(Concatenate(std::move(steps.refused_scaling), std::move(healing)), std::move(changes));
+  plan = Concatenate(std::move(steps.quorum_recovery), std::move(plan));
 
   for (PlannedStep& step : plan) {
     DOHLE_CHECK(!step.description.action.empty() && !step.description.object.empty());

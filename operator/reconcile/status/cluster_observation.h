@@ -53,6 +53,7 @@ struct ClusterObservation {
   bool in_grace_period = false;
   Features features;  // Empty if unknown.
   api::UpgradeStatus upgrade;
+  std::optional<api::QuorumRecoveryStatus> quorum_recovery;
   Status step_failure;  // The error of a failed step, or OK.
   RackFindings racks;   // The racks of `pods`.
   std::vector<api::ListenerStatus> listeners;

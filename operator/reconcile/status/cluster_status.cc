@@ -432,6 +432,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.listeners = s.listeners;
   status.balance = s.balance;
   status.upgrade = s.upgrade;
+  status.quorum_recovery = s.quorum_recovery;
   status.effective = EffectiveSettings(*s.cluster);
   SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
   SetMaintenanceStatus(*s.cluster, s.deferred, now_ms, &status);

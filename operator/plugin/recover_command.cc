@@ -1,0 +1,35 @@
+#include "operator/plugin/recover_command.h"
+
+#include <nlohmann/json.hpp>
+
+#include "lib/env/sleep.h"
+#include "operator/plugin/plugin.h"
+
+namespace dohle::plugin {
+
+env::Task<StatusOr<RecoveryPlan>> AwaitRecoveryPlan(k8s::Client* client, k8s::ObjectName name) {
+  constexpr int kMaxWaitSeconds = 60;
+  for (int second = 0;; ++second) {
+    const StatusOr<k8s::Json> cluster = co_await GetCluster(client, name);
+    if (!cluster.ok()) co_return cluster.status();
+    if (k8s::FindBool(*cluster, "spec.paused", false)) {
+      co_return MakeStatus(StatusCode::kFailedPrecondition,
+                           "Nothing was changed, because {} is paused. Set spec.paused to false first.",
+                           ToString(name));
+    }
+    RecoveryPlan plan{k8s::FindString(*cluster, "status.quorumRecovery.plan"),
+                      k8s::FindString(*cluster, "status.quorumRecovery.message")};
+    if (!plan.id.empty()) co_return plan;
+    if (plan.description.empty())
+      plan.description =
+          "The operator has not seen a lost majority. `kubectl dohle status` shows what it has seen.";
+    if (k8s::FindString(*cluster, "status.quorumRecovery.phase") != "Observing" ||
+        second == kMaxWaitSeconds) {
+      co_return MakeStatus(StatusCode::kFailedPrecondition, "There is no recovery to approve for {}. {}",
+                           ToString(name), plan.description);
+    }
+    co_await env::Sleep(absl::Seconds(1));
+  }
+}
+
+}  // namespace dohle::plugin

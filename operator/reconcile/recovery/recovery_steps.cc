@@ -1,0 +1,111 @@
+#include "operator/reconcile/recovery/recovery_steps.h"
+
+#include <fmt/format.h>
+
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/names.h"
+#include "operator/resources/pod.h"
+
+namespace dohle::reconcile {
+namespace {
+
+constexpr const char* kRecoverAction = "RecoverQuorum";
+
+std::string RequestFor(const RecoveryState& state, int32_t node) {
+  if (state.request && state.request->survivor == node) return state.status.request;
+  return state.status.generation == 0 ? "" : Encode(recovery::Request{.generation = state.status.generation});
+}
+
+void SetRequest(const std::string& request, DesiredObject* pod) {
+  pod->body["metadata"]["annotations"][std::string(resources::kQuorumRecoveryAnnotation)] = request;
+}
+
+PlannedStep RecoveryStatusStep(const RecoveryState& state, const ClusterResource& cluster) {
+  PlannedStep step{
+      .description = {kRecoverAction, ObjectText(cluster), "the metadata quorum has lost its majority"},
+      .degraded_reason = kReasonQuorumLost};
+  if (state.status.plan.empty()) {
+    step.description.blocked_by =
+        fmt::format("the recovery is approved, and node {} has yet to restart", state.request->survivor);
+    return step;
+  }
+  step.description.blocked_by = fmt::format(
+      "{}, run `kubectl dohle recover-quorum {} -n {}`, which shows what may be lost and approves plan {}",
+      state.may_return ? "too few voters of the metadata quorum respond; if they cannot be started again"
+                       : "the metadata quorum has lost its majority and cannot elect a leader; to rebuild it",
+      cluster.meta.name.name, cluster.meta.name.ns, state.status.plan);
+  // The cause that keeps the voters down is the better advice, because removing it loses nothing.
+  step.background = state.may_return;
+  if (state.may_return) step.degraded_reason = {};
+  return step;
+}
+
+// The ordinary update of a Pod waits while that Pod needs a restart, so this step applies only the annotation.
+PlannedStep DeliveryStep(const k8s::ObjectMeta& meta, const std::string& request) {
+  DesiredObject pod{k8s::kPods, k8s::NewObject(k8s::kPods, meta.name), ""};
+  pod.body["metadata"]["uid"] = meta.uid;
+  SetRequest(request, &pod);
+  PlannedStep step = ApplyStep(pod, "the node must learn of the recovery of the metadata quorum");
+  std::get<ApplyObject>(step.action).field_manager = "dohle-quorum-recovery";
+  return step;
+}
+
+// A survivor that is only a broker needs a Pod with the controller role, and the dedicated controllers need Pods
+// that look for the leader among the brokers. The survivor comes last, because its start ends the recovery.
+PlannedSteps RoleChangeSteps(int32_t survivor, const ClusterResource& cluster, const LiveObjects& live) {
+  const OwnedObject* own = FindPod(cluster, live, survivor);
+  if (own == nullptr || ReadPodState(*own).controller || own->meta.deleting()) return {};
+  const std::string reason = fmt::format("broker {} must lead the metadata quorum for a while", survivor);
+  PlannedStep last = DeleteStep(k8s::kPods, own->meta, kRecoverAction, reason);
+  if (HasTerminatingClaim(cluster, live, survivor)) {
+    last.description.blocked_by =
+        "a claim of this Pod is being deleted, so a new Pod would lose the metadata; set the reclaim policy "
+        "of "
+        "its PersistentVolume to Retain, and bind that volume to a new claim";
+    last.degraded_reason = kReasonQuorumLost;
+    return {std::move(last)};
+  }
+  PlannedSteps steps;
+  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
+    if (resources::IsDedicated(NodeOf(pod->meta)) && !pod->meta.deleting() &&
+        pod->meta.ControlledBy(cluster.meta.uid))
+      steps.push_back(DeleteStep(k8s::kPods, pod->meta, kRecoverAction, reason));
+  }
+  steps.push_back(std::move(last));
+  return steps;
+}
+
+}  // namespace
+
+void LetSurvivorVote(const RecoveryState& state, Membership* membership) {
+  if (state.request && !resources::IsDedicated(state.request->survivor)) membership->quorum.dedicated = false;
+}
+
+void AddRecoveryRequests(const RecoveryState& state, std::vector<DesiredObject>* desired) {
+  for (DesiredObject& object : *desired) {
+    if (object.resource != k8s::kPods) continue;
+    if (const std::string request = RequestFor(state, NodeOf(object)); !request.empty())
+      SetRequest(request, &object);
+  }
+}
+
+PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cluster,
+                           const LiveObjects& live) {
+  PlannedSteps steps;
+  if (state.request) steps = RoleChangeSteps(state.request->survivor, cluster, live);
+  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
+    if (!pod->meta.ControlledBy(cluster.meta.uid) || ChangesObject(steps, {k8s::kPods, name})) continue;
+    const std::string request = RequestFor(state, NodeOf(pod->meta));
+    if (pod->meta.Annotation(resources::kQuorumRecoveryAnnotation) != request && !pod->meta.deleting())
+      steps.push_back(DeliveryStep(pod->meta, request));
+  }
+  if (state.request || !state.status.plan.empty()) steps.push_back(RecoveryStatusStep(state, cluster));
+  return steps;
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,30 @@
+// Turns the state of a quorum recovery into steps. The functions are pure.
+//
+// A node reads its request from an annotation of its Pod and restarts inside its container. The Pod stays, because
+// it may be all that keeps a deleted claim alive. After the recovery, every Pod carries the new generation, so that
+// a voter that returns with an older log cannot form a second quorum.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/recovery/recovery_tracker.h"
+
+namespace dohle::reconcile {
+
+inline constexpr std::string_view kReasonQuorumLost = "QuorumLost";
+
+// Gives the brokers the controller role if the survivor is a broker. After the recovery, the ordinary switch to
+// dedicated controllers takes the role away again (see membership.h).
+void LetSurvivorVote(const RecoveryState& state, Membership* membership);
+
+// Annotates the Pods in `desired`, so that a new Pod has its request before its node starts.
+void AddRecoveryRequests(const RecoveryState& state, std::vector<DesiredObject>* desired);
+
+// Returns the steps that report the recovery and deliver its requests.
+PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cluster,
+                           const LiveObjects& live);
+
+}  // namespace dohle::reconcile

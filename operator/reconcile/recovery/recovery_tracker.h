@@ -1,0 +1,62 @@
+// RecoveryTracker follows the recovery of one Cluster's metadata quorum through these phases:
+// - Observing: The quorum lacks a majority, but nodes may only be restarting.
+// - Proposed: The proposal has stayed the same for a while. Its plan id waits for approval.
+// - Recovering: The plan was approved, and the survivor has not carried it out yet.
+//
+// The plan id covers the generation and the survivor's log, so an approval never matches a later recovery. The
+// status stores the approved request, so another operator process can continue. The class performs no I/O and is
+// not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "lib/env/task.h"
+#include "lib/env/transport.h"
+#include "lib/recovery/messages.h"
+#include "operator/api/cluster.h"
+
+namespace dohle::reconcile {
+
+// Works like recovery::FetchReports().
+using QuorumReportFetcher =
+    std::function<env::Task<std::vector<recovery::Report>>(std::vector<env::Endpoint>)>;
+
+// The time for which a proposal must stay the same. It is longer if some nodes do not respond.
+inline constexpr int64_t kProposalDelayMs = 3'000, kSilentNodeProposalDelayMs = 30'000;
+
+struct RecoveryInput {
+  std::string cluster_uid;
+  api::QuorumRecoveryStatus stored;       // The Cluster's status, which may be outdated.
+  std::string approved;                   // The value of the annotation dohle.dev/approve.
+  std::vector<recovery::Report> reports;  // It is empty if the nodes were not asked.
+  std::set<int32_t> members;
+  int64_t now_ms = 0;  // It may come from any monotonic clock.
+};
+
+struct RecoveryState {
+  api::QuorumRecoveryStatus status;
+  std::optional<recovery::Request> request;  // The approved request, until it has been carried out.
+  bool may_return = false;                   // See recovery::Proposal.
+};
+
+class RecoveryTracker {
+ public:
+  RecoveryState Update(const RecoveryInput& input);
+
+ private:
+  void FollowRequest(const RecoveryInput& input);
+  RecoveryState Propose(const RecoveryInput& input);
+
+  int64_t generation_ = 0;           // The generation of the last finished recovery.
+  int64_t approved_generation_ = 0;  // It also counts a request that was withdrawn.
+  std::optional<recovery::Request> request_;
+  std::string plan_;
+  int64_t plan_since_ms_ = 0;
+};
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,113 @@
+"""Follows docs/how-to/recover-quorum.md in local mode, where an annotation approves the recovery."""
+
+import os
+import shutil
+import signal
+
+from harness.scenario import check, contains, equal, eventually
+from local.operations import await_in_sync, await_scaled, uid_of, volume_of
+from local.world import LONG, condition, topic
+
+ORDERS = [f"order-{number:03}" for number in range(100)]
+
+
+def _start(world, **spec):
+    world.up(topic("orders", partitions=3, replicas=min(3, spec["brokers"])), **spec)
+    world.produce("orders", ORDERS)
+    await_in_sync(world)
+    eventually(lambda: not any(pod["metadata"]["annotations"].get("dohle.dev/initial-controllers")
+                               for pod in world.objects("Pod")), "no Pod founds a quorum any more", LONG)
+
+
+def _empty_volumes(world, *brokers):
+    pids = [world.signal_broker(signal.SIGSTOP, broker=broker) for broker in brokers]
+    for broker, pid in zip(brokers, pids):
+        shutil.rmtree(volume_of(world, broker) / "log")
+        os.kill(pid, signal.SIGKILL)
+
+
+def _delete_with_claims(world, *pods):
+    pids = [world.signal_node(signal.SIGSTOP, pod) for pod in pods]
+    for pod in pods:
+        for volume in world.get("Pod", pod)["spec"]["volumes"]:
+            if claim := volume.get("persistentVolumeClaim"):
+                world.command("delete", "persistentvolumeclaim", claim["claimName"])
+        world.command("delete", "pod", pod)
+        world.until("Pod", pod, lambda found: "deletionTimestamp" in found["metadata"], "the Pod is deleted")
+    for pid in pids:
+        os.kill(pid, signal.SIGKILL)
+
+
+def _recovery(world, field):
+    """Waits until status.quorumRecovery has `field`, and returns that status."""
+    cluster = world.until("Cluster", "main", lambda c: c["status"].get("quorumRecovery", {}).get(field),
+                          f"the recovery has a {field}", LONG)
+    return cluster["status"]["quorumRecovery"]
+
+
+def _approve(world, **spec):
+    world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == "QuorumLost",
+                "the quorum is reported as lost", LONG)
+    proposal = _recovery(world, "plan")
+    equal("Proposed", proposal["phase"], "the phase")
+    contains(proposal["message"], "may be lost", "the proposal")
+    manifest = world.cluster(**spec)
+    manifest["metadata"]["annotations"] = {"dohle.dev/approve": proposal["plan"]}
+    world.write("cluster.yaml", manifest)
+    return proposal["plan"]
+
+
+def _await_recovered(world, voters, generation=1):
+    world.until("Cluster", "main", lambda c: c["status"].get("quorumRecovery") == {"generation": generation},
+                "the recovery has finished", LONG)
+
+    def voting():
+        page = world.page("/quorum", world.objects("Pod")[0].get("status", {}).get("podIP", "") + ":9404")
+        return [int(voter.split(":")[0]) for voter in page.split("voters=")[1].strip().split(",") if voter]
+    eventually(lambda: voting() == voters, f"the voters are {voters}", LONG)
+    world.ready("Cluster", "main", LONG)
+    await_in_sync(world)
+    world.await_records("orders", ORDERS)
+
+
+class TestEmptiedVolumes:
+    def test_quorum_recovered_twice(self, world):
+        _start(world, brokers=3)
+        pod = uid_of(world, "Pod", "main-broker-2")
+        _empty_volumes(world, 0, 1)
+        first = _approve(world, brokers=3)
+        _await_recovered(world, [0, 1, 2])
+        equal(pod, uid_of(world, "Pod", "main-broker-2"), "the survivor's Pod")
+        _empty_volumes(world, 0, 1)
+        check(_approve(world, brokers=3) != first, "the old approval matches the new plan")
+        _await_recovered(world, [0, 1, 2], generation=2)
+        world.write("cluster.yaml", world.cluster(brokers=4))
+        await_scaled(world, [0, 1, 2, 3])
+
+
+class TestDeletedClaims:
+    def test_quorum_recovery_survives_the_operator(self, world):
+        _start(world, brokers=3)
+        _delete_with_claims(world, "main-broker-0", "main-broker-2")
+        _approve(world, brokers=3)
+        _recovery(world, "request")
+        world.kill()
+        world.start_again()
+        _await_recovered(world, [0, 1, 2])
+
+
+class TestOnlyVoter:
+    def test_quorum_recovered_from_an_observer(self, world):
+        _start(world, brokers=2)
+        _empty_volumes(world, 0)
+        _approve(world, brokers=2)
+        _await_recovered(world, [1])
+
+
+class TestDedicatedControllers:
+    def test_quorum_recovered_from_a_broker(self, world):
+        spec = {"brokers": 3, "dedicatedControllers": {"replicas": 3, "storage": {"size": "1Gi"}}}
+        _start(world, **spec)
+        _delete_with_claims(world, *(f"main-controller-{node}" for node in (1000, 1001, 1002)))
+        _approve(world, **spec)
+        _await_recovered(world, [1000, 1001, 1002])
