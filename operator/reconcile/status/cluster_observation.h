@@ -54,6 +54,7 @@ struct ClusterObservation {
   std::map<std::string, NodeState> node_states;  // The Kubernetes Nodes that were read, by name.
   Features features;                             // Empty if unknown.
   api::UpgradeStatus upgrade;
+  std::optional<api::QuorumRecoveryStatus> quorum_recovery;
   Status step_failure;  // The error of a failed step, or OK.
   RackFindings racks;   // The racks of `pods`.
   std::vector<api::ListenerStatus> listeners;
