@@ -64,6 +64,7 @@ nav:
           - how-to/certificates.md
           - how-to/upgrade.md
           - how-to/recover.md
+          - how-to/restore.md
           - how-to/uninstall.md
       - Work without Kubernetes:
           - how-to/local-mode.md

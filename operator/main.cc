@@ -25,6 +25,8 @@
 #include "operator/k8s/rest_client.h"
 #include "operator/local_mode/local_mode.h"
 #include "operator/operator.h"
+#include "operator/reconcile/ownership/finalizers.h"
+#include "operator/reconcile/restore/cluster_deletion.h"
 #include "operator/reconcile/topic/topic_finalizer.h"
 #include "operator/version.h"
 
@@ -91,6 +93,7 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
                       "cannot determine the namespace for the leader election Lease. Set --lease-namespace, "
                       "or use --no-leader-election");
   }
+  options.election = command.election;
   options.lease = k8s::ObjectName{ns, LeaseName(command.watch_namespace)};
   return options;
 }
@@ -134,8 +137,13 @@ int RemoveFinalizers(env::PosixEnv& posix, const OperatorCommand& command) {
   posix.Start();
   const StatusOr<int64_t> removed = env::RunAndWait(
       *env.executors[0], reconcile::RemoveTopicFinalizers(client->get(), command.watch_namespace));
+  const StatusOr<int64_t> clusters = env::RunAndWait(
+      *env.executors[0], reconcile::RemoveFinalizers(client->get(), k8s::kClusters,
+                                                     reconcile::kStorageFinalizer, command.watch_namespace));
   posix.Stop();
   if (!removed.ok()) return Fail(removed.status());
+  if (!clusters.ok()) return Fail(clusters.status());
+  log::Info("operator", "Removed the finalizer from {} Clusters. No claim was deleted.", *clusters);
   log::Info("operator", "Removed the finalizer from {} Topics. No Kafka topic was deleted.", *removed);
   return 0;
 }

@@ -117,7 +117,7 @@ struct Operator::Parts {
     ConnectUsers();
     if (options.lease) {
       election.emplace(client, environment.clock, environment.random, *options.lease, options.identity,
-                       runtime::ElectionTimeouts(), [this](bool leads) {
+                       options.election, [this](bool leads) {
                          if (leads) Lead();
                        });
     }

@@ -18,6 +18,7 @@
 #include "operator/console/status_table.h"
 #include "operator/k8s/client.h"
 #include "operator/resources/options.h"
+#include "operator/runtime/election.h"
 
 namespace dohle {
 
@@ -30,6 +31,7 @@ class Operator {
     std::string ns;  // The namespace to watch. Empty for all namespaces.
     // The Lease for leader election. If unset, this process always leads.
     std::optional<k8s::ObjectName> lease;
+    runtime::ElectionTimeouts election;
     env::Endpoint http;                   // The address for the metrics and health endpoints.
     bool partition_metrics = true;        // If false, the operator publishes no kafka_* series.
     std::vector<http::HttpRoute> routes;  // Additional routes for the HTTP server.

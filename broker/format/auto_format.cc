@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_join.h"
+#include "broker/format/enforced_identity.h"
 #include "broker/format/initial_controllers.h"
 #include "broker/format/metadata_directory.h"
 #include "broker/metadata/format.h"
@@ -103,6 +104,9 @@ StatusOr<int16_t> FirstMetadataVersion(const server::LoadedConfig& loaded) {
 Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, const std::string& host_name) {
   const server::BrokerConfig& config = loaded.config;
   const std::string given_id = loaded.values.String("dohle.cluster.id");
+  if (!given_id.empty() && loaded.values.Bool("dohle.cluster.id.enforced"))
+    DOHLE_RETURN_IF_ERROR(
+        EnforceIdentity(env.file_system, StorageDirectories(config), given_id, config.node_id));
   const Directories found = FindUnformatted(env.file_system, config);
   if (found.unformatted.empty()) return OkStatus();
   const bool all = found.unformatted.size() == found.all.size();

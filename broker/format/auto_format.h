@@ -32,8 +32,9 @@ std::vector<server::ListenerConfig> ControllerEndpoints(const server::BrokerConf
 // new cluster id if the node is standalone. dohle.release.version selects the initial metadata.version. With
 // dohle.cluster.id, it also formats new directories if the others already have that id.
 //
-// Does nothing if all directories are formatted, whatever their cluster id is. Returns kFailedPrecondition if
-// the directories may not be formatted automatically. This function blocks.
+// Does nothing if all directories are formatted, unless dohle.cluster.id.enforced is set
+// (enforced_identity.h). Returns kFailedPrecondition if the directories may not be formatted automatically.
+// This function blocks.
 Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, const std::string& host_name);
 
 }  // namespace dohle

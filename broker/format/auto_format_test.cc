@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/format/enforced_identity.h"
 #include "broker/metadata/format.h"
 #include "broker/storage/meta_properties.h"
 #include "lib/base/uuid.h"
@@ -140,6 +141,23 @@ TEST_F(FirstFormatTest, AClusterMayBeginAtAnOlderRelease) {
   };
   EXPECT_EQ(first_records("/b", ""), first_records("/c", "4.3"));
   EXPECT_NE(first_records("/d", "4.2"), first_records("/e", "4.3"));
+}
+
+TEST_F(FirstFormatTest, AnEnforcedIdResetsOnlyDirectoriesWithoutData) {
+  env::FileSystem& files = env_.file_system;
+  ASSERT_TRUE(Format(kId, kThree).ok());
+  for (const std::string data : {"/b/orders-0/x", "/a/__cluster_metadata-0/00000000000000000000.log",
+                                 "/a/__cluster_metadata-0/00000000000000000009-0000000001.checkpoint"}) {
+    const std::string parent = data.substr(0, data.rfind('/'));
+    ASSERT_TRUE(files.CreateDirectories(parent).ok() && files.WriteFileAtomically(data, "records").ok());
+    EXPECT_TRUE(EnforceIdentity(files, {"/a", "/b"}, kId, NodeId(0)).ok());
+    EXPECT_FALSE(EnforceIdentity(files, {"/a", "/b"}, kId, NodeId(1)).ok());
+    EXPECT_FALSE(EnforceIdentity(files, {"/a", "/b"}, "other", NodeId(0)).ok());
+    EXPECT_EQ(IdOf("/a"), kId);
+    ASSERT_TRUE(files.RemoveRecursively(parent).ok());
+  }
+  EXPECT_TRUE(EnforceIdentity(files, {"/a", "/b"}, "other", NodeId(0)).ok());
+  EXPECT_EQ(IdOf("/a") + IdOf("/b"), "");
 }
 
 }  // namespace

@@ -14,8 +14,19 @@ brokerUserIds: auto
 # The Secrets for pulling the operator's image. Each Cluster has its own spec.imagePullSecrets.
 imagePullSecrets: []
 
-# With two replicas, the standby takes over within seconds if the leader fails.
+# With two replicas, the standby takes over within 20 seconds if the leader fails.
 replicas: 1
+
+leaderElection:
+  # A standby takes the Lease if it was not renewed for this time, which must exceed renewDeadlineSeconds.
+  leaseDurationSeconds: 15
+  # The leader acts for this time after a renewal. It must exceed twice retryPeriodSeconds.
+  renewDeadlineSeconds: 10
+  # The interval at which the Lease is renewed or checked.
+  retryPeriodSeconds: 2
+  # Adds a FlowSchema, so that a busy API server does not queue renewals behind the operator's other requests.
+  # A FlowSchema has no namespace, so the chart omits it if watch.namespaced is true or rbac.create is false.
+  flowSchema: true
 
 watch:
   # If false, the operator watches all namespaces and needs a ClusterRole. If true, it watches one namespace and

@@ -10,8 +10,13 @@
 namespace dohle::kafka {
 namespace {
 
-constexpr std::array<std::string_view, 3> kUserStateNames = {"active", "revoking", "revoked"};
+constexpr std::array<std::string_view, 4> kUserStateNames = {"active", "revoking", "revoked", "suspended"};
 constexpr std::array<std::string_view, 4> kUserLoginNames = {"tls", "tls-external", "scram", "oauth"};
+constexpr std::pair<std::string_view, std::string UserRecord::*> kUserResourceFields[] = {
+    {"name", &UserRecord::name},
+    {"uid", &UserRecord::user_uid},
+    {"cluster", &UserRecord::cluster_uid},
+    {"secret", &UserRecord::secret}};
 
 // Returns the value of the field `name` in a formatted record, or an empty string.
 std::string_view UserRecordField(std::string_view text, std::string_view name) {
@@ -41,6 +46,9 @@ std::string FormatUserRecord(const UserRecord& record) {
   if (record.revoked_ms != 0) text += fmt::format(" revoked-ms={}", record.revoked_ms);
   if (record.certificates_after_ms != 0)
     text += fmt::format(" certificates-after-ms={}", record.certificates_after_ms);
+  for (const auto& [name, field] : kUserResourceFields) {
+    if (!(record.*field).empty()) text += fmt::format(" {}={}", name, record.*field);
+  }
   return text;
 }
 
@@ -53,6 +61,7 @@ std::optional<UserRecord> ParseUserRecord(std::string_view text) {
   record.login = static_cast<UserRecord::Login>(login - kUserLoginNames.begin());
   record.owner = UserRecordField(text, "owner");
   record.password_version = UserRecordField(text, "password-version");
+  for (const auto& [name, field] : kUserResourceFields) record.*field = UserRecordField(text, name);
   const bool valid =
       !record.owner.empty() &&
       ParseUserRecordNumber(UserRecordField(text, "generation"), record.generation) &&

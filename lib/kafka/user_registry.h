@@ -20,7 +20,7 @@ namespace dohle::kafka {
 inline constexpr int8_t kUserRegistryResourceType = 100;
 inline constexpr std::string_view kUserRegistryResourceName = "users";
 inline constexpr size_t kMaxUserRecords = 100'000;
-inline constexpr size_t kMaxUserRecordBytes = 1024;  // The limit for the key and the value together.
+inline constexpr size_t kMaxUserRecordBytes = 2048;  // The limit for the key and the value together.
 
 // A certificate that the operator issues has a URI in its alternative names that consists of this prefix and
 // of UserRecord::CredentialId().
@@ -29,20 +29,24 @@ inline constexpr std::string_view kUserCertificateUriPrefix = "urn:dohle:user:";
 struct UserRecord {
   enum class State {
     kActive,
-    kRevoking,  // Brokers refuse the principal. Its ACLs, quotas and password may still exist.
-    kRevoked,   // Brokers refuse the principal, and the operator no longer manages anything of it.
+    kRevoking,   // Brokers refuse the principal. Its ACLs, quotas and password may still exist.
+    kRevoked,    // Brokers refuse the principal, and the operator no longer manages anything of it.
+    kSuspended,  // Brokers refuse the principal, but its credentials work again if its User is restored.
   };
   enum class Login { kIssuedCertificate, kExternalCertificate, kScram, kOAuth };
 
   State state = State::kActive;
   Login login = Login::kScram;
-  std::string owner;       // The uid of the User resource.
+  std::string owner;       // The uid that the User had when it took the principal. A restore keeps it.
   int64_t generation = 0;  // The generation of that resource when it took the principal.
   // Identifies the version of the Secret from which the SCRAM credential was derived.
   std::string password_version;
   int64_t revoked_ms = 0;  // The Unix time of the revocation, or 0 in the state kActive.
   // External certificates whose validity starts before this Unix time belong to a deleted User.
   int64_t certificates_after_ms = 0;
+  // Only the operator reads the remaining fields. They describe the User as the operator last saw it: its
+  // name, its uid, the uid of its Cluster, and the name of its Secret if it has one.
+  std::string name = {}, user_uid = {}, cluster_uid = {}, secret = {};
 
   // Returns a text that differs each time that a User takes the principal.
   std::string CredentialId() const { return owner + "." + std::to_string(generation); }

@@ -52,6 +52,7 @@
 "delete.topic.enable",
 "dohle.authorizer.log.level",
 "dohle.cluster.id",
+"dohle.cluster.id.enforced",
 "dohle.event.loops",
 "dohle.initial.controllers",
 "dohle.io.threads",

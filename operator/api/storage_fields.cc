@@ -86,7 +86,8 @@ void DescribeStorage(FieldVisitor& v, Storage& storage) {
            "omitted, volumes do not grow automatically, and those that have already grown keep their size."},
       storage.auto_grow, DescribeAutoGrow);
   v.EnumChoice({.name = "deletionPolicy",
-                .doc = "Selects what happens to the claims when the Cluster is deleted. `Retain` keeps them, "
+                .doc = "Selects what happens to the claims and the certificate authorities when the Cluster "
+                       "is deleted. `Retain` keeps them, "
                        "and a new Cluster with the same name reuses them. `Delete` deletes them with all "
                        "data. If omitted, the policy is `Retain`, even if it was `Delete` before."},
                DeletionPolicyNames(), storage.deletion_policy);

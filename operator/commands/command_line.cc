@@ -36,6 +36,31 @@ StatusOr<bool> ParseSwitch(std::string_view flag, std::string_view text) {
   return MakeStatus(StatusCode::kInvalidArgument, "{} must be true or false, not \"{}\"", flag, text);
 }
 
+// Leaves `duration` unchanged if the flag was not given.
+Status ParseElectionDuration(std::string_view flag, const std::optional<std::string>& text,
+                             absl::Duration* duration) {
+  if (!text || (absl::ParseDuration(*text, duration) && *duration >= absl::Milliseconds(100) &&
+                *duration <= absl::Hours(1)))
+    return OkStatus();
+  return MakeStatus(StatusCode::kInvalidArgument,
+                    "{} must be a duration from 100ms to 1h, such as 15s, not \"{}\"", flag, *text);
+}
+
+StatusOr<runtime::ElectionTimeouts> ParseElection(const std::optional<std::string>& lease,
+                                                  const std::optional<std::string>& deadline,
+                                                  const std::optional<std::string>& retry) {
+  runtime::ElectionTimeouts limits;
+  DOHLE_RETURN_IF_ERROR(ParseElectionDuration("--lease-duration", lease, &limits.lease));
+  DOHLE_RETURN_IF_ERROR(ParseElectionDuration("--lease-renew-deadline", deadline, &limits.renew_deadline));
+  DOHLE_RETURN_IF_ERROR(ParseElectionDuration("--lease-retry-period", retry, &limits.retry));
+  if (limits.lease % absl::Seconds(1) != absl::ZeroDuration() || limits.lease <= limits.renew_deadline)
+    return cli::UsageError(kProgram,
+                           "--lease-duration must be whole seconds and must exceed --lease-renew-deadline");
+  if (limits.renew_deadline <= 2 * limits.retry)
+    return cli::UsageError(kProgram, "--lease-renew-deadline must exceed twice --lease-retry-period");
+  return limits;
+}
+
 Status CheckLogOptions(const OperatorCommand& command) {
   const std::string& level = command.log_level;
   if (level != "debug" && level != "info" && level != "warn" && level != "warning" && level != "error") {
@@ -96,7 +121,7 @@ Status SetAction(const std::vector<std::string>& words, OperatorCommand& command
 
 StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> arguments) {
   OperatorCommand command;
-  std::optional<std::string> port, allowed_namespaces;
+  std::optional<std::string> port, allowed_namespaces, lease, renew_deadline, retry;
   std::string partition_metrics = "true";
   std::string user_ids = "Fixed";
   bool no_leader_election = false;
@@ -107,6 +132,9 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
       {"--kubeconfig", &command.kubeconfig},
       {"--watch-namespace", &command.watch_namespace},
       {"--lease-namespace", &command.lease_namespace},
+      {"--lease-duration", &lease},
+      {"--lease-renew-deadline", &renew_deadline},
+      {"--lease-retry-period", &retry},
       {"--no-leader-election", &no_leader_election},
       {"--own-pod-label", &command.own_pod_label},
       {"--bootstrap-servers-namespaces", &allowed_namespaces},
@@ -132,6 +160,7 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
   if (parsed.help) return OperatorCommand{.action = Action::kHelp};
   if (parsed.version) return OperatorCommand{.action = Action::kVersion};
   command.leader_election = !no_leader_election;
+  DOHLE_ASSIGN_OR_RETURN(command.election, ParseElection(lease, renew_deadline, retry));
   if (port) {
     DOHLE_ASSIGN_OR_RETURN(command.metrics_port, ParsePort(*port));
   }
@@ -167,7 +196,7 @@ std::string_view OperatorHelpText() {
   dohle-operator check --ready HOST:PORT          Waits up to 30 seconds for /readyz to report success.
   dohle-operator check --bootstrap HOST:PORT [--topics A,B]
       Waits up to 30 seconds until the cluster responds and all partitions of the given topics have leaders.
-  dohle-operator remove-finalizers [flags]        Lets Topics be deleted after the operator was uninstalled.
+  dohle-operator remove-finalizers [flags]        Lets Topics and Clusters be deleted without an operator.
 
   --local DIR             Selects local mode, and watches the manifests in DIR for changes.
   --data DIR              Stores local state and broker data in DIR (default: .dohle beside the manifests).
@@ -175,6 +204,9 @@ std::string_view OperatorHelpText() {
   --kubeconfig FILE       Uses this file instead of the Pod's service account, $KUBECONFIG or ~/.kube/config.
   --watch-namespace NAME  Manages only this namespace (default: all namespaces).
   --lease-namespace NAME  Keeps the leader election Lease in this namespace (default: the operator's own).
+  --lease-duration TIME   Lets a standby take a Lease that was not renewed for this time (default: 15s).
+  --lease-renew-deadline TIME  Lets the leader act for this time after a renewal (default: 10s).
+  --lease-retry-period TIME  Renews or checks the Lease at this interval (default: 2s).
   --no-leader-election    Disables leader election. Use it only if a single operator runs.
   --own-pod-label KEY=VALUE  Lets NetworkPolicies select the operator's Pods (default: they admit all peers).
   --bootstrap-servers-namespaces A,B  Lets Topics in these namespaces (* for all) use spec.bootstrapServers.

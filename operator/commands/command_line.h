@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "lib/base/status.h"
+#include "operator/runtime/election.h"
 
 namespace dohle {
 
@@ -22,13 +23,14 @@ struct OperatorCommand {
   std::optional<std::string> local_directory;
   std::string data_directory;  // If empty, it is the subdirectory .dohle of local_directory.
 
-  // The next five options apply only on Kubernetes.
+  // The next six options apply only on Kubernetes.
   //
   // If empty, the operator uses its Pod's service account, or else $KUBECONFIG, or else ~/.kube/config.
   std::string kubeconfig;
   std::string watch_namespace;  // If empty, the operator watches all namespaces.
   std::string lease_namespace;  // If empty, the Lease is in the operator's own namespace.
   bool leader_election = true;
+  runtime::ElectionTimeouts election;
   // A label of the operator's own Pods as "KEY=VALUE", by which NetworkPolicies admit them. It may be empty.
   std::string own_pod_label;
 

@@ -131,5 +131,13 @@ TEST(LeaseNameTest, DiffersForEachWatchedNamespace) {
   EXPECT_EQ(LeaseName("b"), "dohle-operator-b");
 }
 
+TEST(OperatorCommandTest, ValidatesTheTimingsOfTheElection) {
+  EXPECT_EQ(Parse({"--lease-duration=1m", "--lease-renew-deadline=40s"})->election.request(),
+            absl::Seconds(20));
+  for (const char* flag : {"--lease-duration=10s", "--lease-duration=15.5s", "--lease-duration=inf",
+                           "--lease-duration=20", "--lease-retry-period=5s", "--lease-retry-period=0"})
+    EXPECT_FALSE(Parse({flag}).ok()) << flag;
+}
+
 }  // namespace
 }  // namespace dohle

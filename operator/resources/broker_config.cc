@@ -158,6 +158,7 @@ std::string ServerProperties(const ClusterContext& subject) {
         fmt::format("{}:{}", kControllerListenerName, subject.has_inter_broker_port() ? "SSL" : "PLAINTEXT"));
     properties["controller.listener.names"] = kControllerListenerName;
     properties["dohle.cluster.id"] = subject.quorum.cluster_id;
+    properties["dohle.cluster.id.enforced"] = "true";
   }
   properties["listener.security.protocol.map"] = fmt::format("{}", fmt::join(protocols, ","));
   properties["inter.broker.listener.name"] = subject.connects_with_tls()

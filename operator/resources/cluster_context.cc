@@ -80,6 +80,10 @@ Json NewClusterObject(const ClusterContext& subject, const k8s::Resource& resour
                                                 {"uid", subject.meta.uid},
                                                 {"controller", true},
                                                 {"blockOwnerDeletion", true}}});
+  } else {
+    // Argo CD would prune the object, because it has an application's instance label and no owner.
+    metadata["annotations"] = {{"argocd.argoproj.io/compare-options", "IgnoreExtraneous"},
+                               {"argocd.argoproj.io/sync-options", "Prune=false,Delete=false"}};
   }
   return object;
 }

@@ -77,26 +77,19 @@ Json ClaimAnnotations(const ClusterContext& subject, const Member& member) {
     annotations[std::string(kInternalTlsAnnotation)] = *recorded ? "true" : "false";
   if (member.removal != Removal::kNone || member.marked)
     annotations[std::string(kRemovalAnnotation)] = TextOf(member.removal);
-  if (subject.spec.storage.deletion_policy == api::DeletionPolicy::kRetain) {
-    // Argo CD would prune a retained claim, because it has an application's instance label and no owner.
-    annotations["argocd.argoproj.io/compare-options"] = "IgnoreExtraneous";
-    annotations["argocd.argoproj.io/sync-options"] = "Prune=false,Delete=false";
-  }
   return annotations;
 }
 
 DesiredObject BuildClaim(const ClusterContext& subject, const api::StorageVolume& volume,
                          const Member& member) {
   const int32_t id = member.id;
-  const bool owned = subject.spec.storage.deletion_policy == api::DeletionPolicy::kDelete;
   Json body =
       NewClusterObject(subject, k8s::kPersistentVolumeClaims, ClaimName(volume.name, subject.name(), id),
-                       owned ? Ownership::kOwned : Ownership::kOutlivesCluster, ComponentOf(id));
+                       Ownership::kOutlivesCluster, ComponentOf(id));
   body["metadata"]["labels"][IdLabelOf(id)] = fmt::format("{}", id);
   body["spec"] = {{"accessModes", Json::array({"ReadWriteOnce"})},
                   {"resources", {{"requests", {{"storage", volume.size}}}}}};
-  Json annotations = ClaimAnnotations(subject, member);
-  if (!annotations.empty()) body["metadata"]["annotations"] = std::move(annotations);
+  body["metadata"]["annotations"].update(ClaimAnnotations(subject, member));
   if (volume.storage_class_name) body["spec"]["storageClassName"] = *volume.storage_class_name;
   return {k8s::kPersistentVolumeClaims, std::move(body), ""};
 }

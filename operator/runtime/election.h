@@ -13,22 +13,19 @@
 
 namespace dohle::runtime {
 
-// The timing of the election. After the leader dies, another candidate leads within `lease` plus twice
-// `retry`, which is 3.6 s including jitter. If the API server does not respond for `renew_deadline`, the
-// leader pauses until it can renew the Lease again.
+// The timing of the election, with the defaults of Kubernetes' own controllers. After the leader dies,
+// another candidate leads within `lease` plus twice `retry`. If the API server does not respond for
+// `renew_deadline`, the leader pauses until it can renew the Lease again.
 struct ElectionTimeouts {
   // The duration of the Lease. It must be a whole number of seconds and must exceed `renew_deadline`.
-  absl::Duration lease = absl::Seconds(3);
-  // The time for which a renewal entitles the leader to act. It must exceed the sum of `renew`, `request` and
-  // `retry`, including their jitter.
-  absl::Duration renew_deadline = absl::Seconds(2);
-  // The interval at which the leader renews the Lease.
-  absl::Duration renew = absl::Milliseconds(500);
-  // The interval at which other candidates read the Lease, and at which the leader retries a failed renewal.
-  absl::Duration retry = absl::Milliseconds(250);
-  // The timeout of one request. It is short, so that a retry can reach a healthy API server before the leader
-  // has to pause.
-  absl::Duration request = absl::Seconds(1);
+  absl::Duration lease = absl::Seconds(15);
+  // The time for which a renewal entitles the leader to act. It must exceed twice `retry`.
+  absl::Duration renew_deadline = absl::Seconds(10);
+  // The interval between the starts of two attempts to acquire or renew the Lease.
+  absl::Duration retry = absl::Seconds(2);
+
+  // Returns the timeout of one request, which leaves time for a retry on another API server.
+  absl::Duration request() const { return renew_deadline / 2; }
 };
 
 class Election {

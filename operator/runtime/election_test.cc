@@ -7,6 +7,8 @@ namespace {
 
 using Action = Election::Action;
 
+constexpr ElectionTimeouts kShort{absl::Seconds(3), absl::Seconds(2), absl::Milliseconds(250)};
+
 env::MonotonicTime At(double seconds) {
   return env::MonotonicTime() + absl::Seconds(1000) + absl::Seconds(seconds);
 }
@@ -15,7 +17,7 @@ std::optional<Election::ObservedLease> HeldBy(const char* holder, const char* ve
 }
 
 TEST(ElectionTest, FirstCandidateCreatesLeaseAndLeadsFromStartOfWrite) {
-  Election a("a", {});
+  Election a("a", kShort);
   EXPECT_EQ(a.Decide(std::nullopt, At(0)), Action::kCreate);
   EXPECT_FALSE(a.IsLeader(At(0)));
   a.Succeeded(At(0));
@@ -24,7 +26,7 @@ TEST(ElectionTest, FirstCandidateCreatesLeaseAndLeadsFromStartOfWrite) {
 }
 
 TEST(ElectionTest, LeaderRenews) {
-  Election a("a", {});
+  Election a("a", kShort);
   a.Succeeded(At(0));
   EXPECT_EQ(a.Decide(HeldBy("a", "1"), At(1)), Action::kRenew);
   a.Succeeded(At(1));
@@ -32,7 +34,7 @@ TEST(ElectionTest, LeaderRenews) {
 }
 
 TEST(ElectionTest, CandidateWaitsUntilLeaseIsUnchangedForItsDuration) {
-  Election b("b", {});
+  Election b("b", kShort);
   EXPECT_EQ(b.Decide(HeldBy("a", "1"), At(0)), Action::kWait);
   EXPECT_EQ(b.Decide(HeldBy("a", "1"), At(2.9)), Action::kWait);
   EXPECT_EQ(b.Decide(HeldBy("a", "2"), At(2.95)), Action::kWait);  // The holder has renewed the Lease.
@@ -41,8 +43,8 @@ TEST(ElectionTest, CandidateWaitsUntilLeaseIsUnchangedForItsDuration) {
 }
 
 TEST(ElectionTest, OldLeaderStopsBeforeNewLeaderTakesOver) {
-  Election a("a", {});
-  Election b("b", {});
+  Election a("a", kShort);
+  Election b("b", kShort);
   a.Succeeded(At(0));
   // In the worst case, b sees the renewal immediately. Its timer can never start earlier than that of a.
   EXPECT_EQ(b.Decide(HeldBy("a", "1"), At(0)), Action::kWait);
@@ -60,23 +62,23 @@ TEST(ElectionTest, DefaultLimitsAreConsistent) {
   EXPECT_LT(limits.renew_deadline, limits.lease);
   EXPECT_EQ(limits.lease, absl::Seconds(absl::ToInt64Seconds(limits.lease)));
   // Even with 20% of jitter, the leader can retry one failed renewal before it loses leadership.
-  EXPECT_LT((limits.renew + limits.retry) * 1.2, limits.renew_deadline);
+  EXPECT_LT(limits.retry * 1.2 + limits.request(), limits.renew_deadline);
 }
 
 TEST(ElectionTest, AReleasedLeaseIsTakenAtOnce) {
-  Election b("b", {});
+  Election b("b", kShort);
   EXPECT_EQ(b.Decide(HeldBy("", "5"), At(0)), Action::kTake);
 }
 
 TEST(ElectionTest, LeaderStopsWhenItSeesAnotherHolder) {
-  Election a("a", {});
+  Election a("a", kShort);
   a.Succeeded(At(0));
   EXPECT_EQ(a.Decide(HeldBy("b", "2"), At(0.5)), Action::kWait);
   EXPECT_FALSE(a.IsLeader(At(0.5)));
 }
 
 TEST(ElectionTest, HonoursLongerLeaseDurationOfHolder) {
-  Election b("b", {});
+  Election b("b", kShort);
   const std::optional<Election::ObservedLease> seen = Election::ObservedLease{"a", "1", absl::Seconds(15)};
   EXPECT_EQ(b.Decide(seen, At(0)), Action::kWait);
   EXPECT_EQ(b.Decide(seen, At(14)), Action::kWait);

@@ -1,5 +1,6 @@
 #include "operator/runtime/leader_election.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
@@ -36,16 +37,17 @@ LeaderElection::LeaderElection(k8s::Client& client, const env::Clock& clock, env
 env::Task<void> LeaderElection::Run(env::StopSignal& stop) {
   constexpr uint64_t kSteps = 1000;
   for (;;) {
+    const env::MonotonicTime began = clock_.Now();
     const Status status = co_await TryAcquireOrRenew();
     if (!status.ok() && !absl::IsAborted(status) && !absl::IsAlreadyExists(status)) {
       log::Warning("operator", "Cannot acquire or renew the Lease {}: {}", ToString(lease_), Message(status));
     }
     NotifyIfChanged();
     // Add up to 20% of jitter, so that candidates that started together do not stay in lockstep.
-    const ElectionTimeouts& limits = election_.limits();
-    const absl::Duration pause = status.ok() && IsLeader() ? limits.renew : limits.retry;
+    const absl::Duration pause = election_.limits().retry;
     const absl::Duration jitter = pause * static_cast<double>(random_.Below(kSteps)) / (5 * kSteps);
-    const bool stopped = co_await stop.SleepFor(pause + jitter);
+    const absl::Duration left = std::max(pause + jitter - (clock_.Now() - began), absl::ZeroDuration());
+    const bool stopped = co_await stop.SleepFor(left);
     if (stopped) break;
   }
   co_await Release();
@@ -53,7 +55,14 @@ env::Task<void> LeaderElection::Run(env::StopSignal& stop) {
 }
 
 env::Task<Status> LeaderElection::TryAcquireOrRenew() {
-  const absl::Duration timeout = election_.limits().request;
+  // The holder knows the Lease, so a renewal needs only one request unless another process has changed the
+  // Lease.
+  if (const std::shared_ptr<const k8s::Json> held = held_) {
+    const Status renewed = co_await Write(Action::kRenew, *held);
+    if (renewed.ok() || absl::IsDeadlineExceeded(renewed)) co_return renewed;
+    held_ = nullptr;
+  }
+  const absl::Duration timeout = election_.limits().request();
   StatusOr<k8s::Json> stored = co_await env::WithTimeout(timeout, client_.Get(k8s::kLeases, lease_));
   if (!stored.ok() && !absl::IsNotFound(stored.status())) co_return stored.status();
   std::optional<Election::ObservedLease> seen;
@@ -83,14 +92,18 @@ env::Task<Status> LeaderElection::Write(Action action, k8s::Json object) {
       action == Action::kCreate ? client_.Create(k8s::kLeases, std::move(object))
                                 : client_.Replace(k8s::kLeases, std::move(object), k8s::Subresource::kNone);
   const StatusOr<k8s::Json> written =
-      co_await env::WithTimeout(election_.limits().request, std::move(request));
-  if (written.ok()) election_.Succeeded(began);
-  co_return written.status();
+      co_await env::WithTimeout(election_.limits().request(), std::move(request));
+  if (!written.ok()) co_return written.status();
+  // The work that was refused during a lapse of the leadership must be started again.
+  NotifyIfChanged();
+  election_.Succeeded(began);
+  held_ = std::make_shared<const k8s::Json>(*written);
+  co_return OkStatus();
 }
 
 env::Task<void> LeaderElection::Release() {
   if (!IsLeader()) co_return;
-  const absl::Duration timeout = election_.limits().request;
+  const absl::Duration timeout = election_.limits().request();
   StatusOr<k8s::Json> stored = co_await env::WithTimeout(timeout, client_.Get(k8s::kLeases, lease_));
   election_.Lost();
   if (!stored.ok() || ObserveLease(*stored).holder != election_.identity()) co_return;

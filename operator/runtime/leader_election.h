@@ -7,6 +7,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "lib/env/random.h"
@@ -26,7 +27,7 @@ class LeaderElection {
                  std::string identity, ElectionTimeouts limits, std::function<void(bool leads)> on_change);
 
   // Takes part in the election until `stop` is signalled. Then releases the Lease, so that another candidate
-  // need not wait for its expiry. Stopping takes at most four times ElectionTimeouts::request.
+  // need not wait for its expiry. Stopping takes at most five times ElectionTimeouts::request().
   env::Task<void> Run(env::StopSignal& stop);
   // Returns true if this process may act as the leader now.
   bool IsLeader() const { return election_.IsLeader(clock_.Now()); }
@@ -42,6 +43,7 @@ class LeaderElection {
   env::Random& random_;
   const k8s::ObjectName lease_;
   Election election_;
+  std::shared_ptr<const k8s::Json> held_;  // The Lease as this process last wrote it, or null.
   const std::function<void(bool)> on_change_;
   // The value that was last passed to on_change_.
   bool reported_leader_ = false;

@@ -115,7 +115,7 @@ def test_a_thousand_users(site, world):
     took_s = time.monotonic() - began
     world.note(f"Creating {MANY} Users took {created_s:.1f} s, and all were Ready after {took_s:.1f} s.")
     sent = sum(requests()[:2]) - sum(before[:2])
-    check(sent < 3.5 * MANY, f"the operator sent {sent} requests, but each User needs only a read, a Secret and a status")
+    check(sent < 4.5 * MANY, f"the operator sent {sent} requests, but each User needs only a mark, a read, a Secret and a status")
     equal({"True"}, {condition(u, "Ready")["status"] for u in world.api.list("users", PLACE)}, "the conditions")
     for i in (0, 1, MANY - 2, MANY - 1):
         site.await_result("ok", site.login(("tls", "scram")[i % 2], f"many-{i}"), "produce", "private")

@@ -69,9 +69,9 @@ def test_cluster_deleted_with_delete(world):
 def test_cluster_policy_is_taken_back(world):
     """The data survives if the policy changes to Delete and back to Retain before the Cluster is deleted."""
     _policy(world, "Delete")
-    eventually(lambda: _owned(world), "the claim has an owner reference")
+    eventually(lambda: _finalizers(world), "the Cluster has a finalizer")
     _policy(world, "Retain")
-    eventually(lambda: not _owned(world), "the claim has no owner reference")
+    eventually(lambda: not _finalizers(world), "the Cluster has no finalizer")
     world.produce("deeds", range(10))
     world.delete("cluster.yaml")
     world.gone("Cluster", "main")
@@ -86,8 +86,8 @@ def _policy(world, deletion):
     world.until("Cluster", "main", lambda c: c["spec"]["storage"]["deletionPolicy"] == deletion, f"deletionPolicy {deletion}")
 
 
-def _owned(world):
-    return "ownerReferences" in world.get("PersistentVolumeClaim", "data-main-0")["metadata"]
+def _finalizers(world):
+    return world.get("Cluster", "main")["metadata"].get("finalizers")
 
 
 def _volumes(world):

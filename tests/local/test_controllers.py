@@ -180,7 +180,7 @@ def test_controllers_over_and_back(world):
 def test_controllers_deleted(world):
     """Deleting the Cluster deletes its Pods and Services, and with the policy Delete also its claims."""
     world.write("cluster.yaml", world.cluster(deletion="Delete", brokers=3, **_controllers(3)))
-    world.until("PersistentVolumeClaim", "data-main-controller-1000", lambda c: c["metadata"].get("ownerReferences"), "the Cluster owns the claim", LONG)
+    world.until("Cluster", "main", lambda c: c["metadata"].get("finalizers"), "the Cluster has a finalizer", LONG)
     world.ready("Cluster", "main", LONG)
     for name in ["cluster.yaml"]:
         world.delete(name)

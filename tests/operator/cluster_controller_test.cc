@@ -132,6 +132,20 @@ class ClusterControllerTest : public ClusterFixture, public testing::TestWithPar
   std::vector<std::string> racks_;  // The rack with which each broker Pod started.
 };
 
+TEST_P(ClusterControllerTest, ASlowApiServerDegradesNothing) {
+  StartOperator();
+  Do(ApplyCluster(Json::object()));
+  ASSERT_TRUE(BecomesReady(1));
+  faulty_->Set({.timeout_probability = 0.5, .max_delay = absl::Seconds(8)});
+  for (int second = 0; second < 3600; ++second) {
+    // The drift gives the operator a step that can time out.
+    if (second % 60 == 0)
+      Do(Patch(k8s::kServiceAccounts, "quickstart-broker", {{"automountServiceAccountToken", true}}));
+    world_.RunFor(absl::Seconds(1));
+    ASSERT_NE(Phase(), "Degraded") << Cluster()["status"]["conditions"];
+  }
+}
+
 TEST_P(ClusterControllerTest, BecomesReadyAndThenStopsWriting) {
   StartOperator();
   Do(ApplyCluster(Json::object()));

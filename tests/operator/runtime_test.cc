@@ -129,13 +129,13 @@ TEST_P(RuntimeTest, ElectsAtMostOneLeaderAndFailsOverQuickly) {
   cut.Set({.before = 0.2, .after = 0.2, .conflict = 0.1, .max_delay = absl::Milliseconds(200)});
   watch(absl::Minutes(2), [] { return false; });
   cut.Set({.before = 1});
-  EXPECT_TRUE(watch(absl::Seconds(4), [&] { return b.IsLeader(); }));
+  EXPECT_TRUE(watch(absl::Seconds(20), [&] { return b.IsLeader(); }));
   EXPECT_FALSE(a.IsLeader());
   cut.Set({});
   EXPECT_FALSE(watch(absl::Seconds(30), [&] { return a.IsLeader(); }));
   // A candidate that stops releases the lease immediately.
   stop_b.Stop();
-  EXPECT_TRUE(watch(absl::Seconds(2), [&] { return a.IsLeader(); }));
+  EXPECT_TRUE(watch(absl::Seconds(3), [&] { return a.IsLeader(); }));
 }
 
 // A single request is lost, as when one of several API servers dies behind a persistent connection.
@@ -148,13 +148,25 @@ TEST_P(RuntimeTest, KeepsLeadershipWhenOneRequestIsLost) {
     ASSERT_TRUE(leader.IsLeader());
     faulty_->Set({.timeout_probability = 1});
     // This is longer than the renewal interval and shorter than the request timeout.
-    world_.RunFor(absl::Milliseconds(650));
+    world_.RunFor(absl::Milliseconds(2500));
     faulty_->Set({});
-    const env::MonotonicTime end = world_.now() + absl::Seconds(5);
+    const env::MonotonicTime end = world_.now() + absl::Seconds(15);
     while (world_.now() < end) {
       world_.RunFor(absl::Milliseconds(10));
       ASSERT_TRUE(leader.IsLeader());
     }
+  }
+}
+
+TEST_P(RuntimeTest, KeepsLeadershipWithASlowApiServer) {
+  runtime::LeaderElection leader(*faulty_, node_.env().clock, node_.env().random, {"ns", "lease"}, "a", {},
+                                 {});
+  Do(leader.Run(stop_));
+  world_.RunFor(absl::Seconds(1));
+  faulty_->Set({.max_delay = absl::Milliseconds(4500)});
+  for (int i = 0; i < 6000; ++i) {
+    world_.RunFor(absl::Milliseconds(100));
+    ASSERT_TRUE(leader.IsLeader());
   }
 }
 

@@ -15,6 +15,9 @@
 {"dohle.cluster.id", kString, "", kLow, kReadOnly, Any(), kHonoured, kPublic,
  "The cluster id that is used to format unformatted log directories at startup. If it is empty and the quorum has "
  "other nodes, no directory is formatted."},
+{"dohle.cluster.id.enforced", kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPublic,
+ "If true, the node refuses to start with data whose cluster id differs from dohle.cluster.id. Directories that "
+ "were formatted with another id but have never held any data are formatted again."},
 {"dohle.restart.permit.until.ms", kLong, "0", kLow, kPerBroker, AtLeast("0"), kHonoured, kInternal,
  "The time, in milliseconds since the epoch, until which this broker may be stopped. The active controller grants "
  "the permit only if partitions keep min.insync.replicas and the quorum keeps its majority. The permit ends when "

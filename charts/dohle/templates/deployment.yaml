@@ -42,6 +42,9 @@ spec:
             {{- end }}
             - --broker-image={{ .Values.brokerImage.repository }}:{{ .Values.brokerImage.tag | default .Chart.AppVersion }}
             - --metrics-port=9404
+            - --lease-duration={{ .Values.leaderElection.leaseDurationSeconds }}s
+            - --lease-renew-deadline={{ .Values.leaderElection.renewDeadlineSeconds }}s
+            - --lease-retry-period={{ .Values.leaderElection.retryPeriodSeconds }}s
             - --own-pod-label=app.kubernetes.io/name=dohle-operator
             {{- with .Values.bootstrapServersNamespaces }}
             - {{ printf "--bootstrap-servers-namespaces=%s" (join "," .) | quote }}

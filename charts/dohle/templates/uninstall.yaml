@@ -26,7 +26,7 @@ metadata:
   {{- include "dohle.uninstallMetadata" (list . 0) | nindent 2 }}
 rules:
   - apiGroups: [dohle.dev]
-    resources: [topics]
+    resources: [clusters, topics]
     verbs: [list, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1

@@ -6,14 +6,13 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "operator/reconcile/common/api_delay.h"
 #include "operator/reconcile/state/internal_tls.h"
 #include "operator/resources/secrets.h"
 
 namespace dohle::reconcile {
 namespace {
 
-// A poll of the Secrets may be overdue by this much before its failure appears in the status.
-constexpr absl::Duration kFailedPollTolerance = absl::Minutes(1);
 constexpr int64_t kFailedPollRetryMs = 1000;
 
 bool IsReplacingAuthority(const Inventory& inventory) {
@@ -55,6 +54,7 @@ env::Task<CertificateReport> CertificateKeeper::Reconcile(std::shared_ptr<const 
                                                           LiveObjects live) {
   if (!UsesCertificates(*cluster, live)) {
     inventory_.reset();
+    read_failure_ = OkStatus();
     dependencies_.credentials.Set(cluster->meta.name, nullptr);
     co_return CertificateReport();
   }
@@ -71,17 +71,21 @@ env::Task<CertificateReport> CertificateKeeper::Reconcile(std::shared_ptr<const 
   for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
     if (pods.emplace_back(ReadPodState(*pod)).ready) ready_pods_.insert(pod->meta.uid);
   }
-  // One lost request must not change the phase of an idle Cluster. No Secret is written until a read succeeds.
-  const bool tolerated = absl::IsUnavailable(read_failure_) && inventory_ &&
-                         read_generation_ == cluster->meta.generation &&
-                         dependencies_.clock.Now() - next_read_ < kFailedPollTolerance;
-  if (!tolerated) pass.failure = read_failure_;
+  pass.failure = read_failure_;  // No Secret is written until a read succeeds.
   // The invalid fields of a spec have their default values, which could start the replacement of an authority.
   if (read_failure_.ok() && inventory_->frozen.ok() && cluster->errors.empty() && !cluster->spec.paused)
     pass.failure = co_await Update(cluster, std::move(pods), &pass);
+  // A slow API server invalidates no certificate. The report still shows certificates that are about to
+  // expire.
+  const bool failed = !pass.failure.ok();
+  const bool tolerated = IsApiDelay(pass.failure) && inventory_ && inventory_->nodes.node;
+  const Status delay = tolerated ? std::exchange(pass.failure, OkStatus()) : OkStatus();
   CertificateReport report = ReportCertificates(*cluster, inventory_ ? &*inventory_ : nullptr, pass);
+  // New Pods must wait if the certificates may not match the spec yet.
+  if (tolerated && (read_failure_.ok() || read_generation_ != cluster->meta.generation))
+    report.unusable_secrets.emplace(resources::NodeSecretName(cluster->meta.name.name), Message(delay));
   // A failed write may have taken effect, and Pods may be waiting for a Secret.
-  if (read_failure_.ok() && (!pass.failure.ok() || !report.unusable_secrets.empty()))
+  if (read_failure_.ok() && (failed || !report.unusable_secrets.empty()))
     next_read_ = dependencies_.clock.Now();
   if (tolerated) report.next_pass_ms = std::min(report.next_pass_ms, pass.now_ms + kFailedPollRetryMs);
   co_return report;

@@ -46,6 +46,9 @@ class CertificateKeeper {
   void Review(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
               CertificateReport* report);
 
+  // Returns the error of the last read if the Secrets have never been read, and otherwise OK.
+  Status first_read_failure() const { return inventory_ ? OkStatus() : read_failure_; }
+
  private:
   // Reads the Secrets if that is due, and publishes the credentials.
   env::Task<void> Load(std::shared_ptr<const ClusterResource> cluster);

@@ -6,6 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "operator/k8s/secret_data.h"
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/secrets.h"
 
@@ -25,14 +26,14 @@ StatusOr<StoredSecret> ToStoredSecret(k8s::Json object) {
 k8s::Json BuildCertificatesSecret(const ClusterResource& cluster, const std::string& name,
                                   const SecretFiles& files, const StoredSecret* stored) {
   const resources::Options any_options;  // The metadata does not depend on the options.
-  k8s::Json secret = resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, k8s::kSecrets,
-                                                 name, resources::Ownership::kOwned, "certificates");
+  k8s::Json secret =
+      resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, k8s::kSecrets, name,
+                                  resources::Ownership::kOutlivesCluster, "certificates");
   if (stored != nullptr) {
     const k8s::Json own = std::move(secret["metadata"]);
     secret = *stored->body;
     secret["metadata"]["labels"].merge_patch(own["labels"]);
-    if (!stored->meta.ControlledBy(cluster.meta.uid))
-      secret["metadata"]["ownerReferences"].push_back(own["ownerReferences"].front());
+    secret["metadata"]["annotations"].merge_patch(own["annotations"]);
   }
   secret["type"] = resources::kCertificatesSecretType;
   k8s::Json& data = secret["data"] = k8s::Json::object();
@@ -49,8 +50,7 @@ std::string_view FileOf(const SecretFiles& files, std::string_view key) {
 
 bool StoredSecret::BelongsTo(const ClusterResource& cluster) const {
   return type == resources::kCertificatesSecretType &&
-         (meta.ControlledBy(cluster.meta.uid) ||
-          std::ranges::none_of(meta.owners, &k8s::OwnerReference::controller));
+         reconcile::BelongsTo(meta, k8s::kClusters, cluster.meta, /*marked=*/true);
 }
 
 Status ForeignSecretError(std::string_view name) {
@@ -84,7 +84,7 @@ env::Task<Status> ClusterSecrets::Write(std::shared_ptr<const ClusterResource> c
   const auto found = stored_.find(name);
   const StoredSecret* before = found == stored_.end() ? nullptr : &found->second;
   if (before != nullptr && !before->BelongsTo(*cluster)) co_return ForeignSecretError(name);
-  if (before != nullptr && before->files == files && before->meta.ControlledBy(cluster->meta.uid))
+  if (before != nullptr && before->files == files && BelongsToCluster(before->meta, cluster->meta))
     co_return OkStatus();
   k8s::Json secret = BuildCertificatesSecret(*cluster, name, files, before);
   env::Task<StatusOr<k8s::Json>> request =

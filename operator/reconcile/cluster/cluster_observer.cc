@@ -8,6 +8,7 @@
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/node_racks.h"
+#include "operator/reconcile/restore/volume_identity.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/status/cluster_summary.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
@@ -67,6 +68,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   observed.live = dependencies_.live(name);
   DropStaleObservers(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.topology.quorum);
   observation.membership = ComputeMembership(*cluster, observed.live, observation.observed_topology());
+  LearnClusterId(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.membership);
   observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live), support);
   observation.pods = NodePods(*cluster, observation.membership, observed.live);
   observation.listeners =

@@ -7,6 +7,7 @@
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
 #include "operator/reconcile/certificates/certificate_steps.h"
+#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/config/live_config_plan.h"
 #include "operator/reconcile/config/replication_defaults.h"
 #include "operator/reconcile/healing/heal_steps.h"
@@ -22,6 +23,7 @@
 #include "operator/reconcile/membership/volume_replacement_steps.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/plan/step_order.h"
+#include "operator/reconcile/restore/volume_identity.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
 #include "operator/reconcile/volumes/volume_steps.h"
@@ -123,7 +125,8 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
 
   // Compare the desired objects with the existing ones.
   const VolumeStates volumes = FindVolumes(cluster, membership.members, live, topology, now_ms);
-  const DesiredState desired = BuildDesiredState(*observed, volumes, moves.throttle, options);
+  DesiredState desired = BuildDesiredState(*observed, volumes, moves.throttle, options);
+  ProtectExistingData(cluster, membership, live, now_ms, &desired.objects);
   const ObjectSteps objects = PlanObjects(cluster, desired.objects, live, RemovalReasons(membership));
 
   // Grow, replace and delete volumes.
@@ -165,6 +168,7 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
                                   .certificates = AwaitCertificates(observation.certificates),
                                   .deferred_restarts = needed.deferred},
                                  OrderContextOf(observation, desired, dependencies_.expected));
+  KeepForeignVolumes(live, &observation.steps);
   PublishMoves(moves, &observation);
   observation.deferred.restarts = std::ssize(needed.deferred);
   observation.roll_halted = roll.halted;
@@ -216,6 +220,13 @@ ClusterPlanner::Repairs ClusterPlanner::PlanRepairs(const ClusterSnapshot& obser
   HealPlan plan = PlanHealing(input);
   healing_.RecordPlan(plan);
   PlannedSteps record = RecordWipes(cluster, observed.live, &plan);
+  for (PlannedStep& step : PlanVolumeIdentity(cluster, observation.membership, observed.live)) {
+    // The cause must outrank the crash loop that results from it.
+    if (step.blocked())
+      plan.node_problems.push_back(
+          {std::string(step.degraded_reason), AsSentence(step.description.blocked_by)});
+    record.push_back(std::move(step));
+  }
   return {Concatenate(HealingSteps(plan, cluster, now_ms), std::move(record)), plan.node_problems};
 }
 

@@ -11,14 +11,20 @@
 
 #include "lib/base/log.h"
 #include "lib/base/status.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/with_timeout.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/api/encode.h"
 #include "operator/reconcile/cluster/broker_count_writer.h"
+#include "operator/reconcile/common/api_delay.h"
+#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/resync_interval.h"
 #include "operator/reconcile/config/existing_settings.h"
 #include "operator/reconcile/maintenance/window_schedule.h"
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/restore/adoption.h"
+#include "operator/reconcile/restore/cluster_deletion.h"
+#include "operator/reconcile/restore/restore_record.h"
 #include "operator/reconcile/status/cluster_status.h"
 
 namespace dohle::reconcile {
@@ -41,6 +47,14 @@ absl::Duration UntilNextChange(const api::ClusterStatus& status, const Certifica
   const int64_t change_ms = std::min(window_ms.value_or(INT64_MAX), certificates.next_pass_ms);
   return change_ms == INT64_MAX ? absl::InfiniteDuration()
                                 : absl::Milliseconds(std::max<int64_t>(change_ms - now_ms, 1));
+}
+
+// Returns true if a step has failed because of the Lease, or because of the API server while all nodes serve.
+bool IsOnlyDelayed(const ClusterObservation& observation) {
+  if (absl::IsCancelled(observation.step_failure)) return true;
+  const auto failed = std::ranges::find_if(observation.steps, &PlannedStep::runnable);
+  return IsApiDelay(observation.step_failure) && failed != observation.steps.end() &&
+         failed->object() != nullptr && std::ranges::all_of(observation.pods, &PodState::ready);
 }
 
 }  // namespace
@@ -69,9 +83,16 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     dependencies_.credentials.Set(name, nullptr);
   }
   if (cluster == nullptr) co_return std::nullopt;
-  // The garbage collector deletes the owned objects, and the operator has no finalizer on Clusters.
-  if (cluster->meta.deleting()) co_return std::nullopt;
-  cluster = std::make_shared<const ClusterResource>(WithExistingSettings(*cluster, dependencies_.live(name)));
+  const LiveObjects live = dependencies_.live(name);
+  if (cluster->meta.deleting()) {
+    const Status finalized = co_await FinalizeCluster(&dependencies_.client, cluster.get(), &live);
+    if (!finalized.ok() && !absl::IsCancelled(finalized)) co_return finalized;
+    co_return std::nullopt;
+  }
+  cluster = std::make_shared<const ClusterResource>(WithExistingSettings(*cluster, live));
+  const StatusOr<bool> prepared = co_await Prepare(cluster, &live);
+  if (!prepared.ok()) co_return prepared.status();
+  if (!*prepared) co_return std::optional(kClusterPoll);
   // A paused Cluster needs the field too, because the scale subresource reads it.
   if (cluster->brokers_omitted && cluster->errors.empty()) {
     const Status stored = co_await WriteBrokerCount(&dependencies_.client, cluster);
@@ -82,10 +103,39 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
                    Message(stored));
   }
 
+  co_return co_await Converge(std::move(cluster));
+}
+
+env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObjects* live) {
+  k8s::Client* client = &dependencies_.client;
+  StatusOr<std::optional<PlannedStep>> awaited = co_await AwaitRestore(client, cluster.get(), live);
+  if (!awaited.ok()) co_return awaited.status();
+  StateOf(*cluster).awaited = *awaited;
+  if (!cluster->errors.empty() || cluster->spec.paused) co_return true;
+  const StatusOr<bool> incomplete = co_await AdoptObjects(client, cluster.get(), live);
+  if (incomplete.value_or(false)) co_return false;
+  Status result = incomplete.status();
+  k8s::Json patch = RestoreRecordPatch(*cluster, *live);
+  if (result.ok() && !awaited->has_value() && !patch.is_null()) {
+    const StatusOr<k8s::Json> patched = co_await client->MergePatch(
+        k8s::kClusters, cluster->meta.name, std::move(patch), k8s::Subresource::kNone);
+    result = patched.status();
+  }
+  // The next pass tries again. A failure must not keep this pass from repairing the Cluster.
+  if (!result.ok() && !IsApiDelay(result) && !absl::IsAborted(result)) {
+    log::LimitedWarning("operator", "Cluster {}: Cannot adopt its objects or update its restore record: {}",
+                        ToString(cluster->meta.name), Message(result));
+  }
+  co_return true;
+}
+
+env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
   const env::MonotonicTime observed_at = dependencies_.clock.Now();
   State& state = StateOf(*cluster);
   ClusterSnapshot observed = co_await ObserveAndPlan(cluster, &state);
   ClusterObservation& observation = observed.observation;
+  // Without its certificate, the operator would mistake a healthy Cluster for an unreachable one.
+  if (const Status unread = state.certificates.first_read_failure(); IsApiDelay(unread)) co_return unread;
   // Keep reporting a failed step until it succeeds, so that the status does not flap with each attempt.
   // An empty plan means that the step is no longer needed.
   if (observation.steps.empty()) state.step_failure = OkStatus();
@@ -114,6 +164,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   const bool long_wait = std::all_of(observation.steps.begin(), observation.steps.end(),
                                      [](const PlannedStep& step) { return step.long_wait; });
   observation.step_failure = co_await executor_.Execute(cluster, observation.bootstrap, &observation.steps);
+  if (IsOnlyDelayed(observation)) co_return observation.step_failure;
   state.step_failure = observation.step_failure;
   if (!observation.step_failure.ok()) {
     status = reporter_.Report(observed_at, &observation);
@@ -134,14 +185,21 @@ ClusterReconciler::State& ClusterReconciler::StateOf(const ClusterResource& clus
 
 env::Task<ClusterSnapshot> ClusterReconciler::ObserveAndPlan(Ref cluster, State* state) {
   LiveObjects live = dependencies_.live(cluster->meta.name);
-  CertificateReport certificates = co_await state->certificates.Reconcile(cluster, std::move(live));
+  CertificateReport certificates;
+  if (!state->awaited) certificates = co_await state->certificates.Reconcile(cluster, std::move(live));
   const std::shared_ptr<const ClientSecurity> security =
       OperatorSecurity(dependencies_.credentials, cluster->meta);
   ClusterSnapshot observed = co_await observer_.Observe(cluster, security);
   // Nothing may be awaited from here on, because the plan must be based on the latest objects.
   state->certificates.Review(*cluster, observed.observation.membership, observed.live, &certificates);
   observed.observation.certificates = std::move(certificates);
-  if (cluster->errors.empty()) state->planner.Plan(&observed);
+  if (state->awaited) {
+    observed.observation.steps.push_back(*state->awaited);
+    observed.observation.node_problems.push_back(
+        {std::string(kReasonAwaitingRestore), AsSentence(state->awaited->description.blocked_by)});
+  } else if (cluster->errors.empty()) {
+    state->planner.Plan(&observed);
+  }
   co_return observed;
 }
 

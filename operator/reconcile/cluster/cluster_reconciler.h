@@ -98,10 +98,15 @@ class ClusterReconciler {
     CertificateKeeper certificates;
     Status step_failure;  // The result of the last attempt to execute steps.
     int64_t due_steps = 0;
+    std::optional<PlannedStep> awaited;  // It is set while the objects of a backup are missing.
   };
 
   // Returns the state of `cluster`, which is created for its first pass.
   State& StateOf(const ClusterResource& cluster);
+  // Adopts objects and maintains the restore record. Returns false if the pass must wait for the informers.
+  env::Task<StatusOr<bool>> Prepare(Ref cluster, const LiveObjects* live);
+  // Plans the steps, publishes them in the status and executes them.
+  env::Task<runtime::Reconciled> Converge(Ref cluster);
   // Updates the certificates, observes the Cluster, and plans its steps if the spec is valid.
   env::Task<ClusterSnapshot> ObserveAndPlan(Ref cluster, State* state);
 

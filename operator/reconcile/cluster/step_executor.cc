@@ -10,6 +10,8 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/reconcile/cluster/pod_dry_run.h"
 #include "operator/reconcile/cluster/pod_secrets.h"
+#include "operator/reconcile/ownership/ownership.h"
+#include "operator/reconcile/restore/adoption.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/resources/names.h"
 
@@ -68,7 +70,7 @@ env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, cons
 
 env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const ApplyObject& apply) {
   if (apply.creates) {
-    const Status free = co_await CheckNameIsFree(cluster, apply.key);
+    const Status free = co_await CheckNameIsFree(cluster, apply);
     if (absl::IsAlreadyExists(free)) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(free);
     const Status mountable = co_await CheckPodSecrets(&dependencies_.client, apply.body);
@@ -86,16 +88,25 @@ env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const Appl
 
 // Checks that a new object's name is not taken. The informers only see objects with the operator's label, so
 // an apply could otherwise take over a foreign object.
-env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, const ObjectKey& key) {
+env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, const ApplyObject& apply) {
+  const ObjectKey& key = apply.key;
   const StatusOr<k8s::Json> existing = co_await dependencies_.client.Get(key.resource, key.name);
   if (absl::IsNotFound(existing.status())) co_return OkStatus();
   DOHLE_CO_RETURN_IF_ERROR(existing.status());
   const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*existing);
   DOHLE_CO_RETURN_IF_ERROR(meta.status());
-  if (meta->ControlledBy(cluster.meta.uid)) {
-    // A Pod that was just created must keep its spec. The next pass detects any change.
-    if (key.resource == k8s::kPods)
-      co_return MakeStatus(StatusCode::kAlreadyExists, "the Pod already exists");
+  if (IsPreparedClaim(key.resource, *meta)) {
+    // The next pass compares the claim's size and class with the spec.
+    DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta desired, k8s::ReadMeta(*apply.body));
+    const Status adopted = co_await AdoptClaim(&dependencies_.client, &cluster, &*meta, NodeOf(desired));
+    co_return adopted.ok() ? absl::AlreadyExistsError("the claim already exists") : adopted;
+  }
+  if (BelongsToCluster(*meta, cluster.meta)) {
+    // A Pod must keep its spec, and a claim its annotations. The next pass detects any change.
+    const bool watched_claim =
+        key.resource == k8s::kPersistentVolumeClaims && !meta->Label(resources::kManagedByLabel).empty();
+    if (key.resource == k8s::kPods || watched_claim)
+      co_return MakeStatus(StatusCode::kAlreadyExists, "the object already exists");
     co_return OkStatus();
   }
   co_return MakeStatus(

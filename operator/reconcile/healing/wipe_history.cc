@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
@@ -16,7 +17,7 @@ using k8s::Json;
 const OwnedObject* FindWipeHistory(const ClusterResource& cluster, const LiveObjects& live) {
   const OwnedObject* map = FindLive(
       live, k8s::kConfigMaps, {cluster.meta.name.ns, resources::WipeHistoryName(cluster.meta.name.name)});
-  return map != nullptr && map->meta.ControlledBy(cluster.meta.uid) ? map : nullptr;
+  return map != nullptr && BelongsToCluster(map->meta, cluster.meta) ? map : nullptr;
 }
 
 Json WipeEntries(const OwnedObject* history) {

@@ -258,6 +258,7 @@ TEST(ClusterPlanTest, LeavesForeignObjectsUntouched) {
   LiveObjects live = ConvergedObjects(cluster);
   Json service = *live["services"].at({"ns", "quickstart-bootstrap"})->body;
   service["metadata"].erase("ownerReferences");
+  service["metadata"]["labels"].erase("app.kubernetes.io/managed-by");
   service["spec"]["type"] = "ExternalName";
   Store(live, k8s::kServices, service);
   EXPECT_EQ(Plan(cluster, live),
@@ -284,17 +285,9 @@ Prune Service/quickstart-external-bootstrap: the Cluster no longer needs the obj
 )");
 }
 
-TEST(ClusterPlanTest, RemovesOwnerReferenceFromRetainedClaim) {
-  constexpr char kDelete[] =
-      R"({"storage":{"volumes":[{"name":"data","size":"10Gi"}],"deletionPolicy":"Delete"}})";
-  constexpr char kRetain[] =
-      R"({"storage":{"volumes":[{"name":"data","size":"10Gi"}],"deletionPolicy":"Retain"}})";
-  const std::string step = "ApplyPersistentVolumeClaim PersistentVolumeClaim/data-quickstart-0: ";
-  EXPECT_EQ(
-      Plan(TestCluster(kRetain), ConvergedObjects(TestCluster(kDelete))),
-      step + "metadata.annotations.argocd.argoproj.io/compare-options differs from the desired value\n");
-  EXPECT_EQ(Plan(TestCluster(kDelete), ConvergedObjects(TestCluster(kRetain))),
-            step + "metadata.ownerReferences differs from the desired value\n");
+TEST(ClusterPlanTest, NeverLeavesAClaimToTheGarbageCollector) {
+  const ClusterResource cluster = TestCluster(R"({"storage":{"deletionPolicy":"Delete"}})");
+  EXPECT_TRUE(FindClaim(cluster, ConvergedObjects(cluster), "data", 0)->meta.owners.empty());
 }
 
 TEST(ClusterPlanTest, ReusesRetainedClaim) {

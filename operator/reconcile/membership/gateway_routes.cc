@@ -8,6 +8,7 @@
 
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/names.h"
 #include "operator/resources/routes.h"
 
@@ -153,7 +154,7 @@ std::optional<RoutesCondition> RoutesConditionOf(const ClusterResource& cluster,
   if (!HasGatewayListener(cluster.spec)) {
     const bool unknown = !observed.status.ok() && ListFailure(observed.status).transient;
     const bool left = std::ranges::any_of(observed.routes, [&](const auto& entry) {
-      return entry.second->meta.ControlledBy(cluster.meta.uid);
+      return BelongsToCluster(entry.second->meta, cluster.meta);
     });
     if (!unknown && !left) return std::nullopt;
     return RoutesCondition{false, "RemovingRoutes",

@@ -26,7 +26,7 @@ using resources::Removal;
 void AddMissingMembers(const ClusterResource& cluster, const ClaimState& data, const Quorum& quorum,
                        const Topology* topology, std::map<int32_t, Member>* members) {
   const auto add = [&](int32_t id, bool initial_voter) {
-    if (members->contains(id)) return;
+    if (members->contains(id) && !initial_voter) return;
     Member& added = (*members)[id];
     if (const auto kept = data.brokers.find(id); kept != data.brokers.end()) added = kept->second;
     added.id = id;
@@ -149,20 +149,9 @@ Membership NewClusterMembership(const ClusterResource& cluster) {
                  cluster.spec.controllers.value_or(resources::DefaultVoterCount(cluster.spec.brokers)));
     membership.quorum = resources::NewQuorum(cluster.meta.uid, voters);
   }
+  if (Uuid::Parse(cluster.status.cluster_id)) membership.quorum.cluster_id = cluster.status.cluster_id;
   for (int32_t id = 0; id < cluster.spec.brokers; ++id)
     membership.members.push_back({.id = id, .initial_voter = membership.quorum.IsInitialVoter(id)});
-  return membership;
-}
-
-// A standalone broker cannot be joined by others, because it has no controller address that they could reach.
-Membership StandaloneMembership(const ClusterResource& cluster, const ClaimState& data) {
-  Membership membership;
-  membership.members.push_back(data.brokers.begin()->second);
-  if (cluster.spec.brokers > 1) {
-    membership.refusal =
-        "an older operator created this cluster with a single broker, and no other broker can join it; set "
-        "spec.brokers to 1, or create a new Cluster";
-  }
   return membership;
 }
 
@@ -212,10 +201,6 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
 }
 
 std::string DedicatedControllersRefusal(const Quorum& quorum) {
-  if (quorum.standalone()) {
-    return "an older operator created this cluster with a single broker that must remain its own controller; "
-           "remove spec.dedicatedControllers, or create a new Cluster";
-  }
   return quorum.dynamic() ? ""
                           : "an older operator created this cluster with a static quorum, whose voters "
                             "cannot change; remove spec.dedicatedControllers, or create a new Cluster";
@@ -298,10 +283,11 @@ const Member* Membership::Find(int32_t id) const {
 
 Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& live,
                              const Topology* topology) {
-  const ClaimState data = ReadClaims(cluster, live);
-  Membership membership = data.quorum            ? ExistingMembership(cluster, live, data, topology)
-                          : data.brokers.empty() ? NewClusterMembership(cluster)
-                                                 : StandaloneMembership(cluster, data);
+  ClaimState data = ReadClaims(cluster, live);
+  // Claims without annotations start with a provisional cluster id (see restore/volume_identity.h).
+  if (!data.quorum && !data.brokers.empty()) data.quorum = NewClusterMembership(cluster).quorum;
+  Membership membership =
+      data.quorum ? ExistingMembership(cluster, live, data, topology) : NewClusterMembership(cluster);
   AddControllers(cluster, live, data, topology, &membership);
   DOHLE_CHECK(std::ranges::adjacent_find(membership.members, std::greater_equal(), &Member::id) ==
               membership.members.end());

@@ -11,6 +11,7 @@
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/membership/voters.h"
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/cluster_context.h"
@@ -232,7 +233,7 @@ PlannedSteps PlanStops(const ClusterResource& cluster, const Membership& members
   PlannedSteps steps;
   for (const Member& member : membership.members) {
     const OwnedObject* pod = member.runs ? nullptr : FindPod(cluster, live, member.id);
-    if (pod == nullptr || pod->meta.deleting() || !pod->meta.ControlledBy(cluster.meta.uid)) continue;
+    if (pod == nullptr || pod->meta.deleting() || !BelongsToCluster(pod->meta, cluster.meta)) continue;
     steps.push_back(StopStep(cluster, membership, member, pod->meta, topology, now_ms));
   }
   return steps;

@@ -277,18 +277,14 @@ TEST(MembershipTest, RefusesToRemoveStaticVoters) {
   EXPECT_EQ(ToText(PlanCluster(TestCluster(), DesiredObjects(five, live, {}), live)), "");
 }
 
-TEST(MembershipTest, StandaloneClusterCannotGrow) {
+TEST(MembershipTest, ClaimsWithoutAnnotationsGetAProvisionalQuorum) {
   LiveObjects live;
   const ClusterResource one = MakeCluster(1);
   for (const DesiredObject& object : resources::BuildObjects({one.meta, one.spec, {}}, {}))
     Store(live, object.resource, object.body);
   const Membership membership = ComputeMembership(MakeCluster(3), live, nullptr);
-  EXPECT_EQ(Members(membership), "0");
-  EXPECT_TRUE(membership.quorum.standalone());
-  EXPECT_EQ(membership.refusal,
-            "an older operator created this cluster with a single broker, and no other broker can join it; "
-            "set spec.brokers to 1, or create a new Cluster");
-  EXPECT_EQ(ToText(PlanCluster(TestCluster(), DesiredObjects(one, live, {}), live)), "");
+  EXPECT_EQ(std::ranges::count(membership.members, true, &resources::Member::initial_voter), 3);
+  EXPECT_FALSE(membership.quorum.formed);
 }
 
 TEST(MembershipTest, CountsVotersAmongRemainingBrokers) {

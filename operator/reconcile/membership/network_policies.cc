@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_parts.h"
@@ -215,7 +216,7 @@ void AddNetworkPolicies(const ClusterResource& cluster, const LiveObjects& live,
     }
     for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
       // A Pod that merely carries the Cluster's labels must not influence the policy.
-      if (pod->meta.ControlledBy(cluster.meta.uid)) builder.AddPod(*pod->body);
+      if (BelongsToCluster(pod->meta, cluster.meta)) builder.AddPod(*pod->body);
     }
     if (builder.has_pods()) policies.push_back(builder.Build());
   }

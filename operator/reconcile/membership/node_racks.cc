@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/resources/names.h"
@@ -72,7 +73,7 @@ env::Task<RackFindings> FindRacks(k8s::Client* client, std::shared_ptr<const Clu
     finding.pod_uid = pod->meta.uid;
     finding.node = k8s::FindString(*pod->body, "spec.nodeName");
     if (pod->meta.Label(resources::kBrokerIdLabel).empty()) continue;  // Skip dedicated controllers.
-    if (finding.node.empty() || pod->meta.deleting() || !pod->meta.ControlledBy(cluster->meta.uid)) continue;
+    if (finding.node.empty() || pod->meta.deleting() || !BelongsToCluster(pod->meta, cluster->meta)) continue;
     ReadAnnotations(*pod, finding);
     bool known = !finding.rack.empty();
     if (!known) {

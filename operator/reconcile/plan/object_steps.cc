@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/drift.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/names.h"
@@ -77,20 +78,13 @@ class ObjectPlanner {
     return steps_.updates.emplace_back(ApplyStep(desired, std::move(reason)));
   }
 
-  bool IsOwned(const k8s::Resource& resource, const k8s::ObjectMeta& meta) const {
-    if (meta.ControlledBy(cluster_.meta.uid)) return true;
-    return resource == k8s::kPersistentVolumeClaims &&
-           meta.Label(resources::kClusterLabel) == cluster_.meta.name.name &&
-           meta.Label(resources::kManagedByLabel) == resources::kManagedBy;
-  }
-
   void PlanObject(const DesiredObject& desired) {
     const ObjectKey key = KeyOf(desired);
     wanted_.insert({key.resource.plural, key.name});
     const OwnedObject* object = FindLive(live_, key.resource, key.name);
     if (object == nullptr) {
       std::get<ApplyObject>(Apply(desired, "the object does not exist yet").action).creates = true;
-    } else if (!IsOwned(desired.resource, object->meta)) {
+    } else if (!BelongsToCluster(object->meta, cluster_.meta)) {
       Apply(desired, "the Cluster needs the object").description.blocked_by = fmt::format(
           "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
           desired.resource.kind);
@@ -118,12 +112,7 @@ class ObjectPlanner {
   }
 
   void Change(const DesiredObject& desired, const OwnedObject& object) {
-    auto path = FirstDifference(desired.body, *object.body);
-    // Extra fields are normally ignored. The exception is the owner reference of a claim that must outlive
-    // the Cluster.
-    const std::string owners = "metadata.ownerReferences";
-    if (!path && object.meta.ControlledBy(cluster_.meta.uid) && k8s::Find(desired.body, owners) == nullptr)
-      path = owners;
+    const auto path = FirstDifference(desired.body, *object.body);
     if (!path) return;
     PlannedStep& step = Apply(desired, UpdateReason(desired.resource, object, *path));
     // Readiness does not wait for the PodDisruptionBudget, which follows the state of the replicas, or for
@@ -162,7 +151,7 @@ class ObjectPlanner {
     for (const k8s::Resource* resource : kPruned) {
       for (const auto& [name, object] : ObjectsOfKind(live_, *resource)) {
         if (wanted_.contains({resource->plural, name}) || object->meta.deleting()) continue;
-        if (!object->meta.ControlledBy(cluster_.meta.uid)) continue;
+        if (!BelongsToCluster(object->meta, cluster_.meta)) continue;
         // The versions of a kind share one entry in `live_`, and the API server may serve only one of them.
         const std::string version = resource->ApiVersion();
         if (k8s::FindString(*object->body, "apiVersion", version) != version) continue;

@@ -22,7 +22,7 @@ struct ObjectSteps {
 };
 
 // Returns the changes that turn `live` into `desired`, which must be in creation order. The Cluster owns the
-// objects that it controls and the claims that are labelled with its name. Other objects are never changed.
+// objects for which BelongsToCluster() is true. Other objects are never changed.
 // If one of them has the name of a desired object, the step for that object is blocked. Only Pods, Services,
 // routes, ConfigMaps and PodDisruptionBudgets are pruned. `removal_reasons` explains for each node ID why the
 // removal annotation of its claims changes.

@@ -2,7 +2,7 @@
 dohle_library(reconcile_state
   SRCS claim_state.cc cluster_resource.cc internal_tls.cc internal_topics.cc kept_config.cc live_objects.cc omitted_fields.cc
        pod_state.cc
-  DEPS operator_resources reconcile_kafka)
+  DEPS reconcile_ownership operator_resources reconcile_kafka)
 
 dohle_test(reconcile_state_test
   SRCS internal_topics_test.cc

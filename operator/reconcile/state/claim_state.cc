@@ -1,6 +1,7 @@
 #include "operator/reconcile/state/claim_state.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "operator/resources/cluster_context.h"
@@ -28,6 +29,8 @@ void Merge(Quorum recorded, std::optional<Quorum>* quorum) {
 
 ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live) {
   ClaimState claim_state;
+  std::map<std::string, std::optional<Quorum>> quorums;  // The key of both maps is the cluster id.
+  std::map<std::string, int> claims_in_use;
   for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
     const bool owned = claim->meta.Label(resources::kManagedByLabel) == resources::kManagedBy &&
                        claim->meta.Label(resources::kClusterLabel) == cluster.meta.name.name;
@@ -48,7 +51,16 @@ ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live) {
     if (!quorum) continue;
     // The retained claim of a removed node is no longer updated, so this annotation may be stale.
     quorum->dedicated = quorum->dedicated && removal != Removal::kDone;
-    Merge(*std::move(quorum), &claim_state.quorum);
+    if (removal != Removal::kDone) ++claims_in_use[quorum->cluster_id];
+    Merge(*quorum, &quorums[quorum->cluster_id]);
+  }
+  // Claims disagree while a provisional id is being replaced, or if one comes from another cluster's backup.
+  const auto rank = [&](const Quorum& quorum) {
+    return std::tuple(quorum.formed, quorum.cluster_id == cluster.status.cluster_id,
+                      claims_in_use[quorum.cluster_id]);
+  };
+  for (const auto& [id, quorum] : quorums) {
+    if (!claim_state.quorum || rank(*quorum) > rank(*claim_state.quorum)) claim_state.quorum = quorum;
   }
   return claim_state;
 }

@@ -27,7 +27,15 @@ struct ClusterResource {
   std::optional<api::AutoscalingStatus> autoscaling;
 };
 
-// Parses a Cluster. It fails only if the metadata is invalid. An invalid spec is reported in `errors`.
+// The annotation that holds a Cluster's restore record (see restore/restore_record.h).
+inline constexpr std::string_view kRestoreRecordAnnotation = "dohle.dev/restore-record";
+
+// Returns the restore record of `cluster`. It is empty if the annotation was copied from a Cluster of another
+// name.
+k8s::Json ReadRestoreRecord(const k8s::ObjectMeta& cluster);
+
+// Parses a Cluster, and completes a missing status from the restore record. It fails only if the metadata is
+// invalid. An invalid spec is reported in `errors`.
 StatusOr<ClusterResource> ReadCluster(const k8s::Json& object);
 
 }  // namespace dohle::reconcile

@@ -6,6 +6,7 @@
 
 #include "lib/base/check.h"
 #include "operator/api/security_fields.h"
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
@@ -16,7 +17,7 @@ namespace {
 
 using Stage = api::InternalTlsStage;
 
-// Returns true if a claim exists that may hold data.
+// Returns true if the operator has already recorded its settings on a claim.
 bool ReadRecordedGoal(const LiveObjects& live, InternalTlsState* state) {
   bool any_claim = false;
   for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
@@ -24,7 +25,7 @@ bool ReadRecordedGoal(const LiveObjects& live, InternalTlsState* state) {
     const bool in_use =
         !claim->meta.deleting() && resources::ReadRemoval(claim->meta) != resources::Removal::kDone;
     if (NodeOf(claim->meta) < 0 || !in_use) continue;
-    any_claim = true;
+    any_claim = any_claim || !claim->meta.Annotation(resources::kClusterIdAnnotation).empty();
     const std::string_view goal = claim->meta.Annotation(resources::kInternalTlsAnnotation);
     if (!goal.empty()) state->recorded = state->recorded.value_or(false) || goal == "true";
   }
@@ -34,7 +35,8 @@ bool ReadRecordedGoal(const LiveObjects& live, InternalTlsState* state) {
 void ReadPodStages(const ClusterResource& cluster, const LiveObjects& live, InternalTlsState* state) {
   for (const auto& [name, object] : ObjectsOfKind(live, k8s::kPods)) {
     // The Pods of a deleted Cluster with the same name may still be terminating.
-    if (NodeOf(object->meta) < 0 || !object->meta.ControlledBy(cluster.meta.uid)) continue;
+    if (object->meta.deleting() && !object->meta.ControlledBy(cluster.meta.uid)) continue;
+    if (NodeOf(object->meta) < 0 || !BelongsToCluster(object->meta, cluster.meta)) continue;
     const PodState& pod = ReadPodState(*object);
     state->lowest = std::min(state->lowest.value_or(pod.internal_tls), pod.internal_tls);
     state->highest = std::max(state->highest.value_or(pod.internal_tls), pod.internal_tls);

@@ -206,7 +206,7 @@ std::vector<ConditionValue> Problems(const ClusterObservation& s, bool catches_u
     problems.push_back({true, kReasonBrokerTooOld, PendingSecurityMessage(s)});
   if (std::string problem = RackProblem(s.racks); !problem.empty())
     problems.push_back({true, kReasonRackUnknown, std::move(problem)});
-  if (const auto& routes = s.routes_condition; routes && !routes->ready)
+  if (const auto& routes = s.routes_condition; routes && !routes->ready && routes->reason != "RoutesUnknown")
     problems.push_back({true, routes->reason, routes->message, routes->transient});
   if (const CertificateReport& report = s.certificates; report.unusable_secrets.empty() && !report.ready)
     problems.push_back({true, report.reason, report.message, report.transient});

@@ -2,84 +2,17 @@
 
 #include <nlohmann/json.hpp>
 #include <utility>
-#include <vector>
 
-#include "lib/env/for_each_bounded.h"
-#include "lib/env/sleep.h"
+#include "operator/reconcile/ownership/finalizers.h"
 
 namespace dohle::reconcile {
-namespace {
-
-constexpr int kMaxRemovalPasses = 30;
-constexpr size_t kRemovalsInFlight = 16;
-
-env::Task<StatusOr<std::vector<k8s::ObjectMeta>>> ListFinalizedTopics(k8s::Client* client, std::string ns) {
-  std::vector<k8s::ObjectMeta> topics;
-  std::string continue_token;
-  do {
-    k8s::ListOptions options;
-    options.ns = ns;
-    options.continue_token = continue_token;
-    const StatusOr<k8s::ListPage> page = co_await client->List(k8s::kTopics, std::move(options));
-    if (absl::IsNotFound(page.status())) break;
-    if (!page.ok()) co_return page.status();
-    for (const k8s::Json& item : page->items) {
-      StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(item);
-      if (!meta.ok() || !meta->HasFinalizer(kTopicFinalizer)) continue;
-      meta->annotations = {};  // They can be large, and there can be thousands of Topics.
-      topics.push_back(*std::move(meta));
-    }
-    continue_token = page->continue_token;
-  } while (!continue_token.empty());
-  co_return topics;
-}
-
-env::Task<void> RemoveOneFinalizer(k8s::Client* client, const k8s::ObjectMeta* meta, int64_t* removed,
-                                   Status* error) {
-  k8s::Json patch = TopicFinalizerPatch(*meta, false);
-  k8s::ObjectName name = meta->name;
-  const StatusOr<k8s::Json> patched =
-      co_await client->MergePatch(k8s::kTopics, std::move(name), std::move(patch), k8s::Subresource::kNone);
-  if (patched.ok()) {
-    ++*removed;
-  } else {
-    *error = patched.status();
-  }
-}
-
-}  // namespace
 
 k8s::Json TopicFinalizerPatch(const k8s::ObjectMeta& meta, bool present) {
-  k8s::Json finalizers = k8s::Json::array();
-  for (const std::string& finalizer : meta.finalizers) {
-    if (finalizer != kTopicFinalizer) finalizers.push_back(finalizer);
-  }
-  if (present) finalizers.push_back(kTopicFinalizer);
-  return {{"metadata",
-           {{"uid", meta.uid},
-            {"resourceVersion", meta.resource_version},
-            {"finalizers", std::move(finalizers)}}}};
+  return FinalizerPatch(meta, kTopicFinalizer, present);
 }
 
 env::Task<StatusOr<int64_t>> RemoveTopicFinalizers(k8s::Client* client, std::string ns) {
-  int64_t removed = 0;
-  Status error = MakeStatus(StatusCode::kAborted, "an operator is still running and adds them again");
-  // Only a listing without any finalizer proves success, because patches can conflict with other writers.
-  for (int pass = 0; pass < kMaxRemovalPasses; ++pass) {
-    const StatusOr<std::vector<k8s::ObjectMeta>> topics = co_await ListFinalizedTopics(client, ns);
-    if (!topics.ok()) {
-      error = topics.status();
-    } else if (topics->empty()) {
-      co_return removed;
-    } else {
-      const auto remove = [&](size_t i) {
-        return RemoveOneFinalizer(client, &(*topics)[i], &removed, &error);
-      };
-      co_await env::ForEachBounded(topics->size(), kRemovalsInFlight, remove);
-    }
-    co_await env::Sleep(absl::Seconds(1));
-  }
-  co_return MakeStatus(error.code(), "cannot remove the finalizers of Topics: {}", Message(error));
+  return RemoveFinalizers(client, k8s::kTopics, kTopicFinalizer, std::move(ns));
 }
 
 }  // namespace dohle::reconcile

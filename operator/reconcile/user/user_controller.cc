@@ -32,6 +32,9 @@ UserController::UserController(Dependencies dependencies)
   users_.SetIndex([](const UserResource& user) { return ToString(ClusterOfUser(user)); });
   users_.AddHandler([this](const UserRef& before, const UserRef& after) {
     if (before != nullptr && after != nullptr && !NeedsUserPass(*before, *after)) return;
+    const bool gone = before != nullptr && (after == nullptr || after->meta.uid != before->meta.uid);
+    if (gone && reconciling_ && dependencies_.is_leader())
+      ReconcilerOf(ClusterOfUser(*before))->OnDeleted(*before);
     if (before != nullptr) Wake(ClusterOfUser(*before), kUserBatchDelay);
     if (after != nullptr) Wake(ClusterOfUser(*after), kUserBatchDelay);
   });
@@ -56,24 +59,29 @@ env::Task<void> UserController::Stop() {
 void UserController::ClusterChanged(const k8s::ObjectName& cluster) {
   const auto found = reconcilers_.find(cluster);
   if (found == reconcilers_.end() || !found->second->idle()) return Wake(cluster, kClusterChangeDelay);
-  if (!dependencies_.locate(cluster).meta) reconcilers_.erase(found);
+  const UserCluster located = dependencies_.locate(cluster);
+  // A Cluster without a status may come with the data and the principals of a predecessor.
+  if (!located.meta || located.cluster_id.empty()) reconcilers_.erase(found);
 }
 
 void UserController::Wake(const k8s::ObjectName& cluster, absl::Duration delay) {
   if (reconciling_) controller_.queue().AddAfter(cluster, delay);
 }
 
-env::Task<runtime::Reconciled> UserController::Reconcile(k8s::ObjectName cluster) {
-  const auto can_act = [this] { return !stopped_ && dependencies_.is_leader(); };
-  if (!can_act()) co_return std::nullopt;
-  // An incomplete list would make the missing Users look deleted.
-  if (!users_.synced()) co_return kClusterChangeDelay;
+std::shared_ptr<UserReconciler> UserController::ReconcilerOf(const k8s::ObjectName& cluster) {
   std::shared_ptr<UserReconciler>& stored = reconcilers_[cluster];
   if (stored == nullptr) {
     stored = std::make_shared<UserReconciler>(dependencies_.env, dependencies_.client, dependencies_.kafka,
-                                              dependencies_.events, can_act);
+                                              dependencies_.events, [this] { return CanAct(); });
   }
-  const std::shared_ptr<UserReconciler> reconciler = stored;
+  return stored;
+}
+
+env::Task<runtime::Reconciled> UserController::Reconcile(k8s::ObjectName cluster) {
+  if (!CanAct()) co_return std::nullopt;
+  // An incomplete list would make the missing Users look deleted.
+  if (!users_.synced()) co_return kClusterChangeDelay;
+  const std::shared_ptr<UserReconciler> reconciler = ReconcilerOf(cluster);
   std::vector<UserRef> users;
   for (const auto& [name, user] : users_.Under(ToString(cluster))) users.push_back(user);
   UserCluster located = dependencies_.locate(cluster);

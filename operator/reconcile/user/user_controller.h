@@ -51,6 +51,8 @@ class UserController {
   void Collect(runtime::MetricSink& sink) const;
 
  private:
+  bool CanAct() const { return !stopped_ && dependencies_.is_leader(); }
+  std::shared_ptr<UserReconciler> ReconcilerOf(const k8s::ObjectName& cluster);
   void Wake(const k8s::ObjectName& cluster, absl::Duration delay);
   env::Task<runtime::Reconciled> Reconcile(k8s::ObjectName cluster);
 

@@ -15,6 +15,9 @@ namespace {
 
 using kafka::UserRecord;
 
+// Replaces UserRecord::cluster_uid once it is known that the User disappeared as a side effect.
+constexpr std::string_view kTornDown = "none";
+
 UserRecord::Login LoginOf(const UserResource& user) {
   using enum UserRecord::Login;
   constexpr UserRecord::Login kLogins[] = {kIssuedCertificate, kExternalCertificate, kScram, kOAuth};
@@ -46,7 +49,7 @@ std::optional<UserRecord> RecordAfterRevocation(UserRecord record) {
 PrincipalChange PlanRevocation(const std::string& username, const UserRecord& record,
                                const UserSnapshot& snapshot, int64_t now_ms) {
   PrincipalChange change{.username = username, .record = record};
-  if (record.state == UserRecord::State::kActive) {
+  if (record.state != UserRecord::State::kRevoking) {
     change.record.state = UserRecord::State::kRevoking;
     change.record.revoked_ms = now_ms;
     change.write_record = true;
@@ -70,21 +73,33 @@ PrincipalChange PlanRevocation(const std::string& username, const UserRecord& re
 }
 
 // `previous` is the revoked record of the principal, or null.
-UserRecord NewRecord(const UserResource& user, const UserRecord* previous) {
+UserRecord NewRecord(const UserResource& user, const UserRecord* previous, const UserOrigins& origins) {
   UserRecord record{.login = LoginOf(user), .owner = user.meta.uid, .generation = user.meta.generation};
+  // A Kafka cluster that never had these credentials cannot have revoked them, so it accepts them.
+  if (previous == nullptr && !user.mark.owner.empty() && user.mark.cluster_id != origins.cluster_id) {
+    record.owner = user.mark.owner;
+    record.generation = user.mark.generation;
+  }
   if (previous == nullptr) return record;
   const bool inherits_certificates =
-      previous->login == UserRecord::Login::kExternalCertificate && previous->owner != user.meta.uid;
+      previous->login == UserRecord::Login::kExternalCertificate && previous->user_uid != user.meta.uid;
   record.certificates_after_ms =
       inherits_certificates ? previous->revoked_ms : previous->certificates_after_ms;
   return record;
 }
 
-PrincipalChange PlanOwner(const UserRef& user, const UserRecord* stored, const UserSnapshot& snapshot) {
+PrincipalChange PlanOwner(const UserRef& user, const UserRecord* stored, const UserSnapshot& snapshot,
+                          const UserOrigins& origins) {
   PrincipalChange change{.username = user->Username(), .user = user};
-  change.write_record = stored == nullptr || stored->state == UserRecord::State::kRevoked;
-  change.record = change.write_record ? NewRecord(*user, stored) : *stored;
-  DOHLE_CHECK(change.record.owner == user->meta.uid && change.record.state == UserRecord::State::kActive);
+  DOHLE_CHECK(stored == nullptr || stored->state != UserRecord::State::kRevoking);
+  const bool is_new = stored == nullptr || stored->state == UserRecord::State::kRevoked;
+  change.record = is_new ? NewRecord(*user, stored, origins) : *stored;
+  change.record.state = UserRecord::State::kActive;
+  change.record.name = user->meta.name.name;
+  change.record.user_uid = user->meta.uid;
+  change.record.cluster_uid = origins.cluster_uid;
+  change.record.secret = user->needs_secret() ? user->SecretName().name : "";
+  change.write_record = is_new || change.record != *stored;
   // A password for the other mechanism would be a second key to the User's permissions.
   if (change.record.login == UserRecord::Login::kScram &&
       EntryOrEmpty(snapshot.scram, change.username).contains(kafka::ScramMechanism::kSha256)) {
@@ -101,15 +116,81 @@ PrincipalChange PlanOwner(const UserRef& user, const UserRecord* stored, const U
   return change;
 }
 
+enum class Fate { kKeep, kSuspend, kRevoke };
+
+// Decides what happens to the principal of `record`. `user` is the User that has the record's name, or null.
+// Adds the facts that are missing for a final decision to `plan`.
+Fate FateOf(const std::string& username, const UserRecord& record, const UserRef& user,
+            const UserOrigins& origins, UserPlan* plan) {
+  if (record.state == UserRecord::State::kRevoking) return Fate::kRevoke;
+  const auto keep_if = [&](bool same_user) {
+    return same_user && KeepsPrincipal(*user, username, record) ? Fate::kKeep : Fate::kRevoke;
+  };
+  if (user != nullptr && user->meta.uid == record.user_uid) return keep_if(true);
+  const auto deletion = origins.deletions.find(record.user_uid);
+  const bool deliberate =
+      deletion != origins.deletions.end() && deletion->second == UserDeletion::kDeliberate;
+  const bool same_cluster = record.cluster_uid == origins.cluster_uid;
+  if (deliberate && same_cluster) return Fate::kRevoke;
+  if (user != nullptr && user->mark.owner == record.owner) return keep_if(true);
+  if (same_cluster) plan->unexplained.push_back(record);
+  if (same_cluster || user == nullptr || !user->errors.empty()) return Fate::kSuspend;
+  if (deliberate) return Fate::kRevoke;
+  if (!user->needs_secret()) return keep_if(record.cluster_uid == kTornDown);
+  const auto secret = origins.secret_owners.find(user->meta.uid);
+  if (secret != origins.secret_owners.end()) return keep_if(secret->second == record.owner);
+  plan->unidentified.push_back(user);
+  return Fate::kSuspend;
+}
+
+// Plans the revocations and suspensions. Returns the name of the User that holds each principal that is not
+// free. The name is empty if no User can get the principal in this pass.
+std::map<std::string, std::string> PlanRecords(const std::map<std::string, UserRef>& by_name,
+                                               const UserSnapshot& snapshot, const UserOrigins& origins,
+                                               int64_t now_ms, UserPlan* plan) {
+  std::map<std::string, std::string> holders;
+  for (const auto& [username, stored] : snapshot.records) {
+    if (stored.state == UserRecord::State::kRevoked) continue;
+    UserRecord record = stored;
+    const auto deletion = origins.deletions.find(record.user_uid);
+    if (deletion != origins.deletions.end() && deletion->second == UserDeletion::kSideEffect)
+      record.cluster_uid = kTornDown;
+    const UserRef& user = EntryOrEmpty(by_name, record.name);
+    const Fate fate = FateOf(username, record, user, origins, plan);
+    const bool reserved = fate == Fate::kKeep || (fate == Fate::kSuspend && user == nullptr);
+    holders[username] = reserved ? record.name : "";
+    if (fate == Fate::kRevoke)
+      plan->revocations.push_back(PlanRevocation(username, stored, snapshot, now_ms));
+    record.state = UserRecord::State::kSuspended;
+    if (fate == Fate::kSuspend && record != stored)
+      plan->suspensions.push_back({.username = username, .record = record, .write_record = true});
+  }
+  return holders;
+}
+
+UserProblem UsernameConflict(const std::string& username, const std::string& holder, bool holder_exists) {
+  if (holder_exists) {
+    return {user_reason::kUsernameConflict,
+            fmt::format("The User {} already manages the user name {}. Delete one of the two Users, or "
+                        "change its user name.",
+                        holder, username)};
+  }
+  return {user_reason::kUsernameConflict,
+          fmt::format("The user name {} is reserved for the User {}, which may still be restored. To release "
+                      "the name, create that User and delete it again.",
+                      username, holder)};
+}
+
 }  // namespace
 
-UserPlan PlanUsers(const std::vector<UserRef>& users, const UserSnapshot& snapshot, int64_t now_ms) {
+UserPlan PlanUsers(const std::vector<UserRef>& users, const UserSnapshot& snapshot,
+                   const UserOrigins& origins, int64_t now_ms) {
   std::vector<UserRef> oldest_first;
-  std::map<std::string_view, const UserResource*> by_uid;
+  std::map<std::string, UserRef> by_name;
   for (const UserRef& user : users) {
     if (user->meta.deleting()) continue;
     oldest_first.push_back(user);
-    by_uid[user->meta.uid] = user.get();
+    by_name[user->meta.name.name] = user;
   }
   std::ranges::sort(oldest_first, [](const UserRef& a, const UserRef& b) {
     return std::tie(a->meta.creation_time_ms, a->meta.name) <
@@ -117,31 +198,19 @@ UserPlan PlanUsers(const std::vector<UserRef>& users, const UserSnapshot& snapsh
   });
 
   UserPlan plan;
-  std::map<std::string, const UserResource*> holders;  // The value is null during a revocation.
-  for (const auto& [username, record] : snapshot.records) {
-    if (record.state == UserRecord::State::kRevoked) continue;
-    const auto owner = by_uid.find(record.owner);
-    const bool kept = record.state == UserRecord::State::kActive && owner != by_uid.end() &&
-                      KeepsPrincipal(*owner->second, username, record);
-    holders[username] = kept ? owner->second : nullptr;
-    if (!kept) plan.revocations.push_back(PlanRevocation(username, record, snapshot, now_ms));
-  }
+  std::map<std::string, std::string> holders = PlanRecords(by_name, snapshot, origins, now_ms, &plan);
   for (const UserRef& user : oldest_first) {
     if (!user->errors.empty()) {
       plan.refused.emplace_back(user, UserProblem{user_reason::kInvalidSpec, user->errors});
       continue;
     }
-    const auto& [username, holder] = *holders.try_emplace(user->Username(), user.get()).first;
-    if (holder == user.get()) {
+    const auto& [username, holder] = *holders.try_emplace(user->Username(), user->meta.name.name).first;
+    if (holder == user->meta.name.name) {
       const auto stored = snapshot.records.find(username);
       plan.owners.push_back(
-          PlanOwner(user, stored == snapshot.records.end() ? nullptr : &stored->second, snapshot));
-    } else if (holder != nullptr) {
-      plan.refused.emplace_back(
-          user, UserProblem{user_reason::kUsernameConflict,
-                            fmt::format("The User {} already manages the user name {}. Delete one of the two "
-                                        "Users, or change its user name.",
-                                        holder->meta.name.name, username)});
+          PlanOwner(user, stored == snapshot.records.end() ? nullptr : &stored->second, snapshot, origins));
+    } else if (!holder.empty()) {
+      plan.refused.emplace_back(user, UsernameConflict(username, holder, by_name.contains(holder)));
     }
   }
   return plan;

@@ -4,6 +4,10 @@
 // before anything else of it changes, and it keeps the record until everything of it has been removed. The
 // operator therefore never touches a principal that no User has declared. It also notices a User that was
 // deleted while no operator was running, so Users need no finalizer.
+//
+// A missing User is revoked only if it was deleted on purpose. If it disappeared with its Cluster, its
+// namespace or its CRD, it may be restored, so its principal is only suspended. A User of the same name takes
+// over the credentials if it or its Secret has their CredentialMark, and otherwise it gets new ones.
 #pragma once
 
 #include <cstdint>
@@ -30,6 +34,20 @@ struct UserSnapshot {
   std::map<std::string, kafka::client::ScramIterations> scram;
 };
 
+enum class UserDeletion {
+  kDeliberate,
+  kSideEffect,  // The namespace or the CRD was deleted.
+};
+
+// The facts from Kubernetes that distinguish a restore from a deletion.
+struct UserOrigins {
+  std::string cluster_uid;
+  std::string cluster_id;                         // Kafka's id of the cluster.
+  std::map<std::string, UserDeletion> deletions;  // The key is the uid of a User that has disappeared.
+  // The CredentialMark::owner of a User's Secret, or "" if it has none. The key is the uid of the User.
+  std::map<std::string, std::string> secret_owners;
+};
+
 // The changes to one principal, in the order in which they are applied. An error skips the later ones, except
 // that permissions are always removed.
 struct PrincipalChange {
@@ -52,6 +70,11 @@ struct PrincipalChange {
 };
 
 struct UserPlan {
+  // The planner needs more UserOrigins for these missing Users, and for the Secrets of these present Users.
+  // It suspends their principals until it has them.
+  std::vector<kafka::UserRecord> unexplained;
+  std::vector<UserRef> unidentified;
+  std::vector<PrincipalChange> suspensions;
   std::vector<PrincipalChange> revocations;
   std::vector<PrincipalChange> owners;  // Has an entry for each owner, even if nothing changes.
   // The Users that are invalid, or whose principal belongs to another User. A User is in neither list if it is
@@ -60,6 +83,7 @@ struct UserPlan {
 };
 
 // `users` must be all Users of the cluster. `now_ms` is a Unix time.
-UserPlan PlanUsers(const std::vector<UserRef>& users, const UserSnapshot& snapshot, int64_t now_ms);
+UserPlan PlanUsers(const std::vector<UserRef>& users, const UserSnapshot& snapshot,
+                   const UserOrigins& origins, int64_t now_ms);
 
 }  // namespace dohle::reconcile

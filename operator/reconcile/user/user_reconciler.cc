@@ -27,7 +27,6 @@ constexpr size_t kMaxUserStatusesPerPass = 200;
 // Without internal TLS, nothing proves who listens at a Pod's address. If that address has passed to another
 // Cluster, a pass would revoke all Users of that Cluster and give this Cluster's Users access to it.
 env::Task<Status> CheckUserClusterId(kafka::client::ClusterClient* client, std::string expected) {
-  if (expected.empty()) co_return OkStatus();
   const StatusOr<kafka::client::ClusterView> view = co_await client->RefreshView();
   if (!view.ok()) co_return view.status();
   if (view->cluster_id == expected) co_return OkStatus();
@@ -43,12 +42,28 @@ UserReconciler::UserReconciler(env::Env& env, k8s::Client& api, KafkaClients& ka
       kafka_(kafka),
       events_(events),
       can_act_(std::move(can_act)),
-      secrets_(env, api) {}
+      secrets_(env, api),
+      deleted_(api, secrets_) {}
+
+void UserReconciler::OnDeleted(const UserResource& user) {
+  deleted_.Add({user.meta.uid, user.meta.name.name, user.SecretName(),
+                user.mark.owner.empty() ? user.meta.uid : user.mark.owner});
+}
 
 env::Task<runtime::Reconciled> UserReconciler::RunOnce(UserCluster cluster, std::vector<UserRef> users) {
+  Status failure = co_await deleted_.FindCauses();
+  runtime::Reconciled result = co_await ObserveAndConverge(std::move(cluster), users);
+  failure.Update(co_await deleted_.DeleteSecrets(&users));
+  if (!failure.ok()) co_return failure;
+  if (result.ok() && !deleted_.done()) co_return kUserConfirmationDelay;
+  co_return result;
+}
+
+env::Task<runtime::Reconciled> UserReconciler::ObserveAndConverge(UserCluster cluster,
+                                                                  std::vector<UserRef> users) {
   tracker_.Retain(users);
   idle_ = !cluster.meta && users.empty();
-  if (!cluster.meta || !cluster.address) {
+  if (!cluster.meta || !cluster.address || cluster.cluster_id.empty()) {
     UserProblem problem = {user_reason::kClusterNotReady, "The Cluster has no ready broker."};
     if (!cluster.meta) {
       problem = {user_reason::kClusterNotFound,
@@ -97,11 +112,57 @@ env::Task<runtime::Reconciled> UserReconciler::RunOnce(UserCluster cluster, std:
   co_return observed;
 }
 
+env::Task<UserPlan> UserReconciler::Plan(const UserCluster* cluster, const std::vector<UserRef>* users,
+                                         const UserSnapshot* snapshot) {
+  UserOrigins origins{cluster->meta->uid, cluster->cluster_id, deleted_.causes(), {}};
+  UserPlan plan = PlanUsers(*users, *snapshot, origins, env_.clock.WallTimeMs());
+  if (plan.unexplained.empty() && plan.unidentified.empty()) co_return plan;
+  for (const kafka::UserRecord& record : plan.unexplained)
+    deleted_.Add({record.user_uid, record.name, {cluster->meta->name.ns, record.secret}, record.owner});
+  // A principal stays suspended while a request fails, and the next pass tries again.
+  const Status explained = co_await deleted_.FindCauses();
+  explained.IgnoreError();
+  origins.deletions = deleted_.causes();
+  plan.unidentified.resize(std::min(plan.unidentified.size(), kMaxUserSecretsPerPass));
+  for (const UserRef& user : plan.unidentified) {
+    const StatusOr<std::string> owner = co_await secrets_.OwnerOf(user);
+    if (!owner.ok()) break;
+    origins.secret_owners[user->meta.uid] = *owner;
+  }
+  co_return PlanUsers(*users, *snapshot, origins, env_.clock.WallTimeMs());
+}
+
+env::Task<Status> UserReconciler::Suspend(SecurityAdmin* admin, const UserCluster* cluster,
+                                          std::vector<PrincipalChange>* suspensions) {
+  if (suspensions->empty()) co_return OkStatus();
+  co_await ApplyPrincipalChanges(admin, suspensions, can_act_);
+  for (const PrincipalChange& change : *suspensions) DOHLE_CO_RETURN_IF_ERROR(change.failure);
+  const std::string others =
+      suspensions->size() == 1 ? "" : fmt::format(" and {} more", suspensions->size() - 1);
+  events_.Warning(k8s::kClusters, *cluster->meta, "UsersSuspended", "Suspend",
+                  fmt::format("Suspended the access of the missing User {}{}. The credentials of a User work "
+                              "again when it is restored.",
+                              suspensions->front().record.name, others));
+  co_return OkStatus();
+}
+
+env::Task<Status> UserReconciler::MarkUser(UserRef user, CredentialMark mark) {
+  if (user->mark == mark) co_return OkStatus();
+  k8s::Json patch;
+  patch["metadata"]["uid"] = user->meta.uid;
+  patch["metadata"]["annotations"][kCredentialAnnotation] = mark.Text();
+  const StatusOr<k8s::Json> patched =
+      co_await api_.MergePatch(k8s::kUsers, user->meta.name, std::move(patch), k8s::Subresource::kNone);
+  co_return patched.status();
+}
+
 env::Task<runtime::Reconciled> UserReconciler::Converge(SecurityAdmin* admin, const UserCluster* cluster,
                                                         const std::vector<UserRef>* users,
                                                         const UserSnapshot* snapshot) {
-  UserPlan plan = PlanUsers(*users, *snapshot, env_.clock.WallTimeMs());
+  UserPlan plan = co_await Plan(cluster, users, snapshot);
   Status failure = co_await Revoke(admin, cluster, &plan.revocations);
+  failure.Update(co_await Suspend(admin, cluster, &plan.suspensions));
+  if (plan.revocations.empty() && plan.suspensions.empty()) deleted_.ForgetCauses();
   co_await ApplyPrincipalChanges(admin, &plan.owners, can_act_);
 
   const std::vector<PrincipalChange*> selected =
@@ -170,8 +231,19 @@ env::Task<Status> UserReconciler::Revoke(SecurityAdmin* admin, const UserCluster
 env::Task<void> UserReconciler::SyncSecret(PrincipalChange* owner, const UserCluster* cluster,
                                            const UserSnapshot* snapshot,
                                            std::vector<NewPassword>* passwords) {
-  const StatusOr<UserSecretState> state =
-      co_await secrets_.Sync(owner->user, owner->record.CredentialId(), cluster->issuer);
+  const CredentialMark mark{owner->record.name, cluster->cluster_id, owner->record.owner,
+                            owner->record.generation};
+  // If a lagging broker hides a new record, the next pass needs the old mark to write the same record again.
+  const bool unconfirmed =
+      !snapshot->records.contains(owner->username) && mark.owner != owner->user->meta.uid;
+  if (unconfirmed) co_return;
+  const Status marked = co_await MarkUser(owner->user, mark);
+  StatusOr<UserSecretState> state = UserSecretState();
+  if (marked.ok()) {
+    state = co_await secrets_.Sync(owner->user, mark, cluster->issuer);
+  } else {
+    state = marked;
+  }
   tracker_.OnSynced(*owner, cluster->issuer, state, env_.clock.WallTimeMs());
   if (!state.ok()) {
     log::LimitedWarning("operator", "Cannot synchronise the Secret of the User {}: {}. Retrying.",

@@ -19,6 +19,7 @@
 #include "lib/env/env.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
+#include "operator/reconcile/user/deleted_users.h"
 #include "operator/reconcile/user/user_actions.h"
 #include "operator/reconcile/user/user_tracker.h"
 #include "operator/runtime/controller.h"
@@ -41,11 +42,14 @@ class UserReconciler {
                  std::function<bool()> can_act);
 
   // Runs one pass. `users` must be all Users of the Cluster, because every other principal that has a record in
-  // the user registry is revoked.
+  // the user registry is revoked or suspended.
   env::Task<runtime::Reconciled> RunOnce(UserCluster cluster, std::vector<UserRef> users);
 
+  // Records that `user` has disappeared. It may be called during a pass.
+  void OnDeleted(const UserResource& user);
+
   // Returns true if the last pass found neither a User nor a principal to revoke.
-  bool idle() const { return idle_; }
+  bool idle() const { return idle_ && deleted_.done(); }
   // Returns the number of principals that are known to need a revocation, or whose revocation is incomplete.
   size_t pending_revocations() const { return pending_revocations_; }
   const UserTracker& tracker() const { return tracker_; }
@@ -53,6 +57,14 @@ class UserReconciler {
  private:
   using StatusWrites = std::vector<std::pair<UserRef, api::UserStatus>>;
 
+  env::Task<runtime::Reconciled> ObserveAndConverge(UserCluster cluster, std::vector<UserRef> users);
+  // Calls PlanUsers(), and calls it again after it has looked up the facts that were missing.
+  env::Task<UserPlan> Plan(const UserCluster* cluster, const std::vector<UserRef>* users,
+                           const UserSnapshot* snapshot);
+  // Writes the CredentialMark of a User, unless the User already has it.
+  env::Task<Status> MarkUser(UserRef user, CredentialMark mark);
+  env::Task<Status> Suspend(kafka::client::SecurityAdmin* admin, const UserCluster* cluster,
+                            std::vector<PrincipalChange>* suspensions);
   env::Task<runtime::Reconciled> Converge(kafka::client::SecurityAdmin* admin, const UserCluster* cluster,
                                           const std::vector<UserRef>* users, const UserSnapshot* snapshot);
   env::Task<Status> Revoke(kafka::client::SecurityAdmin* admin, const UserCluster* cluster,
@@ -71,6 +83,7 @@ class UserReconciler {
   EventSink& events_;
   const std::function<bool()> can_act_;
   UserSecretStore secrets_;
+  DeletedUsers deleted_;
   UserTracker tracker_;
   std::vector<std::string> owner_uids_;  // The Users that owned a principal when Kafka was last observed.
   size_t pending_revocations_ = 0;

@@ -3,6 +3,9 @@
 #include <functional>
 #include <utility>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "operator/api/decode.h"
 #include "operator/resources/secrets.h"
 
@@ -18,6 +21,23 @@ bool IsReservedForClusters(std::string_view secret) {
 
 }  // namespace
 
+CredentialMark CredentialMark::Of(const k8s::ObjectMeta& object, std::string_view user) {
+  constexpr size_t kMaxOwnerBytes = 64;
+  const std::string text(object.Annotation(kCredentialAnnotation));
+  const std::vector<std::string> parts = absl::StrSplit(text, '/');
+  int64_t generation = 0;
+  // The owner can become part of a record and of a certificate.
+  const bool valid =
+      parts.size() == 4 && parts[0] == user && !parts[2].empty() && parts[2].size() <= kMaxOwnerBytes &&
+      parts[2].find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos &&
+      absl::SimpleAtoi(parts[3], &generation) && generation >= 0;
+  return valid ? CredentialMark{parts[0], parts[1], parts[2], generation} : CredentialMark();
+}
+
+std::string CredentialMark::Text() const {
+  return absl::StrCat(user, "/", cluster_id, "/", owner, "/", generation);
+}
+
 std::string UserResource::Username() const {
   using enum api::UserAuthenticationType;
   if (spec.authentication.username) return *spec.authentication.username;
@@ -28,7 +48,10 @@ StatusOr<UserResource> ReadUserResource(const k8s::Json& object) {
   UserResource user;
   DOHLE_ASSIGN_OR_RETURN(user.meta, k8s::ReadMeta(object));
   std::string annotations;
-  for (const auto& [key, value] : user.meta.annotations) annotations += key + "=" + value + "\n";
+  for (const auto& [key, value] : user.meta.annotations) {
+    if (key != kCredentialAnnotation) annotations += key + "=" + value + "\n";
+  }
+  user.mark = CredentialMark::Of(user.meta, user.meta.name.name);
   user.annotations_hash = std::hash<std::string>()(annotations);
   user.meta.labels = {};
   user.meta.annotations = {};

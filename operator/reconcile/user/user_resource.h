@@ -12,10 +12,29 @@
 
 namespace dohle::reconcile {
 
+// The operator puts this annotation on a User and on its Secret. A backup contains it and a new manifest does
+// not, so it distinguishes a restored User from a new User of the same name. It contains nothing secret.
+inline constexpr char kCredentialAnnotation[] = "dohle.dev/credential";
+
+// The content of kCredentialAnnotation. All fields are empty if an object has no mark.
+struct CredentialMark {
+  std::string user;        // The name of the User.
+  std::string cluster_id;  // Kafka's id of the cluster that has registered the credentials.
+  std::string owner;       // This field and the next one are those of the kafka::UserRecord.
+  int64_t generation = 0;
+
+  // Returns the mark of `object`, or an empty mark if it is missing, malformed or for another User than
+  // `user`.
+  static CredentialMark Of(const k8s::ObjectMeta& object, std::string_view user);
+  std::string Text() const;
+  bool operator==(const CredentialMark&) const = default;
+};
+
 struct UserResource {
   k8s::ObjectMeta meta;  // Labels, annotations and owner references are omitted.
   // A hash of the annotations. Changing any annotation makes the operator read the User's Secrets at once.
   size_t annotations_hash = 0;
+  CredentialMark mark;
   api::UserSpec spec;
   api::UserStatus status;
   std::string errors;  // The validation errors of the spec, or "" if it is valid.
@@ -51,6 +70,7 @@ inline constexpr std::string_view kAuthorizationDisabled = "AuthorizationDisable
 inline constexpr std::string_view kKafkaError = "KafkaError";
 inline constexpr std::string_view kNoCertificateAuthority = "NoCertificateAuthority";
 inline constexpr std::string_view kInvalidPasswordSecret = "InvalidPasswordSecret";
+inline constexpr std::string_view kAwaitingRestore = "AwaitingRestore";
 inline constexpr std::string_view kSecretConflict = "SecretConflict";
 inline constexpr std::string_view kSecretRejected = "SecretRejected";
 }  // namespace user_reason

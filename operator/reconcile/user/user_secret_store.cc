@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "lib/kafka/user_registry.h"
 #include "operator/k8s/secret_data.h"
+#include "operator/reconcile/ownership/ownership.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -21,11 +23,17 @@ UserSecretState SecretProblem(std::string_view reason, std::string message) {
 
 std::string SecretVersion(const k8s::ObjectMeta& meta) { return meta.uid + "/" + meta.resource_version; }
 
-bool IsLeftByPredecessor(const k8s::ObjectMeta& secret, const UserResource& user) {
-  return std::ranges::any_of(secret.owners, [&](const k8s::OwnerReference& owner) {
-    return owner.controller && owner.api_version == k8s::kUsers.ApiVersion() &&
-           owner.kind == k8s::kUsers.kind && owner.name == user.meta.name.name && owner.uid != user.meta.uid;
-  });
+// Returns the owner in the mark of `secret`, or "" if the Secret does not belong to a User with the name
+// `user`.
+std::string CredentialOwner(const k8s::ObjectMeta& secret, const std::string& user) {
+  const std::string owner = CredentialMark::Of(secret, user).owner;
+  return BelongsTo(secret, k8s::kUsers, {.name = {secret.name.ns, user}}, !owner.empty()) ? owner : "";
+}
+
+// A backup tool does not overwrite a Secret, so a new one would replace the credentials for good.
+bool AwaitsRestoredSecret(const UserResource& user, const CredentialMark& mark) {
+  return mark.owner != user.meta.uid && user.status.secret.empty() &&
+         !user.spec.authentication.password_secret;
 }
 
 // Returns the labels and annotations that must change in `secret`, in the form of a merge patch.
@@ -69,16 +77,32 @@ env::Task<StatusOr<UserSecretStore::Stored>> UserSecretStore::Read(k8s::ObjectNa
   co_return Stored{*std::move(meta), k8s::DecodedSecretData(*object)};
 }
 
-env::Task<StatusOr<UserSecretState>> UserSecretStore::Sync(UserRef user, std::string credential_id,
+env::Task<StatusOr<std::string>> UserSecretStore::OwnerOf(UserRef user) {
+  const StatusOr<Stored> stored = co_await Read(user->SecretName());
+  if (!stored.ok()) co_return stored.status();
+  co_return CredentialOwner(stored->meta, user->meta.name.name);
+}
+
+env::Task<Status> UserSecretStore::Delete(k8s::ObjectName secret, std::string user, std::string owner) {
+  const StatusOr<Stored> stored = co_await Read(secret);
+  if (!stored.ok() || owner.empty() || CredentialOwner(stored->meta, user) != owner)
+    co_return stored.status();
+  k8s::DeleteOptions options;
+  options.uid = stored->meta.uid;
+  const Status deleted = co_await api_.Delete(k8s::kSecrets, std::move(secret), std::move(options));
+  co_return absl::IsNotFound(deleted) ? OkStatus() : deleted;
+}
+
+env::Task<StatusOr<UserSecretState>> UserSecretStore::Sync(UserRef user, CredentialMark mark,
                                                            UserIssuer issuer) {
-  StatusOr<UserSecretState> state = co_await SyncOrFail(user, std::move(credential_id), std::move(issuer));
+  StatusOr<UserSecretState> state = co_await SyncOrFail(user, std::move(mark), std::move(issuer));
   if (!absl::IsInvalidArgument(state.status()) && !absl::IsPermissionDenied(state.status())) co_return state;
   co_return SecretProblem(
       user_reason::kSecretRejected,
       fmt::format("Cannot maintain the Secret {}: {}", user->SecretName().name, Message(state.status())));
 }
 
-env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncOrFail(UserRef user, std::string credential_id,
+env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncOrFail(UserRef user, CredentialMark mark,
                                                                  UserIssuer issuer) {
   // Only a User whose spec has changed can have a Secret from an earlier type.
   if (!user->needs_secret() &&
@@ -87,13 +111,12 @@ env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncOrFail(UserRef user, s
     co_return UserSecretState();
   StatusOr<Stored> stored = co_await Read(user->SecretName());
   if (!stored.ok()) co_return stored.status();
-  const bool owned = stored->meta.ControlledBy(user->meta.uid);
-  // The garbage collector may not have removed a predecessor's credentials yet, and they must not be reused.
-  if ((owned && !user->needs_secret()) || IsLeftByPredecessor(stored->meta, *user)) {
-    k8s::DeleteOptions options;
-    options.uid = stored->meta.uid;
-    const Status deleted = co_await api_.Delete(k8s::kSecrets, user->SecretName(), std::move(options));
-    if (!deleted.ok() && !absl::IsNotFound(deleted)) co_return deleted;
+  const std::string owner = CredentialOwner(stored->meta, user->meta.name.name);
+  const bool owned = !owner.empty();
+  // The credentials of a deleted User with the same name must not be reused.
+  if (owned && (!user->needs_secret() || owner != mark.owner)) {
+    const Status deleted = co_await Delete(user->SecretName(), user->meta.name.name, owner);
+    DOHLE_CO_RETURN_IF_ERROR(deleted);
     *stored = Stored();
   }
   if (!user->needs_secret()) co_return UserSecretState();
@@ -103,11 +126,20 @@ env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncOrFail(UserRef user, s
                                         "Secret, or recreate the User with another spec.secretName.",
                                         user->SecretName().name));
   }
-  if (user->type() == api::UserAuthenticationType::kScram) co_return co_await SyncPassword(user, &*stored);
-  co_return co_await SyncCertificate(user, &*stored, std::move(credential_id), std::move(issuer));
+  if (!stored->exists() && AwaitsRestoredSecret(*user, mark)) {
+    co_return SecretProblem(
+        user_reason::kAwaitingRestore,
+        fmt::format("The User comes from a backup, and its Secret {} is not back yet. Restore the Secret. To "
+                    "get new credentials instead, delete the User and create it again.",
+                    user->SecretName().name));
+  }
+  if (user->type() == api::UserAuthenticationType::kScram)
+    co_return co_await SyncPassword(user, &*stored, std::move(mark));
+  co_return co_await SyncCertificate(user, &*stored, std::move(mark), std::move(issuer));
 }
 
-env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncPassword(UserRef user, const Stored* stored) {
+env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncPassword(UserRef user, const Stored* stored,
+                                                                   CredentialMark mark) {
   std::optional<std::string> given;
   if (const std::optional<api::PasswordSecret>& reference = user->spec.authentication.password_secret) {
     k8s::ObjectName name{user->meta.name.ns, reference->name};
@@ -130,14 +162,14 @@ env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncPassword(UserRef user,
   }
   UserSecretData data = PasswordSecretData(*user, given, stored->data);
   UserSecretState state{.password = data[kUserPasswordKey]};
-  StatusOr<std::string> version = co_await Write(user, stored, std::move(data));
+  StatusOr<std::string> version = co_await Write(user, stored, mark, std::move(data));
   if (!version.ok()) co_return version.status();
   state.password_version = *std::move(version);
   co_return state;
 }
 
 env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncCertificate(UserRef user, const Stored* stored,
-                                                                      std::string credential_id,
+                                                                      CredentialMark mark,
                                                                       UserIssuer issuer) {
   if (issuer.credentials == nullptr || !issuer.credentials->clients_ca) {
     co_return SecretProblem(user_reason::kNoCertificateAuthority,
@@ -145,20 +177,25 @@ env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncCertificate(UserRef us
                                         "check its conditions if it has one.",
                                         user->spec.cluster));
   }
+  const std::string credential_id =
+      kafka::UserRecord{.owner = mark.owner, .generation = mark.generation}.CredentialId();
   auto compute = [user, credential_id, issuer, present = stored->data, now_ms = env_.clock.WallTimeMs()] {
     return CertificateSecret(*user, credential_id, issuer, present, now_ms);
   };
   StatusOr<UserCertificateSecret> secret =
       co_await env::RunBlocking<StatusOr<UserCertificateSecret>>(env_.blocking_pool, std::move(compute));
   if (!secret.ok()) co_return secret.status();
-  const StatusOr<std::string> version = co_await Write(user, stored, std::move(secret->data));
+  const StatusOr<std::string> version = co_await Write(user, stored, mark, std::move(secret->data));
   if (!version.ok()) co_return version.status();
   co_return UserSecretState{.expiry_ms = secret->expiry_ms, .renewal_ms = secret->renewal_ms};
 }
 
 env::Task<StatusOr<std::string>> UserSecretStore::Write(UserRef user, const Stored* stored,
-                                                        UserSecretData data) {
-  const k8s::Json metadata = SecretMetadataPatch(*user, stored->meta);
+                                                        CredentialMark mark, UserSecretData data) {
+  k8s::Json metadata = SecretMetadataPatch(*user, stored->meta);
+  // spec.secretTemplate must not replace the mark.
+  if (metadata.contains("annotations") || CredentialMark::Of(stored->meta, mark.user) != mark)
+    metadata["annotations"][kCredentialAnnotation] = mark.Text();
   if (metadata.empty() && data == stored->data) co_return SecretVersion(stored->meta);
   k8s::Json object = k8s::NewObject(k8s::kSecrets, user->SecretName());
   object["metadata"].update(metadata);
@@ -174,11 +211,6 @@ env::Task<StatusOr<std::string>> UserSecretStore::Write(UserRef user, const Stor
   } else {
     object["type"] = "Opaque";
     object["metadata"]["labels"]["dohle.dev/user-of"] = user->spec.cluster;
-    object["metadata"]["ownerReferences"].push_back({{"apiVersion", k8s::kUsers.ApiVersion()},
-                                                     {"kind", k8s::kUsers.kind},
-                                                     {"name", user->meta.name.name},
-                                                     {"uid", user->meta.uid},
-                                                     {"controller", true}});
     written = co_await api_.Create(k8s::kSecrets, std::move(object));
   }
   if (!written.ok()) co_return written.status();

@@ -103,7 +103,9 @@ void UserTracker::OnSynced(const PrincipalChange& owner, const UserIssuer& issue
     // A renewal time in the past means that the authority expires first, and its replacement changes the inputs.
     entry.due_ms = result->renewal_ms > now_ms ? result->renewal_ms : INT64_MAX;
   } else {
-    entry.due_ms = now_ms + std::min(int64_t{1000} << std::min(entry.failures++, 10), kMaxUserRetryDelayMs);
+    const bool awaited = result.ok() && result->problem->reason == user_reason::kAwaitingRestore;
+    entry.due_ms = now_ms + std::min(int64_t{1000} << std::min(entry.failures++, 10),
+                                     awaited ? kUserPollIntervalMs : kMaxUserRetryDelayMs);
   }
   next_due_ms_ = std::min(next_due_ms_, entry.due_ms);
 }

@@ -13,7 +13,7 @@ class UserTrackerTest : public testing::Test {
  protected:
   void AddUsers(int count) {
     for (int i = 0; i < count; ++i) users_.push_back(TestUser("u" + std::to_string(i), "tls"));
-    plan_ = PlanUsers(users_, {}, now_ms_);
+    plan_ = PlanUsers(users_, {}, {}, now_ms_);
   }
   void SetRevision(std::string revision) {
     issuer_.credentials =

@@ -1,0 +1,143 @@
+#include "operator/reconcile/restore/adoption.h"
+
+#include <algorithm>
+#include <array>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "lib/base/log.h"
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/ownership/ownership.h"
+#include "operator/reconcile/state/claim_state.h"
+#include "operator/resources/cluster_context.h"
+#include "operator/resources/names.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// Routes have no informer. They get their owner reference when they are applied.
+constexpr std::array<const k8s::Resource*, 7> kAdoptedKinds = {&k8s::kPersistentVolumeClaims,
+                                                               &k8s::kPods,
+                                                               &k8s::kServices,
+                                                               &k8s::kConfigMaps,
+                                                               &k8s::kServiceAccounts,
+                                                               &k8s::kPodDisruptionBudgets,
+                                                               &k8s::kNetworkPolicies};
+
+// Returns the labels and the owner reference that the operator gives a new object.
+k8s::Json MetadataOfNewObject(const ClusterResource& cluster, std::string_view component) {
+  const resources::Options any_options;
+  return resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, k8s::kPods, "",
+                                     resources::Ownership::kOwned, component)["metadata"];
+}
+
+// Returns a patch that makes the operator the only manager of the ports of `service`. They would otherwise
+// belong to the backup tool, and server-side apply could neither remove nor renumber them.
+k8s::Json PortOwnershipPatch(const OwnedObject& service) {
+  k8s::Json entry = {{"manager", resources::kManagedBy},
+                     {"operation", "Apply"},
+                     {"apiVersion", "v1"},
+                     {"fieldsType", "FieldsV1"}};
+  k8s::Json& owned = entry["fieldsV1"]["f:spec"]["f:ports"] = k8s::Json::object();
+  if (const k8s::Json* ports = k8s::Find(*service.body, "spec.ports")) {
+    for (const k8s::Json& port : *ports) {
+      const k8s::Json key = {{"port", k8s::FindInt(port, "port", 0)},
+                             {"protocol", k8s::FindString(port, "protocol")}};
+      for (const char* field : {".", "f:name", "f:port", "f:protocol", "f:targetPort"})
+        owned["k:" + k8s::WriteJson(key)][field] = k8s::Json::object();
+    }
+  }
+  return {{"metadata", {{"managedFields", k8s::Json::array({entry})}}}};
+}
+
+env::Task<Status> SendAdoption(k8s::Client* client, const k8s::Resource* resource,
+                               const k8s::ObjectMeta* object, k8s::Json patch) {
+  patch["metadata"]["resourceVersion"] = object->resource_version;
+  const StatusOr<k8s::Json> patched =
+      co_await client->MergePatch(*resource, object->name, std::move(patch), k8s::Subresource::kNone);
+  if (patched.ok()) log::Info("operator", "Adopted the {} {}.", resource->kind, ToString(object->name));
+  // The object has changed, and the next pass examines it again.
+  if (absl::IsAborted(patched.status()) || absl::IsNotFound(patched.status())) co_return OkStatus();
+  co_return patched.status();
+}
+
+env::Task<StatusOr<bool>> AdoptPreparedClaims(k8s::Client* client, const ClusterResource* cluster,
+                                              const LiveObjects* live) {
+  bool found = false;
+  const k8s::ObjectName& name = cluster->meta.name;
+  const Membership membership = ComputeMembership(*cluster, *live, nullptr);
+  for (const resources::Member& member : membership.members) {
+    const std::vector<api::StorageVolume> volumes = resources::VolumesOf(cluster->spec, member.role());
+    for (const api::StorageVolume& volume : volumes) {
+      const OwnedObject* known = FindClaim(*cluster, *live, volume.name, member.id);
+      if (known != nullptr && !known->meta.Annotation(kAdoptedAnnotation).empty()) continue;
+      const k8s::ObjectName key{name.ns, resources::ClaimName(volume.name, name.name, member.id)};
+      const StatusOr<k8s::Json> object = co_await client->Get(k8s::kPersistentVolumeClaims, key);
+      if (absl::IsNotFound(object.status())) continue;
+      if (!object.ok()) co_return object.status();
+      DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta claim, k8s::ReadMeta(*object));
+      const bool own =
+          IsPreparedClaim(k8s::kPersistentVolumeClaims, claim) || BelongsToCluster(claim, cluster->meta);
+      if (!own || claim.deleting()) continue;
+      // The informer has not delivered this claim yet, and a plan without it would overwrite its cluster id.
+      if (resources::ReadQuorum(claim) && NodeOf(claim) >= 0) co_return true;
+      found = true;
+      const Status adopted = co_await AdoptClaim(client, cluster, &claim, member.id);
+      DOHLE_CO_RETURN_IF_ERROR(adopted);
+    }
+  }
+  co_return found;
+}
+
+}  // namespace
+
+bool IsPreparedClaim(const k8s::Resource& resource, const k8s::ObjectMeta& object) {
+  return resource == k8s::kPersistentVolumeClaims &&
+         std::ranges::none_of(object.owners, &k8s::OwnerReference::controller) &&
+         std::ranges::all_of(object.labels,
+                             [](const auto& label) { return label.first.starts_with("velero.io/"); });
+}
+
+k8s::Json AdoptionPatch(const ClusterResource& cluster, const k8s::Resource& resource,
+                        const OwnedObject& object) {
+  const bool collected = resource != k8s::kPersistentVolumeClaims;
+  const bool correct = collected ? object.meta.ControlledBy(cluster.meta.uid)
+                                 : std::ranges::none_of(object.meta.owners, &k8s::OwnerReference::controller);
+  if (correct || object.meta.deleting() || !BelongsToCluster(object.meta, cluster.meta)) return nullptr;
+  k8s::Json patch = resource == k8s::kServices ? PortOwnershipPatch(object) : k8s::Json();
+  k8s::Json& references = patch["metadata"]["ownerReferences"];
+  if (collected) references = MetadataOfNewObject(cluster, "")["ownerReferences"];
+  if (const k8s::Json* present = k8s::Find(*object.body, "metadata.ownerReferences")) {
+    for (const k8s::Json& reference : *present) {
+      if (!k8s::FindBool(reference, "controller", false)) references.push_back(reference);
+    }
+  }
+  return patch;
+}
+
+env::Task<Status> AdoptClaim(k8s::Client* client, const ClusterResource* cluster,
+                             const k8s::ObjectMeta* claim, int32_t id) {
+  k8s::Json patch;
+  patch["metadata"]["labels"] = MetadataOfNewObject(*cluster, resources::ComponentOf(id))["labels"];
+  patch["metadata"]["labels"][resources::IdLabelOf(id)] = std::to_string(id);
+  patch["metadata"]["annotations"][std::string(kAdoptedAnnotation)] = "true";
+  return SendAdoption(client, &k8s::kPersistentVolumeClaims, claim, std::move(patch));
+}
+
+env::Task<StatusOr<bool>> AdoptObjects(k8s::Client* client, const ClusterResource* cluster,
+                                       const LiveObjects* live) {
+  for (const k8s::Resource* resource : kAdoptedKinds) {
+    for (const auto& [name, object] : ObjectsOfKind(*live, *resource)) {
+      k8s::Json patch = AdoptionPatch(*cluster, *resource, *object);
+      if (patch.is_null()) continue;
+      const Status adopted = co_await SendAdoption(client, resource, &object->meta, std::move(patch));
+      DOHLE_CO_RETURN_IF_ERROR(adopted);
+    }
+  }
+  if (ReadClaims(*cluster, *live).quorum) co_return false;
+  co_return co_await AdoptPreparedClaims(client, cluster, live);
+}
+
+}  // namespace dohle::reconcile

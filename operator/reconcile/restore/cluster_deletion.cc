@@ -1,0 +1,83 @@
+#include "operator/reconcile/restore/cluster_deletion.h"
+
+#include <nlohmann/json.hpp>
+#include <string>
+#include <utility>
+
+#include "lib/base/log.h"
+#include "operator/reconcile/ownership/finalizers.h"
+#include "operator/reconcile/ownership/ownership.h"
+#include "operator/reconcile/restore/volume_identity.h"
+#include "operator/resources/names.h"
+#include "operator/resources/secrets.h"
+
+namespace dohle::reconcile {
+namespace {
+
+env::Task<StatusOr<k8s::ObjectMeta>> GetMeta(k8s::Client* client, k8s::Resource resource,
+                                             k8s::ObjectName name) {
+  const StatusOr<k8s::Json> object = co_await client->Get(resource, std::move(name));
+  if (!object.ok()) co_return object.status();
+  co_return k8s::ReadMeta(*object);
+}
+
+env::Task<StatusOr<bool>> KeepsStorage(k8s::Client* client, const ClusterResource* cluster) {
+  if (cluster->spec.storage.deletion_policy != api::DeletionPolicy::kDelete ||
+      cluster->meta.HasFinalizer("orphan"))
+    co_return true;
+  // The garbage collector may already have orphaned the dependents and removed its finalizer.
+  const k8s::ObjectName name{cluster->meta.name.ns, resources::ServiceAccountName(cluster->meta.name.name)};
+  const StatusOr<k8s::ObjectMeta> dependent = co_await GetMeta(client, k8s::kServiceAccounts, name);
+  if (!dependent.ok() && !absl::IsNotFound(dependent.status())) co_return dependent.status();
+  if (dependent.ok() && !dependent->ControlledBy(cluster->meta.uid)) co_return true;
+  co_return co_await IsTornDown(client, k8s::kClusters, name.ns);
+}
+
+env::Task<Status> DeleteIfOwned(k8s::Client* client, const ClusterResource* cluster, k8s::Resource resource,
+                                std::string name) {
+  const k8s::ObjectName key{cluster->meta.name.ns, std::move(name)};
+  const StatusOr<k8s::ObjectMeta> object = co_await GetMeta(client, resource, key);
+  Status result = object.status();
+  if (object.ok() && BelongsToCluster(*object, cluster->meta) && !HoldsForeignData(*object)) {
+    k8s::DeleteOptions options;
+    options.uid = object->uid;
+    result = co_await client->Delete(resource, key, options);
+  }
+  co_return absl::IsNotFound(result) ? OkStatus() : result;
+}
+
+}  // namespace
+
+env::Task<Status> FinalizeCluster(k8s::Client* client, const ClusterResource* cluster,
+                                  const LiveObjects* live) {
+  if (!cluster->meta.HasFinalizer(kStorageFinalizer)) co_return OkStatus();
+  const StatusOr<bool> keep = co_await KeepsStorage(client, cluster);
+  if (!keep.ok()) co_return keep.status();
+  // If the cached Cluster is already gone, its CRD may be back, and the claims may belong to a successor.
+  const k8s::ObjectName& name = cluster->meta.name;
+  const StatusOr<k8s::ObjectMeta> current = co_await GetMeta(client, k8s::kClusters, name);
+  if (!current.ok()) co_return absl::IsNotFound(current.status()) ? OkStatus() : current.status();
+  if (current->uid != cluster->meta.uid || current->generation != cluster->meta.generation)
+    co_return OkStatus();
+  if (!*keep) {
+    std::vector<std::pair<k8s::Resource, std::string>> objects;
+    for (const auto& [key, claim] : ObjectsOfKind(*live, k8s::kPersistentVolumeClaims))
+      objects.emplace_back(k8s::kPersistentVolumeClaims, key.name);
+    objects.emplace_back(k8s::kSecrets, resources::NodeSecretName(name.name));
+    objects.emplace_back(k8s::kSecrets, resources::CaBundleSecretName(name.name));
+    objects.emplace_back(k8s::kSecrets, resources::AuthoritiesSecretName(name.name));
+    for (const auto& object : objects) {
+      const Status deleted = co_await DeleteIfOwned(client, cluster, object.first, object.second);
+      DOHLE_CO_RETURN_IF_ERROR(deleted);
+    }
+  }
+  k8s::Json patch = FinalizerPatch(*current, kStorageFinalizer, false);
+  const StatusOr<k8s::Json> patched =
+      co_await client->MergePatch(k8s::kClusters, name, std::move(patch), k8s::Subresource::kNone);
+  if (!patched.ok() && !absl::IsNotFound(patched.status())) co_return patched.status();
+  log::Info("operator", "Cluster {} is deleted. Its claims and certificates are {}.", ToString(name),
+            *keep ? "kept" : "deleted too");
+  co_return OkStatus();
+}
+
+}  // namespace dohle::reconcile

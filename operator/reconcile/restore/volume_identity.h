@@ -1,0 +1,49 @@
+// Makes the cluster id on the volumes the identity of a Cluster. All functions are pure.
+//
+// The id that the operator gives a new quorum is provisional until that quorum has formed. A node whose
+// volumes have another id exits and reports that id in its termination message
+// (lib/kafka/foreign_directory.h). The empty nodes cannot form a quorum meanwhile, because a new quorum needs
+// all of its initial voters. The operator then records the reported id on the claims and recreates the Pods.
+// The empty nodes join like nodes that have lost their disks.
+//
+// Once the quorum has formed, such a report means that the volume is foreign. The operator never deletes its
+// claim.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+#include <vector>
+
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/plan/planned_step.h"
+
+namespace dohle::reconcile {
+
+inline constexpr std::string_view kReasonForeignVolume = "ForeignVolume";
+// On claims: "true" from the time at which the node refuses its volumes until it starts with them.
+inline constexpr std::string_view kForeignVolumeAnnotation = "dohle.dev/foreign-volume";
+
+inline bool HoldsForeignData(const k8s::ObjectMeta& claim) {
+  return claim.Annotation(kForeignVolumeAnnotation) == "true";
+}
+
+// Replaces a provisional cluster id in `membership` with the id that most volumes have, as soon as the nodes
+// that have not examined their volumes yet can no longer change the result. `now_ms` is the wall-clock time.
+void LearnClusterId(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
+                    Membership* membership);
+
+// Marks the claims of foreign volumes in `desired`. It also blocks the Pods of the initial voters while
+// another node has adopted claims that may hold data, because the initial voters could form a new quorum
+// without that node.
+void ProtectExistingData(const ClusterResource& cluster, const Membership& membership,
+                         const LiveObjects& live, int64_t now_ms, std::vector<DesiredObject>* desired);
+
+// Returns a blocked step for each node with a foreign volume, and steps that delete the Pods with a
+// provisional id.
+PlannedSteps PlanVolumeIdentity(const ClusterResource& cluster, const Membership& membership,
+                                const LiveObjects& live);
+
+// Blocks every step that would delete the claim of a foreign volume.
+void KeepForeignVolumes(const LiveObjects& live, PlannedSteps* steps);
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,101 @@
+"""Tests that data and credentials outlive the objects that describe them."""
+
+import contextlib
+import shutil
+
+import pytest
+
+from harness.scenario import contains, equal, eventually
+from harness.users import user
+from local.test_users import LocalSite
+from local.world import LONG, World, condition, topic
+
+RECORDS = range(100)
+
+
+@pytest.fixture
+def world(tmp_path):
+    with contextlib.closing(World(tmp_path)) as created:
+        yield created
+
+
+def _volume(world, broker):
+    return world.state / f"volumes/default/data-main-{broker}"
+
+
+def _lose_all_objects(world):
+    """Fills a cluster, leaves nothing but its volumes, and returns its id."""
+    world.up(topic("ledger", partitions=3, replicas=3), brokers=3)
+    world.produce("ledger", RECORDS)
+    cluster_id = world.ready("Cluster", "main", LONG)["status"]["clusterId"]
+    world.stop()
+    shutil.rmtree(world.state / "objects")
+    return cluster_id
+
+
+@pytest.mark.parametrize("empty", [(), (0,)], ids=["all", "mixed"])
+def test_cluster_over_retained_volumes(world, empty):
+    cluster_id = _lose_all_objects(world)
+    for broker in empty:
+        shutil.rmtree(_volume(world, broker))
+    world.start()
+    equal(cluster_id, world.ready("Cluster", "main", LONG)["status"]["clusterId"], "the cluster id")
+    world.write("cluster.yaml", world.cluster(brokers=4))
+    world.await_brokers([0, 1, 2, 3])
+    world.await_records("ledger", RECORDS)
+
+
+def test_empty_majority_founds_no_second_cluster(world):
+    cluster_id = _lose_all_objects(world)
+    for broker in (0, 1):
+        shutil.rmtree(_volume(world, broker))
+    world.start()
+    files = [_volume(world, broker) / "log/meta.properties" for broker in range(3)]
+
+    def adopted():
+        with contextlib.suppress(FileNotFoundError):
+            return all(cluster_id in path.read_text() for path in files)
+    eventually(adopted, "all volumes have the id of the surviving one", LONG)
+    equal(3, len(list(_volume(world, 2).glob("log/ledger-?"))), "the partitions of the survivor")
+    equal("False", condition(world.get("Cluster", "main"))["status"], "the condition Ready without a quorum")
+
+
+def test_swapped_volumes_are_reported_and_kept(world):
+    def swap():
+        for source, target in ((1, "spare"), (2, 1), ("spare", 2)):
+            _volume(world, source).rename(_volume(world, target))
+
+    def advice(cluster):
+        degraded = condition(cluster, "Degraded")
+        return degraded.get("reason") == "ForeignVolume" and "to the claim of node 2" in degraded["message"]
+    _lose_all_objects(world)
+    swap()
+    world.start().until("Cluster", "main", advice, "the status names the right claim", LONG)
+    world.stop()
+    swap()
+    world.start_again()
+    world.ready("Cluster", "main", LONG)
+    world.await_records("ledger", RECORDS)
+
+
+def test_recreated_cluster_keeps_credentials_of_remaining_users(world):
+    site, names = LocalSite(world, None, [world.port], None), ("stays", "goes", "replaced")
+    spec = {"brokers": 3, "listeners": [{"name": "tls", "port": world.port, "type": "internal", "tls": {},
+                                         "authentication": {"type": "tls"}}]}
+    site.apply(*(user(name, "tls") for name in names))
+    world.up(topic("public"), **spec)
+    logins = {name: site.ready(name) and site.login("tls", name) for name in names}
+    world.delete("cluster.yaml")
+    eventually(lambda: not world.objects("Pod"), "the Pods are gone", LONG)
+    for name in ("goes", "replaced"):
+        site.delete(name)
+        world.gone("Secret", name)
+    site.apply(user("replaced", "tls"))
+    world.write("cluster.yaml", world.cluster(deletion="Delete", **spec))
+    site.ready("replaced")
+    site.await_result("ok", logins["stays"], "produce", "public")
+    for name in ("goes", "replaced"):
+        site.await_result("refused", logins[name], "produce", "public")
+    contains(world.event("main", "UsersSuspended"), "goes", "the event")
+    world.delete("cluster.yaml")
+    world.gone("Secret", "main-authorities")
