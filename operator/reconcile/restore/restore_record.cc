@@ -37,7 +37,8 @@ k8s::Json RestoreRecordPatch(const ClusterResource& cluster, const LiveObjects& 
     patch = FinalizerPatch(cluster.meta, kStorageFinalizer, deletes);
   std::vector<std::string> claims;
   for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
-    if (!claim->meta.deleting() && resources::ReadRemoval(claim->meta) != resources::Removal::kDone)
+    if (NodeOf(claim->meta) >= 0 && !claim->meta.deleting() &&
+        resources::ReadRemoval(claim->meta) != resources::Removal::kDone)
       claims.push_back(name.name);
   }
   if (claims.empty()) return patch;
