@@ -2801,6 +2801,7 @@ rules:
   - get
   - list
   - watch
+  - patch
 - apiGroups:
   - dohle.dev
   resources:
@@ -2812,6 +2813,13 @@ rules:
   - get
   - update
   - patch
+- apiGroups:
+  - dohle.dev
+  resources:
+  - clusters
+  - users
+  verbs:
+  - create
 - apiGroups:
   - dohle.dev
   resources:
@@ -3108,6 +3116,9 @@ spec:
       - args:
         - --broker-image=localhost/dohle-broker:0.1.0
         - --metrics-port=9404
+        - --lease-duration=15s
+        - --lease-renew-deadline=10s
+        - --lease-retry-period=2s
         - --own-pod-label=app.kubernetes.io/name=dohle-operator
         command:
         - /dohle-operator
@@ -3169,3 +3180,38 @@ metadata:
     app.kubernetes.io/version: 0.1.0
   name: dohle-operator
   namespace: dohle-system
+---
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: FlowSchema
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: dohle
+    app.kubernetes.io/managed-by: kustomize
+    app.kubernetes.io/name: dohle-operator
+    app.kubernetes.io/part-of: dohle
+    app.kubernetes.io/version: 0.1.0
+  name: dohle-system-dohle-operator-leader
+spec:
+  distinguisherMethod:
+    type: ByUser
+  matchingPrecedence: 200
+  priorityLevelConfiguration:
+    name: leader-election
+  rules:
+  - resourceRules:
+    - apiGroups:
+      - coordination.k8s.io
+      namespaces:
+      - dohle-system
+      resources:
+      - leases
+      verbs:
+      - get
+      - create
+      - update
+    subjects:
+    - kind: ServiceAccount
+      serviceAccount:
+        name: dohle-operator
+        namespace: dohle-system

@@ -34,7 +34,7 @@ metadata:
     app.kubernetes.io/version: "0.1.0"
 rules:
   - apiGroups: [dohle.dev]
-    resources: [topics]
+    resources: [clusters, topics]
     verbs: [list, patch]
 ---
 # Source: dohle/templates/uninstall.yaml

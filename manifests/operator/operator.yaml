@@ -33,10 +33,13 @@ rules:
     verbs: [get, list, watch, update, patch]
   - apiGroups: [dohle.dev]
     resources: [users]
-    verbs: [get, list, watch]
+    verbs: [get, list, watch, patch]
   - apiGroups: [dohle.dev]
     resources: [clusters/status, topics/status, users/status, clusters/scale]
     verbs: [get, update, patch]
+  - apiGroups: [dohle.dev]
+    resources: [clusters, users]
+    verbs: [create]
   - apiGroups: [dohle.dev]
     resources: [clusters/finalizers, topics/finalizers]
     verbs: [update]
@@ -272,6 +275,9 @@ spec:
           args:
             - --broker-image=localhost/dohle-broker:0.1.0
             - --metrics-port=9404
+            - --lease-duration=15s
+            - --lease-renew-deadline=10s
+            - --lease-retry-period=2s
             - --own-pod-label=app.kubernetes.io/name=dohle-operator
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
@@ -306,6 +312,34 @@ spec:
                   matchLabels:
                     app.kubernetes.io/name: dohle-operator
                     app.kubernetes.io/instance: dohle
+---
+# Source: dohle/templates/leader-election.yaml
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: FlowSchema
+metadata:
+  name: dohle-system-dohle-operator-leader
+  labels:
+    app.kubernetes.io/name: dohle-operator
+    app.kubernetes.io/instance: dohle
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/part-of: dohle
+    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/managed-by: Helm
+spec:
+  priorityLevelConfiguration: {name: leader-election}
+  matchingPrecedence: 200
+  distinguisherMethod: {type: ByUser}
+  rules:
+    - subjects:
+        - kind: ServiceAccount
+          serviceAccount:
+            name: dohle-operator
+            namespace: dohle-system
+      resourceRules:
+        - apiGroups: [coordination.k8s.io]
+          resources: [leases]
+          verbs: [get, create, update]
+          namespaces: ["dohle-system"]
 ---
 # Source: dohle/templates/lease.yaml
 apiVersion: coordination.k8s.io/v1

@@ -48,8 +48,8 @@ class StepExecutor {
   env::Task<Status> ExecuteStep(const ClusterResource& cluster, const KafkaAddress& bootstrap,
                                 const PlannedStep& step);
   env::Task<Status> Apply(const ClusterResource& cluster, const ApplyObject& apply);
-  // Returns OK if the object `key` may be applied, and kFailedPrecondition if a foreign object has its name.
-  // Returns kAlreadyExists for a Pod of this Cluster, which must not be applied again.
+  // Returns OK if the object may be applied, and kFailedPrecondition if a foreign object has its name.
+  // Returns kAlreadyExists for a Pod or a claim of this Cluster, which must not be applied again.
   env::Task<Status> CheckNameIsFree(const ClusterResource& cluster, const ApplyObject& apply);
   // Validates the replacement Pod of a restart and obtains its permit.
   env::Task<Status> PrepareRestart(const ClusterResource& cluster, const KafkaAddress& bootstrap,

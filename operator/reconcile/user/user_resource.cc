@@ -21,14 +21,14 @@ bool IsReservedForClusters(std::string_view secret) {
 
 }  // namespace
 
-CredentialMark CredentialMark::Of(const k8s::ObjectMeta& object, std::string_view user) {
+CredentialMark CredentialMark::Of(const k8s::ObjectMeta& object, std::string_view name) {
   constexpr size_t kMaxOwnerBytes = 64;
   const std::string text(object.Annotation(kCredentialAnnotation));
   const std::vector<std::string> parts = absl::StrSplit(text, '/');
   int64_t generation = 0;
   // The owner can become part of a record and of a certificate.
   const bool valid =
-      parts.size() == 4 && parts[0] == user && !parts[2].empty() && parts[2].size() <= kMaxOwnerBytes &&
+      parts.size() == 4 && parts[0] == name && !parts[2].empty() && parts[2].size() <= kMaxOwnerBytes &&
       parts[2].find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-") == std::string::npos &&
       absl::SimpleAtoi(parts[3], &generation) && generation >= 0;
   return valid ? CredentialMark{parts[0], parts[1], parts[2], generation} : CredentialMark();

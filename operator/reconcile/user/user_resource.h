@@ -24,8 +24,8 @@ struct CredentialMark {
   int64_t generation = 0;
 
   // Returns the mark of `object`, or an empty mark if it is missing, malformed or for another User than
-  // `user`.
-  static CredentialMark Of(const k8s::ObjectMeta& object, std::string_view user);
+  // `name`.
+  static CredentialMark Of(const k8s::ObjectMeta& object, std::string_view name);
   std::string Text() const;
   bool operator==(const CredentialMark&) const = default;
 };
