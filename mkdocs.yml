@@ -65,6 +65,7 @@ nav:
           - how-to/upgrade.md
           - how-to/recover.md
           - how-to/recover-quorum.md
+          - how-to/restore.md
           - how-to/uninstall.md
       - Work without Kubernetes:
           - how-to/local-mode.md
