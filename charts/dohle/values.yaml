@@ -40,7 +40,11 @@ rbac:
   # Adds a ClusterRole that lets the operator get Nodes and PersistentVolumes. The operator needs it to find the
   # racks of brokers (spec.rack) and to recover from lost Nodes (spec.healing). The value is true, false or auto.
   # With auto, the chart adds the ClusterRole unless watch.namespaced is true.
+  # The ClusterRole also lets the operator list StorageClasses, so that it can report a missing class at once.
   readNodes: auto
+  # Extends that ClusterRole to listing and patching PersistentVolumes. The operator can then save the volume of a
+  # claim that was deleted under a running Pod.
+  retainVolumes: true
   # Lets the built-in roles view, edit and admin work with Clusters and Topics. The value is true, false or auto.
   # With auto, the chart adds these ClusterRoles unless watch.namespaced is true.
   aggregatedRoles: auto

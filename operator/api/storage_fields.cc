@@ -10,8 +10,8 @@ namespace {
 
 std::span<const CelRule> VolumesRules() {
   static const CelRule kRules[] = {
-      {"oldSelf.all(o, self.exists(v, v.name == o.name))",
-       "A volume cannot be removed or renamed, because it holds data. Add it to the list again."}};
+      {"oldSelf.all(o, self.exists(v, v.name == o.name)) || self.all(v, oldSelf.exists(o, v.name == o.name))",
+       "A volume cannot be renamed, because it holds data. Add it to the list again."}};
   return kRules;
 }
 
@@ -71,7 +71,8 @@ void DescribeVolume(FieldVisitor& v, StorageVolume& volume) {
 void DescribeStorage(FieldVisitor& v, Storage& storage) {
   v.ListOf({.name = "volumes",
             .doc = "The volumes of each broker. Each volume holds one of Kafka's log directories "
-                   "(`log.dirs`). You can add volumes, but you cannot remove or rename them. If omitted, the "
+                   "(`log.dirs`). You can add volumes, but you cannot rename them. A volume that you remove "
+                   "from the list stays in use, unless none of its claims was ever bound. If omitted, the "
                    "brokers keep their volumes.",
             .kept_if_omitted = true,
             .min_items = 1,

@@ -1,10 +1,13 @@
 #include "operator/local/claim_directories.h"
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
+#include <vector>
 
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/storage_class.h"
 #include "operator/local/object_fields.h"
 #include "operator/local/pod_plan.h"
 #include "operator/local/pod_runner.h"
@@ -37,6 +40,13 @@ Json BoundStatus(const ObjectName& name, const Json& claim) {
   bound["metadata"]["uid"] = UidOf(claim);
   bound["status"] = {{"phase", "Bound"}, {"capacity", {{"storage", size}}}};
   return bound;
+}
+
+// Any class is accepted until the manifests define a StorageClass.
+bool LacksClass(const Json& claim, const std::vector<Json>& classes) {
+  const std::string name = k8s::FindString(claim, "spec.storageClassName");
+  if (name.empty() || classes.empty() || k8s::FindString(claim, "status.phase") == "Bound") return false;
+  return std::ranges::none_of(classes, [&](const Json& one) { return NameOf(one).name == name; });
 }
 
 }  // namespace
@@ -88,6 +98,12 @@ env::Task<void> ClaimDirectories::Bind(ObjectName name, std::shared_ptr<const Js
                      k8s::FindString(*object, "status.capacity.storage") ==
                          k8s::FindString(*object, "spec.resources.requests.storage");
   if (bound && IsProtected(*object)) co_return;
+  const k8s::ListOptions all;
+  const StatusOr<k8s::ListPage> classes = co_await client_.List(k8s::kStorageClasses, all);
+  if (classes.ok() && LacksClass(*object, classes->items)) {
+    co_await AwaitClass(name, object);
+    co_return;
+  }
   const Status status = co_await TryBind(name, object);
   // If the claim has changed or was deleted, the watch reports that next.
   if (status.ok() || status.code() == StatusCode::kAborted || status.code() == StatusCode::kNotFound)
@@ -97,6 +113,20 @@ env::Task<void> ClaimDirectories::Bind(ObjectName name, std::shared_ptr<const Js
   if (stopped) co_return;
   const auto now = follower_.objects().find(name);
   if (now != follower_.objects().end()) OnClaim(name, now->second);
+}
+
+env::Task<void> ClaimDirectories::AwaitClass(ObjectName name, std::shared_ptr<const Json> object) {
+  if (k8s::FindString(*object, "status.phase") != "Pending") {
+    Json pending = BoundStatus(name, *object);
+    pending["status"] = {{"phase", "Pending"}};
+    const k8s::ApplyOptions options{kKubeletManager, true, k8s::Subresource::kStatus};
+    const StatusOr<Json> updated = co_await client_.Apply(k8s::kPersistentVolumeClaims, pending, options);
+    if (updated.ok()) co_return;  // The watch reports the claim again.
+  }
+  const bool stopped = co_await stop_.SleepFor(kClaimRetryDelay);
+  if (stopped) co_return;
+  const auto now = follower_.objects().find(name);
+  if (now != follower_.objects().end() && now->second == object) OnClaim(name, object);
 }
 
 env::Task<bool> ClaimDirectories::WaitUntilFree(ObjectName name) {

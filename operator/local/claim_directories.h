@@ -37,6 +37,8 @@ class ClaimDirectories {
   void OnClaim(const k8s::ObjectName& name, const std::shared_ptr<const k8s::Json>& object);
   env::Task<void> Bind(k8s::ObjectName name, std::shared_ptr<const k8s::Json> object);
   env::Task<Status> TryBind(k8s::ObjectName name, std::shared_ptr<const k8s::Json> object);
+  // Marks a claim whose StorageClass does not exist as Pending, and checks it again later.
+  env::Task<void> AwaitClass(k8s::ObjectName name, std::shared_ptr<const k8s::Json> object);
   env::Task<void> Release(k8s::ObjectName name, std::string uid);
   // Removes the directory of a claim that has disappeared. That is necessary for claims of older operators,
   // which have no finalizer.

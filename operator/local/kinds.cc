@@ -7,6 +7,7 @@
 
 #include "operator/api/regular_expression.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/storage_class.h"
 
 namespace dohle::local {
 namespace {
@@ -26,6 +27,7 @@ constexpr auto kKinds = std::to_array<Kind>({
     {.resource = k8s::kPods, .has_status = true, .graceful_deletion = true},
     {.resource = k8s::kPersistentVolumeClaims, .has_status = true},
     {.resource = k8s::kPersistentVolumes, .has_status = true},
+    {.resource = k8s::kStorageClasses},
     {.resource = k8s::kServices, .has_status = true},
     {.resource = k8s::kConfigMaps},
     {.resource = k8s::kSecrets},

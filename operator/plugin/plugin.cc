@@ -12,6 +12,9 @@
 #include "operator/k8s/object.h"
 #include "operator/plugin/plugin_text.h"
 #include "operator/resources/names.h"
+#include "operator/resources/node_requests.h"
+#include "operator/resources/objects.h"
+#include "operator/resources/pod_settings.h"
 #include "operator/resources/quorum.h"
 
 namespace dohle::plugin {
@@ -129,6 +132,11 @@ env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::
     if (!listed.ok()) co_return listed.status();
     std::move(listed->begin(), listed->end(), std::back_inserter(objects));
   }
+  for (Json& object : objects) {
+    // This ConfigMap holds a spec as one text, in which secrets would not be redacted.
+    if (k8s::FindString(object, "metadata.name") == resources::RevisionRecordName(name.name))
+      object.erase("data");
+  }
   k8s::ListOptions everything;
   everything.ns = name.ns;
   for (const k8s::Resource* resource : kReportedByReference) {
@@ -149,12 +157,50 @@ env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::
   co_return ReportText(std::move(objects));
 }
 
+// Carries out the commands restart and replace-volumes.
+env::Task<StatusOr<std::string>> RequestForNode(k8s::Client* client, PluginCommand command,
+                                                k8s::ObjectName name) {
+  const bool restart = command.action == Action::kRestart;
+  const std::vector<int32_t> ids = resources::ParseIds(command.brokers.front());
+  const int32_t id = ids.empty() ? INT32_MAX : ids.front();
+  const k8s::Resource resource = restart ? k8s::kPods : k8s::kPersistentVolumeClaims;
+  k8s::ListOptions options;
+  options.ns = name.ns;
+  options.selector.labels =
+      fmt::format("{}={},{}={}", resources::kClusterLabel, name.name, resources::IdLabelOf(id), id);
+  const StatusOr<std::vector<Json>> objects = co_await ListAll(client, resource, options);
+  if (!objects.ok()) co_return objects.status();
+  std::set<std::string> uids;
+  for (const Json& object : *objects) {
+    const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(object);
+    if (meta.ok() && resources::ReadRemoval(*meta) != resources::Removal::kDone) uids.insert(meta->uid);
+  }
+  if (uids.empty()) {
+    co_return MakeStatus(StatusCode::kNotFound,
+                         "the Cluster {0} has no {1} for the id {2}. Run `kubectl dohle status {0}` to list "
+                         "its brokers and controllers",
+                         name.name, resource.kind, command.brokers.front());
+  }
+  const Json patch = Annotate(
+      restart ? resources::RestartAnnotation(id) : resources::ReplaceVolumesAnnotation(id), Joined(uids));
+  const StatusOr<Json> changed =
+      co_await client->MergePatch(k8s::kClusters, name, patch, k8s::Subresource::kNone);
+  if (!changed.ok()) co_return changed.status();
+  co_return fmt::format(
+      "{}: {} {} will {} as soon as that is safe. Run `kubectl dohle plan {}` to see what the operator is "
+      "waiting for.\n",
+      ToString(name), resources::ComponentOf(id), id, restart ? "be restarted" : "get new volumes",
+      name.name);
+}
+
 env::Task<StatusOr<std::string>> RunOnce(k8s::Client* client, PluginCommand command, std::string ns,
                                          int64_t now_ms) {
   const k8s::ObjectName name{ns, command.cluster};
   StatusOr<Json> cluster = co_await GetCluster(client, name);
   if (!cluster.ok()) co_return cluster.status();
   if (command.action == Action::kStatus) co_return StatusText(*cluster, now_ms);
+  if (command.action == Action::kRestart || command.action == Action::kReplaceVolumes)
+    co_return co_await RequestForNode(client, command, name);
   if (command.action == Action::kPlan) co_return PlanText(*cluster);
   if (command.action == Action::kReport) co_return co_await Report(client, *std::move(cluster), name);
   const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*cluster);

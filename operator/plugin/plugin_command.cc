@@ -17,6 +17,8 @@ constexpr cli::Command<Action> kCommands[] = {
     {"plan", Action::kPlan, 1, 1, "CLUSTER"},
     {"approve", Action::kApprove, 2, 2, "CLUSTER PLAN-ID"},
     {"roll", Action::kRoll, 1, 1, "CLUSTER"},
+    {"restart", Action::kRestart, 2, 2, "CLUSTER BROKER"},
+    {"replace-volumes", Action::kReplaceVolumes, 2, 2, "CLUSTER BROKER"},
     {"open-window", Action::kOpenWindow, 1, 2, "CLUSTER [TIME]"},
     {"fence", Action::kFence, 2, SIZE_MAX, "CLUSTER BROKER... (or all)"},
     {"unfence", Action::kUnfence, 2, SIZE_MAX, "CLUSTER BROKER... (or all)"},
@@ -39,7 +41,8 @@ bool LooksLikeFileName(std::string_view text) {
 }
 
 StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::string> words) {
-  if (action != Action::kLogs && words.size() == 1 && words[0] == "all") return std::vector<std::string>{"*"};
+  const bool accepts_all = action == Action::kFence || action == Action::kUnfence;
+  if (accepts_all && words.size() == 1 && words[0] == "all") return std::vector<std::string>{"*"};
   for (const std::string& word : words) {
     if (IsBrokerId(word)) continue;
     return MakeStatus(StatusCode::kInvalidArgument, "expected a broker id such as 0 or 1, not \"{}\"", word);
@@ -116,6 +119,9 @@ std::string_view PluginHelpText() {
   kubectl dohle plan CLUSTER                 Shows the operator's next steps and what blocks them.
   kubectl dohle approve CLUSTER PLAN-ID      Approves a plan that is waiting for approval.
   kubectl dohle roll CLUSTER                 Starts a rolling restart of all brokers.
+  kubectl dohle restart CLUSTER BROKER       Restarts one broker or controller as soon as that is safe.
+  kubectl dohle replace-volumes CLUSTER BROKER
+                                             Gives one broker or controller empty volumes if no data is lost.
   kubectl dohle open-window CLUSTER [TIME]   Opens the maintenance windows once, for 1h or a time such as 30m.
   kubectl dohle fence CLUSTER BROKER...      Stops brokers and keeps them stopped. "all" means every broker.
   kubectl dohle unfence CLUSTER BROKER...    Starts fenced brokers again.

@@ -17,6 +17,8 @@ struct PluginCommand {
     kPlan,
     kApprove,
     kRoll,
+    kRestart,
+    kReplaceVolumes,
     kOpenWindow,
     kFence,
     kUnfence,
@@ -30,8 +32,7 @@ struct PluginCommand {
   };
   Action action = Action::kHelp;
   std::string cluster;  // For import, it names a Kafka resource, and empty means all of them.
-  // The broker ids are used only by fence, unfence and logs. For fence and unfence, a single "*" means all
-  // brokers. For logs, there is at most one id.
+  // For fence and unfence, a single "*" means all brokers. For other commands, there is at most one id.
   std::vector<std::string> brokers;
   std::string plan_id;  // Used only by approve.
   bool follow = false;  // Used only by logs.

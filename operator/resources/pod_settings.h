@@ -66,4 +66,7 @@ RecordedSecurity ReadRecordedSecurity(std::string_view recorded);
 // the Pod was created without a template.
 std::string RecordedPodTemplate(std::string_view recorded);
 
+// Returns the name of the ConfigMap that records the last spec with which all Pods were ready.
+inline std::string RevisionRecordName(const std::string& cluster) { return cluster + "-revision"; }
+
 }  // namespace dohle::resources

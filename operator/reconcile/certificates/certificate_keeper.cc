@@ -69,6 +69,7 @@ env::Task<CertificateReport> CertificateKeeper::Reconcile(std::shared_ptr<const 
   std::vector<PodState> pods;
   ready_pods_.clear();
   for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
+    if (NodeOf(pod->meta) < 0) continue;
     if (pods.emplace_back(ReadPodState(*pod)).ready) ready_pods_.insert(pod->meta.uid);
   }
   // One lost request must not change the phase of an idle Cluster. No Secret is written until a read succeeds.
@@ -96,7 +97,7 @@ void CertificateKeeper::Review(const ClusterResource& cluster, const Membership&
                                      "a new address must first be added to the certificate of the listeners");
   }
   for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
-    if (ReadPodState(*pod).ready && !ready_pods_.contains(pod->meta.uid))
+    if (NodeOf(pod->meta) >= 0 && ReadPodState(*pod).ready && !ready_pods_.contains(pod->meta.uid))
       report->loading_pods.push_back(name.name);
   }
 }

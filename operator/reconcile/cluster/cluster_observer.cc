@@ -11,6 +11,7 @@
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/status/cluster_summary.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
+#include "operator/reconcile/volumes/unbound_claims.h"
 #include "operator/resources/security_config.h"
 
 namespace dohle::reconcile {
@@ -62,11 +63,13 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   const LiveObjects for_nodes = dependencies_.live(name);
   observed.nodes =
       co_await FindNodeStates(&dependencies_.client, for_nodes, dependencies_.clock.WallTimeMs());
+  observed.storage = co_await ObserveStorageIfNeeded(&observation);
 
   // Read the objects after all requests, so that the plan is based on the latest state.
   observed.live = dependencies_.live(name);
   DropStaleObservers(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.topology.quorum);
-  observation.membership = ComputeMembership(*cluster, observed.live, observation.observed_topology());
+  observation.membership =
+      ComputeMembership(*cluster, observed.live, observation.observed_topology(), &observed.storage);
   observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live), support);
   observation.pods = NodePods(*cluster, observation.membership, observed.live);
   observation.listeners =
@@ -103,6 +106,17 @@ env::Task<SwitchSupport> ClusterObserver::SupportsSwitch(std::shared_ptr<const C
       co_await dependencies_.kafka.HasProperty(observation->bootstrap, ready->id, key);
   if (supported.ok()) known = *supported ? SwitchSupport::kSupported : SwitchSupport::kUnsupported;
   co_return *known;
+}
+
+env::Task<StorageState> ClusterObserver::ObserveStorageIfNeeded(const ClusterObservation* observation) {
+  const ClusterResource& cluster = *observation->cluster;
+  const LiveObjects live = dependencies_.live(cluster.meta.name);
+  const Membership membership = ComputeMembership(cluster, live, observation->observed_topology());
+  bool& may_retain = histories_[cluster.meta.name].may_retain_volumes;
+  if (!may_retain && !HasUnsettledClaim(cluster, membership.members, live)) co_return StorageState();
+  StorageState storage = co_await ObserveStorage(&dependencies_.client, &cluster, &live);
+  may_retain = !storage.observed || !storage.retained.empty();
+  co_return storage;
 }
 
 bool ClusterObserver::MayHaveRoutes(const ClusterResource& cluster) {

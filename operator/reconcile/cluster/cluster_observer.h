@@ -29,6 +29,7 @@ struct ClusterSnapshot {
   ClusterObservation observation;  // The fields that the planner and the status reporter set are still empty.
   LiveObjects live;                // The objects that `observation` is based on.
   NodeStates nodes;                // The state of the Kubernetes Nodes, which healing needs.
+  StorageState storage;            // It is only observed while a claim or a retained volume needs attention.
   std::optional<ObservedRoutes> routes;  // Set if the Cluster may have routes. `live` then contains them too.
 };
 
@@ -62,6 +63,7 @@ class ClusterObserver {
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
     // True if the previous pass set the condition RoutesReady, which the cached status may not show yet.
     bool had_routes = false;
+    bool may_retain_volumes = true;  // False once no retained PersistentVolume is known to be left.
     // The last answer to SupportsSwitch(). It is unset until this process has observed the Cluster.
     std::optional<SwitchSupport> switch_support;
   };
@@ -73,6 +75,9 @@ class ClusterObserver {
   // Asks the brokers whether they can switch to internal TLS, if that switch is about to begin.
   env::Task<SwitchSupport> SupportsSwitch(std::shared_ptr<const ClusterResource> cluster,
                                           const ClusterObservation* observation);
+
+  // Calls ObserveStorage() if the planners need its result.
+  env::Task<StorageState> ObserveStorageIfNeeded(const ClusterObservation* observation);
 
   // Returns true if the Cluster needs routes or may still have some.
   bool MayHaveRoutes(const ClusterResource& cluster);

@@ -7,6 +7,7 @@
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
 #include "operator/reconcile/certificates/certificate_steps.h"
+#include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/config/live_config_plan.h"
 #include "operator/reconcile/config/replication_defaults.h"
 #include "operator/reconcile/healing/heal_steps.h"
@@ -22,9 +23,14 @@
 #include "operator/reconcile/membership/volume_replacement_steps.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/plan/step_order.h"
+#include "operator/reconcile/rolling/proven_revision.h"
+#include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
+#include "operator/reconcile/volumes/deleted_claims.h"
+#include "operator/reconcile/volumes/unbound_claims.h"
 #include "operator/reconcile/volumes/volume_steps.h"
+#include "operator/reconcile/volumes/volume_trial.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -36,11 +42,49 @@ struct DesiredState {
   std::vector<DesiredObject> objects;
   std::vector<ObjectKey> creation_order;
   PlannedSteps settings;
+  PlannedSteps storage;  // The result of PlanStorage().
 };
+
+StorageInput StorageInputOf(const ClusterSnapshot& observed, int64_t now_ms) {
+  const ClusterObservation& observation = observed.observation;
+  return {*observation.cluster, observation.membership.members,  observed.live,
+          observed.storage,     observation.observed_topology(), now_ms};
+}
+
+// Plans for deleted claims, unbound claims and trial claims, and adjusts `desired` to them.
+PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
+                         std::vector<DesiredObject>* desired) {
+  const StorageInput input = StorageInputOf(observed, now_ms);
+  std::vector<int32_t> checking;
+  for (const Role role : {Role::kBroker, Role::kController}) {
+    if (const auto node = observed.observation.membership.replacement(role).checking)
+      checking.push_back(*node);
+  }
+  PlannedSteps steps = PlanDeletedClaims(input, desired);
+  steps = Concatenate(std::move(steps), PlanUnboundClaims(input, desired));
+  steps = Concatenate(std::move(steps), ReportKeptVolumes(input.cluster));
+  return Concatenate(std::move(steps), PlanVolumeTrials(input, checking, desired));
+}
+
+// Applies the rules that hold for the steps of all concerns: no Pod takes a volume with it, and the revision
+// of the Pods is recorded before any of them restarts.
+void ProtectNodes(const DesiredState& desired, const ProvenRevision& revision, const Expectations& expected,
+                  ClusterSnapshot* observed) {
+  ClusterObservation& observation = observed->observation;
+  KeepPods(*observation.cluster, UnprotectedNodes(StorageInputOf(*observed, 0)), &observation.steps);
+  revision.Record(observation.observed_topology() != nullptr,
+                  expected.Pending(k8s::kConfigMaps, revision.key().name), &observation.steps);
+  // These causes are certain, so they are reported at once and ahead of their symptoms.
+  for (const PlannedStep& step : desired.storage) {
+    if (step.degraded_reason == kReasonClaimDeleted || step.degraded_reason == kReasonClassNotFound)
+      observation.node_problems.push_back(
+          {std::string(step.degraded_reason), AsSentence(step.description.blocked_by)});
+  }
+}
 
 // `throttle` is the desired replication throttle in bytes per second, or 0 for none.
 DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStates& volumes, int64_t throttle,
-                               const resources::Options& options) {
+                               const resources::Options& options, int64_t now_ms, ProvenRevision* revision) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
   DesiredState desired{DesiredObjects(cluster, observation.membership, observed.live, options)};
@@ -55,6 +99,8 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
   if (observation.observe_status.ok()) HoldEvictions(cluster, observation.topology, &desired.objects);
   desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,
                                      ThrottleConfigs(throttle), &desired.objects);
+  desired.storage = PlanStorage(observed, now_ms, &desired.objects);
+  revision->RestorePods(&desired.objects);
   for (const DesiredObject& object : desired.objects) desired.creation_order.push_back(KeyOf(object));
   return desired;
 }
@@ -76,6 +122,12 @@ NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeS
   NeededRestarts needed{objects.restarts};
   std::ranges::copy(PlanRemounts(cluster, volumes, observed.live, objects),
                     std::back_inserter(needed.pending));
+  // A serving node with a deleted claim gets its new Pod after the replacement of its volumes.
+  const DeletedClaims deleted = FindDeletedClaims(cluster, observed.live);
+  std::erase_if(needed.pending, [&](const PendingRestart& restart) {
+    const int32_t id = restart.action.node.value();
+    return deleted.contains(id) && ReadPodState(*FindPod(cluster, observed.live, id)).ready;
+  });
   // A volume that grows only when it is remounted could be full before the window opens.
   const std::vector<PendingRestart> urgent = PlanRemounts(cluster, volumes, observed.live, {});
   needed.deferred = DeferRestarts(WindowBlocker(cluster, WindowsOf(observation).restarts), observation.pods,
@@ -123,7 +175,9 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
 
   // Compare the desired objects with the existing ones.
   const VolumeStates volumes = FindVolumes(cluster, membership.members, live, topology, now_ms);
-  const DesiredState desired = BuildDesiredState(*observed, volumes, moves.throttle, options);
+  ProvenRevision revision(cluster, membership, live, options);
+  const DesiredState desired =
+      BuildDesiredState(*observed, volumes, moves.throttle, options, now_ms, &revision);
   const ObjectSteps objects = PlanObjects(cluster, desired.objects, live, RemovalReasons(membership));
 
   // Grow, replace and delete volumes.
@@ -137,7 +191,8 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
       {cluster, live, observation.brokers(), topology, static_cast<int32_t>(membership.brokers().size()),
        !RequestedCopies(cluster).empty(), now_ms},
       std::move(needed.pending));
-  const RestartSteps roll = PlanRollingRestart(observation, defaults.due_restarts, scaling);
+  const RestartSteps roll =
+      PlanRollingRestart(observation, defaults.due_restarts, scaling, revision.KeptNodes(now_ms));
 
   // Repair failed nodes, and raise the feature levels once no restart is left.
   const Repairs repairs = PlanRepairs(*observed);
@@ -148,11 +203,12 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
 
   // Combine the steps into one plan, and publish the other results for the status.
   observation.steps = OrderSteps({.refused_scaling = RefusedScaling(cluster, membership),
+                                  .storage = desired.storage,
                                   .healing = repairs.steps,
                                   .elections = roll.elections,
                                   .updates = objects.updates,
                                   .restarts = Concatenate(roll.restarts, defaults.delayed_restarts),
-                                  .stops = stops,
+                                  .stops = Concatenate(stops, roll.requested),
                                   .prunes = objects.prunes,
                                   .replication_defaults = defaults.change,
                                   .settings = desired.settings,
@@ -170,6 +226,7 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
   observation.roll_halted = roll.halted;
   observation.node_problems = repairs.problems;
   observation.upgrade = upgrade.status;
+  ProtectNodes(desired, revision, dependencies_.expected, observed);
 }
 
 BalanceSteps ClusterPlanner::PlanMoves(const ClusterSnapshot& observed) {
@@ -187,7 +244,7 @@ BalanceSteps ClusterPlanner::PlanMoves(const ClusterSnapshot& observed) {
 
 RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observation,
                                                 const std::vector<PendingRestart>& pending,
-                                                const PlannedSteps& scaling) {
+                                                const PlannedSteps& scaling, std::set<int32_t> kept) {
   const k8s::ObjectName& name = observation.cluster->meta.name;
   const Topology* topology = observation.observed_topology();
   const auto changing = [&](NodeId id) {
@@ -201,7 +258,8 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
        .changing = changing,
        .hold = dependencies_.rolls.HoldReason(name, !pending.empty(), observation.brokers(), topology),
        .pause = ScalingRestartBlocker(observation.membership, scaling),
-       .now_ms = dependencies_.clock.WallTimeMs()},
+       .now_ms = dependencies_.clock.WallTimeMs(),
+       .kept = std::move(kept)},
       pending);
 }
 

@@ -51,9 +51,11 @@ class ClusterPlanner {
   // Plans the moves, and lets the Topics copy their replicas once the throttle covers them. It must precede
   // PlanRollingRestart(), because it uses the state of the rolling restart from the previous pass.
   BalanceSteps PlanMoves(const ClusterSnapshot& observed);
-  // Decides which of the `pending` restarts run now. `scaling` is the result of PlanScale().
+  // Decides which of the `pending` restarts run now. `scaling` is the result of PlanScale(). For `kept`, see
+  // RestartInput.
   RestartSteps PlanRollingRestart(const ClusterObservation& observation,
-                                  const std::vector<PendingRestart>& pending, const PlannedSteps& scaling);
+                                  const std::vector<PendingRestart>& pending, const PlannedSteps& scaling,
+                                  std::set<int32_t> kept);
   Repairs PlanRepairs(const ClusterSnapshot& observed);
 
   // Returns the topics that wait for a throttle before they copy replicas.

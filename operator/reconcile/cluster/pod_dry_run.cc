@@ -57,7 +57,8 @@ bool CanContinueAfter(const PlannedStep& step, const Status& failure) {
     return kafka::client::KafkaError(failure) == kafka::ErrorCode::kInvalidConfig;
   if (step.apply() == nullptr) return false;
   const k8s::Resource& resource = step.apply()->key.resource;
-  if (resource == k8s::kPods) return IsRejection(failure);
+  if (resource == k8s::kPods || resource == k8s::kPersistentVolumeClaims) return IsRejection(failure);
+  if (resource == k8s::kPersistentVolumes) return true;
   if (resource.group == k8s::kTcpRoutes.group || resource == k8s::kNetworkPolicies) return true;
   return resource == k8s::kPodDisruptionBudgets || (refused && resource == k8s::kServices);
 }

@@ -22,8 +22,8 @@ env::Task<Status> DryRunPod(k8s::Client* client, std::shared_ptr<const k8s::Json
 // Returns true if the API server has rejected a request, so that retrying it would not help.
 bool IsRejection(const Status& status);
 // Returns true if the remaining steps of the plan should still run after `step` has failed with `failure`.
-// That is the case for a rejected Pod or Service, for an invalid Kafka configuration, and for any failure to
-// apply a PodDisruptionBudget or a route.
+// That is the case for a rejected Pod, claim or Service, for an invalid Kafka configuration, and for any
+// failure to change a PersistentVolume, a PodDisruptionBudget or a route.
 bool CanContinueAfter(const PlannedStep& step, const Status& failure);
 
 }  // namespace dohle::reconcile

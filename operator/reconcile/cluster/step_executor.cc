@@ -57,7 +57,13 @@ env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, cons
                                             const PlannedStep& step) {
   if (const auto* request = std::get_if<KafkaAction>(&step.action))
     co_return co_await Send(bootstrap, *request);
-  if (step.apply() != nullptr) co_return co_await Apply(cluster, *step.apply());
+  if (const ApplyObject* apply = step.apply()) {
+    const Status applied = co_await Apply(cluster, *apply);
+    if (apply->alternative == nullptr || !(IsRejection(applied) || absl::IsFailedPrecondition(applied)))
+      co_return applied;
+    const ApplyObject alternative{.key = apply->key, .body = apply->alternative, .creates = true};
+    co_return co_await Apply(cluster, alternative);
+  }
   DOHLE_CHECK(step.deletion() != nullptr);
   if (step.restart() != nullptr) {
     const Status prepared = co_await PrepareRestart(cluster, bootstrap, step);
@@ -67,6 +73,11 @@ env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, cons
 }
 
 env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const ApplyObject& apply) {
+  if (apply.patches) {
+    const StatusOr<k8s::Json> patched = co_await dependencies_.client.MergePatch(
+        apply.key.resource, apply.key.name, *apply.body, k8s::Subresource::kNone);
+    co_return patched.status();
+  }
   if (apply.creates) {
     const Status free = co_await CheckNameIsFree(cluster, apply.key);
     if (absl::IsAlreadyExists(free)) co_return OkStatus();
@@ -79,6 +90,8 @@ env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const Appl
   const StatusOr<k8s::Json> applied =
       co_await dependencies_.client.Apply(apply.key.resource, *apply.body, options);
   if (!applied.ok()) co_return ExplainRejection(apply, applied.status());
+  // Expectations does not track the versions of an object that is being deleted.
+  if (k8s::Find(*applied, "metadata.deletionTimestamp") != nullptr) co_return OkStatus();
   dependencies_.expected.Expect(apply.key.resource, apply.key.name,
                                 k8s::FindString(*applied, "metadata.resourceVersion"));
   co_return OkStatus();
@@ -132,10 +145,11 @@ env::Task<Status> StepExecutor::PrepareRestart(const ClusterResource& cluster, c
 env::Task<Status> StepExecutor::Delete(const DeleteObject& deletion) {
   k8s::DeleteOptions options;
   options.uid = deletion.uid;
+  options.resource_version = deletion.resource_version;
   options.grace_period_s = deletion.grace_s;
   const Status deleted =
       co_await dependencies_.client.Delete(deletion.key.resource, deletion.key.name, options);
-  // The object has been replaced by one with another UID, so there is nothing left to delete.
+  // The object has changed or has been replaced, so the next pass decides again.
   if (absl::IsAborted(deleted)) co_return OkStatus();
   if (!deleted.ok() && !absl::IsNotFound(deleted)) co_return deleted;
   dependencies_.expected.Expect(deletion.key.resource, deletion.key.name, Expectations::kGone);

@@ -58,6 +58,7 @@ ExistingNodes FindExistingNodes(const ClusterResource& cluster, const LiveObject
       nodes.brokers.insert(id);
       volume = &nodes.broker_volumes[name.name.substr(0, name.name.size() - suffix.size())];
     }
+    if (IsUnbound(*object)) continue;
     const Claim claim = ReadClaim(object->meta, *object->body);
     volume->size_bytes =
         std::max(volume->size_bytes, claim.specified > 0 ? claim.specified : claim.requested);
@@ -113,6 +114,36 @@ Json ReconstructSettings(const ClusterResource& cluster, const LiveObjects& live
   return settings;
 }
 
+// Forgets the volumes that were requested but never provided, so that omitting them reverts the request.
+void ForgetUnusedVolumes(const ClusterResource& cluster, const LiveObjects& live, Json* settings) {
+  const Json* volumes = k8s::Find(*settings, "storage.volumes");
+  if (volumes == nullptr || !volumes->is_array()) return;
+  const OwnedObjects& claims = ObjectsOfKind(live, k8s::kPersistentVolumeClaims);
+  Json used = Json::array();
+  for (const Json& volume : *volumes) {
+    const auto holds_data = [&](const auto& claim) {
+      const int32_t id = NodeOf(claim.second->meta);
+      return !resources::IsDedicated(id) && !IsUnbound(*claim.second) &&
+             claim.first.name ==
+                 resources::ClaimName(k8s::FindString(volume, "name"), cluster.meta.name.name, id);
+    };
+    if (std::ranges::any_of(claims, holds_data)) used.push_back(volume);
+  }
+  if (!used.empty()) {
+    (*settings)["storage"]["volumes"] = std::move(used);
+  } else if (!claims.empty() && cluster.status.cluster_id.empty()) {
+    settings->erase("storage");
+  }
+}
+
+// Returns true if the brokers still form the quorum, and dedicated controllers have Pods that do not start.
+bool ControllersNeverStarted(const ClusterResource& cluster, const LiveObjects& live) {
+  const std::optional<resources::Quorum> quorum = ReadClaims(cluster, live).quorum;
+  const auto& controllers = cluster.status.controllers;
+  return quorum && !quorum->dedicated && !controllers.empty() &&
+         std::ranges::none_of(controllers, &api::ControllerStatus::ready);
+}
+
 void UpdateBrokerSettings(const ClusterResource& cluster, const ExistingNodes& nodes, Json* settings) {
   if (nodes.brokers.empty()) return;
   (*settings)["brokers"] =
@@ -129,6 +160,10 @@ void UpdateControllerSettings(const ClusterResource& cluster, const LiveObjects&
                               const ExistingNodes& nodes, Json* settings) {
   const Json* dedicated = k8s::Find(*settings, "dedicatedControllers");
   if (dedicated == nullptr || !dedicated->is_object()) return;
+  if (ControllersNeverStarted(cluster, live)) {
+    settings->erase("dedicatedControllers");
+    return;
+  }
   if (nodes.controllers.empty()) {
     // A fixed quorum refuses dedicated controllers, and the user must be able to withdraw the request.
     const std::optional<resources::Quorum> quorum = ReadClaims(cluster, live).quorum;
@@ -138,7 +173,8 @@ void UpdateControllerSettings(const ClusterResource& cluster, const LiveObjects&
   const int64_t rounded_up_to_odd = std::ssize(nodes.controllers) | 1;
   Json& controllers = (*settings)["dedicatedControllers"];
   controllers["replicas"] = std::max(k8s::FindInt(controllers, "replicas", 0), rounded_up_to_odd);
-  if (!controllers["storage"].is_object()) controllers["storage"] = Json::object();
+  if (!controllers["storage"].is_object() || nodes.controller_volume.size_bytes <= 0)
+    controllers["storage"] = Json::object();
   UpdateVolumeSettings(cluster, nodes.controller_volume, &controllers["storage"]);
 }
 
@@ -162,9 +198,12 @@ ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects&
   const bool recorded = !cluster.status.effective.empty();
   Json settings =
       recorded ? k8s::ReadJson(cluster.status.effective) : ReconstructSettings(cluster, live, nodes);
+  ForgetUnusedVolumes(cluster, live, &settings);
   UpdateBrokerSettings(cluster, nodes, &settings);
   UpdateControllerSettings(cluster, live, nodes, &settings);
   ResolveSpec(settings, &cluster);
+  // Stopping a Pod would erase the volume of its deleted claim, and the replacement needs all other nodes.
+  if (!FindDeletedClaims(cluster, live).empty()) cluster.spec.hibernated = false;
   if (!recorded) RequireVolumeOrder(nodes, &cluster);
   const InternalTlsState tls = ReadInternalTls(cluster, live);
   cluster.spec.internal_tls = tls.wanted ? api::InternalTls::kEnabled : api::InternalTls::kDisabled;

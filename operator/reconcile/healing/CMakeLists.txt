@@ -1,6 +1,6 @@
 # Detects failures of nodes and plans their repair.
 dohle_library(reconcile_healing
-  SRCS heal_plan.cc heal_safety.cc heal_steps.cc healing_tracker.cc node_states.cc wipe_history.cc
+  SRCS heal_plan.cc heal_steps.cc healing_tracker.cc node_states.cc wipe_history.cc
   DEPS reconcile_membership)
 
 dohle_test(reconcile_healing_test

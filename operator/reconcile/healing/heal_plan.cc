@@ -10,8 +10,9 @@
 #include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
-#include "operator/reconcile/healing/heal_safety.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/reconcile/volumes/heal_safety.h"
 #include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
@@ -178,11 +179,12 @@ class Planner {
     if (broker.damaged && !IsBeingReplaced(broker)) {
       plan_.node_problems.push_back(
           {"DataDamaged",
-           fmt::format("The process of {} exited with code {}, because it cannot understand its data. The "
-                       "operator keeps the volumes, because the disk has not failed. See `kubectl logs {} "
-                       "--previous`. If a newer version wrote the data, restore that image. If the data is "
-                       "corrupt and other nodes have copies, delete the node's claims and its Pod.",
-                       NodeName(broker), kDamagedDataExitCode, broker.pod)});
+           fmt::format(
+               "The process of {} exited with code {}, because it cannot understand its data. The "
+               "operator keeps the volumes, because the disk has not failed. See `kubectl logs {} "
+               "--previous`. If a newer version wrote the data, restore that image. If the data is "
+               "corrupt and other nodes have copies, run `kubectl dohle replace-volumes` for this node.",
+               NodeName(broker), kDamagedDataExitCode, broker.pod)});
     }
     for (const HealClaim& claim : broker.claims) {
       if (!claim.unwritable) continue;
@@ -191,7 +193,7 @@ class Planner {
            fmt::format(
                "The log directory of {} on claim {} is offline, because the volume is full or "
                "write-protected. The operator keeps the volume. Enlarge it or correct its permissions, "
-               "and then delete the Pod {}.",
+               "and then restart Pod {} with `kubectl dohle restart`.",
                NodeName(broker), claim.name, broker.pod)});
     }
   }

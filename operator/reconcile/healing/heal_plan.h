@@ -51,11 +51,6 @@ inline constexpr int64_t kHungGraceSeconds = 5;
 // The time for which a terminating Pod must be past its deletion deadline to count as stuck.
 inline constexpr int64_t kStuckMs = 30'000;
 
-// These exit codes are defined in broker/main.cc. Older brokers use the first one for I/O errors too, so it
-// is never evidence of a failed disk.
-inline constexpr int64_t kDamagedDataExitCode = 3;
-inline constexpr int64_t kDiskFailureExitCode = 4;
-
 // One repair action. A blocked step is only reported.
 struct HealStep {
   // kRestartPod deletes the Pod of a hung broker. kForceDeletePod removes a Pod that is stuck terminating.

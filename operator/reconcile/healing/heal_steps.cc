@@ -33,7 +33,8 @@ PlannedStep ToStep(const HealStep& heal, const ClusterResource& cluster, int64_t
   DeleteObject deletion{
       {claim ? k8s::kPersistentVolumeClaims : k8s::kPods, {cluster.meta.name.ns, heal.object}}, heal.uid};
   PlannedStep step{.description = {ActionOf(heal), ObjectText(deletion.key), heal.reason, heal.blocked_by},
-                   .waiting = heal.waiting};
+                   .waiting = heal.waiting,
+                   .discards_data = heal.kind == HealStep::Kind::kReplacePod};
   if (heal.broker_serving) {
     DOHLE_CHECK(heal.kind == HealStep::Kind::kReplacePod);
     step.action = RestartNode{

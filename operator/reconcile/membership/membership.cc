@@ -168,7 +168,7 @@ Membership StandaloneMembership(const ClusterResource& cluster, const ClaimState
 
 // Returns the brokers of a Cluster whose claims record a quorum.
 Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects& live, const ClaimState& data,
-                              const Topology* topology) {
+                              const Topology* topology, const StorageState* storage) {
   Membership membership;
   Quorum& quorum = membership.quorum = *data.quorum;
   quorum.formed = quorum.dynamic() && (quorum.formed || !cluster.status.cluster_id.empty());
@@ -189,7 +189,8 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
       return members.at(id).removal != Removal::kStopping || holds;
     });
   }
-  membership.broker_replacement = ChooseVolumeReplacement(cluster, live, membership, Role::kBroker, topology);
+  membership.broker_replacement =
+      ChooseVolumeReplacement(cluster, live, membership, Role::kBroker, topology, storage);
   DOHLE_CHECK(membership.leaving.empty() || !membership.broker_replacement.node);
 
   for (Member& member : membership.members) {
@@ -199,6 +200,7 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
                                      member, has_pod,
                                      AllBrokersReadyExcept(member.id, cluster, live, membership), topology)
                                : NextRemoval(member, membership.IsLeaving(member.id), has_pod, topology);
+    if (replacing && membership.broker_replacement.down) member.removal = Removal::kStopping;
     const bool stops = member.removal == Removal::kStopping || member.removal == Removal::kDone;
     // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a
     // vote.
@@ -247,7 +249,7 @@ std::optional<Member> DepartingController(Member member, const Topology* topolog
 // Appends the dedicated controllers to `membership`, and decides whether its brokers have the controller
 // role.
 void AddControllers(const ClusterResource& cluster, const LiveObjects& live, const ClaimState& claim_state,
-                    const Topology* topology, Membership* membership) {
+                    const Topology* topology, const StorageState* storage, Membership* membership) {
   Quorum& quorum = membership->quorum;
   const auto& specified = cluster.spec.dedicated_controllers;
   if (specified) membership->controllers_refusal = DedicatedControllersRefusal(quorum);
@@ -278,7 +280,7 @@ void AddControllers(const ClusterResource& cluster, const LiveObjects& live, con
   for (const auto& [id, member] : controllers) membership->members.push_back(member);
 
   membership->controller_replacement =
-      ChooseVolumeReplacement(cluster, live, *membership, Role::kController, topology);
+      ChooseVolumeReplacement(cluster, live, *membership, Role::kController, topology, storage);
   // The volume of a single controller holds the only copy of the metadata.
   DOHLE_CHECK(!membership->controller_replacement.node || membership->wanted_controllers > 1);
   for (Member& member : WithRole(membership->members, Role::kController)) {
@@ -297,12 +299,12 @@ const Member* Membership::Find(int32_t id) const {
 }
 
 Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& live,
-                             const Topology* topology) {
+                             const Topology* topology, const StorageState* storage) {
   const ClaimState data = ReadClaims(cluster, live);
-  Membership membership = data.quorum            ? ExistingMembership(cluster, live, data, topology)
+  Membership membership = data.quorum            ? ExistingMembership(cluster, live, data, topology, storage)
                           : data.brokers.empty() ? NewClusterMembership(cluster)
                                                  : StandaloneMembership(cluster, data);
-  AddControllers(cluster, live, data, topology, &membership);
+  AddControllers(cluster, live, data, topology, storage, &membership);
   DOHLE_CHECK(std::ranges::adjacent_find(membership.members, std::greater_equal(), &Member::id) ==
               membership.members.end());
 

@@ -36,6 +36,7 @@
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/internal_tls.h"
 #include "operator/reconcile/state/live_objects.h"
+#include "operator/reconcile/volumes/storage_state.h"
 #include "operator/reconcile/volumes/volume_replacement.h"
 #include "operator/resources/member.h"
 #include "operator/resources/quorum.h"
@@ -81,8 +82,10 @@ struct Membership {
 // Returns the membership of `cluster`. `topology` is null if the cluster could not be observed. In that case
 // no removal of a running node starts or advances. If there are more brokers than the spec asks for,
 // Membership::refusal is then set, and Membership::leaving omits the brokers that are still draining.
+// No volume is replaced unless `storage` shows that its successor is available. Callers that plan no steps
+// may pass null to skip that check.
 Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& live,
-                             const Topology* topology);
+                             const Topology* topology, const StorageState* storage = nullptr);
 
 // Returns the number of voters that the metadata quorum should have. Brokers that are being removed and a
 // controller whose volume is being replaced do not count.

@@ -189,10 +189,12 @@ PlannedStep StopStep(const ClusterResource& cluster, const Membership& membershi
     reason =
         membership.replacement(member.role()).reason +
         (broker ? ", and no partition depends on the broker" : ", and the controller has left the quorum");
+    step.discards_data = true;
     // The broker may still hold replicas or be a voter.
     needs_permit = broker && topology != nullptr && IsServing(*topology, id);
   } else {
     DOHLE_CHECK(membership.IsLeaving(member.id));
+    step.discards_data = true;
     reason = broker ? "the broker has been drained and is being removed"
                     : "the controller has left the quorum and is being removed";
   }

@@ -6,9 +6,11 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/volumes/claim.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/reconcile/volumes/volume_steps.h"
+#include "operator/reconcile/volumes/volume_trial.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
@@ -47,24 +49,14 @@ std::string ClaimDeletionBlocker(const Member& member, bool has_pod, const Topol
   return DeletionBlocker(*topology, NodeId(member.id));
 }
 
-// Deletes the outdated claims. If the first one is outdated, all are deleted, because it holds the metadata
-// log, and a broker does not format a new metadata directory next to old log directories.
 PlannedSteps DeleteClaims(const ClusterResource& cluster, const Member& member, const LiveObjects& live,
                           const std::string& reason) {
   DOHLE_CHECK(!member.runs && !HasPod(cluster, live, member.id));
   const char* safety = member.role() == Role::kBroker ? "no partition depends on the old volume"
                                                       : "the controller has left the quorum";
-  const std::vector<api::StorageVolume> volumes = resources::VolumesOf(cluster.spec, member.role());
   PlannedSteps steps;
-  bool all = false;
-  for (const api::StorageVolume& volume : volumes) {
-    const OwnedObject* object = FindClaim(cluster, live, volume.name, member.id);
-    if (object == nullptr) continue;
-    const Claim claim = ReadClaim(object->meta, *object->body);
-    const bool outdated =
-        !ReplacementReason(volume, claim, DesiredVolumeSize(volume, volume.auto_grow, claim, {})).empty();
-    all = all || (outdated && &volume == &volumes.front());
-    if (object->meta.deleting() || (!outdated && !all)) continue;
+  for (const VolumeState& state : VolumesToReplace(cluster, member, live)) {
+    const OwnedObject* object = FindClaim(cluster, live, state.volume.name, member.id);
     steps.push_back(DeleteStep(k8s::kPersistentVolumeClaims, object->meta, "DeleteClaim",
                                fmt::format("{}, and {}", reason, safety)));
   }
@@ -87,7 +79,7 @@ PlannedSteps CurrentReplacementSteps(const ClusterResource& cluster, const Membe
 
 VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, const LiveObjects& live,
                                               const Membership& membership, Role role,
-                                              const Topology* topology) {
+                                              const Topology* topology, const StorageState* storage) {
   std::vector<VolumeReplacement> cases;
   std::vector<int32_t> ids;
   std::optional<int32_t> departing;
@@ -103,11 +95,17 @@ VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, co
         role == Role::kBroker ? member.removal == Removal::kDraining || member.removal == Removal::kStopping
                               : membership.wanted_controllers > 1 && topology != nullptr &&
                                     !IsVoter(*topology, NodeId(member.id));
+    const OwnedObject* pod = FindPod(cluster, live, member.id);
+    const bool down = topology != nullptr && !IsServing(*topology, NodeId(member.id)) &&
+                      (pod == nullptr || !ReadPodState(*pod).ready);
     for (const VolumeState& state : FindVolumes(cluster, {&member, 1}, live, nullptr, 0)) {
       replacement.new_bytes += NewSize(state.volume, state.volume.auto_grow, state.claim.grown);
+      replacement.down = replacement.down || (down && state.discarded);
       if (replacement.reason.empty()) replacement.reason = state.replacement_reason;
     }
-    if (!replacement.reason.empty()) cases.push_back(std::move(replacement));
+    if (replacement.reason.empty()) continue;
+    replacement.checked = storage == nullptr || NewVolumesAreAvailable(cluster, member, live, *storage);
+    cases.push_back(std::move(replacement));
   }
   return PlanVolumeReplacements(std::move(cases), ids, topology,
                                 HoldReason(cluster, membership, role, topology), departing);
@@ -117,8 +115,9 @@ Removal NextReplacementState(const Member& member, bool has_pod, bool others_rea
                              const Topology* topology) {
   const bool stopping = member.removal == Removal::kStopping;
   // The cluster may be unreachable because the quorum lacks this broker's vote, so start it again if another
-  // broker is down too.
-  if (topology == nullptr) return stopping && others_ready ? Removal::kStopping : Removal::kDraining;
+  // broker is down too. A broker that still runs is not stopped without a check.
+  if (topology == nullptr)
+    return stopping && others_ready && !has_pod ? Removal::kStopping : Removal::kDraining;
   const NodeId id(member.id);
   if (stopping) {
     const bool back = has_pod ? !StopBlocker(*topology, id).empty() : HoldsLastInSyncReplica(*topology, id);

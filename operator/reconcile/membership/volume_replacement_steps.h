@@ -28,10 +28,10 @@
 namespace dohle::reconcile {
 
 // Returns the plan for the volume replacements of the members with `role`. `membership` must already list
-// these members and those that are leaving.
+// these members and those that are leaving. For `storage`, see ComputeMembership().
 VolumeReplacementPlan ChooseVolumeReplacement(const ClusterResource& cluster, const LiveObjects& live,
                                               const Membership& membership, Role role,
-                                              const Topology* topology);
+                                              const Topology* topology, const StorageState* storage);
 
 // Returns the next removal state of the broker whose volumes are being replaced. `has_pod` is true if it has
 // a Pod, and `others_ready` is true if the Pods of all other brokers are ready.

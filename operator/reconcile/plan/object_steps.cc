@@ -8,6 +8,7 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/plan/drift.h"
+#include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_settings.h"
@@ -94,7 +95,8 @@ class ObjectPlanner {
       Apply(desired, "the Cluster needs the object").description.blocked_by = fmt::format(
           "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
           desired.resource.kind);
-    } else if (object->meta.deleting()) {
+    } else if (object->meta.deleting() && !(key.resource == k8s::kPersistentVolumeClaims &&
+                                            IsDeletedUnderPod(cluster_, live_, *object))) {
       PlannedStep& again = Apply(desired, "the object must be recreated");
       again.description.blocked_by = "the old object is still being deleted";
       again.waiting = true;

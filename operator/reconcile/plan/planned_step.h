@@ -35,6 +35,10 @@ struct ApplyObject {
   // True if the object does not exist yet. The executor then checks first that no foreign object has its
   // name. Without that check, the apply would take over such an object.
   bool creates = false;
+  // True if `body` is a JSON merge patch for an object that the operator neither owns nor watches.
+  bool patches = false;
+  // The object to create instead if Kubernetes rejects `body`, or null.
+  std::shared_ptr<const k8s::Json> alternative;
 };
 
 struct DeleteObject {
@@ -42,6 +46,7 @@ struct DeleteObject {
   std::string uid;  // The UID that the object must have.
   // A grace period in seconds that overrides the Pod's own. A value of 0 forces the deletion.
   std::optional<int64_t> grace_s;
+  std::optional<std::string> resource_version;  // If it is set, an object that has changed is not deleted.
 };
 
 // Deletes the Pod of a node that clients or the quorum may depend on. It also stops a node that needs a
@@ -77,6 +82,8 @@ struct PlannedStep {
   // The reason for the Degraded condition if the step is blocked and not `waiting`. If it is empty, the
   // reason is kReasonBlocked, and a background step does not degrade the Cluster at all.
   std::string_view degraded_reason;
+  // True if the step deletes a Pod after its planner has checked that the data of the node is not needed.
+  bool discards_data = false;
 
   bool blocked() const { return !description.blocked_by.empty(); }
   bool runnable() const { return !blocked() && !waiting; }

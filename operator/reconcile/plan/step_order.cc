@@ -85,6 +85,7 @@ PlannedSteps OrderSteps(ConcernSteps steps, const OrderContext& context) {
     changes = Concatenate(std::move(changes), std::move(*part));
   }
   PlannedSteps healing = WithoutRepeatedDeletions(std::move(steps.healing), changes);
+  healing = Concatenate(std::move(steps.storage), std::move(healing));
   PlannedSteps plan =
       Concatenate(Concatenate(std::move(steps.refused_scaling), std::move(healing)), std::move(changes));
 

@@ -15,6 +15,7 @@ namespace dohle::reconcile {
 // The steps of each concern, in the order in which they appear in the plan.
 struct ConcernSteps {
   PlannedSteps refused_scaling;  // It comes first, because it explains why nothing else happens.
+  PlannedSteps storage;          // It protects volumes before any Pod is deleted.
   PlannedSteps healing;          // Repairs must not depend on any other step.
   PlannedSteps elections;        // The leader elections between the waves of a rolling restart.
   // These two are interleaved, so that a Pod restarts after the objects that precede it in creation order.

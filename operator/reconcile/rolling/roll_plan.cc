@@ -47,7 +47,8 @@ class RollPlanner {
       if (!controllers_ && WaitReason().empty()) PlanPreferredElections(/*all=*/false);
       return std::move(plan_);
     }
-    if (!controllers_ && nodes_.size() == 1 && !nodes_.front().changing && !nodes_.front().deleting) {
+    if (!controllers_ && nodes_.size() == 1 && !nodes_.front().keep && !nodes_.front().changing &&
+        !nodes_.front().deleting) {
       SetWave({nodes_.front().id}, false, "this is the only broker");
       return std::move(plan_);
     }
@@ -99,7 +100,7 @@ class RollPlanner {
   void SelectDownNodes() {
     std::vector<NodeId> down;
     for (const RollNode& node : nodes_) {
-      if (node.restart && !node.ready && !IsChanging(node) && !IsKnownToServe(node.id))
+      if (node.restart && !node.keep && !node.ready && !IsChanging(node) && !IsKnownToServe(node.id))
         down.push_back(node.id);
     }
     if (down.empty()) return;
@@ -121,7 +122,7 @@ class RollPlanner {
   void SelectUnreadyNode() {
     if (topology_ == nullptr || std::ranges::any_of(nodes_, IsChanging)) return;
     for (const RollNode& node : nodes_) {
-      if (!node.restart || node.ready || Age(node) < kSettleMs) continue;
+      if (!node.restart || node.keep || node.ready || Age(node) < kSettleMs) continue;
       if (controllers_ && !QuorumBlocker(node.id).empty()) continue;
       return SetWave({node.id}, true, "the Pod is not ready, which the new configuration may fix");
     }

@@ -26,6 +26,7 @@ struct RollNode {
   // The reason why the node will not become ready without help, or "" if no reason is known.
   std::string problem;
   bool first = false;  // True if the node restarts before the other ready nodes that need a restart.
+  bool keep = false;   // True if the node must not restart out of turn (see proven_revision.h).
 };
 
 struct RollLimits {

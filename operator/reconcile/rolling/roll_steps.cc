@@ -9,6 +9,7 @@
 
 #include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/rolling/requested_restarts.h"
 #include "operator/reconcile/rolling/template_trial.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_overrides.h"
@@ -48,7 +49,10 @@ RestartSteps PlanRestartsOfRole(const RestartInput& input, Role role, std::vecto
   });
   const TemplateTrial trial = TrialOf(input, role, pending);
   std::vector<RollNode> nodes = RollNodes(WithRole(input.pods, role), pending, input.changing);
-  for (RollNode& node : nodes) node.first = Has(trial.restart_first, node.id);
+  for (RollNode& node : nodes) {
+    node.first = Has(trial.restart_first, node.id);
+    node.keep = input.kept.contains(node.id.value());
+  }
   const api::ClusterSpec& spec = input.cluster.spec;
   const RollLimits limits{
       .max_unavailable = trial.one_at_a_time
@@ -72,6 +76,7 @@ RestartSteps PlanRestarts(const RestartInput& input, const std::vector<PendingRe
       input, Role::kBroker, pending, controllers_first ? "the controllers are restarted first" : input.pause);
   steps.restarts = Concatenate(std::move(controllers.restarts), std::move(steps.restarts));
   if (steps.halted.empty()) steps.halted = controllers.halted;
+  steps.requested = PlanRequestedRestarts(input, steps.restarts);
   return steps;
 }
 

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -28,12 +29,14 @@ struct RestartInput {
   std::function<bool(NodeId)> changing;
   std::string hold, pause;  // See PlanRoll().
   int64_t now_ms = 0;       // The wall-clock time.
+  std::set<int32_t> kept;   // The nodes with RollNode::keep.
 };
 
 struct RestartSteps {
   PlannedSteps elections;  // The preferred leader elections that precede the next wave, if any.
   PlannedSteps restarts;
-  std::string halted;  // A problem that must be resolved before the rolling restart can continue, or "".
+  std::string halted;      // A problem that must be resolved before the rolling restart can continue, or "".
+  PlannedSteps requested;  // The result of PlanRequestedRestarts().
 };
 
 // Returns a step for each of the `pending` restarts, except for those of controllers that are being removed.

@@ -72,4 +72,23 @@ bool HasTerminatingClaim(const ClusterResource& cluster, const LiveObjects& live
   });
 }
 
+bool IsUnbound(const OwnedObject& claim) {
+  return k8s::FindString(*claim.body, "status.phase") == "Pending" &&
+         k8s::FindString(*claim.body, "spec.volumeName").empty();
+}
+
+bool IsDeletedUnderPod(const ClusterResource& cluster, const LiveObjects& live, const OwnedObject& claim) {
+  if (!claim.meta.deleting() || IsUnbound(claim)) return false;
+  const OwnedObject* pod = FindPod(cluster, live, NodeOf(claim.meta));
+  return pod != nullptr && !pod->meta.deleting() && !k8s::FindString(*pod->body, "spec.nodeName").empty();
+}
+
+DeletedClaims FindDeletedClaims(const ClusterResource& cluster, const LiveObjects& live) {
+  DeletedClaims deleted;
+  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
+    if (IsDeletedUnderPod(cluster, live, *claim)) deleted[NodeOf(claim->meta)].push_back(claim.get());
+  }
+  return deleted;
+}
+
 }  // namespace dohle::reconcile

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/state/cluster_resource.h"
@@ -35,5 +36,14 @@ void DropStaleObservers(const ClusterResource& cluster, const LiveObjects& live,
 // Returns true if a claim of node `id` is being deleted. A Pod that was created now would wait for that
 // claim.
 bool HasTerminatingClaim(const ClusterResource& cluster, const LiveObjects& live, int32_t id);
+
+// Returns true if `claim` has never had a volume, so that it cannot hold data.
+bool IsUnbound(const OwnedObject& claim);
+
+// Returns true if `claim` was deleted, and its volume only still exists because the node's Pod uses it.
+bool IsDeletedUnderPod(const ClusterResource& cluster, const LiveObjects& live, const OwnedObject& claim);
+// Returns the claims for which IsDeletedUnderPod() is true, by node ID. They point into `live`.
+using DeletedClaims = std::map<int32_t, std::vector<const OwnedObject*>>;
+DeletedClaims FindDeletedClaims(const ClusterResource& cluster, const LiveObjects& live);
 
 }  // namespace dohle::reconcile

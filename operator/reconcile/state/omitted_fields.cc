@@ -81,7 +81,7 @@ void KeepVolumes(const Json& earlier, Json* spec) {
       return k8s::FindString(candidate, "name") == k8s::FindString(old, "name");
     });
     if (volume == volumes.end()) {
-      // The CRD rejects the removal of a volume only if the previous spec listed it.
+      // The volume may hold data, which the CRD cannot know.
       volumes.insert(volumes.begin() + static_cast<ptrdiff_t>(std::min(i, volumes.size())), old);
       continue;
     }

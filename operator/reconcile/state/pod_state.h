@@ -10,6 +10,11 @@
 
 namespace dohle::reconcile {
 
+// These exit codes are defined in broker/main.cc. Older brokers use the first one for I/O errors too, so it
+// is never evidence of a failed disk.
+inline constexpr int64_t kDamagedDataExitCode = 3;
+inline constexpr int64_t kDiskFailureExitCode = 4;
+
 // All times are wall-clock times in milliseconds since the Unix epoch.
 struct PodState {
   NodeId id = kNoNode;  // The ID of the broker or dedicated controller, from the Pod's label.

@@ -37,8 +37,11 @@ void ReadCondition(const Json& condition, Claim* claim) {
 Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
   Claim claim;
   claim.name = meta.name.name;
+  claim.uid = meta.uid;
+  claim.volume_name = FindString(body, "spec.volumeName");
   claim.deleting = meta.deleting();
   claim.storage_class = FindString(body, "spec.storageClassName");
+  claim.has_class = k8s::Find(body, "spec.storageClassName") != nullptr;
   claim.requested = Bytes(FindString(body, "spec.resources.requests.storage"));
   claim.capacity = Bytes(FindString(body, "status.capacity.storage"));
   claim.specified = Bytes(meta.Annotation(resources::kSizeAnnotation));

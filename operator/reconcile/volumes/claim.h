@@ -12,9 +12,11 @@ namespace dohle::reconcile {
 
 // All sizes are in bytes, and -1 means that a size is unknown or not set.
 struct Claim {
-  std::string name;
+  std::string name, uid;
+  std::string volume_name;  // The name of the PersistentVolume, or "" if there is none.
   bool deleting = false;
   std::string storage_class;  // "" if the claim names no class.
+  bool has_class = false;     // True if spec.storageClassName is set, even to "".
   int64_t requested = -1;     // The size that the claim requests.
   int64_t capacity = -1;      // The capacity of the bound volume, or -1 while the claim is unbound.
   // The size in the Cluster's spec when the operator last updated the claim (kSizeAnnotation).

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "lib/base/byte_size_text.h"
@@ -11,6 +12,7 @@
 #include "operator/api/quantity.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/volumes/heal_safety.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -85,6 +87,11 @@ std::string BrokerStartBlocker(const Topology& topology, const std::vector<int32
   for (const QuorumVoter& voter : topology.quorum.voters) {
     if (!CaughtUp(voter))
       return fmt::format("voter {} has not caught up with the quorum leader", voter.id.value());
+    // The previous disk of a voter still counts as caught up for some seconds after its deletion.
+    for (const QuorumVoter& observer : topology.quorum.observers) {
+      if (observer.id == voter.id && CaughtUpWithin(observer, voter.ms_since_caught_up))
+        return fmt::format("voter {} has not joined the quorum with its new volume", voter.id.value());
+    }
   }
   return "";
 }
@@ -141,6 +148,10 @@ std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& re
 
 // Returns an obstacle that the user must remove before the replacement can start, or "" if none is known.
 std::string PermanentBlocker(const Topology* topology, const VolumeReplacement& replacement, size_t members) {
+  if (replacement.down && members > 1) {
+    const std::string blocker = WipeBlocker(*topology, NodeId(replacement.node), WipeScope::kBroker);
+    return blocker.empty() ? "" : blocker + "; bring back the other nodes, or repair this one";
+  }
   if (!resources::IsDedicated(replacement.node))
     return topology == nullptr ? "" : BrokerObstacle(*topology, replacement, members);
   if (members > 1) return "";
@@ -181,23 +192,27 @@ VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> case
                                              const std::string& hold, std::optional<int32_t> departing) {
   const int32_t leader = topology == nullptr ? -1 : topology->quorum.leader.value();
   std::ranges::stable_sort(cases, {}, [&](const VolumeReplacement& one) {
-    return std::pair(!one.in_progress, one.node == leader);
+    return std::tuple(!one.down, !one.in_progress, one.node == leader);
   });
   VolumeReplacementPlan plan;
   std::string wait = hold;
   for (const VolumeReplacement& one : cases) {
     const bool dedicated = resources::IsDedicated(one.node);
     DOHLE_CHECK(!one.reason.empty() && dedicated == resources::IsDedicated(cases.front().node));
-    const bool continues = wait.empty() && one.in_progress;
+    const bool continues = wait.empty() && one.in_progress && !one.down;
     if (std::string obstacle = continues ? "" : PermanentBlocker(topology, one, members.size());
         !obstacle.empty()) {
       plan.waiting.push_back({one.node, one.reason, std::move(obstacle), /*transient=*/false});
       continue;
     }
-    if (wait.empty() && !continues) {
+    if (wait.empty() && !continues && !one.down) {
       wait = topology == nullptr ? "no broker answers, so the operator cannot check where the replicas are"
              : dedicated         ? ControllerStartBlocker(*topology, members, departing)
                                  : BrokerStartBlocker(*topology, members);
+    }
+    if (wait.empty() && !one.checked) {
+      plan.checking = one.node;
+      wait = "the operator first checks that the new volumes can be provisioned";
     }
     if (!wait.empty()) {
       plan.waiting.push_back({one.node, one.reason, wait, /*transient=*/true});
@@ -207,6 +222,7 @@ VolumeReplacementPlan PlanVolumeReplacements(std::vector<VolumeReplacement> case
     DOHLE_CHECK(one.in_progress || members.size() > 1);
     plan.node = one.node;
     plan.reason = one.reason;
+    plan.down = one.down;
     wait = dedicated ? fmt::format("the volume of controller {} is replaced first", one.node)
                      : fmt::format("the volumes of broker {} are replaced first", one.node);
   }

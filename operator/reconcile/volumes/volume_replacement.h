@@ -1,5 +1,7 @@
 // Plans the replacement of volumes that cannot be changed in place, because they must shrink or move to
-// another storage class. One broker at a time is drained, stopped and started again on new volumes. The other
+// another storage class. The same procedure serves deleted claims and `kubectl dohle replace-volumes`.
+//
+// One broker at a time is drained, stopped and started again on new volumes. The other
 // brokers hold its replicas in the meantime. The Balancer (balancing/balancer.h) plans those moves.
 //
 // If every other broker already has a replica of a partition, the replica stays assigned, and the broker
@@ -35,11 +37,17 @@ struct VolumeReplacement {
   std::string reason;        // The result of ReplacementReason() for the node's volumes.
   int64_t new_bytes = -1;    // The total size of the new volumes, or -1 if unknown.
   bool in_progress = false;  // True if the node is being drained, has left the quorum or has stopped.
+  // True if the node is down and the user has given up its volumes. It is not drained then, and
+  // volumes/heal_safety.h decides whether its data may be discarded.
+  bool down = false;
+  bool checked = true;  // False until the new volumes are known to be available (see volume_trial.h).
 };
 
 struct VolumeReplacementPlan {
   std::optional<int32_t> node;  // The node whose volumes are replaced now, if any.
   std::string reason;
+  bool down = false;                // See VolumeReplacement::down.
+  std::optional<int32_t> checking;  // The waiting node that is next once its new volumes have been checked.
   // A node whose replacement cannot proceed yet.
   struct Waiting {
     int32_t node = 0;
@@ -49,8 +57,8 @@ struct VolumeReplacementPlan {
   std::vector<Waiting> waiting;
 };
 
-// Chooses the node whose volumes are replaced now. A replacement in progress comes first, and the active
-// controller comes last.
+// Chooses the node whose volumes are replaced now. A node that is down comes first, then a replacement in
+// progress, and the active controller comes last.
 //
 // `members` lists the nodes of one role that the cluster should have, and `cases` those of them that need new
 // volumes. `topology` is null if the cluster could not be observed, and no replacement starts in that case. A

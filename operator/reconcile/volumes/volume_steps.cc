@@ -7,11 +7,14 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "lib/base/text_list.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/volumes/volume_replacement.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
+#include "operator/resources/node_requests.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -53,9 +56,13 @@ void SizeExistingClaim(const VolumeState& state, Json* claim) {
            needs_replacement && state.claim.specified >= 0 ? state.claim.specified : size.specified, claim);
   if (size.grown >= 0) Annotate(resources::kGrownAnnotation, size.grown, claim);
   Request(needs_replacement && !fills ? state.claim.requested : size.bytes, claim);
+  // The UID keeps the update from recreating a claim whose deletion has finished.
+  if (state.claim.deleting) (*claim)["metadata"]["uid"] = state.claim.uid;
+  // The operator sets this immutable field when it reattaches a volume, and omitting it would remove it.
+  if (!state.claim.volume_name.empty()) (*claim)["spec"]["volumeName"] = state.claim.volume_name;
   // The storage class of an existing claim is immutable, so the class in the spec is ignored.
   (*claim)["spec"].erase("storageClassName");
-  if (!state.claim.storage_class.empty()) (*claim)["spec"]["storageClassName"] = state.claim.storage_class;
+  if (state.claim.has_class) (*claim)["spec"]["storageClassName"] = state.claim.storage_class;
 }
 
 void SizeNewClaim(const ClusterResource& cluster, const VolumeStates& volumes, int32_t node, Json* claim) {
@@ -75,6 +82,28 @@ void SizeNewClaim(const ClusterResource& cluster, const VolumeStates& volumes, i
   }
 }
 
+void DecideReplacement(const ClusterResource& cluster, VolumeState* state) {
+  const Claim& claim = state->claim;
+  // A larger size was reverted before the volume grew. Kubernetes cannot withdraw the request, but the volume
+  // has the right size. Only automatic growth needs a claim without a pending request.
+  if (state->size.shrinks && !state->volume.auto_grow &&
+      claim.capacity == NewSize(state->volume, std::nullopt, claim.grown)) {
+    state->size.shrinks = false;
+    state->progress = {};
+  }
+  const std::string_view requested =
+      cluster.meta.Annotation(resources::ReplaceVolumesAnnotation(state->node));
+  state->discarded = claim.deleting || std::ranges::count(NonEmptyParts(requested), claim.uid) > 0;
+  if (claim.deleting) {
+    state->replacement_reason = fmt::format("claim {} was deleted", claim.name);
+  } else if (state->discarded) {
+    state->replacement_reason = fmt::format("the annotation {} requests new volumes",
+                                            resources::ReplaceVolumesAnnotation(state->node));
+  } else {
+    state->replacement_reason = ReplacementReason(state->volume, claim, state->size);
+  }
+}
+
 api::PlanStep GrowthDescription(const VolumeState& state, std::string reason, std::string blocked_by) {
   DOHLE_CHECK(!blocked_by.empty());
   return {"GrowVolume", "PersistentVolumeClaim/" + state.claim.name, std::move(reason),
@@ -91,7 +120,8 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
     const BrokerInfo* broker = topology == nullptr ? nullptr : FindBroker(*topology, NodeId(member.id));
     for (const api::StorageVolume& volume : resources::VolumesOf(cluster.spec, member.role())) {
       const OwnedObject* object = FindClaim(cluster, live, volume.name, member.id);
-      if (object == nullptr || object->meta.deleting()) continue;
+      if (object == nullptr || (object->meta.deleting() && !IsDeletedUnderPod(cluster, live, *object)))
+        continue;
       VolumeState state{.node = member.id, .volume = volume, .claim = ReadClaim(object->meta, *object->body)};
       VolumeUsage usage;
       if (broker != nullptr && !broker->fenced) {
@@ -100,12 +130,29 @@ VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resourc
       }
       state.size = DesiredVolumeSize(volume, volume.auto_grow, state.claim, usage);
       DOHLE_CHECK(!state.size.shrinks || state.size.bytes == state.claim.requested);
-      state.replacement_reason = ReplacementReason(volume, state.claim, state.size);
       state.progress = ProgressOf(state.claim, pod == nullptr ? 0 : pod->meta.creation_time_ms, now_ms);
       DOHLE_CHECK(!state.progress.remount || (pod != nullptr && !state.progress.failed));
+      if (IsUnbound(*object)) {
+        // Kubernetes cannot resize such a claim, so it is recreated instead (see unbound_claims.h).
+        state.size.bytes = state.claim.requested;
+        if (state.claim.specified >= 0) state.size.specified = state.claim.specified;
+      } else {
+        DecideReplacement(cluster, &state);
+      }
       volumes.push_back(std::move(state));
     }
   }
+  return volumes;
+}
+
+VolumeStates VolumesToReplace(const ClusterResource& cluster, const resources::Member& member,
+                              const LiveObjects& live) {
+  VolumeStates volumes = FindVolumes(cluster, {&member, 1}, live, nullptr, 0);
+  const auto stays = [](const VolumeState& state) { return state.replacement_reason.empty(); };
+  const bool all =
+      !volumes.empty() && !stays(volumes.front()) &&
+      volumes.front().volume.name == resources::VolumesOf(cluster.spec, member.role()).front().name;
+  if (!all) std::erase_if(volumes, stays);
   return volumes;
 }
 
@@ -151,6 +198,25 @@ PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<Des
   return steps;
 }
 
+PlannedSteps ReportKeptVolumes(const ClusterResource& cluster) {
+  const Json spec = k8s::ReadJson(cluster.stated_spec);
+  const Json* stated = k8s::Find(spec, "storage.volumes");
+  PlannedSteps steps;
+  if (stated == nullptr || !stated->is_array()) return steps;
+  for (const api::StorageVolume& volume : cluster.spec.storage.volumes) {
+    if (std::any_of(stated->begin(), stated->end(),
+                    [&](const Json& one) { return FindString(one, "name") == volume.name; }))
+      continue;
+    steps.push_back(
+        {.description = {"RemoveVolume", ObjectText(cluster),
+                         fmt::format("spec.storage.volumes does not list volume {}", volume.name),
+                         "the volume may hold data, so it stays in use; add it to the list again"},
+         .background = true,
+         .long_wait = true});
+  }
+  return steps;
+}
+
 std::vector<PendingRestart> PlanRemounts(const ClusterResource& cluster, const VolumeStates& volumes,
                                          const LiveObjects& live, const ObjectSteps& objects) {
   std::set<NodeId> restarting;
@@ -171,6 +237,13 @@ std::vector<PendingRestart> PlanRemounts(const ClusterResource& cluster, const V
 }
 
 Status ExplainRejection(const ApplyObject& apply, Status refused) {
+  if (apply.key.resource == k8s::kPersistentVolumeClaims && apply.creates &&
+      absl::IsPermissionDenied(refused)) {
+    return MakeStatus(
+        refused.code(),
+        "{}. Change the quota or policy that refuses the claim, or revert the change to the spec.",
+        Message(refused));
+  }
   const bool growth = apply.key.resource == k8s::kPersistentVolumeClaims && !apply.creates;
   if (!growth || refused.code() != StatusCode::kPermissionDenied) return refused;
   const std::string storage_class = FindString(*apply.body, "spec.storageClassName");

@@ -23,10 +23,11 @@ namespace dohle::reconcile {
 struct VolumeState {
   int32_t node = 0;
   api::StorageVolume volume;
-  Claim claim;  // The claim, which is not being deleted.
+  Claim claim;  // If it is being deleted, a Pod still uses it.
   VolumeSize size;
   ResizeProgress progress;
-  std::string replacement_reason;  // The result of ReplacementReason().
+  std::string replacement_reason;  // The reason why the volume must be replaced, or "".
+  bool discarded = false;          // True if the user has deleted the claim or has requested its replacement.
 };
 using VolumeStates = std::vector<VolumeState>;
 
@@ -34,6 +35,11 @@ using VolumeStates = std::vector<VolumeState>;
 // volume grows automatically in that case. `now_ms` is the wall-clock time, which only `progress` depends on.
 VolumeStates FindVolumes(const ClusterResource& cluster, std::span<const resources::Member> members,
                          const LiveObjects& live, const Topology* topology, int64_t now_ms);
+
+// Returns the volumes that a replacement of the volumes of `member` discards. If the first volume must be
+// replaced, these are all volumes, because it holds the metadata log.
+VolumeStates VolumesToReplace(const ClusterResource& cluster, const resources::Member& member,
+                              const LiveObjects& live);
 
 // Sets the requested sizes and the size annotations of the claims in `desired`. An existing claim keeps its
 // storage class and never shrinks, because Kubernetes allows neither change. If the spec asks for one of them,
@@ -50,13 +56,16 @@ void SizeClaims(const ClusterResource& cluster, const VolumeStates& volumes,
 // Cluster Degraded. The claim of a dedicated controller grows by an ordinary update instead.
 PlannedSteps PlanVolumeGrowth(const VolumeStates& volumes, const std::vector<DesiredObject>& desired);
 
+// Returns a background step for each volume that the user has removed from the spec, but that stays in use.
+PlannedSteps ReportKeptVolumes(const ClusterResource& cluster);
+
 // Returns a restart for each broker whose file system only grows when it is remounted, unless `objects`
 // already changes its Pod.
 std::vector<PendingRestart> PlanRemounts(const ClusterResource& cluster, const VolumeStates& volumes,
                                          const LiveObjects& live, const ObjectSteps& objects);
 
-// Adds advice about volume expansion to `refused` if it is kPermissionDenied and `apply` updates an existing
-// claim. The function does not check whether the update grows the claim. Returns any other error unchanged.
+// Adds advice to `refused` if it is kPermissionDenied and `apply` creates or updates a claim. An update is
+// assumed to grow the claim. Returns any other error unchanged.
 Status ExplainRejection(const ApplyObject& apply, Status refused);
 
 }  // namespace dohle::reconcile

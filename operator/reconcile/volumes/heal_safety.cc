@@ -1,4 +1,4 @@
-#include "operator/reconcile/healing/heal_safety.h"
+#include "operator/reconcile/volumes/heal_safety.h"
 
 #include <fmt/core.h>
 #include <fmt/format.h>

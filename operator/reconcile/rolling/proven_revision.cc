@@ -1,0 +1,215 @@
+#include "operator/reconcile/rolling/proven_revision.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "operator/api/decode.h"
+#include "operator/api/encode.h"
+#include "operator/reconcile/membership/desired_objects.h"
+#include "operator/reconcile/plan/object_steps.h"
+#include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/upgrading/upgrade_steps.h"
+#include "operator/resources/pod_parts.h"
+#include "operator/resources/pod_settings.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// These are the keys of the record. In addition, the name of each Pod that is being updated maps to its UID.
+constexpr const char* kProvenSpec = "spec";
+constexpr const char* kProvenNodes = "nodes";  // The nodes that ran with the proven spec.
+constexpr const char* kTarget = "target";      // The digest of the latest spec.
+// On a Pod that was recreated with the proven revision: the digest of the spec that it did not get.
+constexpr const char* kWithheldAnnotation = "dohle.dev/withheld-revision";
+
+// The times for which a Pod may be unready or unschedulable before its revision is suspected.
+constexpr int64_t kStartPatienceMs = 120'000;
+constexpr int64_t kSchedulingPatienceMs = 30'000;
+constexpr int64_t kRestartsOfBrokenRevision = 3;
+
+std::string SettingsOf(const DesiredObject& pod) {
+  return pod.body["metadata"]["annotations"].value(std::string(resources::kPodSettingsAnnotation), "");
+}
+
+bool HasSettingsOf(const OwnedObject& pod, const DesiredObject& desired) {
+  return resources::ChangesSince(pod.meta.Annotation(resources::kPodSettingsAnnotation),
+                                 k8s::ReadJson(SettingsOf(desired))) == "";
+}
+
+}  // namespace
+
+bool KeepsProvenRevision(const PodState& pod, bool recreated, std::span<const PodState> updated,
+                         int64_t now_ms) {
+  if (pod.ready || (pod.crash_looping && pod.restarts >= kRestartsOfBrokenRevision)) return false;
+  if (std::ranges::any_of(updated, [](const PodState& other) { return !other.problem_reason.empty(); }))
+    return true;
+  if (!recreated && std::ranges::all_of(updated, &PodState::ready)) return false;
+  // A node with the new revision may only be waiting for a quorum, so this wait must end.
+  const int64_t unready_ms = now_ms - (pod.ready_since_ms > 0 ? pod.ready_since_ms : pod.started_ms);
+  if (pod.problem_reason == "Unschedulable") return unready_ms < kSchedulingPatienceMs;
+  return pod.problem_reason.empty() && unready_ms < kStartPatienceMs;
+}
+
+ProvenRevision::ProvenRevision(const ClusterResource& cluster, const Membership& membership,
+                               const LiveObjects& live, const resources::Options& options)
+    : cluster_(cluster), membership_(membership), live_(live), options_(options) {
+  const std::vector<PodState> pods = NodePods(cluster, membership, live);
+  api::ClusterSpec spec = cluster.spec;
+  spec.image = BrokerImage(cluster, WithRole(pods, Role::kBroker), options);
+  spec.hibernated = spec.paused = false;
+  wanted_ = k8s::WriteJson(api::EncodeSpec(spec));
+
+  const OwnedObject* map = FindLive(live, k8s::kConfigMaps, key().name);
+  const k8s::Json* data = map == nullptr ? nullptr : k8s::Find(*map->body, "data");
+  if (data == nullptr || !data->is_object() || !map->meta.ControlledBy(cluster.meta.uid)) return;
+  for (const auto& [name, value] : data->items()) {
+    if (value.is_string()) record_[name] = value.get<std::string>();
+  }
+  if (!record_.contains(kProvenSpec) || !record_.contains(kProvenNodes) || record_[kProvenSpec] == wanted_)
+    return;
+  k8s::Json object;
+  object["spec"] = k8s::ReadJson(record_[kProvenSpec]);
+  if (!object["spec"].is_object()) return;
+  api::Decoded<api::ClusterSpec> decoded = api::DecodeClusterSpec(object);
+  if (decoded.errors.empty()) proven_ = std::move(decoded.value);
+}
+
+ObjectKey ProvenRevision::key() const {
+  return {k8s::kConfigMaps, {cluster_.meta.name.ns, resources::RevisionRecordName(cluster_.meta.name.name)}};
+}
+
+std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool current_listeners) const {
+  ClusterResource earlier = cluster_;
+  api::ClusterSpec& spec = earlier.spec = *proven_;
+  // The stages of internal TLS only work with the listeners and the authorisation that they were planned for.
+  if (current_listeners || spec.internal_tls != cluster_.spec.internal_tls) {
+    spec.listeners = cluster_.spec.listeners;
+    spec.authorization = cluster_.spec.authorization;
+  }
+  if (!spec.dedicated_controllers || !cluster_.spec.dedicated_controllers)
+    spec.dedicated_controllers = cluster_.spec.dedicated_controllers;
+  // The node may already have written to a volume that was added since.
+  for (const api::StorageVolume& volume : cluster_.spec.storage.volumes) {
+    const OwnedObject* claim = FindClaim(cluster_, live_, volume.name, id);
+    if (claim != nullptr && !IsUnbound(*claim) &&
+        std::ranges::count(spec.storage.volumes, volume.name, &api::StorageVolume::name) == 0)
+      spec.storage.volumes.push_back(volume);
+  }
+  return DesiredObjects(earlier, membership_, live_, options_);
+}
+
+void ProvenRevision::RestorePod(DesiredObject* pod, std::vector<DesiredObject>* maps) {
+  const ObjectKey pod_key = KeyOf(*pod);
+  // The Services follow the spec at once, so the old listeners may have become unreachable.
+  for (const bool current_listeners : {false, true}) {
+    const std::vector<DesiredObject> objects = ProvenObjects(NodeOf(*pod), current_listeners);
+    const DesiredObject& old = *std::ranges::find(objects, pod_key, &KeyOf);
+    if (old.body == pod->body) return;
+    if (!old.blocked_by.empty() ||
+        resources::BreaksListener(SettingsOf(old), k8s::ReadJson(SettingsOf(*pod))))
+      continue;
+    const ObjectKey properties{k8s::kConfigMaps, {pod_key.name.ns, resources::PropertiesMapOf(old.body)}};
+    maps->push_back(*std::ranges::find(objects, properties, &KeyOf));
+    alternatives_[pod_key.name] =
+        pod->blocked_by.empty() ? std::make_shared<const k8s::Json>(pod->body) : nullptr;
+    *pod = old;
+    pod->body["metadata"]["annotations"][kWithheldAnnotation] = resources::Digest(wanted_);
+    return;
+  }
+}
+
+void ProvenRevision::RestorePods(std::vector<DesiredObject>* desired) {
+  std::vector<DesiredObject> maps;
+  // This entry keeps the record from being pruned. Record() changes it.
+  if (!record_.empty())
+    maps.push_back({k8s::kConfigMaps, *FindLive(live_, k8s::kConfigMaps, key().name)->body, ""});
+  for (DesiredObject& object : *desired) {
+    if (object.resource != k8s::kPods || NodeOf(object) < 0) continue;
+    const k8s::ObjectName name = KeyOf(object).name;
+    if (const OwnedObject* pod = FindLive(live_, k8s::kPods, name)) {
+      (HasSettingsOf(*pod, object) ? updated_ : outdated_).push_back(ReadPodState(*pod));
+    } else if (proven_ && !record_.contains(name.name) &&
+               std::ranges::count(resources::ParseIds(record_.at(kProvenNodes)), NodeOf(object)) > 0) {
+      RestorePod(&object, &maps);
+    }
+  }
+  for (DesiredObject& map : maps) {
+    if (std::ranges::count(*desired, KeyOf(map), &KeyOf) == 0)
+      desired->insert(desired->begin(), std::move(map));
+  }
+}
+
+std::set<int32_t> ProvenRevision::KeptNodes(int64_t now_ms) const {
+  std::set<int32_t> kept;
+  if (!proven_) return kept;
+  for (const PodState& pod : outdated_) {
+    const OwnedObject& object = *FindLive(live_, k8s::kPods, {cluster_.meta.name.ns, pod.name});
+    const bool recreated = object.meta.Annotation(kWithheldAnnotation) == resources::Digest(wanted_);
+    if (!KeepsProvenRevision(pod, recreated, updated_, now_ms)) continue;
+    // A Pod with an earlier, faulty revision has nothing to lose.
+    const std::vector<DesiredObject> objects = ProvenObjects(pod.id.value(), false);
+    if (recreated ||
+        HasSettingsOf(object, *std::ranges::find(objects, ObjectKey{k8s::kPods, object.meta.name}, &KeyOf)))
+      kept.insert(pod.id.value());
+  }
+  return kept;
+}
+
+std::map<std::string, std::string> ProvenRevision::NextRecord(bool healthy, const PlannedSteps& plan) const {
+  const std::string target = resources::Digest(wanted_);
+  const auto running = std::ranges::count(membership_.members, true, &resources::Member::runs);
+  if (healthy && !cluster_.spec.hibernated && running > 0 &&
+      std::ranges::count(updated_, true, &PodState::ready) == running) {
+    std::vector<int32_t> ids;
+    for (const resources::Member& member : membership_.members) ids.push_back(member.id);
+    return {{kProvenSpec, wanted_}, {kProvenNodes, resources::IdsText(ids)}, {kTarget, target}};
+  }
+  std::map<std::string, std::string> next = record_;
+  if (next.empty()) return next;
+  // A user who changes a stopped Cluster expects it to start with that change, and no client can be harmed.
+  if (std::exchange(next[kTarget], target) != target && running == 0) return {{kTarget, target}};
+  for (const auto& [name, pod] : ObjectsOfKind(live_, k8s::kPods)) {
+    const auto entry = next.find(name.name);
+    if (entry != next.end() && entry->second != pod->meta.uid) next.erase(entry);
+  }
+  for (const PlannedStep& step : plan) {
+    const RestartNode* restart = step.restart();
+    if (!proven_ || restart == nullptr || restart->replacement == nullptr) continue;
+    if (step.runnable()) next[restart->pod.key.name.name] = restart->pod.uid;
+    // A restart that was announced may have been refused, and its Pod must not follow a failing one.
+    if (!step.runnable() && std::ranges::any_of(updated_, [](const PodState& pod) { return !pod.ready; }))
+      next.erase(restart->pod.key.name.name);
+  }
+  return next;
+}
+
+void ProvenRevision::Record(bool healthy, bool stale, PlannedSteps* plan) const {
+  const auto restarts = [](const PlannedStep& step) {
+    return step.restart() != nullptr && step.restart()->replacement != nullptr;
+  };
+  for (PlannedStep& step : *plan) {
+    auto* apply = std::get_if<ApplyObject>(&step.action);
+    const bool creates_pod = apply != nullptr && apply->creates && apply->key.resource == k8s::kPods;
+    if (stale && (creates_pod || restarts(step))) step.waiting = true;
+    if (!creates_pod || !alternatives_.contains(apply->key.name)) continue;
+    apply->alternative = alternatives_.at(apply->key.name);
+    step.description.reason =
+        "the Pod returns with the last revision that worked, because the new one is unproven";
+  }
+  const std::map<std::string, std::string> next = NextRecord(healthy, *plan);
+  if (stale || next == record_) return;
+  DesiredObject map{k8s::kConfigMaps,
+                    resources::NewClusterObject({cluster_.meta, cluster_.spec, options_}, k8s::kConfigMaps,
+                                                key().name.name),
+                    ""};
+  map.body["data"] = next;
+  PlannedStep step = ApplyStep(map, "the operator records which revision of the Pods has worked");
+  std::get<ApplyObject>(step.action).creates = FindLive(live_, k8s::kConfigMaps, key().name) == nullptr;
+  // The Cluster is only reported as up to date once it could return to this revision.
+  step.background = !next.contains(kProvenSpec) || next.at(kProvenSpec) != wanted_;
+  plan->insert(std::ranges::find_if(*plan, restarts), std::move(step));
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,74 @@
+// Confines an unproven change of the Pods to the nodes that the rolling restart has chosen for it.
+//
+// A ConfigMap records the last spec with which all nodes were ready, and the Pods that the rolling restart is
+// replacing. Any other Pod that is recreated is built from the recorded spec, including its server.properties.
+// The record holds a spec instead of Pods, because the quorum and the addresses must always be current.
+//
+// The recorded spec may have stopped working. A node therefore still gets the new revision if Kubernetes
+// rejects its old Pod, or if that Pod does not become ready (see KeepsProvenRevision()).
+//
+// ProvenRevision performs no I/O and is not thread-safe. Create one for each reconcile pass.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "operator/reconcile/membership/membership.h"
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/options.h"
+
+namespace dohle::reconcile {
+
+// Returns true if `pod`, which has the proven revision, must not get the new one merely because it is not
+// ready. `updated` are the Pods with the new revision. `recreated` is true if the Pod was created after the
+// change. `now_ms` is the wall-clock time.
+bool KeepsProvenRevision(const PodState& pod, bool recreated, std::span<const PodState> updated,
+                         int64_t now_ms);
+
+class ProvenRevision {
+ public:
+  // The arguments must outlive this object. A record that is missing or invalid restricts nothing.
+  ProvenRevision(const ClusterResource& cluster, const Membership& membership, const LiveObjects& live,
+                 const resources::Options& options);
+
+  // Returns the ConfigMap that holds the record.
+  ObjectKey key() const;
+
+  // Gives the missing Pods in `desired` the proven revision. It must be called before the next two methods.
+  void RestorePods(std::vector<DesiredObject>* desired);
+
+  // Returns the nodes for which KeepsProvenRevision() is true.
+  std::set<int32_t> KeptNodes(int64_t now_ms) const;
+
+  // Adds the update of the record to `plan`, ahead of the restarts that it announces. `healthy` is true if
+  // the cluster responds. `stale` is true while an earlier update has not been observed, and no Pod is
+  // created or restarted then.
+  void Record(bool healthy, bool stale, PlannedSteps* plan) const;
+
+ private:
+  // Returns the objects that node `id` would have with the proven spec.
+  std::vector<DesiredObject> ProvenObjects(int32_t id, bool current_listeners) const;
+  // Replaces `pod` with its proven revision, and adds the ConfigMap that it mounts to `maps`.
+  void RestorePod(DesiredObject* pod, std::vector<DesiredObject>* maps);
+  std::map<std::string, std::string> NextRecord(bool healthy, const PlannedSteps& plan) const;
+
+  const ClusterResource& cluster_;
+  const Membership& membership_;
+  const LiveObjects& live_;
+  const resources::Options& options_;
+  std::string wanted_;                         // The current spec as JSON.
+  std::map<std::string, std::string> record_;  // The data of the ConfigMap.
+  std::optional<api::ClusterSpec> proven_;     // It is set only if it differs from the current spec.
+  std::vector<PodState> updated_, outdated_;
+  // The new revisions of the Pods that RestorePods() has replaced.
+  std::map<k8s::ObjectName, std::shared_ptr<const k8s::Json>> alternatives_;
+};
+
+}  // namespace dohle::reconcile

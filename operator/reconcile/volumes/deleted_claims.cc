@@ -1,0 +1,189 @@
+#include "operator/reconcile/volumes/deleted_claims.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/reconcile/volumes/heal_safety.h"
+#include "operator/resources/node_text.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::FindString;
+using k8s::Json;
+
+constexpr const char* kReclaimPolicy = "persistentVolumeReclaimPolicy";
+// On a retained PersistentVolume: its previous reclaim policy.
+constexpr const char* kPreviousPolicyAnnotation = "dohle.dev/reclaim-policy";
+
+std::string PolicyOf(const OwnedObject& volume) {
+  return FindString(*volume.body, "spec.persistentVolumeReclaimPolicy");
+}
+
+const OwnedObject* RetainedVolumeOf(const StorageState& storage, const OwnedObject& claim) {
+  for (const OwnedObject& volume : storage.retained) {
+    if (volume.meta.name.name == FindString(*claim.body, "spec.volumeName")) return &volume;
+  }
+  return nullptr;
+}
+
+PlannedStep PatchVolume(const OwnedObject& volume, Json patch, std::string action, std::string reason) {
+  const ObjectKey key{k8s::kPersistentVolumes, volume.meta.name};
+  patch["metadata"]["resourceVersion"] = volume.meta.resource_version;
+  return {{std::move(action), ObjectText(key), std::move(reason)},
+          ApplyObject{.key = key, .body = std::make_shared<const Json>(std::move(patch)), .patches = true}};
+}
+
+// Returns a patch that sets the reclaim policy and the operator's marks. A null value removes a mark.
+Json PolicyPatch(std::string_view policy, Json cluster_uid, Json previous_policy) {
+  Json patch;
+  patch["spec"][kReclaimPolicy] = policy;
+  patch["metadata"]["labels"][std::string(kRetainedForLabel)] = std::move(cluster_uid);
+  patch["metadata"]["annotations"][kPreviousPolicyAnnotation] = std::move(previous_policy);
+  return patch;
+}
+
+bool HasReadyPod(const StorageInput& input, int32_t id) {
+  const OwnedObject* pod = FindPod(input.cluster, input.live, id);
+  return pod != nullptr && ReadPodState(*pod).ready;
+}
+
+// The topology can lag behind the Pods, so all other nodes must also be ready.
+bool IsDispensable(const StorageInput& input, int32_t id) {
+  return input.topology != nullptr && WipeBlocker(*input.topology, NodeId(id), WipeScope::kBroker).empty() &&
+         std::ranges::all_of(input.members, [&](const resources::Member& other) {
+           return other.id == id || HasReadyPod(input, other.id);
+         });
+}
+
+// Healing, or a user, deletes the claim of a broken volume on purpose, and that volume must not come back.
+bool HasBrokenVolume(const StorageInput& input, int32_t id) {
+  const PodState& pod = ReadPodState(*FindPod(input.cluster, input.live, id));
+  if (!pod.started && (pod.exit_code == kDamagedDataExitCode || pod.exit_code == kDiskFailureExitCode))
+    return true;
+  const BrokerInfo* broker = input.topology == nullptr ? nullptr : FindBroker(*input.topology, NodeId(id));
+  // A directory that is merely full still reports its size.
+  return broker != nullptr && std::ranges::any_of(broker->log_dirs, [](const LogDirInfo& dir) {
+           return !dir.online && dir.total_bytes < 0;
+         });
+}
+
+PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const OwnedObject& claim) {
+  const std::string& cluster = input.cluster.meta.name.name;
+  const std::string advice = RetainedVolumeOf(input.storage, claim) != nullptr
+                                 ? fmt::format(
+                                       "The volume is retained, so if the replacement is blocked, `kubectl "
+                                       "dohle restart {} {}` attaches it to a new claim",
+                                       cluster, id)
+                                 : "Do not delete the Pod, because that can erase the volume";
+  return {
+      .description = {"KeepPod", resources::NodeObjectText(id), "the Pod keeps a deleted claim alive",
+                      fmt::format("claim {} was deleted while Pod {} uses it. The operator moves the data to "
+                                  "other nodes and then replaces the volume; see `kubectl dohle plan {}`. "
+                                  "Restarts, evictions and hibernation wait until then. {}",
+                                  claim.meta.name.name, resources::PodName(cluster, id), cluster, advice)},
+      .degraded_reason = kReasonClaimDeleted};
+}
+
+void ForbidEvictions(const StorageInput& input, int32_t id, std::vector<DesiredObject>* desired) {
+  const std::string& cluster = input.cluster.meta.name.name;
+  const std::string name = resources::IsDedicated(id) ? resources::ControllerBudgetName(cluster)
+                                                      : resources::DisruptionBudgetName(cluster);
+  for (DesiredObject& object : *desired) {
+    if (object.resource != k8s::kPodDisruptionBudgets || KeyOf(object).name.name != name) continue;
+    object.body["spec"]["minAvailable"] = std::ssize(WithRole(input.members, resources::RoleOf(id)));
+    object.body["spec"]["unhealthyPodEvictionPolicy"] = "IfHealthyBudget";
+  }
+}
+
+// Decides whether the missing `claim` gets a new volume or its retained one.
+void ChooseVolume(const StorageInput& input, DesiredObject* claim) {
+  if (!input.storage.observed && !input.cluster.status.cluster_id.empty())
+    claim->blocked_by = "the operator must first check whether the claim's previous volume still exists";
+  const OwnedObject* latest = nullptr;
+  for (const OwnedObject& volume : input.storage.retained) {
+    if (FindString(*volume.body, "spec.claimRef.name") != KeyOf(*claim).name.name || volume.meta.deleting())
+      continue;
+    if (latest == nullptr || volume.meta.creation_time_ms > latest->meta.creation_time_ms) latest = &volume;
+  }
+  if (latest == nullptr || IsDispensable(input, NodeOf(*claim))) return;
+  Json& spec = claim->body["spec"];
+  spec["volumeName"] = latest->meta.name.name;
+  spec["storageClassName"] = FindString(*latest->body, "spec.storageClassName");
+  spec["resources"]["requests"]["storage"] = FindString(*latest->body, "spec.capacity.storage");
+}
+
+// Reattaches or releases a retained volume once its claim has a successor.
+void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedSteps* steps) {
+  const k8s::ObjectName name{input.cluster.meta.name.ns, FindString(*volume.body, "spec.claimRef.name")};
+  const OwnedObject* claim = FindLive(input.live, k8s::kPersistentVolumeClaims, name);
+  if (claim == nullptr || claim->meta.deleting()) return;
+  const bool reattached = FindString(*claim->body, "spec.volumeName") == volume.meta.name.name;
+  if (reattached && FindString(*volume.body, "spec.claimRef.uid") != claim->meta.uid) {
+    Json patch;
+    patch["spec"]["claimRef"] = {{"uid", claim->meta.uid}, {"resourceVersion", nullptr}};
+    steps->push_back(
+        PatchVolume(volume, std::move(patch), "ReattachVolume",
+                    fmt::format("the volume holds the data of the deleted claim {}", name.name)));
+  } else if (FindString(*claim->body, "status.phase") == "Bound" && HasReadyPod(input, NodeOf(claim->meta))) {
+    const bool deletes = volume.meta.Annotation(kPreviousPolicyAnnotation) == "Delete";
+    steps->push_back(PatchVolume(volume, PolicyPatch(deletes ? "Delete" : "Retain", nullptr, nullptr),
+                                 "RestoreReclaimPolicy", fmt::format("claim {} is in use again", name.name)));
+  }
+}
+
+}  // namespace
+
+PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObject>* desired) {
+  PlannedSteps steps;
+  for (const auto& [id, claims] : FindDeletedClaims(input.cluster, input.live)) {
+    ForbidEvictions(input, id, desired);
+    steps.push_back(DeletionWarning(input, id, *claims.front()));
+    for (const OwnedObject* claim : claims) {
+      const auto volume = input.storage.endangered.find(claim->meta.uid);
+      if (volume == input.storage.endangered.end() || HasBrokenVolume(input, id)) continue;
+      steps.push_back(PatchVolume(
+          volume->second, PolicyPatch("Retain", input.cluster.meta.uid, PolicyOf(volume->second)),
+          "RetainVolume", fmt::format("claim {} was deleted while it is in use", claim->meta.name.name)));
+    }
+  }
+  for (DesiredObject& object : *desired) {
+    if (object.resource == k8s::kPersistentVolumeClaims &&
+        FindLive(input.live, object.resource, KeyOf(object).name) == nullptr)
+      ChooseVolume(input, &object);
+  }
+  for (const OwnedObject& volume : input.storage.retained) SettleVolume(input, volume, &steps);
+  return steps;
+}
+
+std::set<int32_t> UnprotectedNodes(const StorageInput& input) {
+  std::set<int32_t> nodes;
+  for (const auto& [id, claims] : FindDeletedClaims(input.cluster, input.live)) {
+    for (const OwnedObject* claim : claims) {
+      const OwnedObject* volume = RetainedVolumeOf(input.storage, *claim);
+      if (volume == nullptr || PolicyOf(*volume) != "Retain") nodes.insert(id);
+    }
+  }
+  return nodes;
+}
+
+void KeepPods(const ClusterResource& cluster, const std::set<int32_t>& nodes, PlannedSteps* steps) {
+  for (const int32_t id : nodes) {
+    const ObjectKey pod{k8s::kPods, {cluster.meta.name.ns, resources::PodName(cluster.meta.name.name, id)}};
+    for (PlannedStep& step : *steps) {
+      if (step.deletion() == nullptr || step.deletion()->key != pod || step.discards_data) continue;
+      step.description.blocked_by = "a claim of the Pod was deleted, so its volume must be replaced first";
+      step.action = std::monostate();
+      step.waiting = true;
+    }
+  }
+}
+
+}  // namespace dohle::reconcile

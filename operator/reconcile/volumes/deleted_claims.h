@@ -1,0 +1,33 @@
+// Protects the data of claims that were deleted under running Pods. The functions are pure.
+//
+// Kubernetes cannot undo such a deletion, and it erases the volume when the Pod ends. The Pod is therefore
+// kept until volume_replacement.h has drained the node. In case the Pod is deleted anyway, the operator sets
+// the reclaim policy of the PersistentVolume to Retain, and binds the node's next claim to that volume unless
+// the other nodes have all of its data. It restores the policy afterwards. No finalizer is involved, so
+// nothing delays the deletion of a namespace.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string_view>
+#include <vector>
+
+#include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/volumes/storage_input.h"
+
+namespace dohle::reconcile {
+
+inline constexpr std::string_view kReasonClaimDeleted = "ClaimDeleted";
+
+// Returns the steps that report deleted claims and that retain, reattach and release their volumes. In
+// `desired`, it forbids evictions and points new claims to the retained volumes.
+PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObject>* desired);
+
+// Returns the nodes that would lose a volume with their Pod, because its claim is deleted and it is not retained.
+std::set<int32_t> UnprotectedNodes(const StorageInput& input);
+
+// Blocks each of `steps` that deletes the Pod of one of `nodes`, and removes its action. Steps with
+// PlannedStep::discards_data are exempt.
+void KeepPods(const ClusterResource& cluster, const std::set<int32_t>& nodes, PlannedSteps* steps);
+
+}  // namespace dohle::reconcile

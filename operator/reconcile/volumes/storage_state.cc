@@ -1,0 +1,135 @@
+#include "operator/reconcile/volumes/storage_state.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "operator/api/quantity.h"
+#include "operator/k8s/storage_class.h"
+#include "operator/reconcile/state/claim_state.h"
+#include "operator/resources/cluster_context.h"
+
+namespace dohle::reconcile {
+namespace {
+
+constexpr int64_t kProvisioningTimeoutMs = 60'000;
+
+using Listing = std::optional<std::vector<OwnedObject>>;
+
+// Returns nullopt after an error, and clears `*observed` unless the operator merely lacks the permission.
+env::Task<Listing> ListStorage(k8s::Client* client, k8s::Resource resource, std::string labels,
+                               bool* observed) {
+  std::vector<OwnedObject> objects;
+  k8s::ListOptions options;
+  options.selector.labels = std::move(labels);
+  do {
+    const StatusOr<k8s::ListPage> page = co_await client->List(resource, options);
+    if (!page.ok()) {
+      if (!absl::IsPermissionDenied(page.status())) *observed = false;
+      co_return std::nullopt;
+    }
+    for (const k8s::Json& item : page->items) {
+      if (StatusOr<OwnedObject> object = ReadOwnedObject(item); object.ok())
+        objects.push_back(*std::move(object));
+    }
+    options.continue_token = page->continue_token;
+  } while (!options.continue_token.empty());
+  co_return objects;
+}
+
+void ReadClasses(const std::vector<OwnedObject>& classes, const LiveObjects& live, StorageState* state) {
+  // Local mode binds claims without any class, so an empty list only matters once a claim is waiting.
+  const auto waits = [](const auto& claim) { return IsUnbound(*claim.second); };
+  if (classes.empty() && std::ranges::none_of(ObjectsOfKind(live, k8s::kPersistentVolumeClaims), waits))
+    return;
+  state->classes.emplace();
+  int64_t newest_ms = -1;  // Kubernetes uses the newest of several default classes.
+  for (const OwnedObject& one : classes) {
+    (*state->classes)[one.meta.name.name] =
+        k8s::FindString(*one.body, "provisioner") != "kubernetes.io/no-provisioner";
+    const bool is_default = one.meta.Annotation("storageclass.kubernetes.io/is-default-class") == "true" ||
+                            one.meta.Annotation("storageclass.beta.kubernetes.io/is-default-class") == "true";
+    if (!is_default || one.meta.creation_time_ms <= newest_ms) continue;
+    newest_ms = one.meta.creation_time_ms;
+    state->default_class = one.meta.name.name;
+  }
+}
+
+bool UsesStaticVolumes(const api::ClusterSpec& spec, const StorageState& state) {
+  const auto is_static = [&](const api::StorageVolume& volume) { return state.LacksProvisioner(volume); };
+  return std::ranges::any_of(spec.storage.volumes, is_static) ||
+         (spec.dedicated_controllers &&
+          is_static(resources::VolumesOf(spec, resources::Role::kController).front()));
+}
+
+}  // namespace
+
+bool StorageState::LacksProvisioner(const api::StorageVolume& volume) const {
+  return classes && !(classes->contains(ClassOf(volume)) && classes->at(ClassOf(volume)));
+}
+
+bool StorageState::HasAvailable(const api::StorageVolume& volume) const {
+  const auto largest = available_bytes.find(ClassOf(volume));
+  return largest != available_bytes.end() && largest->second >= api::ParseQuantity(volume.size).value_or(0);
+}
+
+std::string StorageState::MissingClass(const api::StorageVolume& volume) const {
+  if (!observed || !classes || classes->contains(ClassOf(volume)) || HasAvailable(volume)) return "";
+  if (!volume.storage_class_name) {
+    return fmt::format(
+        "volume {} names no StorageClass, and there is no default class; set its storageClassName to a class "
+        "that `kubectl get storageclasses` lists, or mark a class as the default",
+        volume.name);
+  }
+  return fmt::format(
+      "the StorageClass {} of volume {} does not exist; set storageClassName to a class that `kubectl get "
+      "storageclasses` lists, revert the change, or create the class",
+      *volume.storage_class_name, volume.name);
+}
+
+std::string StorageState::Overdue(const api::StorageVolume& volume, const k8s::ObjectMeta& claim,
+                                  int64_t now_ms) const {
+  if (now_ms - claim.creation_time_ms < kProvisioningTimeoutMs) return "";
+  return fmt::format(
+      "claim {0} has not received a volume of {1} from {2}{3}; see `kubectl describe pvc {0}`, and repair "
+      "the storage or revert the change to the spec",
+      claim.name.name, volume.size,
+      volume.storage_class_name ? "the StorageClass " + *volume.storage_class_name
+                                : "the default StorageClass",
+      classes ? "" : ", and the operator cannot check whether that class exists");
+}
+
+env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResource* cluster,
+                                       const LiveObjects* live) {
+  StorageState state;
+  state.observed = true;
+  const std::string everything, ours = fmt::format("{}={}", kRetainedForLabel, cluster->meta.uid);
+  const Listing classes = co_await ListStorage(client, k8s::kStorageClasses, everything, &state.observed);
+  if (classes) ReadClasses(*classes, *live, &state);
+  const std::string selector = UsesStaticVolumes(cluster->spec, state) ? everything : ours;
+  const Listing volumes = co_await ListStorage(client, k8s::kPersistentVolumes, selector, &state.observed);
+  if (!volumes) co_return state;
+  state.reads_volumes = true;
+  for (const OwnedObject& volume : *volumes) {
+    if (volume.meta.Label(kRetainedForLabel) == cluster->meta.uid) state.retained.push_back(volume);
+    if (k8s::FindString(*volume.body, "status.phase") != "Available") continue;
+    int64_t& largest = state.available_bytes[k8s::FindString(*volume.body, "spec.storageClassName")];
+    largest = std::max(
+        largest, api::ParseQuantity(k8s::FindString(*volume.body, "spec.capacity.storage")).value_or(0));
+  }
+  for (const auto& entry : ObjectsOfKind(*live, k8s::kPersistentVolumeClaims)) {
+    const OwnedObject& claim = *entry.second;
+    const k8s::ObjectName name{"", k8s::FindString(*claim.body, "spec.volumeName")};
+    if (name.name.empty() || !IsDeletedUnderPod(*cluster, *live, claim)) continue;
+    const StatusOr<k8s::Json> found = co_await client->Get(k8s::kPersistentVolumes, name);
+    // A claim can name any volume, so only the volume's own reference proves that it belongs to this Cluster.
+    if (!found.ok() || k8s::FindString(*found, "spec.claimRef.uid") != claim.meta.uid) continue;
+    const StatusOr<OwnedObject> volume = ReadOwnedObject(*found);
+    if (volume.ok() && volume->meta.Label(kRetainedForLabel) != cluster->meta.uid)
+      state.endangered[claim.meta.uid] = *volume;
+  }
+  co_return state;
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,57 @@
+// Reads the StorageClasses and PersistentVolumes that decide whether a claim can get a volume.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/env/task.h"
+#include "operator/k8s/client.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/state/live_objects.h"
+
+namespace dohle::reconcile {
+
+// These are reasons of the Degraded condition.
+inline constexpr std::string_view kReasonClassNotFound = "StorageClassNotFound";
+inline constexpr std::string_view kReasonNotProvisioned = "VolumeNotProvisioned";
+
+// On a PersistentVolume: the UID of the Cluster for which the operator retains it (see deleted_claims.h).
+inline constexpr std::string_view kRetainedForLabel = "dohle.dev/retained-for";
+
+struct StorageState {
+  // False if nothing was read or a request has failed. A missing permission is not a failure.
+  bool observed = false;
+  // Maps each StorageClass to whether it has a provisioner. It is nullopt if the classes are unknown.
+  std::optional<std::map<std::string, bool>> classes;
+  std::string default_class;   // It is "" if there is none.
+  bool reads_volumes = false;  // True if the operator may list PersistentVolumes.
+  // The size of the largest unclaimed PersistentVolume of each class. It is only read if the spec uses a
+  // class without a provisioner.
+  std::map<std::string, int64_t> available_bytes;
+  std::vector<OwnedObject> retained;  // The PersistentVolumes with this Cluster's kRetainedForLabel.
+  // The PersistentVolumes of deleted claims that are not retained yet, by the UID of the claim.
+  std::map<std::string, OwnedObject> endangered;
+
+  std::string ClassOf(const api::StorageVolume& volume) const {
+    return volume.storage_class_name.value_or(default_class);
+  }
+  // Returns true if `volume` is known to depend on PersistentVolumes that an administrator creates.
+  bool LacksProvisioner(const api::StorageVolume& volume) const;
+  // Returns true if an unclaimed PersistentVolume is large enough for `volume`.
+  bool HasAvailable(const api::StorageVolume& volume) const;
+  // Returns the problem and the next step if `volume` needs a class that does not exist, and otherwise "".
+  std::string MissingClass(const api::StorageVolume& volume) const;
+  // Returns the cause and the next step for `claim`, which requests `volume`, if it has waited unusually long
+  // to be bound. Otherwise returns "". `now_ms` is the wall-clock time.
+  std::string Overdue(const api::StorageVolume& volume, const k8s::ObjectMeta& claim, int64_t now_ms) const;
+};
+
+// Reads the state. It never fails. The arguments must outlive the task, which runs on the client's executor.
+env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResource* cluster,
+                                       const LiveObjects* live);
+
+}  // namespace dohle::reconcile

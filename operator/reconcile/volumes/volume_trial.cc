@@ -1,0 +1,150 @@
+#include "operator/reconcile/volumes/volume_trial.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "operator/api/quantity.h"
+#include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/volumes/volume_steps.h"
+#include "operator/resources/cluster_context.h"
+#include "operator/resources/node_text.h"
+#include "operator/resources/pod_parts.h"
+
+namespace dohle::reconcile {
+namespace {
+
+using k8s::Json;
+
+constexpr std::string_view kTrialComponent = "volume-trial";
+
+int64_t TrialBytes(const VolumeState& state) {
+  return NewSize(state.volume, state.volume.auto_grow, state.claim.grown);
+}
+
+// The name identifies the request, so that a trial never vouches for another class, size or node.
+k8s::ObjectName TrialName(const ClusterResource& cluster, const VolumeState& state) {
+  const std::string request = fmt::format("{} {} {}", state.claim.uid,
+                                          state.volume.storage_class_name.value_or(""), TrialBytes(state));
+  return {cluster.meta.name.ns,
+          fmt::format("{}-trial-{}", cluster.meta.name.name, resources::Digest(request))};
+}
+
+bool IsAvailable(const ClusterResource& cluster, const VolumeState& state, const LiveObjects& live,
+                 const StorageState& storage) {
+  if (!storage.MissingClass(state.volume).empty()) return false;
+  const OwnedObject* trial = FindLive(live, k8s::kPersistentVolumeClaims, TrialName(cluster, state));
+  if (trial != nullptr && !IsUnbound(*trial)) return true;
+  if (!storage.observed) return false;
+  return cluster.meta.Annotation(kSkipVolumeTrialAnnotation) == "true" ||
+         (storage.LacksProvisioner(state.volume) && storage.HasAvailable(state.volume));
+}
+
+DesiredObject TrialObject(const ClusterResource& cluster, const k8s::Resource& resource,
+                          const VolumeState& state) {
+  const resources::Options any_options;  // The metadata does not depend on the options.
+  return {resource,
+          resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, resource,
+                                      TrialName(cluster, state).name, resources::Ownership::kOwned,
+                                      kTrialComponent),
+          ""};
+}
+
+DesiredObject TrialClaim(const ClusterResource& cluster, const VolumeState& state) {
+  DesiredObject claim = TrialObject(cluster, k8s::kPersistentVolumeClaims, state);
+  Json& spec = claim.body["spec"];
+  spec["accessModes"] = Json::array({"ReadWriteOnce"});
+  spec["resources"]["requests"]["storage"] = api::FormatQuantity(TrialBytes(state));
+  if (state.volume.storage_class_name) spec["storageClassName"] = *state.volume.storage_class_name;
+  return claim;
+}
+
+// Returns a Pod that may run on the same Nodes as a Pod with the spec `model`.
+DesiredObject TrialPod(const ClusterResource& cluster, const VolumeState& state, const Json& model) {
+  DesiredObject pod = TrialObject(cluster, k8s::kPods, state);
+  resources::AddPairs(cluster.spec.pod_labels, pod.body["metadata"]["labels"]);
+  Json& spec = pod.body["spec"];
+  for (const char* field : {"nodeSelector", "tolerations", "securityContext", "imagePullSecrets",
+                            "serviceAccountName", "automountServiceAccountToken"}) {
+    if (model.contains(field)) spec[field] = model[field];
+  }
+  if (const Json* nodes = k8s::Find(model, "affinity.nodeAffinity"))
+    spec["affinity"]["nodeAffinity"] = *nodes;
+  spec["restartPolicy"] = "Never";
+  spec["terminationGracePeriodSeconds"] = 1;
+  spec["volumes"][0] = {{"name", "trial"},
+                        {"persistentVolumeClaim", {{"claimName", TrialName(cluster, state).name}}}};
+  const Json small = {{"cpu", "100m"}, {"memory", "128Mi"}};
+  spec["containers"][0] = {{"name", "trial"},
+                           {"image", model["containers"][0]["image"]},
+                           {"command", Json::array({"/dohle-broker", "--version"})},
+                           {"resources", {{"requests", small}, {"limits", small}}},
+                           {"securityContext", resources::ContainerSecurity()}};
+  return pod;
+}
+
+// Adds the objects of one trial to `desired`. Returns why the trial has failed, or "" if it may still succeed.
+std::string RunTrial(const StorageInput& input, const VolumeState& state,
+                     std::vector<DesiredObject>* desired) {
+  const StorageState& storage = input.storage;
+  if (storage.LacksProvisioner(state.volume) && storage.reads_volumes) {
+    return fmt::format(
+        "the StorageClass {} has no provisioner and no available PersistentVolume of {}; create one, or "
+        "revert the change to the spec",
+        storage.ClassOf(state.volume), state.volume.size);
+  }
+  const OwnedObject* trial =
+      FindLive(input.live, k8s::kPersistentVolumeClaims, TrialName(input.cluster, state));
+  if (trial == nullptr) {
+    if (storage.observed) desired->push_back(TrialClaim(input.cluster, state));
+    return "";
+  }
+  const auto model = std::ranges::find_if(*desired, [&](const DesiredObject& object) {
+    return object.resource == k8s::kPods && NodeOf(object) == state.node;
+  });
+  if (model != desired->end()) desired->push_back(TrialPod(input.cluster, state, model->body["spec"]));
+  return storage.Overdue(state.volume, trial->meta, input.now_ms);
+}
+
+}  // namespace
+
+bool NewVolumesAreAvailable(const ClusterResource& cluster, const resources::Member& member,
+                            const LiveObjects& live, const StorageState& storage) {
+  return std::ranges::all_of(VolumesToReplace(cluster, member, live), [&](const VolumeState& state) {
+    return IsAvailable(cluster, state, live, storage);
+  });
+}
+
+PlannedSteps PlanVolumeTrials(const StorageInput& input, std::span<const int32_t> checking,
+                              std::vector<DesiredObject>* desired) {
+  PlannedSteps steps;
+  std::set<k8s::ObjectName> needed;
+  for (const resources::Member& member : input.members) {
+    for (const VolumeState& state : VolumesToReplace(input.cluster, member, input.live)) {
+      needed.insert(TrialName(input.cluster, state));
+      if (IsAvailable(input.cluster, state, input.live, input.storage)) continue;
+      std::string problem = input.storage.MissingClass(state.volume);
+      const std::string_view reason = problem.empty() ? kReasonNotProvisioned : kReasonClassNotFound;
+      if (problem.empty() && std::ranges::count(checking, member.id) > 0)
+        problem = RunTrial(input, state, desired);
+      if (problem.empty()) continue;
+      steps.push_back(
+          {.description = {"CheckVolume", resources::NodeObjectText(member.id),
+                           "the old volume is kept until a new one is available", std::move(problem)},
+           .degraded_reason = reason});
+    }
+  }
+  for (const auto& [name, claim] : ObjectsOfKind(input.live, k8s::kPersistentVolumeClaims)) {
+    if (claim->meta.Label(resources::kComponentLabel) != kTrialComponent || claim->meta.deleting() ||
+        needed.contains(name))
+      continue;
+    steps.push_back(DeleteStep(k8s::kPersistentVolumeClaims, claim->meta, "Prune",
+                               "the trial of a new volume has ended"));
+  }
+  return steps;
+}
+
+}  // namespace dohle::reconcile
