@@ -1357,8 +1357,9 @@ spec:
                   volumes:
                     description: The volumes of each broker. Each volume holds one
                       of Kafka's log directories (`log.dirs`). You can add volumes,
-                      but you cannot remove or rename them. If omitted, the brokers
-                      keep their volumes.
+                      but you cannot rename them. A volume that you remove from the
+                      list stays in use, unless none of its claims was ever bound.
+                      If omitted, the brokers keep their volumes.
                     items:
                       properties:
                         autoGrow:
@@ -1440,9 +1441,10 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                     x-kubernetes-validations:
-                    - message: A volume cannot be removed or renamed, because it holds
-                        data. Add it to the list again.
-                      rule: oldSelf.all(o, self.exists(v, v.name == o.name))
+                    - message: A volume cannot be renamed, because it holds data.
+                        Add it to the list again.
+                      rule: oldSelf.all(o, self.exists(v, v.name == o.name)) || self.all(v,
+                        oldSelf.exists(o, v.name == o.name))
                 type: object
               terminationGracePeriodSeconds:
                 default: 60
@@ -2950,6 +2952,19 @@ rules:
   - persistentvolumes
   verbs:
   - get
+- apiGroups:
+  - storage.k8s.io
+  resources:
+  - storageclasses
+  verbs:
+  - list
+- apiGroups:
+  - ""
+  resources:
+  - persistentvolumes
+  verbs:
+  - list
+  - patch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

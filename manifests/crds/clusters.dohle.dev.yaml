@@ -1081,7 +1081,7 @@ spec:
                         - Retain
                       type: string
                     volumes:
-                      description: The volumes of each broker. Each volume holds one of Kafka's log directories (`log.dirs`). You can add volumes, but you cannot remove or rename them. If omitted, the brokers keep their volumes.
+                      description: The volumes of each broker. Each volume holds one of Kafka's log directories (`log.dirs`). You can add volumes, but you cannot rename them. A volume that you remove from the list stays in use, unless none of its claims was ever bound. If omitted, the brokers keep their volumes.
                       items:
                         properties:
                           autoGrow:
@@ -1146,8 +1146,8 @@ spec:
                         - name
                       x-kubernetes-list-type: map
                       x-kubernetes-validations:
-                        - message: A volume cannot be removed or renamed, because it holds data. Add it to the list again.
-                          rule: oldSelf.all(o, self.exists(v, v.name == o.name))
+                        - message: A volume cannot be renamed, because it holds data. Add it to the list again.
+                          rule: oldSelf.all(o, self.exists(v, v.name == o.name)) || self.all(v, oldSelf.exists(o, v.name == o.name))
                   type: object
                 terminationGracePeriodSeconds:
                   default: 60

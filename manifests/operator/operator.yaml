@@ -78,6 +78,12 @@ rules:
   - apiGroups: [""]
     resources: [nodes, persistentvolumes]
     verbs: [get]
+  - apiGroups: [storage.k8s.io]
+    resources: [storageclasses]
+    verbs: [list]
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [list, patch]
 ---
 # Source: dohle/templates/user-roles.yaml
 apiVersion: rbac.authorization.k8s.io/v1

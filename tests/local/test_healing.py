@@ -57,8 +57,6 @@ def test_healing_keeps_data_that_is_not_understood(world):
     contains(world.event("main", "DataDamaged"), "kubectl dohle replace-volumes", "the event")
     equal(claim, uid_of(world, "PersistentVolumeClaim", "data-main-2"), "the UID of the claim")
     world.command("delete", "persistentvolumeclaim", "data-main-2")
-    world.until("PersistentVolumeClaim", "data-main-2", lambda c: "deletionTimestamp" in c["metadata"], "the claim is being deleted")
-    world.command("delete", "pod", "main-broker-2")
     _another(world, "PersistentVolumeClaim", "data-main-2", claim)
     await_in_sync(world)
 

@@ -6,5 +6,5 @@ dohle_library(reconcile_rolling
 
 dohle_test(reconcile_rolling_test
   SRCS controller_roll_test.cc roll_health_test.cc roll_plan_test.cc roll_property_test.cc roll_steps_test.cc
-       template_trial_test.cc wave_test.cc
+       proven_revision_test.cc template_trial_test.cc wave_test.cc
   DEPS reconcile_rolling)

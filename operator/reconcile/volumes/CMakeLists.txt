@@ -5,5 +5,5 @@ dohle_library(reconcile_volumes
   DEPS reconcile_plan)
 
 dohle_test(reconcile_volumes_test
-  SRCS resize_test.cc volume_replacement_test.cc volume_size_test.cc
+  SRCS resize_test.cc storage_state_test.cc volume_replacement_test.cc volume_size_test.cc
   DEPS reconcile_volumes)
