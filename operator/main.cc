@@ -82,10 +82,11 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
     options.resources.operator_pods = resources::OperatorPods{
         own_namespace, command.own_pod_label.substr(0, equals), command.own_pod_label.substr(equals + 1)};
   }
-  if (!command.leader_election) return options;
   std::string ns = command.lease_namespace;
   if (ns.empty()) ns = env::EnvironmentVariable("POD_NAMESPACE");
   if (ns.empty()) ns = access.ns;
+  if (!ns.empty()) options.own_ns = ns;
+  if (!command.leader_election) return options;
   if (ns.empty()) {
     return MakeStatus(StatusCode::kInvalidArgument,
                       "cannot determine the namespace for the leader election Lease. Set --lease-namespace, "

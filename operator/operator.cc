@@ -102,7 +102,7 @@ struct Operator::Parts {
              [this](const std::string& key, const std::set<std::string>& requested) {
                return copies.Request(key, requested);
              },
-             options.bootstrap_servers_namespaces}),
+             options.bootstrap_servers_namespaces, options.own_ns, [this] { PublishDeletions(); }}),
         measurements({environment, executor, kafka, [this] { return MeasurementTargets(); },
                       [this] { return IsLeader() && Synced(); }, options.partition_metrics}),
         partition_scaler({environment, executor, [this](const std::string& key) { return MetricsPages(key); },
@@ -123,6 +123,11 @@ struct Operator::Parts {
     }
     clusters.clusters().AddHandler([this](const auto& before, const auto& after) {
       topics.ClusterChanged(after != nullptr ? after->meta.name : before->meta.name);
+    });
+    clusters.reconciler().SetStatusHook([this](const auto& cluster, api::ClusterStatus& status) {
+      status.pending_topic_deletions = topics.deletions().current()
+                                           ? topics.PendingDeletionsOf(cluster.meta.name, status.cluster_id)
+                                           : cluster.status.pending_topic_deletions;
     });
     copies.OnRequest([this](const std::string& key) {
       const size_t slash = key.find('/');
@@ -179,6 +184,15 @@ struct Operator::Parts {
       located.message = ready == nullptr ? "" : ready->message;
     }
     return located;
+  }
+
+  void PublishDeletions() {
+    for (const auto& [name, cluster] : clusters.clusters().all()) {
+      const api::ClusterStatus& status = cluster->status;
+      if (!status.pending_topic_deletions.empty() ||
+          !topics.PendingDeletionsOf(name, status.cluster_id).empty())
+        clusters.Wake(name);
+    }
   }
 
   void ConnectUsers() {
@@ -293,6 +307,16 @@ struct Operator::Parts {
   }
 
   void CollectWork(runtime::MetricSink& sink) {
+    sink.Gauge("dohle_topic_deletion_timestamp_seconds",
+               "The Unix time after which the topic of a deleted Topic will be deleted.");
+    for (const auto& [name, deletion] : topics.deletions().records()) {
+      const std::string cluster = deletion->topic.spec.cluster.value_or("");
+      sink.Sample({{"namespace", deletion->ns()},
+                   {"dohle_cluster", cluster},
+                   {"topic", name},
+                   {"topic_id", deletion->topic_id()}},
+                  static_cast<double>(deletion->delete_after_ms) / 1000);
+    }
     std::vector<ClusterWork> work;
     for (const auto& [name, status] : clusters.reconciler().statuses()) {
       const auto cluster = clusters.clusters().Get(name);

@@ -36,6 +36,8 @@ class Operator {
     resources::Options resources;
     // The namespaces whose Topics may use spec.bootstrapServers. The element "*" stands for all namespaces.
     std::set<std::string, std::less<>> bootstrap_servers_namespaces;
+    // The namespace in which the operator stores the pending deletions of topics.
+    std::string own_ns = "dohle-system";
   };
 
   // `env` and `client` must outlive this object.

@@ -290,6 +290,14 @@ struct FaultToleranceStatus {
   std::vector<TopicAtRisk> topics;  // Lists at most kMaxListedTopicsAtRisk of them, sorted by name.
 };
 
+// A topic whose Topic was deleted, and which is kept until its grace period ends.
+struct PendingTopicDeletion {
+  std::string topic_name, topic_id;
+  std::string resource;         // The deleted Topic, as "namespace/name".
+  int64_t delete_after_ms = 0;  // The Unix time at which the grace period ends.
+};
+inline constexpr size_t kMaxListedTopicDeletions = 50;
+
 // The progress of a long operation, such as a rolling restart.
 struct ProgressStatus {
   std::string operation;  // The kind of operation in CamelCase.
@@ -324,6 +332,7 @@ struct ClusterStatus {
   std::vector<PlanStep> plan;  // The next steps in order. EncodeStatus() writes at most kMaxPlanSteps.
   BalanceStatus balance;
   UpgradeStatus upgrade;
+  std::vector<PendingTopicDeletion> pending_topic_deletions;
   std::optional<MaintenanceStatus> maintenance;
   std::optional<AutoscalingStatus> autoscaling;
   // Records the settings in effect, in the shape of a spec, so that omitting a field from the spec later does

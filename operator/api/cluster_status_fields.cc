@@ -70,6 +70,13 @@ void DescribeUpgradeStatus(FieldVisitor& v, UpgradeStatus& u) {
            u.images, DescribeImageRecord);
 }
 
+void DescribePendingTopicDeletion(FieldVisitor& v, PendingTopicDeletion& d) {
+  v.PlainText({.name = "topicName", .doc = "The name of the Kafka topic."}, d.topic_name);
+  v.PlainText({.name = "topicId", .doc = "The id of the Kafka topic."}, d.topic_id);
+  v.PlainText({.name = "resource", .doc = "The deleted Topic, as `namespace/name`."}, d.resource);
+  v.Time({.name = "deletionTime", .doc = "The time at which the grace period ends."}, d.delete_after_ms);
+}
+
 void DescribeTopicAtRisk(FieldVisitor& v, TopicAtRisk& topic) {
   v.PlainText({.name = "name", .doc = "The name of the Kafka topic."}, topic.name);
   v.PlainText({.name = "message", .doc = "Explains why the topic is at risk."}, topic.message);
@@ -120,6 +127,9 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
           });
   v.Group({.name = "upgrade", .doc = "Describes the image and the feature levels of the brokers."},
           [&](FieldVisitor& w) { DescribeUpgradeStatus(w, s.upgrade); });
+  v.ListOf({.name = "pendingTopicDeletions",
+            .doc = "The next 50 topics that will be deleted unless their Topics are applied again."},
+           s.pending_topic_deletions, DescribePendingTopicDeletion);
   DescribeMaintenanceStatus(v, s.maintenance);
   DescribeAutoscaling(v, s.autoscaling);
   v.Raw({.name = "effective",

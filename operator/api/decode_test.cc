@@ -225,8 +225,8 @@ TEST(DecodeTest, ValidatesTopics) {
       ElementsAre("spec.partitions: must be at least 1, not 0", "spec.replicas: must be at least 1, not 0"));
   EXPECT_THAT(TopicFaults(R"({"cluster":"c","topicName":".."})"),
               ElementsAre(HasSubstr("must not be '.' or '..'")));
-  EXPECT_THAT(TopicFaults(R"({"cluster":"c","topicName":"__x"})"),
-              ElementsAre(HasSubstr("must not begin with __")));
+  EXPECT_THAT(TopicFaults(R"({"cluster":"c","topicName":"__consumer.offsets"})"),
+              ElementsAre(HasSubstr("is reserved")));
   EXPECT_THAT(TopicFaults(R"({"cluster":"c","topicName":"a b"})"),
               ElementsAre(HasSubstr("must consist of letters")));
   EXPECT_THAT(ErrorTexts(DecodeTopicSpec(Json::object()).errors), ElementsAre("spec: is required"));

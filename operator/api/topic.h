@@ -54,6 +54,8 @@ struct TopicAuthentication {
   }
 };
 
+inline constexpr int32_t kDefaultDeletionGraceSeconds = 24 * 3600;
+
 // Fields that could destroy data by falling back to a default have no default in the schema, so that the
 // operator can distinguish an omitted field from an explicit value.
 struct TopicSpec {
@@ -64,6 +66,7 @@ struct TopicSpec {
   std::optional<int32_t> replicas;
   StringPairs config;  // Kafka's topic properties.
   std::optional<DeletionPolicy> deletion_policy;
+  std::optional<int32_t> deletion_grace_period_seconds;  // Defaults to kDefaultDeletionGraceSeconds.
   AdoptionPolicy adoption_policy = AdoptionPolicy::kAdopt;
   std::optional<TopicAutoscaling> autoscaling;
   // These two fields apply only with `bootstrap_servers`.

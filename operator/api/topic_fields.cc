@@ -1,8 +1,11 @@
+#include <fmt/format.h>
+
 #include <array>
 #include <cmath>
 
 #include "lib/base/byte_size_text.h"
 #include "operator/api/fields.h"
+#include "operator/api/reserved_topics.h"
 #include "operator/api/string_formats.h"
 #include "operator/api/time_text.h"
 
@@ -46,8 +49,8 @@ std::span<const CelRule> TopicNameRules() {
   static const CelRule kRules[] = {
       {"self != '.' && self != '..'",
        "The topic names '.' and '..' are not allowed. Choose another topicName."},
-      {"!self.startsWith('__')",
-       "Names that begin with __ are reserved for Kafka's internal topics. Choose another topicName."}};
+      {fmt::format("!(self in ['{}'])", fmt::join(kReservedTopics, "', '")),
+       "This name is reserved for one of Kafka's internal topics. Choose another topicName."}};
   return kRules;
 }
 
@@ -188,6 +191,13 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
               "and an adopted topic is retained. Removing `Retain` keeps `Retain` in effect. "
               "`status.deletionPolicy` shows the policy in effect."},
       DeletionPolicyNames(), s.deletion_policy);
+  v.OptionalInteger32({.name = "deletionGracePeriodSeconds",
+                       .doc = "The time for which a topic that may hold records is kept after this resource "
+                              "was deleted. Applying the Topic again in that time cancels the deletion. With "
+                              "0, the topic is deleted at once. If omitted, it is 86400, which is 24 hours.",
+                       .minimum = 0,
+                       .maximum = 365 * 86400},
+                      s.deletion_grace_period_seconds);
   v.EnumChoice(
       {.name = "adoptionPolicy",
        .doc = "Selects what happens if the topic already exists. `Adopt` manages it from now on, and "

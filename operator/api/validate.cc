@@ -11,6 +11,7 @@
 #include "operator/api/maintenance_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/quantity.h"
+#include "operator/api/reserved_topics.h"
 #include "operator/api/security_fields.h"
 #include "operator/api/string_formats.h"
 
@@ -272,10 +273,9 @@ void Validate(std::string_view name, const TopicSpec& spec, std::vector<FieldErr
   if (*spec.topic_name == "." || *spec.topic_name == "..") {
     errors.ReportError("spec.topicName", "must not be '.' or '..'. Choose another name");
   }
-  if (spec.topic_name->starts_with("__")) {
-    errors.ReportError(
-        "spec.topicName",
-        "must not begin with __, which is reserved for Kafka's internal topics. Choose another name");
+  if (IsReservedTopic(*spec.topic_name)) {
+    errors.ReportError("spec.topicName",
+                       "is reserved for one of Kafka's internal topics. Choose another name");
   }
 }
 

@@ -174,7 +174,7 @@ std::string_view OperatorHelpText() {
   --plain                 Prints log lines instead of the live status table.
   --kubeconfig FILE       Uses this file instead of the Pod's service account, $KUBECONFIG or ~/.kube/config.
   --watch-namespace NAME  Manages only this namespace (default: all namespaces).
-  --lease-namespace NAME  Keeps the leader election Lease in this namespace (default: the operator's own).
+  --lease-namespace NAME  Keeps the Lease and pending deletions in this namespace (default: its own).
   --no-leader-election    Disables leader election. Use it only if a single operator runs.
   --own-pod-label KEY=VALUE  Lets NetworkPolicies select the operator's Pods (default: they admit all peers).
   --bootstrap-servers-namespaces A,B  Lets Topics in these namespaces (* for all) use spec.bootstrapServers.

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <set>
 
 #include "operator/api/yaml.h"
 #include "operator/k8s/object.h"
@@ -39,11 +40,11 @@ Status ParseImportFile(std::string_view file, std::string_view text, std::vector
 }
 
 env::Task<StatusOr<std::vector<Json>>> ListStrimziResources(k8s::Client* client, std::string ns) {
-  k8s::ListOptions options;
-  options.ns = ns;
   std::vector<Json> objects;
   bool installed = false;
   for (k8s::Resource resource : kStrimziKinds) {
+    k8s::ListOptions options;
+    options.ns = ns;
     StatusOr<std::vector<Json>> listed = co_await ListAll(client, resource, options);
     if (absl::IsNotFound(listed.status())) {
       resource.version = "v1beta2";
@@ -54,6 +55,20 @@ env::Task<StatusOr<std::vector<Json>>> ListStrimziResources(k8s::Client* client,
     if (!listed.ok()) co_return listed.status();
     installed = true;
     std::ranges::move(*listed, std::back_inserter(objects));
+    // The Entity Operator may take a cluster's topics and users from another namespace.
+    std::set<k8s::ObjectName> watched;
+    for (const Json& kafka : objects) {
+      const std::string other = strimzi::WatchedNamespace(kafka, resource.kind);
+      if (!other.empty() && other != ns)
+        watched.insert(k8s::ObjectName{other, k8s::FindString(kafka, "metadata.name")});
+    }
+    for (const k8s::ObjectName& cluster : watched) {
+      options.ns = cluster.ns;
+      options.selector.labels = "strimzi.io/cluster=" + cluster.name;
+      listed = co_await ListAll(client, resource, options);
+      if (!listed.ok()) co_return listed.status();
+      std::ranges::move(*listed, std::back_inserter(objects));
+    }
   }
   if (installed) co_return objects;
   co_return MakeStatus(StatusCode::kNotFound,

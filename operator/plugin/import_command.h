@@ -17,8 +17,9 @@ namespace dohle::plugin {
 // would drop one of the two values.
 Status ParseImportFile(std::string_view file, std::string_view text, std::vector<k8s::Json>& objects);
 
-// Lists Strimzi's resources in the namespace `ns`, in the newest version that the API server offers. Returns
-// kNotFound if Strimzi is not installed. The task must run on the executor of `client`, which must outlive it.
+// Lists Strimzi's resources in the namespace `ns` and in the namespaces that its Kafka resources watch, in the
+// newest version that the API server offers. Returns kNotFound if Strimzi is not installed. The task must run
+// on the executor of `client`, which must outlive it.
 env::Task<StatusOr<std::vector<k8s::Json>>> ListStrimziResources(k8s::Client* client, std::string ns);
 
 struct ImportOutput {

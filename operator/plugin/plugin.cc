@@ -133,6 +133,7 @@ env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::
   everything.ns = name.ns;
   for (const k8s::Resource* resource : kReportedByReference) {
     StatusOr<std::vector<Json>> listed = co_await ListAll(client, *resource, everything);
+    if (absl::IsNotFound(listed.status())) continue;  // The CRD has been deleted.
     if (!listed.ok()) co_return listed.status();
     for (Json& object : *listed) {
       if (k8s::FindString(object, "spec.cluster") == name.name) objects.push_back(std::move(object));

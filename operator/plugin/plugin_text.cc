@@ -214,6 +214,12 @@ std::string StatusText(const Json& cluster, int64_t now_ms) {
   }
   if (const std::string stage = FindString(cluster, "status.internalTls"); !stage.empty())
     fact("Internal TLS", stage);
+  for (const Json& deletion : ListAt(cluster, "status.pendingTopicDeletions")) {
+    fact("Pending deletion",
+         fmt::format("Topic {} will be deleted after {}. To keep it, apply the Topic {} again.",
+                     FindString(deletion, "topicName"), FindString(deletion, "deletionTime"),
+                     FindString(deletion, "resource")));
+  }
   for (const Json& certificate : ListAt(cluster, "status.certificates")) {
     fact("Certificate " + FindString(certificate, "name"),
          fmt::format("{}, expires {}", FindString(certificate, "phase"),

@@ -12,6 +12,7 @@ namespace {
 
 // A watch that ends sooner than this is followed by a back-off, which prevents a busy loop.
 constexpr absl::Duration kShortWatch = absl::Seconds(1);
+constexpr absl::Duration kMissingKindPoll = absl::Seconds(2);
 
 }  // namespace
 
@@ -33,6 +34,13 @@ env::Task<void> Reflector::Run(env::StopSignal& stop) {
       made_progress = clock.Now() - began >= kShortWatch;
     }
     if (stop.stopped()) break;
+    if (scope_.may_be_missing && absl::IsNotFound(status)) {
+      OnKindMissing();
+      const bool stopped = co_await stop.SleepFor(kMissingKindPoll);
+      if (stopped) break;
+      continue;
+    }
+    kind_missing_ = false;
     if (absl::IsOutOfRange(status)) {
       resource_version_.clear();
     } else if (!status.ok()) {
@@ -46,6 +54,16 @@ env::Task<void> Reflector::Run(env::StopSignal& stop) {
     const bool stopped = co_await stop.SleepFor(delay);
     if (stopped) break;
   }
+}
+
+void Reflector::OnKindMissing() {
+  if (std::exchange(kind_missing_, true)) return;
+  log::Warning("operator", "The CRD {}.{} is not installed. Install it to manage these resources again.",
+               scope_.resource.plural, scope_.resource.group);
+  sink_.BeginList();
+  sink_.EndList();
+  resource_version_.clear();
+  synced_ = true;
 }
 
 void Reflector::Interrupt() {

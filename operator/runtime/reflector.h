@@ -39,6 +39,7 @@ class Reflector {
     k8s::Resource resource;
     std::string ns;  // Empty for all namespaces.
     k8s::Selector selector;
+    bool may_be_missing = false;  // If true, a kind whose CRD is not installed counts as having no objects.
   };
   // `client`, `random` and `sink` must outlive the reflector.
   Reflector(k8s::Client& client, env::Random& random, Scope scope, ReflectorSink& sink);
@@ -54,6 +55,7 @@ class Reflector {
 
  private:
   env::Task<Status> List();
+  void OnKindMissing();
   // Delivers events until the watch ends. OK means that a new watch can resume from resource_version_.
   env::Task<Status> FollowWatch();
 
@@ -65,6 +67,7 @@ class Reflector {
   std::unique_ptr<k8s::Watch> watch_;
   bool interrupted_ = false;
   bool synced_ = false;
+  bool kind_missing_ = false;
 };
 
 }  // namespace dohle::runtime

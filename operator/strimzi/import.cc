@@ -9,6 +9,7 @@
 #include <set>
 
 #include "operator/api/decode.h"
+#include "operator/api/reserved_topics.h"
 #include "operator/k8s/object.h"
 #include "operator/strimzi/config.h"
 #include "operator/strimzi/kafka.h"
@@ -21,7 +22,7 @@ namespace dohle::strimzi {
 namespace {
 
 // Strimzi and its helpers create these topics for themselves.
-constexpr std::string_view kInternalTopicPrefixes[] = {"__", "strimzi.cruisecontrol."};
+constexpr std::string_view kInternalTopicPrefixes[] = {"__strimzi_", "__strimzi-", "strimzi.cruisecontrol."};
 
 // The resources that belong to one Kafka resource, which may itself be missing from the input.
 struct Family {
@@ -35,20 +36,76 @@ std::string KafkaOf(Source& source) {
   return source.root()["metadata"]["labels"][kClusterLabel].PeekString();
 }
 
-void AddToFamily(Source& source, std::map<k8s::ObjectName, Family>& families) {
+// Returns the namespace of the Kafka resource to which `source` belongs. Returns nothing, after reporting the
+// reason, if Strimzi ignores `source` or if several Kafka resources watch it.
+std::optional<std::string> HomeOf(Source& source, const std::vector<Source*>& kafkas) {
+  if (source.kind() == "Kafka" || source.kind() == "KafkaNodePool") return source.ns();
+  const bool names_namespace = source.root()["metadata"]["namespace"].present();
+  std::set<std::string> homes;
+  bool unwatched = false;
+  for (Source* kafka : kafkas) {
+    if (kafka->name() != KafkaOf(source)) continue;
+    const std::string watched = WatchedNamespace(kafka->root().Peek(), source.kind());
+    const bool beside = kafka->ns() == source.ns();
+    if (watched.empty() ? beside : watched == source.ns() || (beside && !names_namespace)) {
+      homes.insert(kafka->ns());
+    } else if (beside) {
+      unwatched = true;
+    }
+  }
+  if (homes.size() == 1) return *homes.begin();
+  if (homes.size() > 1) {
+    source.root().Report(
+        Outcome::kError,
+        "Several Kafka resources of that name watch this namespace. Convert them one by one.");
+  } else if (unwatched) {
+    source.root().Report(Outcome::kNotConverted,
+                         "Strimzi ignores this resource, because the Entity Operator watches another "
+                         "namespace. To convert it, give it that namespace.");
+  } else {
+    return source.ns();
+  }
+  return std::nullopt;
+}
+
+// A Topic or a User finds its Cluster only in its own namespace.
+void MoveToCluster(Source& source, const Source* kafka, Json& manifest) {
+  const Field ns = source.root()["metadata"]["namespace"];
+  if (kafka == nullptr) {
+    return ns.Remark(
+        Outcome::kChanged,
+        "The input has no Kafka resource that watches this namespace. The result works only in the namespace "
+        "of its Cluster, so change metadata.namespace if the Cluster is elsewhere.");
+  }
+  if (kafka->ns() == source.ns()) return;
+  manifest["metadata"].erase("namespace");
+  if (!kafka->ns().empty()) manifest["metadata"]["namespace"] = kafka->ns();
+  ns.Remark(
+      Outcome::kChanged,
+      source.kind() == "KafkaTopic"
+          ? "A Topic must be in the namespace of its Cluster, so it was moved there."
+          : "A User must be in the namespace of its Cluster, so it was moved there. Copy its Secret from "
+            "there to the namespace of its clients. A Secret that supplies its password must move too.");
+}
+
+void AddToFamily(Source& source, const std::vector<Source*>& kafkas,
+                 std::map<k8s::ObjectName, Family>& families) {
   const std::string& kind = source.kind();
   const Field root = source.root();
   if (kind != "Kafka" && kind != "KafkaNodePool" && kind != "KafkaTopic" && kind != "KafkaUser") {
     return root.Report(Outcome::kNotConverted,
                        "The import converts only Kafka, KafkaNodePool, KafkaTopic and KafkaUser of "
-                       "kafka.strimzi.io/v1 and v1beta2. Keep this resource if you still need it.");
+                       "kafka.strimzi.io/v1 and v1beta2, and the last two also of older versions. Keep this "
+                       "resource if you still need it.");
   }
   if (source.name().empty()) return root.Report(Outcome::kError, "Set metadata.name.");
   if (KafkaOf(source).empty()) {
     return root.Report(Outcome::kNotConverted,
                        "The resource belongs to no cluster. Add the label strimzi.io/cluster to convert it.");
   }
-  Family& family = families[{source.ns(), KafkaOf(source)}];
+  const std::optional<std::string> home = HomeOf(source, kafkas);
+  if (!home) return;
+  Family& family = families[{*home, KafkaOf(source)}];
   if (kind == "Kafka") family.kafka = &source;
   if (kind == "KafkaNodePool") family.pools.push_back(&source);
   if (kind == "KafkaTopic") family.topics.push_back(&source);
@@ -70,7 +127,7 @@ void ConvertTopic(Source& source, Source* kafka, const std::string& cluster, std
                   std::vector<Json>& topics) {
   const Field spec = source.root()["spec"];
   const std::string name = spec["topicName"].present() ? spec["topicName"].PeekString() : source.name();
-  if (StartsWithAny(name, kInternalTopicPrefixes))
+  if (api::IsReservedTopic(name) || StartsWithAny(name, kInternalTopicPrefixes))
     return source.root().Report(Outcome::kNotNeeded, "The topic is internal to Kafka or to Strimzi.");
   if (!names.insert(name).second) {
     // Dohle could choose the resource that Strimzi ignores, and apply a shorter retention.
@@ -80,6 +137,7 @@ void ConvertTopic(Source& source, Source* kafka, const std::string& cluster, std
                                             name));
   }
   Json topic = ConvertMetadata(source, k8s::kTopics, source.name());
+  MoveToCluster(source, kafka, topic);
   Json& out = topic["spec"] = {{"cluster", cluster}};
   for (const char* key : {"topicName", "partitions", "replicas"}) spec[key].CopyTo(out, key);
   if (!out.contains("partitions")) {
@@ -117,6 +175,7 @@ void ConvertFamily(const Family& family, const std::string& name, const ImportOp
   for (Source* topic : family.topics) ConvertTopic(*topic, family.kafka, name, topic_names, dependents);
   for (Source* source : family.users) {
     Json user = ConvertUser(*source, name);
+    MoveToCluster(*source, family.kafka, user);
     ReportInvalid(*source, api::DecodeUserSpec(user, api::UnknownFields::kRejected).errors);
     dependents.push_back(std::move(user));
   }
@@ -124,10 +183,18 @@ void ConvertFamily(const Family& family, const std::string& name, const ImportOp
 
 }  // namespace
 
+std::string WatchedNamespace(const Json& kafka, std::string_view kind) {
+  if (kind == "KafkaTopic")
+    return k8s::FindString(kafka, "spec.entityOperator.topicOperator.watchedNamespace");
+  if (kind == "KafkaUser") return k8s::FindString(kafka, "spec.entityOperator.userOperator.watchedNamespace");
+  return "";
+}
+
 Imported Import(const std::vector<Json>& objects, const ImportOptions& options) {
   std::deque<Source> sources;
   std::map<k8s::ObjectName, Family> families;
   std::set<std::vector<std::string>> seen;
+  std::vector<Source*> accepted, kafkas;
   for (const Json& object : objects) {
     Source& source = sources.emplace_back(object, options.ns);
     if (!options.kafka.empty() && KafkaOf(source) != options.kafka) {
@@ -135,9 +202,11 @@ Imported Import(const std::vector<Json>& objects, const ImportOptions& options) 
     } else if (!source.kind().empty() && !seen.insert({source.kind(), source.ns(), source.name()}).second) {
       source.root().Report(Outcome::kError, "The input contains this resource twice. Remove one of them.");
     } else {
-      AddToFamily(source, families);
+      accepted.push_back(&source);
+      if (source.kind() == "Kafka") kafkas.push_back(&source);
     }
   }
+  for (Source* source : accepted) AddToFamily(*source, kafkas, families);
   Imported imported;
   const auto fail = [&](std::string advice) {
     imported.findings.push_back({Outcome::kError, "The input", "", std::move(advice)});

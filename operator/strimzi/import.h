@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "operator/k8s/json.h"
@@ -33,5 +34,8 @@ struct Imported {
 };
 
 Imported Import(const std::vector<k8s::Json>& objects, const ImportOptions& options);
+
+// Returns the namespace in which the Kafka resource `kafka` looks for resources of `kind`, or "" if it names none.
+std::string WatchedNamespace(const k8s::Json& kafka, std::string_view kind);
 
 }  // namespace dohle::strimzi

@@ -350,5 +350,43 @@ TEST(ImportTest, ConvertsTopicsWithoutTheirCluster) {
   EXPECT_THAT(Paths(imported, Outcome::kNotConverted), Contains(""));
 }
 
+TEST(ImportTest, ConvertsOlderVersionsAndNamesWithTwoUnderscores) {
+  Json topic = Child("KafkaTopic", "a", "{topicName: __debezium-heartbeat.shop}");
+  topic["apiVersion"] = "kafka.strimzi.io/v1beta1";
+  Json user = Child("KafkaUser", "b", "{authentication: {type: tls}}");
+  user["apiVersion"] = "kafka.strimzi.io/v1alpha1";
+  const Json store = Child("KafkaTopic", "c", "{topicName: __strimzi_store_topic}");
+  const Imported imported = Import({topic, user, store}, {});
+  ASSERT_EQ(imported.manifests.size(), 2u);
+  EXPECT_EQ(SpecOf(imported)["topicName"], "__debezium-heartbeat.shop");
+  EXPECT_THAT(Paths(imported, Outcome::kChanged), Contains("metadata.namespace")) << "the Kafka is missing";
+}
+
+TEST(ImportTest, MovesResourcesOfWatchedNamespacesToTheCluster) {
+  const auto in = [](const char* ns, Json object) {
+    object["metadata"]["namespace"] = ns;
+    return object;
+  };
+  Json kafka = in("kafka", OldKafka());
+  kafka["spec"]["entityOperator"] =
+      Value("{topicOperator: {watchedNamespace: shop}, userOperator: {watchedNamespace: people}}");
+  const Imported imported =
+      Import({in("shop", Child("KafkaTopic", "a", "{}")), in("people", Child("KafkaUser", "b", "{}")),
+              in("kafka", Child("KafkaUser", "ignored", "{}")), kafka},
+             {.new_name = "main"});
+  ASSERT_EQ(imported.manifests.size(), 3u) << FindingsText(imported.findings);
+  for (const Json& manifest : imported.manifests) EXPECT_EQ(manifest["metadata"]["namespace"], "kafka");
+  EXPECT_THAT(FindingsText(imported.findings), HasSubstr("kafka/ignored"));
+}
+
+TEST(ImportTest, AcceptsAQuotaOfZeroAndThePrefixStar) {
+  const Json user = Child("KafkaUser", "a",
+                          "{quotas: {producerByteRate: 0}, authorization: {type: simple, acls: [{operations: "
+                          "[Read], resource: {type: topic, name: '*', patternType: prefix}}]}}");
+  Json spec = SpecOf(Import(std::vector<Json>(1, user), {}));
+  EXPECT_EQ(spec["quotas"]["producerByteRate"], 1);
+  EXPECT_FALSE(spec.contains("authorization"));
+}
+
 }  // namespace
 }  // namespace dohle::strimzi

@@ -123,7 +123,11 @@ Source::Source(const Json& object, const std::string& default_ns)
   const std::string kind = k8s::FindString(object, "kind", "Object");
   ledger_.object = kind + " " + k8s::ToString({ns_, name_.empty() ? "without a name" : name_});
   const Field version = root()["apiVersion"];
-  if (version.TakeIfEqual("kafka.strimzi.io/v1") || version.TakeIfEqual("kafka.strimzi.io/v1beta2"))
+  // Only these two kinds have the same fields in the older versions.
+  const bool older =
+      (kind == "KafkaTopic" || kind == "KafkaUser") &&
+      (version.TakeIfEqual("kafka.strimzi.io/v1beta1") || version.TakeIfEqual("kafka.strimzi.io/v1alpha1"));
+  if (older || version.TakeIfEqual("kafka.strimzi.io/v1") || version.TakeIfEqual("kafka.strimzi.io/v1beta2"))
     kind_ = root()["kind"].TakeString().value_or("");
 }
 

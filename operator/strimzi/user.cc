@@ -58,6 +58,22 @@ Json ConvertUserAcl(const Field& acl) {
   return out;
 }
 
+// Strimzi accepts the prefix *, although it is no wildcard and no topic's name can begin with it.
+bool IsVoidAcl(const Field& acl) {
+  const Field resource = acl["resource"];
+  const std::string type = resource["type"].PeekString();
+  return type != "cluster" && resource["patternType"].PeekString() == "prefix" &&
+         resource["name"].PeekString() == "*" &&
+         (type == "topic" || !acl["type"].present() || acl["type"].PeekString() == "allow");
+}
+
+void ConvertUserQuota(const Field& quota, const std::string& key, Json& spec) {
+  if (quota.Peek() != Json(0)) return quota.CopyTo(spec, "quotas." + key);
+  At(spec, "quotas." + key) = 1;
+  quota.Report(Outcome::kChanged,
+               "A quota must be positive, so it is 1. Remove it if the user has no limit.");
+}
+
 }  // namespace
 
 Json ConvertUser(Source& source, const std::string& cluster) {
@@ -66,11 +82,18 @@ Json ConvertUser(Source& source, const std::string& cluster) {
   Json& out = user["spec"] = {{"cluster", cluster}};
   ConvertUserAuthentication(spec["authentication"], source.name(), out);
   spec["authorization"]["type"].TakeIfEqual("simple");
-  for (const Field& acl : spec["authorization"]["acls"].Items())
-    At(out, "authorization.acls").push_back(ConvertUserAcl(acl));
+  for (const Field& acl : spec["authorization"]["acls"].Items()) {
+    if (IsVoidAcl(acl)) {
+      acl.Report(Outcome::kNotConverted,
+                 "The prefix * is not a wildcard, so this ACL is left out. To match all names, use the "
+                 "patternType literal.");
+    } else {
+      At(out, "authorization.acls").push_back(ConvertUserAcl(acl));
+    }
+  }
   for (const std::string key :
        {"producerByteRate", "consumerByteRate", "requestPercentage", "controllerMutationRate"})
-    spec["quotas"][key].CopyTo(out, "quotas." + key);
+    ConvertUserQuota(spec["quotas"][key], key, out);
   CopyLabelsAndAnnotations(spec["template"]["secret"]["metadata"], out, "secretTemplate");
   return user;
 }

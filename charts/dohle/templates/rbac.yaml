@@ -16,6 +16,13 @@ rules:
   - apiGroups: [dohle.dev]
     resources: [clusters, topics]
     verbs: [get, list, watch, update, patch]
+  {{- /* The operator never stores a Topic. A rejected request reveals whether the CRD or the namespace is being deleted. */}}
+  - apiGroups: [dohle.dev]
+    resources: [topics]
+    verbs: [create]
+  - apiGroups: [""]
+    resources: [resourcequotas]
+    verbs: [list]
   - apiGroups: [dohle.dev]
     resources: [users]
     verbs: [get, list, watch]
@@ -112,6 +119,12 @@ rules:
     resourceNames: [{{ include "dohle.lease" . }}]
     {{- end }}
     verbs: [get, update]
+  {{- with $watched }}
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [dohle-topic-deletions-{{ . }}]
+    verbs: [list, create, patch, delete]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

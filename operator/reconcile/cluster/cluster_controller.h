@@ -71,6 +71,7 @@ class ClusterController {
   LiveObjects LiveOf(const k8s::ObjectName& cluster) const;
   runtime::Informer<ClusterResource>& clusters() { return clusters_; }
   CredentialStore& credentials() { return credentials_; }
+  ClusterReconciler& reconciler() { return reconciler_; }
   const ClusterReconciler& reconciler() const { return reconciler_; }
   const runtime::WorkQueue& queue() { return controller_.queue(); }
 

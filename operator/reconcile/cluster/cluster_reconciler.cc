@@ -164,6 +164,7 @@ std::map<k8s::ObjectName, int64_t> ClusterReconciler::DueSteps() const {
 
 env::Task<Status> ClusterReconciler::WriteStatus(Ref cluster, api::ClusterStatus status) {
   const int64_t now_ms = dependencies_.clock.WallTimeMs();
+  if (status_hook_) status_hook_(*cluster, status);
   status.heartbeat_ms = cluster->status.heartbeat_ms;
   // The heartbeat lies in the future if a clock has been set back.
   const bool recent = std::abs(now_ms - status.heartbeat_ms) < api::kHeartbeatIntervalMs;

@@ -74,6 +74,10 @@ class ClusterReconciler {
     expected_.OnObjectChanged(resource, name, meta);
   }
 
+  // Sets a function that fills in the fields of a status that other controllers know, before each write.
+  using StatusHook = std::function<void(const ClusterResource& cluster, api::ClusterStatus& status)>;
+  void SetStatusHook(StatusHook hook) { status_hook_ = std::move(hook); }
+
   // Returns the state of the rolling restarts, for metrics.
   const RollMonitor& rolls() const { return rolls_; }
   // Returns the result of CountDue() for the plan of each Cluster, for metrics.
@@ -106,6 +110,7 @@ class ClusterReconciler {
   env::Task<ClusterSnapshot> ObserveAndPlan(Ref cluster, State* state);
 
   Dependencies dependencies_;
+  StatusHook status_hook_;
   Expectations expected_;
   RollMonitor rolls_;
   StatusReporter reporter_;

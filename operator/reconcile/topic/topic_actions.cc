@@ -37,6 +37,21 @@ ActionBatch<Action> BatchOf(TopicChanges& changes, std::optional<Action> TopicDe
 
 }  // namespace
 
+env::Task<void> ScheduleDeletions(DeletionStore* store, const ObservedCluster* observed,
+                                  TopicChanges* changes) {
+  DeletionStore::Changes records;
+  for (const TopicChange& change : *changes) {
+    if (const PendingDeletionRef& deletion = change.decision.schedule)
+      records[deletion->topic_id()] = deletion;
+  }
+  if (records.empty()) co_return;
+  Status stored = absl::FailedPreconditionError("there is no store for pending deletions");
+  if (store != nullptr) stored = co_await store->Write(records.begin()->second->ns(), records);
+  for (TopicChange& change : *changes) {
+    if (change.decision.schedule && !stored.ok()) FailChange(change, *observed, stored);
+  }
+}
+
 env::Task<std::vector<TopicId>> ExecuteDeletions(KafkaClient* kafka, const ObservedCluster* observed,
                                                  TopicChanges* changes) {
   const auto batch = BatchOf(*changes, &TopicDecision::remove);

@@ -13,6 +13,9 @@
 
 namespace dohle::reconcile {
 
+// Stores the pending deletions, which must all belong to one namespace. They fail if `store` is null.
+env::Task<void> ScheduleDeletions(DeletionStore* store, const ObservedCluster* observed,
+                                  TopicChanges* changes);
 // Returns the ids of the topics that no longer exist.
 env::Task<std::vector<TopicId>> ExecuteDeletions(KafkaClient* kafka, const ObservedCluster* observed,
                                                  TopicChanges* changes);

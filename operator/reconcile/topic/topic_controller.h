@@ -46,6 +46,10 @@ class TopicController {
     std::function<bool(const std::string& key, const std::set<std::string>& topics)> may_copy;
     // The namespaces whose Topics may use spec.bootstrapServers.
     NamespaceAllowList bootstrap_servers_namespaces = {};
+    // The namespace in which the pending deletions are stored. Tenants must not be able to write there.
+    std::string own_ns = "dohle-system";
+    // Is called when the pending deletions may have changed. This callback is optional.
+    std::function<void()> on_deletions_changed = nullptr;
   };
   // The objects that `dependencies` refers to must outlive the controller.
   explicit TopicController(Dependencies dependencies);
@@ -67,6 +71,11 @@ class TopicController {
 
   bool synced() const { return topics_.synced(); }
   const runtime::Informer<TopicResource>& topics() const { return topics_; }
+  const DeletionStore& deletions() const { return deletions_; }
+  // Returns the pending deletions for the status of a Cluster, including those of Topics that reached it through
+  // spec.bootstrapServers. The earliest comes first.
+  std::vector<api::PendingTopicDeletion> PendingDeletionsOf(const k8s::ObjectName& cluster,
+                                                            const std::string& cluster_id) const;
 
   // The state of the reconcile loop of one Kafka cluster.
   struct ClusterWorker {
@@ -84,13 +93,20 @@ class TopicController {
  private:
   void Wake(const std::string& key);
   env::Task<void> Loop(std::string key, ClusterWorker* worker);
-  TopicInputs InputsOf(const std::string& key, const ClusterWorker& worker) const;
+  TopicInputs InputsOf(const std::string& key, const ClusterWorker& worker);
+  // Completes when the pending deletions have been read, or when the controller stops.
+  env::Task<void> LoadDeletions();
+  void OnDeletionsChanged();
+  env::Task<Status> CheckQuota(std::string ns);
   // Returns `topic` if it may own a Kafka topic or become its next owner, and null otherwise.
   TopicRef IfCompeting(const TopicRef& topic) const;
 
   Dependencies dependencies_;
   runtime::Informer<TopicResource> topics_;
   TopicOwners owners_;  // Shared by all workers, because several workers can lead to the same Kafka cluster.
+  DeletionStore deletions_;
+  std::map<std::string, std::vector<PendingDeletionRef>> pending_;  // The store's records by KafkaKey().
+  bool load_failure_logged_ = false;
   std::map<std::string, ClusterWorker> groups_;
   bool reconciling_ = false;
   bool stopped_ = false;

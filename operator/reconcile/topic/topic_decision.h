@@ -37,6 +37,7 @@ inline constexpr std::string_view kNotAllowed = "BootstrapServersNotAllowed";
 inline constexpr std::string_view kNoCredentials = "CredentialsUnavailable";
 inline constexpr std::string_view kResourceConflict = "ResourceConflict";
 inline constexpr std::string_view kAdoptionRefused = "AdoptionRefused";
+inline constexpr std::string_view kQuotaExceeded = "QuotaExceeded";
 inline constexpr std::string_view kKafkaError = "KafkaError";
 }  // namespace topic_reason
 
@@ -65,6 +66,7 @@ struct ObservedTopic {
   int32_t replicas = 0;  // The replicas of the first partition, including those that are being added.
   bool uneven = false;   // True if another partition has a different number of replicas.
   bool internal = false;
+  bool empty = false;  // True if it certainly has no records. It is only determined for deleted Topics.
 };
 
 // The state of the cluster that one reconcile pass observed.
@@ -79,6 +81,9 @@ struct ObservedCluster {
   bool brokers_arriving = false;  // True while the Cluster's missing brokers are expected within seconds.
   int32_t default_replicas = 0;   // The replication factor of Topics that omit it, or 0 if it is unknown.
   kafka::client::TopicConfigs inherited_config;  // See InheritedRetention().
+  // The results of IsScopeDeleted() and CheckTopicQuota(), which are only called if a Topic depends on them.
+  StatusOr<bool> scope_deleted;
+  Status quota;
 
   // Returns true if the pass has seen the cluster's topics.
   bool available() const { return cluster.state == KafkaCluster::State::kReady && observe_status.ok(); }
@@ -99,6 +104,7 @@ struct TopicInput {
   bool finalizer = false;
   int64_t deletion_seen_ms = 0;  // The Unix time when this process first saw the deletion, or 0.
   TopicOwnership ownership;
+  PendingDeletionRef pending;                            // The pending deletion of the topic, or null.
   const ObservedTopic* topic = nullptr;                  // Null if the topic does not exist.
   const kafka::client::TopicConfigs* configs = nullptr;  // Null if they were not read this time.
   const ObservedReplication* replication = nullptr;      // Null if it was not read this time.
@@ -123,6 +129,10 @@ struct TopicDecision {
   std::optional<kafka::client::TopicGrowth> grow;
   std::optional<kafka::client::TopicConfigChange> alter;
   std::optional<TopicId> remove;
+  // If set, this pending deletion must be stored before the finalizer is removed.
+  PendingDeletionRef schedule;
+  // If true, the Topic gets the annotation kTopicIdAnnotation.
+  bool annotate = false;
   // If set, the reconciler starts the next reassignments towards this target.
   std::optional<ReplicaTarget> replicas;
   // If true, the Topic declines to manage the topic, and the reconciler calls TopicOwners::Release().

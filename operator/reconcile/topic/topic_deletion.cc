@@ -17,6 +17,28 @@ void LeaveTopic(TopicDecision& decision, const TopicInput& input, std::string_vi
                              fmt::format("Did not delete topic {}: {}", input.resource->KafkaName(), cause)});
 }
 
+int32_t GraceSecondsOf(const api::TopicSpec& spec) {
+  return spec.deletion_grace_period_seconds.value_or(api::kDefaultDeletionGraceSeconds);
+}
+
+// Lets a deleted Topic go, and has its topic deleted when the grace period ends. This needs no broker.
+void ScheduleDeletion(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
+  const TopicResource& resource = *input.resource;
+  const int64_t since_ms = std::max(*resource.meta.deletion_time_ms, input.deletion_seen_ms);
+  PendingDeletion deletion{resource, since_ms + int64_t{1000} * GraceSecondsOf(resource.spec)};
+  deletion.topic.status = *input.status;
+  if (input.topic != nullptr) {
+    deletion.topic.status.topic_id = ToString(input.topic->id);
+    deletion.topic.status.cluster_id = observed.cluster_id;
+  }
+  DropFinalizer(decision, input);
+  decision.events.push_back(
+      {true, "TopicDeletionScheduled",
+       fmt::format("Topic {} and its records will be deleted after {}. To keep them, apply the Topic again.",
+                   resource.KafkaName(), k8s::FormatTime(deletion.delete_after_ms))});
+  decision.schedule = std::make_shared<const PendingDeletion>(std::move(deletion));
+}
+
 }  // namespace
 
 TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& observed) {
@@ -36,6 +58,12 @@ TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& obs
     DropFinalizer(decision, input);
   } else if (observed.cluster.state == State::kNotAllowed) {
     LeaveTopic(decision, input, "TopicLeftBehind", "this namespace may not use spec.bootstrapServers.");
+  } else if (!observed.scope_deleted.ok()) {
+    FailDeletion(decision, input, observed, observed.scope_deleted.status());
+  } else if (*observed.scope_deleted) {
+    LeaveTopic(decision, input, "TopicRetained", "its namespace or the CRD of Topics is being deleted.");
+  } else if (!observed.available() && !input.status->topic_id.empty()) {
+    ScheduleDeletion(decision, input, observed);
   } else if (observed.cluster.state == State::kNoCredentials) {
     FailDeletion(decision, input, observed, absl::FailedPreconditionError(observed.cluster.message));
   } else if (observed.cluster.state == State::kNotReady) {
@@ -53,9 +81,10 @@ TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& obs
   } else if (input.topic != nullptr && !input.status->topic_id.empty() &&
              input.status->topic_id != ToString(input.topic->id)) {
     LeaveTopic(decision, input, "TopicLeftBehind", "it is not the topic that this Topic managed.");
-  } else if (input.topic != nullptr && !observed.cluster.external && seen_for_ms >= 0 &&
-             seen_for_ms < kDeletionDelayMs) {
+  } else if (input.topic != nullptr && seen_for_ms >= 0 && seen_for_ms < kDeletionDelayMs) {
     decision.requeue_after = absl::Milliseconds(kDeletionDelayMs - seen_for_ms);
+  } else if (input.topic != nullptr && !input.topic->empty && GraceSecondsOf(spec) != 0) {
+    ScheduleDeletion(decision, input, observed);
   } else {
     if (input.topic != nullptr) decision.remove = input.topic->id;
     DropFinalizer(decision, input);

@@ -10,11 +10,11 @@ namespace dohle::reconcile {
 
 // The operator tries this long to delete a topic before it lets the Topic go and leaves the topic behind.
 inline constexpr int64_t kDeletionTimeoutMs = 30'000;
-// The Kafka topic is deleted this long after its Topic resource. If the Cluster is deleted during that time,
-// the topic is kept, so that its records follow the deletion policy of the Cluster's volumes.
+// The decision is made this long after the Topic was deleted. If the Cluster, the namespace or the CRD is deleted
+// during that time, the topic is kept even if it has no grace period.
 inline constexpr int64_t kDeletionDelayMs = 2'000;
 
-// Returns a decision that deletes the topic, leaves it behind, or waits.
+// Returns a decision that deletes the topic, schedules its deletion, leaves it behind, or waits.
 TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& observed);
 
 // Replaces the status and the events of `decision` with a report that the topic cannot be deleted because of

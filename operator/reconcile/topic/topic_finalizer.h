@@ -1,4 +1,5 @@
-// The finalizer that keeps a deleted Topic until the operator has deleted its Kafka topic.
+// The finalizer that keeps a deleted Topic until the operator has deleted its Kafka topic, or has stored a
+// pending deletion for it.
 #pragma once
 
 #include <cstdint>

@@ -138,10 +138,19 @@ std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const To
   const TopicResource& resource = *candidate.resource;
   const std::string& name = resource.KafkaName();
   TopicInput input = candidate.record->InputOf(resource);
-  if (!snapshot.observed.available() || IsInert(resource)) return input;
+  if (!snapshot.observed.available() || IsInert(resource)) {
+    if (inputs.deletions != nullptr) input.pending = inputs.deletions->Find(resource, "");
+    return input;
+  }
   if (snapshot.unknown.contains(name) || !candidate.ownership) return std::nullopt;
   input.ownership = *candidate.ownership;
   input.topic = FindByTopic(snapshot.topics, resource);
+  if (inputs.deletions != nullptr && input.topic != nullptr)
+    input.pending = inputs.deletions->Find(resource, ToString(input.topic->id));
+  // Towards other tenants, a deleted Topic owns its topic until the grace period ends.
+  if (input.pending != nullptr && input.status->topic_id != input.pending->topic_id() &&
+      !MayCancel(resource, *input.pending))
+    input.ownership = {.other_owner = input.pending->topic.meta.name, .successor = std::nullopt};
   input.configs = FindByTopic(snapshot.configs, resource);
   input.replication = FindByTopic(snapshot.replication, resource);
   if (input.configs == nullptr && candidate.owns_topic() &&

@@ -49,7 +49,7 @@ class TopicObserver {
 
 // Returns the planner's input for `candidate`, which points into `snapshot`. Returns nothing if the snapshot
 // has a gap, in which case the Topic must wait for a later pass. If the cluster is unavailable, or if the
-// Topic has an invalid spec and is not being deleted, the result is only TopicRecord::InputOf(). A null
+// Topic has an invalid spec and is not being deleted, the result has nothing from Kafka. A null
 // TopicInput::topic then does not mean that the topic is missing.
 std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const TopicSnapshot& snapshot,
                                        const TopicInputs& inputs);

@@ -1,5 +1,6 @@
 #include "operator/reconcile/topic/topic_owners.h"
 
+#include <algorithm>
 #include <tuple>
 
 #include "lib/base/check.h"
@@ -7,11 +8,6 @@
 
 namespace dohle::reconcile {
 namespace {
-
-bool HaveSameAddress(const TopicResource& a, const TopicResource& b) {
-  return a.spec.bootstrap_servers == b.spec.bootstrap_servers && a.spec.cluster == b.spec.cluster &&
-         (!a.spec.cluster || a.meta.name.ns == b.meta.name.ns);
-}
 
 // Orders Topics with equal evidence, which an earlier operator version can have left behind. The creator of
 // the topic comes first, then the older Topic, and then the one in the Cluster's own namespace.
@@ -69,6 +65,22 @@ void TopicOwners::Release(const TopicResource& resource) {
   if (Entry* const entry = Find(resource)) entry->reserved = false;
 }
 
+bool TopicOwners::HasNewOwner(const TopicResource& deleted) const {
+  const auto topics = by_topic_name_.find(deleted.KafkaName());
+  return topics != by_topic_name_.end() && std::ranges::any_of(topics->second, [&](const auto& entry) {
+           const TopicResource& other = *entry.second.resource;
+           return other.meta.uid != deleted.meta.uid && !other.meta.deleting() &&
+                  other.status.topic_id == deleted.status.topic_id;
+         });
+}
+
+bool TopicOwners::MayHaveNewOwner(const PendingDeletion& deletion) const {
+  const auto topics = by_topic_name_.find(deletion.topic.KafkaName());
+  return topics != by_topic_name_.end() && std::ranges::any_of(topics->second, [&](const auto& entry) {
+           return MayHaveReturned(*entry.second.resource, deletion);
+         });
+}
+
 TopicOwners::Evidence TopicOwners::EvidenceOf(const Entry& entry, const TopicResource& claimant,
                                               const std::string& cluster_id, const std::string& topic_id) {
   const api::TopicStatus& status = entry.resource->status;
@@ -76,6 +88,8 @@ TopicOwners::Evidence TopicOwners::EvidenceOf(const Entry& entry, const TopicRes
   if (manages_a_topic && status.topic_id == topic_id) return Evidence::kTopicId;
   if (manages_a_topic && status.cluster_id == cluster_id) return Evidence::kClusterId;
   if (entry.reserved && entry.cluster_id == cluster_id) return Evidence::kReservation;
+  if (!topic_id.empty() && entry.resource->annotated_id == topic_id && status.cluster_id.empty())
+    return Evidence::kAnnotation;
   if (manages_a_topic && HaveSameAddress(*entry.resource, claimant)) return Evidence::kAddress;
   return Evidence::kNone;
 }

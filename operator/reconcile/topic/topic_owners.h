@@ -13,6 +13,7 @@
 #include <string>
 
 #include "lib/base/string_map.h"
+#include "operator/reconcile/topic/pending_deletion.h"
 #include "operator/reconcile/topic/topic_resource.h"
 
 namespace dohle::reconcile {
@@ -40,6 +41,11 @@ class TopicOwners {
   // Cancels the reservation of a Topic that declines to manage the topic after Claim().
   void Release(const TopicResource& resource);
 
+  // Returns true if the stored status of another Topic shows that it now manages the topic of `deleted`.
+  bool HasNewOwner(const TopicResource& deleted) const;
+  // Returns true if MayHaveReturned() is true for any Topic.
+  bool MayHaveNewOwner(const PendingDeletion& deletion) const;
+
  private:
   struct Entry {
     TopicRef resource;
@@ -51,6 +57,7 @@ class TopicOwners {
     kTopicId,      // Its status has the topic's id. Earlier operator versions stored only this.
     kClusterId,    // Its status has the cluster's id, but the topic was deleted or replaced since.
     kReservation,  // It has claimed the topic, and its status does not show that yet.
+    kAnnotation,   // It was restored without its status, and its annotation has the topic's id.
     kAddress,      // It managed the topic in another cluster that used to have the same address.
     kNone,
   };

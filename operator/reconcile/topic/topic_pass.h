@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "operator/reconcile/topic/deletion_store.h"
 #include "operator/reconcile/topic/topic_decision.h"
 #include "operator/reconcile/topic/topic_record.h"
 
@@ -35,6 +36,13 @@ struct TopicInputs {
   // Returns true if this Topic still exists. It is asked about Topics that are no longer in `topics`, which
   // happens when a change of their credentials moves them to another reconciler.
   std::function<bool(const k8s::ObjectName& name, const std::string& uid)> exists;
+  // The pending deletions of all clusters. Without a store, a topic that needs a grace period is left behind.
+  DeletionStore* deletions = nullptr;
+  std::vector<PendingDeletionRef> pending;  // Those that were made through this address.
+  // Returns true if a deleted Topic of this cluster is waiting for the removal of its finalizer right now.
+  std::function<bool()> deletion_waiting;
+  // Returns an error if the namespace has no quota left for another topic.
+  std::function<env::Task<Status>()> check_quota;
 };
 
 // A Topic that this pass examines.

@@ -64,6 +64,16 @@ void DecideConflict(TopicDecision& decision, const TopicInput& input, const Obse
   decision.status.cluster_id = observed.cluster_id;
   decision.requeue_after = kConflictPoll;
   DropFinalizer(decision, input);
+  if (input.pending != nullptr && !MayCancel(*input.resource, *input.pending)) {
+    decision.release_claim = true;
+    return ReportNotReady(
+        decision, input, observed, reason::kResourceConflict,
+        fmt::format(
+            "Topic {} belongs to the deleted Topic {}, and will be deleted with its records after {}. Only a "
+            "Topic in that namespace can cancel the deletion. Wait, or use another spec.topicName.",
+            input.resource->KafkaName(), ToString(input.pending->topic.meta.name),
+            k8s::FormatTime(input.pending->delete_after_ms)));
+  }
   ReportNotReady(
       decision, input, observed, reason::kResourceConflict,
       fmt::format("The Topic {} already manages topic {} in this Kafka cluster, so this Topic has no "
@@ -71,11 +81,27 @@ void DecideConflict(TopicDecision& decision, const TopicInput& input, const Obse
                   ToString(*input.ownership.other_owner), input.resource->KafkaName()));
 }
 
+// Makes the Topic the owner in place of the deleted one. The pending deletion is dropped only after this status
+// has been stored, so the topic always has an owner.
+void CancelDeletion(TopicDecision& decision, const TopicInput& input) {
+  const api::TopicStatus& deleted = input.pending->topic.status;
+  decision.status.cluster_id = deleted.cluster_id;
+  decision.status.topic_id = deleted.topic_id;
+  decision.status.origin = deleted.origin;
+  decision.requeue_after = absl::ZeroDuration();
+  decision.events.push_back(
+      {false, "TopicDeletionCancelled",
+       fmt::format("Cancelled the deletion of topic {}.", input.resource->KafkaName())});
+}
+
 void DecideCreation(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   const api::TopicSpec& spec = input.resource->spec;
   const api::TopicStatus& status = *input.status;
   const bool had_topic = !status.topic_id.empty();
   decision.status.observed_generation = input.resource->meta.generation;
+  if (!had_topic && !observed.quota.ok())
+    return ReportNotReady(decision, input, observed, reason::kQuotaExceeded,
+                          std::string(Message(observed.quota)));
   // A topic that is created again gets the values of its predecessor for the fields that the spec omits.
   int32_t replicas = spec.replicas.value_or(std::max(observed.default_replicas, status.replicas));
   if (observed.brokers_arriving && observed.brokers < replicas && replicas <= observed.cluster.brokers) {
@@ -106,6 +132,9 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Obse
   kafka::client::NewTopic& topic = decision.create.emplace();
   topic.name = input.resource->KafkaName();
   topic.partitions = spec.partitions.value_or(std::max(status.partitions, 1));
+  if (spec.autoscaling)
+    topic.partitions =
+        std::max(topic.partitions, std::min(status.partitions, spec.autoscaling->max_partitions));
   topic.replication_factor =
       static_cast<int16_t>(replicas > 0 ? replicas : -1);  // -1 is the brokers' default.
   topic.configs = spec.config;
@@ -130,7 +159,8 @@ bool Adopt(TopicDecision& decision, const TopicInput& input, const ObservedClust
   const bool had_topic = !input.status->topic_id.empty();
   const bool created = !had_topic && input.creation_unconfirmed;
   const bool announced = !had_topic && ReadyReason(*input.status) == reason::kCreating;
-  if (!created && !announced && resource.spec.adoption_policy == api::AdoptionPolicy::kRefuse) {
+  const bool restored = resource.annotated_id == ToString(input.topic->id);
+  if (!created && !announced && !restored && resource.spec.adoption_policy == api::AdoptionPolicy::kRefuse) {
     DropFinalizer(decision, input);
     decision.release_claim = true;
     ReportNotReady(
@@ -282,6 +312,9 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
   DecideConfigs(decision, input, observed);
   status.cluster_id = observed.cluster_id;
   status.topic_id = ToString(topic.id);
+  // After a restore without the status, any other Topic simply adopts its topic again.
+  decision.annotate = input.resource->annotated_id != status.topic_id &&
+                      (spec.adoption_policy == api::AdoptionPolicy::kRefuse || input.ownership.successor);
   status.partitions = topic.partitions;
   status.replicas = input.replication == nullptr ? topic.replicas : input.replication->min_replicas;
   Measure(decision, input);
@@ -346,7 +379,7 @@ void DecideWithoutCluster(TopicDecision& decision, const TopicInput& input, cons
 void CheckDecision(const TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   using Finalizer = TopicDecision::Finalizer;
   const api::TopicSpec& spec = input.resource->spec;
-  DOHLE_CHECK(!decision.remove);
+  DOHLE_CHECK(!decision.remove && !decision.schedule);
   DOHLE_CHECK(decision.finalizer != (input.finalizer ? Finalizer::kAdd : Finalizer::kRemove));
   if (!decision.has_actions() && !decision.replicas) return;
   // Only a valid Topic that manages its topic may change anything in Kafka.
@@ -371,7 +404,9 @@ TopicDecision DecideTopic(const TopicInput& input, const ObservedCluster& observ
   if (input.resource->meta.deleting()) return DecideDeletion(input, observed);
   TopicDecision decision;
   decision.status = *input.status;
-  if (!input.resource->errors.empty()) {
+  if (input.pending != nullptr && input.status->topic_id.empty() && !input.ownership.other_owner) {
+    CancelDeletion(decision, input);
+  } else if (!input.resource->errors.empty()) {
     decision.status.observed_generation = input.resource->meta.generation;
     ReportNotReady(decision, input, observed, reason::kInvalidSpec, input.resource->errors);
   } else if (!observed.available()) {
@@ -394,6 +429,7 @@ void Complete(TopicDecision& decision, const TopicInput& input, const ObservedCl
   decision.status.cluster_id = observed.cluster_id;
   decision.status.topic_id = ToString(created);
   decision.status.origin = api::TopicOrigin::kCreated;
+  decision.annotate = input.resource->spec.adoption_policy == api::AdoptionPolicy::kRefuse;
   decision.status.partitions = decision.create->partitions;
   decision.status.replicas = std::max<int32_t>(decision.create->replication_factor, 0);
   if (decision.status.replicas == 0) decision.requeue_after = kReplicationPoll;

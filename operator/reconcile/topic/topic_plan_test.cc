@@ -3,7 +3,9 @@
 //   topic NAME ...     The resource: partitions=, replicas= (a number or `omitted`), cfg.KEY=VALUE, policy=
 //                      (Delete, Retain or `omitted`), adoption=, generation=, deleted_ago_ms=, finalizer.
 //   status ...         The stored status: ready=, reason=, generation=, id=, partitions=, origin=, policy=.
-//   seen ...           The Kafka topic: id=, partitions=, replicas=, cfg.KEY=VALUE, internal.
+//   seen ...           The Kafka topic: id=, partitions=, replicas=, cfg.KEY=VALUE, internal, records.
+//   scope STATE        The namespace or the CRD is `deleted`, or its state is `unknown`.
+//   grace SECONDS      The grace period of the spec.
 //   cluster STATE      NotFound, Deleting or NotReady.
 //   brokers REGISTERED DESIRED DEFAULT_REPLICAS [arriving]
 //   unreachable MS     The cluster has not responded for this long.
@@ -72,6 +74,7 @@ struct Scenario {
 
   Scenario() {
     observed.now_ms = kNowMs;
+    observed.scope_deleted = false;
     observed.cluster.name = "Cluster demo";
     observed.inherited_config = {{"cleanup.policy", "delete"}, {"retention.ms", "604800000"}};
     resource.meta.name = {"default", "orders"};
@@ -125,6 +128,7 @@ struct Scenario {
     topic.partitions = static_cast<int32_t>(Number(words, "partitions", 1));
     topic.replicas = static_cast<int32_t>(Number(words, "replicas", 1));
     topic.internal = words.contains("internal");
+    topic.empty = !words.contains("records");
     configs_observed = !words.contains("unlooked");
     for (const auto& [key, value] : words) {
       if (key.starts_with("cfg.")) configs[key.substr(4)] = value;
@@ -165,6 +169,12 @@ struct Scenario {
     if (verb == "owner" || verb == "successor") {
       in >> word;
       (verb == "owner" ? ownership.other_owner : ownership.successor) = k8s::ObjectName{"default", word};
+    } else if (verb == "scope") {
+      in >> word;
+      observed.scope_deleted = true;
+      if (word == "unknown") observed.scope_deleted = absl::UnavailableError("the API server is down");
+    } else if (verb == "grace") {
+      in >> resource.spec.deletion_grace_period_seconds.emplace();
     } else if (verb == "brokers") {
       in >> observed.brokers >> observed.cluster.brokers >> observed.default_replicas >> word;
       observed.brokers_arriving = word == "arriving";
@@ -221,6 +231,7 @@ std::string ToText(const TopicDecision& decision, const api::TopicStatus& before
     line(fmt::format("reassign to {}{}", decision.replicas->is_minimum ? "at least " : "",
                      decision.replicas->replicas));
   }
+  if (decision.schedule) line("schedule the deletion of " + decision.schedule->topic_id());
   if (decision.remove) line(fmt::format("delete {}", ToString(*decision.remove)));
   if (decision.finalizer == TopicDecision::Finalizer::kRemove) line("finalizer removed");
   for (const TopicEvent& event : decision.events) {

@@ -4,7 +4,9 @@
 #include <tuple>
 #include <utility>
 
+#include "lib/env/one_shot.h"
 #include "operator/reconcile/common/resync_interval.h"
+#include "operator/reconcile/topic/deletion_checks.h"
 #include "operator/reconcile/topic/topic_actions.h"
 #include "operator/reconcile/topic/topic_plan.h"
 
@@ -16,6 +18,15 @@ constexpr absl::Duration kMinTopicResyncInterval = absl::Seconds(10);
 // The number of Topics whose configuration and measurements are refreshed in that interval, in rotation.
 constexpr double kTopicsPerSlice = 500;
 constexpr absl::Duration kThrottlePollInterval = absl::Seconds(1);
+// The time for which requests to Kafka may keep a deleted Topic waiting.
+constexpr absl::Duration kDeletionPatience = absl::Seconds(5);
+
+env::Task<void> RunAndSignal(env::Task<Status> task, std::optional<Status>* result,
+                             std::shared_ptr<env::OneShot<bool>>* done) {
+  *result = co_await std::move(task);
+  const auto signal = *done;
+  if (signal != nullptr) signal->Set(true);
+}
 
 KafkaAddress AddressOfCluster(const KafkaCluster& cluster) { return {cluster.bootstrap, cluster.security}; }
 
@@ -27,9 +38,9 @@ auto FieldsThatAffectTopics(const KafkaCluster& cluster) {
 
 bool HasNoWork(const TopicChange& change) {
   const TopicDecision& decision = change.decision;
-  return !decision.has_actions() && !decision.requeue_after && decision.events.empty() &&
-         decision.finalizer == TopicDecision::Finalizer::kKeep && !change.record->status_write_failed() &&
-         SameStatus(decision.status, *change.input.status);
+  return !decision.has_actions() && !decision.annotate && !decision.requeue_after &&
+         decision.events.empty() && decision.finalizer == TopicDecision::Finalizer::kKeep &&
+         !change.record->status_write_failed() && SameStatus(decision.status, *change.input.status);
 }
 
 }  // namespace
@@ -39,12 +50,14 @@ TopicReconciler::TopicReconciler(env::Env& env, env::Executor& executor, k8s::Cl
     : transport_(env.transport),
       pool_(env.blocking_pool),
       executor_(executor),
+      api_(api),
       owners_(owners),
       is_leader_(std::move(is_leader)),
       tracker_(executor.clock(), events),
       observer_(executor.clock(), owners),
       reassigner_(executor.clock()),
-      writer_(api, events) {}
+      writer_(api, events),
+      sweeper_(executor.clock(), api, events, owners, [this] { return CanAct(); }) {}
 
 void TopicReconciler::Close() {
   closed_ = true;
@@ -65,6 +78,10 @@ env::Task<absl::Duration> TopicReconciler::RunOnce(TopicInputs inputs) {
   bool complete = true;
   if (!candidates.empty() || reassigner_.may_be_throttled())
     complete = co_await Reconcile(&inputs, full_resync, &candidates, &snapshot);
+  if (!inputs.pending.empty() && CanAct()) {
+    const Status swept = co_await YieldToDeletions(&inputs, Sweep(&inputs));
+    swept.IgnoreError();  // The sweeper reports its failures itself.
+  }
   if (closed_) co_return absl::InfiniteDuration();
   if (!complete) co_return absl::ZeroDuration();
 
@@ -103,8 +120,10 @@ env::Task<bool> TopicReconciler::Reconcile(const TopicInputs* inputs, bool full_
                                            std::vector<TopicCandidate>* candidates, TopicSnapshot* snapshot) {
   ObservedCluster& observed = snapshot->observed;
   observed.cluster = cluster_;
+  // This comes first, so that a slow API server cannot delay the deletion of a topic that was seen empty.
+  co_await ObserveKubernetes(inputs, candidates, snapshot);
   if (cluster_.state == KafkaCluster::State::kReady) {
-    observed.observe_status = co_await Observe(full_resync, candidates, snapshot);
+    observed.observe_status = co_await YieldToDeletions(inputs, Observe(full_resync, candidates, snapshot));
     if (closed_) co_return false;
     if (observed.observe_status.ok()) {
       unreachable_since_.reset();
@@ -121,6 +140,7 @@ env::Task<bool> TopicReconciler::Reconcile(const TopicInputs* inputs, bool full_
   while (next != candidates->end() && changes.size() < kMaxTopicsPerPass)
     Decide(*next++, *inputs, *snapshot, changes);
   co_await writer_.AddFinalizers(&changes);
+  co_await ScheduleDeletions(inputs->deletions, &observed, &changes);
   co_await Act(inputs, snapshot, &changes);
   co_await writer_.WriteResults(&changes);
   for (const TopicChange& change : changes) RecordOutcome(change);
@@ -131,7 +151,43 @@ env::Task<Status> TopicReconciler::Observe(bool full_resync, std::vector<TopicCa
                                            TopicSnapshot* snapshot) {
   if (kafka_ == nullptr) co_return unusable_;
   DOHLE_CO_RETURN_IF_ERROR(co_await observer_.Observe(kafka_.get(), full_resync, candidates, snapshot));
-  co_return co_await reassigner_.ObserveReplicas(kafka_.get(), candidates, snapshot);
+  DOHLE_CO_RETURN_IF_ERROR(co_await reassigner_.ObserveReplicas(kafka_.get(), candidates, snapshot));
+  co_await FindEmptyTopics(kafka_.get(), candidates, snapshot);
+  co_return OkStatus();
+}
+
+env::Task<void> TopicReconciler::ObserveKubernetes(const TopicInputs* inputs,
+                                                   const std::vector<TopicCandidate>* candidates,
+                                                   TopicSnapshot* snapshot) {
+  ObservedCluster& observed = snapshot->observed;
+  bool deletes = false, creates = false;
+  for (const TopicCandidate& candidate : *candidates) {
+    const TopicResource& resource = *candidate.resource;
+    deletes = deletes || (resource.meta.deleting() && candidate.record->InputOf(resource).finalizer);
+    creates = creates || candidate.status().topic_id.empty();
+  }
+  if (creates && inputs->check_quota) observed.quota = co_await inputs->check_quota();
+  if (deletes)
+    observed.scope_deleted = co_await IsScopeDeleted(&api_, candidates->front().resource->meta.name.ns);
+}
+
+env::Task<Status> TopicReconciler::Sweep(const TopicInputs* inputs) {
+  observer_.IgnoreDeleted(co_await sweeper_.Sweep(kafka_.get(), inputs));
+  co_return OkStatus();
+}
+
+env::Task<Status> TopicReconciler::YieldToDeletions(const TopicInputs* inputs, env::Task<Status> task) {
+  std::optional<Status> result;
+  std::shared_ptr<env::OneShot<bool>> done;
+  env::Spawn(executor_, RunAndSignal(std::move(task), &result, &done));
+  while (!result) {
+    done = std::make_shared<env::OneShot<bool>>();
+    co_await done->WaitFor(kDeletionPatience);
+    if (result || kafka_ == nullptr || !inputs->deletion_waiting || !inputs->deletion_waiting()) continue;
+    kafka_->client.Close();
+    address_ = KafkaAddress();  // The next pass connects again.
+  }
+  co_return *result;
 }
 
 // Appends a change for `candidate` if it needs an action or a write.

@@ -12,8 +12,9 @@
 //   4. TopicWriter adds the finalizers.
 //   5. The functions of topic_actions.h and TopicReassigner change the topics in Kafka.
 //   6. TopicWriter records the events and the statuses.
+//   7. DeletionSweeper deletes the topics whose grace period has ended.
 //
-// All state is only in memory, and everything is observed again after a restart.
+// Except for the pending deletions, all state is only in memory and is observed again after a restart.
 //
 // TopicReconciler is not thread-safe. It must be used on one executor, its passes must not overlap, and it
 // must outlive them.
@@ -26,6 +27,7 @@
 #include <vector>
 
 #include "lib/env/env.h"
+#include "operator/reconcile/topic/deletion_sweeper.h"
 #include "operator/reconcile/topic/topic_observer.h"
 #include "operator/reconcile/topic/topic_reassigner.h"
 #include "operator/reconcile/topic/topic_tracker.h"
@@ -64,6 +66,12 @@ class TopicReconciler {
                             std::vector<TopicCandidate>* candidates, TopicSnapshot* snapshot);
   env::Task<Status> Observe(bool full_resync, std::vector<TopicCandidate>* candidates,
                             TopicSnapshot* snapshot);
+  env::Task<void> ObserveKubernetes(const TopicInputs* inputs, const std::vector<TopicCandidate>* candidates,
+                                    TopicSnapshot* snapshot);
+  env::Task<Status> Sweep(const TopicInputs* inputs);
+  // Runs `task`. If it is slow while a deleted Topic is waiting, this closes the Kafka client, which fails the
+  // task's requests. Brokers that hang therefore do not block `kubectl delete`.
+  env::Task<Status> YieldToDeletions(const TopicInputs* inputs, env::Task<Status> task);
   void Decide(const TopicCandidate& candidate, const TopicInputs& inputs, const TopicSnapshot& snapshot,
               TopicChanges& changes);
   env::Task<void> Act(const TopicInputs* inputs, const TopicSnapshot* snapshot, TopicChanges* changes);
@@ -74,12 +82,14 @@ class TopicReconciler {
   env::Transport& transport_;
   env::BlockingPool& pool_;
   env::Executor& executor_;
+  k8s::Client& api_;
   TopicOwners& owners_;
   const std::function<bool()> is_leader_;
   TopicTracker tracker_;
   TopicObserver observer_;
   TopicReassigner reassigner_;
   TopicWriter writer_;
+  DeletionSweeper sweeper_;
 
   KafkaCluster cluster_;
   KafkaAddress address_;  // The address and the credentials of kafka_.

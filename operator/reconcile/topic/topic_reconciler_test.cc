@@ -3,6 +3,7 @@
 
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
+#include "operator/reconcile/topic/deletion_checks.h"
 #include "operator/reconcile/topic/testing/pass_fixture.h"
 #include "operator/reconcile/topic/testing/write_log.h"
 #include "operator/reconcile/topic/topic_deletion.h"
@@ -60,6 +61,7 @@ TEST_F(TopicReconcilerTest, KeepsTheFinalizerIfItMayNotDeleteTheTopic) {
   Do(reconciler_.RunOnce(inputs_));
   kafka_topics_["orders"] = TopicId{0, 1};
   topic_.spec.deletion_policy = api::DeletionPolicy::kDelete;
+  topic_.spec.deletion_grace_period_seconds = 0;
   topic_.meta.finalizers.emplace_back(kTopicFinalizer);
   topic_.meta.deletion_time_ms = executor_.clock().WallTimeMs();
   inputs_.topics = {std::make_shared<TopicResource>(topic_)};
@@ -70,6 +72,21 @@ TEST_F(TopicReconcilerTest, KeepsTheFinalizerIfItMayNotDeleteTheTopic) {
   EXPECT_EQ(Do(reconciler_.RunOnce(inputs_)), absl::Milliseconds(200));
   EXPECT_THAT(api_.writes, testing::IsEmpty());
   EXPECT_THAT(events_, testing::IsEmpty());
+}
+
+TEST_F(TopicReconcilerTest, OnlyTheRejectionOfTheNameProvesThatTheNamespaceAndTheCrdStay) {
+  EXPECT_FALSE(Do(IsScopeDeleted(&api_, "ns"))->value());
+  for (const Status& error :
+       {absl::InvalidArgumentError("create not allowed while custom resource definition is terminating"),
+        absl::PermissionDeniedError("because it is being terminated"), absl::NotFoundError("")}) {
+    api_.create_error = error;
+    EXPECT_TRUE(Do(IsScopeDeleted(&api_, "ns"))->value()) << error;
+  }
+  for (const Status& error : {absl::InvalidArgumentError("a webhook denied the request"),
+                              absl::PermissionDeniedError("cannot create"), absl::UnavailableError("")}) {
+    api_.create_error = error;
+    EXPECT_FALSE(Do(IsScopeDeleted(&api_, "ns"))->ok()) << error;
+  }
 }
 
 }  // namespace

@@ -6,9 +6,15 @@
 
 namespace dohle::reconcile {
 
+bool HaveSameAddress(const TopicResource& a, const TopicResource& b) {
+  return a.spec.bootstrap_servers == b.spec.bootstrap_servers && a.spec.cluster == b.spec.cluster &&
+         (!a.spec.cluster || a.meta.name.ns == b.meta.name.ns);
+}
+
 StatusOr<TopicResource> ReadTopicResource(const k8s::Json& object) {
   TopicResource resource;
   DOHLE_ASSIGN_OR_RETURN(resource.meta, k8s::ReadMeta(object));
+  resource.annotated_id = resource.meta.Annotation(kTopicIdAnnotation);
   resource.meta.labels = {};
   resource.meta.annotations = {};
   resource.meta.owners = {};

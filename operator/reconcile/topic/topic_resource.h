@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "lib/base/status.h"
 #include "operator/api/topic.h"
@@ -12,16 +13,23 @@
 
 namespace dohle::reconcile {
 
+// On Topics: a copy of status.topicId, which survives a restore from a backup that drops the status.
+inline constexpr std::string_view kTopicIdAnnotation = "dohle.dev/topic-id";
+
 struct TopicResource {
   k8s::ObjectMeta meta;  // Labels, annotations and owner references are omitted.
   api::TopicSpec spec;
   api::TopicStatus status;
   std::string errors;  // The validation errors of the spec, with paths and remedies, or "" if it is valid.
+  std::string annotated_id;  // The value of kTopicIdAnnotation. The author of the Topic can forge it.
 
   // Returns the name of the topic in Kafka.
   const std::string& KafkaName() const { return spec.topic_name ? *spec.topic_name : meta.name.name; }
 };
 using TopicRef = std::shared_ptr<const TopicResource>;
+
+// Returns true if both Topics name the same Cluster or the same bootstrap servers.
+bool HaveSameAddress(const TopicResource& a, const TopicResource& b);
 
 // Parses a Topic. Returns kInvalidArgument if `object` is not a Kubernetes object at all. An invalid spec is
 // not an error and is reported in `errors` instead.

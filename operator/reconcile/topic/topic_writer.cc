@@ -54,6 +54,7 @@ env::Task<void> TopicWriter::WriteResult(TopicChange* change) {
     change->failure = co_await SetFinalizer(change, false);
     if (change->failure.ok() && deleting) co_return;  // A deleted Topic has no status to write.
   }
+  if (change->decision.annotate && change->failure.ok()) co_await Annotate(change);
   if (change->record->BeginStatusWrite(resource, change->decision.status)) co_await WriteStatus(change);
 }
 
@@ -68,6 +69,16 @@ env::Task<Status> TopicWriter::SetFinalizer(TopicChange* change, bool present) {
   if (!patched.ok() && !(gone && !present)) co_return patched.status();
   change->record->OnFinalizerWritten(*change->input.resource, present);
   co_return OkStatus();
+}
+
+env::Task<void> TopicWriter::Annotate(TopicChange* change) {
+  const k8s::ObjectMeta& meta = change->input.resource->meta;
+  k8s::Json patch = k8s::Json::object();
+  patch["metadata"]["uid"] = meta.uid;
+  patch["metadata"]["annotations"][std::string(kTopicIdAnnotation)] = change->decision.status.topic_id;
+  const StatusOr<k8s::Json> patched =
+      co_await api_.MergePatch(k8s::kTopics, meta.name, patch, k8s::Subresource::kNone);
+  change->failure = patched.status();
 }
 
 env::Task<void> TopicWriter::WriteStatus(TopicChange* change) {

@@ -1,4 +1,4 @@
-// A Kubernetes client that supports only the writes of a TopicWriter.
+// A Kubernetes client that supports only the writes of a TopicWriter, and IsScopeDeleted().
 #pragma once
 
 #include <cstdlib>
@@ -20,8 +20,8 @@ class WriteLog : public k8s::Client {
     return Write("finalizer");
   }
 
-  Result Get(k8s::Resource, k8s::ObjectName) override { std::abort(); }
-  Result Create(k8s::Resource, k8s::Json) override { std::abort(); }
+  Result Get(k8s::Resource, k8s::ObjectName) override { co_return absl::PermissionDeniedError("forbidden"); }
+  Result Create(k8s::Resource, k8s::Json) override { co_return create_error; }
   Result Replace(k8s::Resource, k8s::Json, k8s::Subresource) override { std::abort(); }
   env::Task<StatusOr<k8s::ListPage>> List(k8s::Resource, k8s::ListOptions) override { std::abort(); }
   env::Task<StatusOr<std::unique_ptr<k8s::Watch>>> StartWatch(k8s::Resource, k8s::WatchOptions) override {
@@ -31,6 +31,7 @@ class WriteLog : public k8s::Client {
 
   std::vector<std::string> writes;
   Status error;
+  Status create_error = absl::InvalidArgumentError("metadata.name: Invalid value");
 
  private:
   Result Write(std::string what) {
