@@ -37,6 +37,7 @@ nav:
           - how-to/transactions.md
           - how-to/connect-clients.md
           - how-to/manage-topics.md
+          - how-to/restore-topics.md
       - Prepare for production:
           - how-to/configure-cluster.md
           - how-to/secure-cluster.md

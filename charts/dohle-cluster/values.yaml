@@ -24,7 +24,7 @@ spec:
 # topic's name has capital letters or underscores, use another key and set topicName. For example:
 #   orders: {partitions: 3, config: {retention.ms: 86400000}}
 # A topic without `replicas` gets the Cluster's default, which is 3 once there are three brokers. Removing an entry deletes
-# the topic and its records, unless the topic was adopted or has `deletionPolicy: Retain`.
+# the topic and its records after 24 hours, unless the topic was adopted or has `deletionPolicy: Retain`.
 topics: {}
 
 # The image that `helm test` runs. The tag defaults to the chart's appVersion.

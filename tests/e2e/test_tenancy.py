@@ -93,7 +93,8 @@ def test_no_rights_in_other_namespaces(world):
     eventually(lambda: granted("watched"), "the Role is in effect", deadlines.CHANGE_SEEN)
     equal(["secrets [] [] [get create update patch delete]"], [r for r in granted("watched") if r.startswith("secrets")], "the rights for Secrets")
     equal(set(), granted(OPERATOR_NAMESPACE), "the rights in another namespace")
-    check(all(r.startswith("leases") for r in granted("home")), f"the operator has rights in its own namespace: {granted('home')}")
+    check(all(r.startswith(("leases", "configmaps [] [dohle-topic-deletions-watched]")) for r in granted("home")),
+          f"the operator has rights in its own namespace: {granted('home')}")
     world.helm("uninstall", "one", "-n", "home", "--no-hooks")
     for name in ("watched", "home"):
         world.leave(name)

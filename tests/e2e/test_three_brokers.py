@@ -65,7 +65,7 @@ def scale(world, brokers):
 def removal_taken_back(world):
     """Cancels the removal of the fourth broker while it is drained. It must keep its Pod and lose no record."""
     name, records = "archive", 2400
-    world.topic(name, CLUSTER, PLACE, partitions=PARTITIONS, replicas=3)
+    world.topic(name, CLUSTER, PLACE, partitions=PARTITIONS, replicas=3, deletionGracePeriodSeconds=0)
     address = world.bootstrap("external", CLUSTER, PLACE)
     world.kcat(address, "-P", "-t", name, "-X", "acks=all", stdin=("x" * 9999 + "\n") * records)
     before = world.broker_pod(CLUSTER, 3, PLACE)["metadata"]["uid"]

@@ -87,7 +87,7 @@ def test_topic_bad_config(world):
 
 
 def test_topic_deleted_and_made_again(world):
-    first = world.topic("again", partitions=2)
+    first = world.topic("again", partitions=2, deletionGracePeriodSeconds=0)
     world.produce("again", range(10))
     world.delete("topic", "again")
     equal(0, world.partitions("again"), "the number of partitions of the deleted topic")

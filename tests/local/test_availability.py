@@ -99,7 +99,7 @@ def test_availability_single_replica_is_reported(world):
 
 def test_availability_draining_shows_progress(world):
     _scale_healthily(world, 5)
-    world.write("heavy.yaml", topic("heavy", partitions=10))
+    world.write("heavy.yaml", topic("heavy", partitions=10, deletionGracePeriodSeconds=0))
     world.ready("Topic", "heavy", LONG)
     world.produce("heavy", ["x" * 100_000] * 200, "-X", "sticky.partitioning.linger.ms=0")
     messages = _scale_healthily(world, 3, balance={"throttle": "1M"}).messages("Progressing", "True")

@@ -51,7 +51,7 @@ def test_operator_killed(world):
 
 def test_operator_changed_while_away(world):
     """The operator applies the edits and deletions that were made while it was not running."""
-    world.write("more.yaml", topic("leaving"))
+    world.write("more.yaml", topic("leaving", deletionGracePeriodSeconds=0))
     world.ready("Topic", "leaving")
     world.stop()
     world.delete("more.yaml")

@@ -95,7 +95,8 @@ def test_topics_with_credentials(secured, world):
     password = secured.secret_file("bob", "password").read_bytes()
 
     def guest(name, servers, kind, credentials):
-        return topic(name, bootstrapServers=servers, tls={"caSecretName": "ca"}, authentication={"type": kind, "secretName": credentials})
+        return topic(name, bootstrapServers=servers, tls={"caSecretName": "ca"}, authentication={"type": kind, "secretName": credentials},
+                     deletionGracePeriodSeconds=1)
     world.write("ca.yaml", secret("ca", secured.secret("main-ca-bundle")))
     world.write("bob.yaml", secret("bob", {"password": password}))
     world.write("others.yaml", secret("alice", secured.secret("alice"), annotations={ANNOTATION: mutual}),

@@ -132,7 +132,7 @@ def test_topic_owners_the_next_topic_adopts_and_retains(world):
 
 
 def test_topic_owners_an_explicit_policy_deletes_an_adopted_topic(world):
-    world.write("last.yaml", topic("last", topicName="orders", deletionPolicy="Delete"))
+    world.write("last.yaml", topic("last", topicName="orders", deletionPolicy="Delete", deletionGracePeriodSeconds=0))
     world.ready("Topic", "last", LONG)
     _remove(world, "last")
     eventually(lambda: not world.places("orders"), "the topic is deleted")

@@ -47,7 +47,7 @@ def test_topic_bad_config(world):
 
 
 def test_topic_deleted_and_made_again(world):
-    world.write("again.yaml", topic("again", partitions=2))
+    world.write("again.yaml", topic("again", partitions=2, deletionGracePeriodSeconds=0))
     first = world.ready("Topic", "again")
     world.produce("again", range(10))
     world.delete("again.yaml")

@@ -35,15 +35,15 @@ StatusOr<PendingDeletion> DecodePendingDeletion(std::string_view text) {
   return deletion;
 }
 
-bool MayCancel(const TopicResource& topic, const PendingDeletion& deletion) {
-  return topic.meta.name.ns == deletion.ns() || topic.spec.cluster.has_value();
+bool MayCancel(const TopicResource& topic, const TopicResource& deleted) {
+  return topic.meta.name.ns == deleted.meta.name.ns || topic.spec.cluster.has_value();
 }
 
 bool MayHaveReturned(const TopicResource& topic, const PendingDeletion& deletion) {
   const TopicResource& deleted = deletion.topic;
   if (topic.meta.uid == deleted.meta.uid || topic.KafkaName() != deleted.KafkaName()) return false;
   if (!topic.status.topic_id.empty()) return topic.status.topic_id == deletion.topic_id();
-  if (!MayCancel(topic, deletion)) return false;
+  if (!MayCancel(topic, deleted)) return false;
   if (!topic.status.cluster_id.empty()) return topic.status.cluster_id == deleted.status.cluster_id;
   // The Kafka cluster of the Topic is unknown. In the same namespace, even a mistyped address counts.
   if (topic.meta.name.ns == deletion.ns()) return true;

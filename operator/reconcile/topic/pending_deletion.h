@@ -27,9 +27,9 @@ using PendingDeletionRef = std::shared_ptr<const PendingDeletion>;
 std::string EncodePendingDeletion(const PendingDeletion& deletion);
 StatusOr<PendingDeletion> DecodePendingDeletion(std::string_view text);
 
-// Returns true if `topic`, which refers to the Kafka topic of `deletion`, may take that topic back. That is
+// Returns true if `topic`, which refers to the Kafka topic of `deleted`, may take that topic back. That is
 // the right of the deleted Topic's namespace and of the Cluster's own namespace, but not of other tenants.
-bool MayCancel(const TopicResource& topic, const PendingDeletion& deletion);
+bool MayCancel(const TopicResource& topic, const TopicResource& deleted);
 
 // Returns true if `topic` has cancelled `deletion` or may still do so, for example because it has not been
 // reconciled yet. The Kafka topic must not be deleted then.

@@ -82,7 +82,7 @@ struct ObservedCluster {
   int32_t default_replicas = 0;   // The replication factor of Topics that omit it, or 0 if it is unknown.
   kafka::client::TopicConfigs inherited_config;  // See InheritedRetention().
   // The results of IsScopeDeleted() and CheckTopicQuota(), which are only called if a Topic depends on them.
-  StatusOr<bool> scope_deleted;
+  StatusOr<bool> scope_deleted = absl::UnknownError("the namespace and the CRD were not checked");
   Status quota;
 
   // Returns true if the pass has seen the cluster's topics.

@@ -149,7 +149,7 @@ std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const To
     input.pending = inputs.deletions->Find(resource, ToString(input.topic->id));
   // Towards other tenants, a deleted Topic owns its topic until the grace period ends.
   if (input.pending != nullptr && input.status->topic_id != input.pending->topic_id() &&
-      !MayCancel(resource, *input.pending))
+      !MayCancel(resource, input.pending->topic))
     input.ownership = {.other_owner = input.pending->topic.meta.name, .successor = std::nullopt};
   input.configs = FindByTopic(snapshot.configs, resource);
   input.replication = FindByTopic(snapshot.replication, resource);

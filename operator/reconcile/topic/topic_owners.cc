@@ -47,7 +47,11 @@ std::optional<TopicOwnership> TopicOwners::Claim(const TopicResource& resource, 
     const Evidence evidence = EvidenceOf(entry, resource, cluster_id, topic_id);
     const bool same_cluster = evidence != Evidence::kNone || HaveSameAddress(other, resource) ||
                               entry.cluster_id == cluster_id || other.status.cluster_id == cluster_id;
-    if (same_cluster && !other.meta.deleting() && !successor) successor = name;
+    // Another tenant cannot stop a deletion that has already been requested.
+    const bool too_late = resource.meta.deleting() &&
+                          other.meta.creation_time_ms > *resource.meta.deletion_time_ms &&
+                          !MayCancel(other, resource);
+    if (same_cluster && !other.meta.deleting() && !too_late && !successor) successor = name;
     if (evidence == Evidence::kNone) continue;
     if (evidence < strongest || (evidence == strongest && SeniorityOf(other) < SeniorityOf(*owner))) {
       owner = &other;

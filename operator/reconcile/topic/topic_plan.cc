@@ -64,7 +64,7 @@ void DecideConflict(TopicDecision& decision, const TopicInput& input, const Obse
   decision.status.cluster_id = observed.cluster_id;
   decision.requeue_after = kConflictPoll;
   DropFinalizer(decision, input);
-  if (input.pending != nullptr && !MayCancel(*input.resource, *input.pending)) {
+  if (input.pending != nullptr && !MayCancel(*input.resource, input.pending->topic)) {
     decision.release_claim = true;
     return ReportNotReady(
         decision, input, observed, reason::kResourceConflict,

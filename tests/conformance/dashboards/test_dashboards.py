@@ -121,6 +121,8 @@ WITHOUT_SERIES |= {name for name in re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/
                    if re.search(r"_retention_\w+_records$|_autoscaler_|_remaining_seconds$", name)}
 # These families need a User. tests/local/test_users.py checks them.
 WITHOUT_SERIES |= {"dohle_user_ready", "dohle_user_certificate_expiry_timestamp_seconds", "dohle_cluster_pending_revocations"}
+# This family needs a deleted Topic. tests/local/test_topic_deletion.py checks it.
+WITHOUT_SERIES |= {"dohle_topic_deletion_timestamp_seconds"}
 RULES_WITHOUT_SERIES = {"dohle_broker:restarted:recent", "dohle_cluster:scaled:recent", "dohle_topic:grown:recent",
                         "dohle_consumergroup_partition:time_to_limit:seconds"}
 
