@@ -2796,6 +2796,18 @@ rules:
 - apiGroups:
   - dohle.dev
   resources:
+  - topics
+  verbs:
+  - create
+- apiGroups:
+  - ""
+  resources:
+  - resourcequotas
+  verbs:
+  - list
+- apiGroups:
+  - dohle.dev
+  resources:
   - users
   verbs:
   - get
