@@ -203,7 +203,7 @@ std::string_view OperatorHelpText() {
   --plain                 Prints log lines instead of the live status table.
   --kubeconfig FILE       Uses this file instead of the Pod's service account, $KUBECONFIG or ~/.kube/config.
   --watch-namespace NAME  Manages only this namespace (default: all namespaces).
-  --lease-namespace NAME  Keeps the leader election Lease in this namespace (default: the operator's own).
+  --lease-namespace NAME  Keeps the Lease and pending deletions in this namespace (default: its own).
   --lease-duration TIME   Lets a standby take a Lease that was not renewed for this time (default: 15s).
   --lease-renew-deadline TIME  Lets the leader act for this time after a renewal (default: 10s).
   --lease-retry-period TIME  Renews or checks the Lease at this interval (default: 2s).

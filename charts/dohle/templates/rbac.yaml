@@ -16,6 +16,9 @@ rules:
   - apiGroups: [dohle.dev]
     resources: [clusters, topics]
     verbs: [get, list, watch, update, patch]
+  - apiGroups: [""]
+    resources: [resourcequotas]
+    verbs: [list]
   - apiGroups: [dohle.dev]
     resources: [users]
     verbs: [get, list, watch, patch]
@@ -24,7 +27,7 @@ rules:
     verbs: [get, update, patch]
   {{- /* The operator never stores these kinds. A rejected request reveals whether their CRD is being deleted. */}}
   - apiGroups: [dohle.dev]
-    resources: [clusters, users]
+    resources: [clusters, topics, users]
     verbs: [create]
   - apiGroups: [dohle.dev]
     resources: [clusters/finalizers, topics/finalizers]
@@ -124,6 +127,12 @@ rules:
     resourceNames: [{{ include "dohle.lease" . }}]
     {{- end }}
     verbs: [get, update]
+  {{- with $watched }}
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [dohle-topic-deletions-{{ . }}]
+    verbs: [list, create, patch, delete]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -85,7 +85,8 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   // Read the objects after all requests, so that the plan is based on the latest state.
   observed.live = dependencies_.live(name);
   DropStaleObservers(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.topology.quorum);
-  observation.membership = ComputeMembership(*cluster, observed.live, observation.observed_topology(), &observed.storage);
+  observation.membership =
+      ComputeMembership(*cluster, observed.live, observation.observed_topology(), &observed.storage);
   LearnClusterId(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.membership);
   observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live), support);
   observation.pods = NodePods(*cluster, observation.membership, observed.live);

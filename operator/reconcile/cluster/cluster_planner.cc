@@ -208,7 +208,7 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
   // Combine the steps into one plan, and publish the other results for the status.
   observation.steps = OrderSteps({.quorum_recovery = RecoverySteps(recovery, cluster, live),
                                   .refused_scaling = RefusedScaling(cluster, membership),
-.storage = desired.storage,
+                                  .storage = desired.storage,
                                   .healing = repairs.steps,
                                   .elections = roll.elections,
                                   .updates = objects.updates,

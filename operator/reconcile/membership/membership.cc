@@ -288,8 +288,8 @@ Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& 
   ClaimState data = ReadClaims(cluster, live);
   // Claims without annotations start with a provisional cluster id (see restore/volume_identity.h).
   if (!data.quorum && !data.brokers.empty()) data.quorum = NewClusterMembership(cluster).quorum;
-  Membership membership =
-      data.quorum ? ExistingMembership(cluster, live, data, topology, storage) : NewClusterMembership(cluster);
+  Membership membership = data.quorum ? ExistingMembership(cluster, live, data, topology, storage)
+                                      : NewClusterMembership(cluster);
   AddControllers(cluster, live, data, topology, storage, &membership);
   DOHLE_CHECK(std::ranges::adjacent_find(membership.members, std::greater_equal(), &Member::id) ==
               membership.members.end());

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/pod_state.h"
@@ -73,7 +74,7 @@ PlannedSteps RoleChangeSteps(int32_t survivor, const ClusterResource& cluster, c
   PlannedSteps steps;
   for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
     if (resources::IsDedicated(NodeOf(pod->meta)) && !pod->meta.deleting() &&
-        pod->meta.ControlledBy(cluster.meta.uid))
+        BelongsToCluster(pod->meta, cluster.meta))
       steps.push_back(DeleteStep(k8s::kPods, pod->meta, kRecoverAction, reason));
   }
   steps.push_back(std::move(last));
@@ -99,7 +100,7 @@ PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cl
   PlannedSteps steps;
   if (state.request) steps = RoleChangeSteps(state.request->survivor, cluster, live);
   for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
-    if (!pod->meta.ControlledBy(cluster.meta.uid) || ChangesObject(steps, {k8s::kPods, name})) continue;
+    if (!BelongsToCluster(pod->meta, cluster.meta) || ChangesObject(steps, {k8s::kPods, name})) continue;
     const std::string request = RequestFor(state, NodeOf(pod->meta));
     if (pod->meta.Annotation(resources::kQuorumRecoveryAnnotation) != request && !pod->meta.deleting())
       steps.push_back(DeliveryStep(pod->meta, request));

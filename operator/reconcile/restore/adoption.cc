@@ -11,6 +11,7 @@
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/state/claim_state.h"
+#include "operator/reconcile/volumes/volume_trial.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 
@@ -102,7 +103,9 @@ bool IsPreparedClaim(const k8s::Resource& resource, const k8s::ObjectMeta& objec
 
 k8s::Json AdoptionPatch(const ClusterResource& cluster, const k8s::Resource& resource,
                         const OwnedObject& object) {
-  const bool collected = resource != k8s::kPersistentVolumeClaims;
+  // A trial claim belongs to no node and holds no data.
+  const bool collected = resource != k8s::kPersistentVolumeClaims ||
+                         object.meta.Label(resources::kComponentLabel) == kTrialComponent;
   const bool correct = collected ? object.meta.ControlledBy(cluster.meta.uid)
                                  : std::ranges::none_of(object.meta.owners, &k8s::OwnerReference::controller);
   if (correct || object.meta.deleting() || !BelongsToCluster(object.meta, cluster.meta)) return nullptr;

@@ -8,6 +8,7 @@
 #include "operator/api/decode.h"
 #include "operator/api/encode.h"
 #include "operator/reconcile/membership/desired_objects.h"
+#include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
@@ -63,7 +64,7 @@ ProvenRevision::ProvenRevision(const ClusterResource& cluster, const Membership&
 
   const OwnedObject* map = FindLive(live, k8s::kConfigMaps, key().name);
   const k8s::Json* data = map == nullptr ? nullptr : k8s::Find(*map->body, "data");
-  if (data == nullptr || !data->is_object() || !map->meta.ControlledBy(cluster.meta.uid)) return;
+  if (data == nullptr || !data->is_object() || !BelongsToCluster(map->meta, cluster.meta)) return;
   for (const auto& [name, value] : data->items()) {
     if (value.is_string()) record_[name] = value.get<std::string>();
   }

@@ -19,8 +19,6 @@ namespace {
 
 using k8s::Json;
 
-constexpr std::string_view kTrialComponent = "volume-trial";
-
 int64_t TrialBytes(const VolumeState& state) {
   return NewSize(state.volume, state.volume.auto_grow, state.claim.grown);
 }

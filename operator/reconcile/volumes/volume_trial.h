@@ -18,6 +18,9 @@
 
 namespace dohle::reconcile {
 
+// The value of the component label on trial claims and their Pods.
+inline constexpr std::string_view kTrialComponent = "volume-trial";
+
 // On a Cluster: "true" replaces volumes without trial claims, for example if a quota has no room for them.
 inline constexpr std::string_view kSkipVolumeTrialAnnotation = "dohle.dev/skip-volume-trial";
 
