@@ -67,6 +67,13 @@ class Site:
         self.cluster_manifest["spec"] = {name: value for name, value in merged.items() if value is not None}
         self.apply(self.cluster_manifest)
 
+    def lose_volumes(self, *brokers):
+        """Deletes the claims and the Pods of `brokers`, and their volumes, which the operator might save."""
+        claims = [f"data-{CLUSTER}-{broker}" for broker in brokers]
+        volumes = [self.get("persistentvolumeclaims", name)["spec"]["volumeName"] for name in claims]
+        self.kubectl("delete", "--wait=false", *(f"pv/{name}" for name in volumes),
+                     *(f"pvc/{name}" for name in claims), *(f"pod/{CLUSTER}-broker-{broker}" for broker in brokers))
+
     # --- Observations
 
     def get(self, kind, name):

@@ -12,3 +12,5 @@ def pytest_addoption(parser):
                     help="the number of nodes; with fewer than three, the three_brokers tests are skipped (default: 3)")
     group.addoption("--keep-lab", action="store_true",
                     help="leave the lab running at the end, and reuse a running lab after importing the present images")
+    group.addoption("--accident-rounds", type=int, default=5, metavar="N",
+                    help="the number of random combinations of accidents (default: 5)")

@@ -13,7 +13,7 @@ import shlex
 import pytest
 
 SEED_VARIABLE = "DOHLE_FIRST_SEED"
-_SCENARIO_OPTIONS = ("--broker", "--cluster-", "--chaos-seconds", "--kills", "--lab-nodes")
+_SCENARIO_OPTIONS = ("--broker", "--cluster-", "--chaos-seconds", "--kills", "--lab-nodes", "--accident-rounds")
 _FAILED_STEPS = pytest.StashKey[dict]()
 
 
