@@ -431,6 +431,13 @@ spec:
                     - message: dohle.initial.controllers must not be set in spec.config.
                         The operator manages the metadata quorum.
                       rule: "false"
+                  dohle.quorum.recovery.file:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: dohle.quorum.recovery.file must not be set in spec.config.
+                        The operator manages the metadata quorum.
+                      rule: "false"
                   early.start.listeners:
                     description: This key must not be set.
                     x-kubernetes-int-or-string: true
@@ -1335,11 +1342,11 @@ spec:
                     type: object
                   deletionPolicy:
                     default: Retain
-                    description: Selects what happens to the claims when the Cluster
-                      is deleted. `Retain` keeps them, and a new Cluster with the
-                      same name reuses them. `Delete` deletes them with all data.
-                      If omitted, the policy is `Retain`, even if it was `Delete`
-                      before.
+                    description: Selects what happens to the claims and the certificate
+                      authorities when the Cluster is deleted. `Retain` keeps them,
+                      and a new Cluster with the same name reuses them. `Delete` deletes
+                      them with all data. If omitted, the policy is `Retain`, even
+                      if it was `Delete` before.
                     enum:
                     - Delete
                     - Retain
@@ -1562,6 +1569,7 @@ spec:
                   properties:
                     bytes:
                       description: The total size of the broker's replicas in bytes.
+                        It is absent while it is unknown.
                       format: int64
                       type: integer
                     id:
@@ -1570,6 +1578,7 @@ spec:
                       type: integer
                     leaders:
                       description: The number of partitions that the broker leads.
+                        It is absent while it is unknown.
                       format: int64
                       type: integer
                     node:
@@ -1582,7 +1591,8 @@ spec:
                       description: True if the broker serves clients.
                       type: boolean
                     replicas:
-                      description: The number of replicas on the broker.
+                      description: The number of replicas on the broker. It is absent
+                        while it is unknown.
                       format: int64
                       type: integer
                     version:
@@ -1665,7 +1675,8 @@ spec:
                 items:
                   properties:
                     active:
-                      description: True if this is the active controller.
+                      description: True if this is the active controller. It is absent
+                        while it is unknown.
                       type: boolean
                     id:
                       description: The controller's id (`node.id`).
@@ -1685,6 +1696,7 @@ spec:
                       type: string
                     votes:
                       description: True if the controller votes in the metadata quorum.
+                        It is absent while it is unknown.
                       type: boolean
                   required:
                   - id
@@ -1717,7 +1729,7 @@ spec:
                   topicsAtRisk:
                     description: The number of topics that the failure of one broker
                       would take offline or make unavailable to producers that use
-                      `acks=all`.
+                      `acks=all`. It is absent while it is unknown.
                     format: int64
                     type: integer
                 type: object
@@ -1732,6 +1744,20 @@ spec:
                   is more than two minutes old means that it has stopped.
                 format: date-time
                 type: string
+              lastKnownVoters:
+                description: The voters of the metadata quorum when it last had a
+                  leader.
+                items:
+                  properties:
+                    id:
+                      description: The id of the broker or dedicated controller.
+                      format: int32
+                      type: integer
+                  required:
+                  - id
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               listeners:
                 description: The addresses to which clients connect.
                 items:
@@ -1799,9 +1825,31 @@ spec:
                 format: int64
                 type: integer
               offlinePartitions:
-                description: The number of partitions that have no leader.
+                description: The number of partitions that have no leader. It is absent
+                  while it is unknown.
                 format: int64
                 type: integer
+              pendingTopicDeletions:
+                description: The next 50 topics that will be deleted unless their
+                  Topics are applied again.
+                items:
+                  properties:
+                    deletionTime:
+                      description: The time at which the grace period ends.
+                      format: date-time
+                      type: string
+                    resource:
+                      description: The deleted Topic, as `namespace/name`.
+                      type: string
+                    topicId:
+                      description: The id of the Kafka topic.
+                      type: string
+                    topicName:
+                      description: The name of the Kafka topic.
+                      type: string
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               phase:
                 description: Summarises the conditions in one word.
                 type: string
@@ -1851,6 +1899,30 @@ spec:
                     description: The thing that is counted, such as `restart` or `replica`.
                     type: string
                 type: object
+              quorumRecovery:
+                description: The recovery of a metadata quorum that has lost its majority.
+                properties:
+                  generation:
+                    description: Increases with each finished recovery.
+                    format: int64
+                    type: integer
+                  message:
+                    description: Describes the proposal and what may be lost, or why
+                      there is no proposal.
+                    type: string
+                  phase:
+                    description: '`Observing` while nodes may only be restarting,
+                      `Proposed` while a plan waits for approval, and `Recovering`
+                      after the approval.'
+                    type: string
+                  plan:
+                    description: The id with which the proposed recovery can be approved.
+                    type: string
+                  request:
+                    description: The approved request, until the survivor has carried
+                      it out. Its format is internal.
+                    type: string
+                type: object
               readyReplicas:
                 description: The number of brokers that serve clients.
                 format: int32
@@ -1873,7 +1945,8 @@ spec:
                 type: object
               underReplicatedPartitions:
                 description: The number of partitions with a replica that is out of
-                  sync. Replicas that are still being added do not count.
+                  sync. Replicas that are still being added do not count. It is absent
+                  while it is unknown.
                 format: int64
                 type: integer
               upgrade:
@@ -2145,6 +2218,15 @@ spec:
                 maxProperties: 128
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              deletionGracePeriodSeconds:
+                description: The time for which a topic that may hold records is kept
+                  after this resource was deleted. Applying the Topic again in that
+                  time cancels the deletion. With 0, the topic is deleted at once.
+                  If omitted, it is 86400, which is 24 hours.
+                format: int32
+                maximum: 31536000
+                minimum: 0
+                type: integer
               deletionPolicy:
                 description: Selects what happens when this resource is deleted. `Delete`
                   deletes the topic with all its records, and `Retain` keeps it. If
@@ -2206,9 +2288,11 @@ spec:
                 - message: The topic names '.' and '..' are not allowed. Choose another
                     topicName.
                   rule: self != '.' && self != '..'
-                - message: Names that begin with __ are reserved for Kafka's internal
-                    topics. Choose another topicName.
-                  rule: '!self.startsWith(''__'')'
+                - message: This name is reserved for one of Kafka's internal topics.
+                    Choose another topicName.
+                  rule: '!(self in [''__cluster_metadata'', ''__consumer_offsets'',
+                    ''__dohle_canary'', ''__remote_log_metadata'', ''__share_group_state'',
+                    ''__transaction_state''])'
             type: object
             x-kubernetes-validations:
             - message: Set either cluster (the name of a Cluster in this namespace)
@@ -2269,14 +2353,17 @@ spec:
                     type: integer
                 type: object
               bytes:
-                description: The size of all replicas on disk, in bytes.
+                description: The size of all replicas on disk, in bytes. It is absent
+                  while it is unknown.
                 format: int64
                 type: integer
               bytesInPerSecond:
-                description: The bytes per second that producers write.
+                description: The bytes per second that producers write. It is absent
+                  while it is unknown.
                 type: number
               bytesOutPerSecond:
-                description: The bytes per second that consumers read.
+                description: The bytes per second that consumers read. It is absent
+                  while it is unknown.
                 type: number
               clusterId:
                 description: The id of the Kafka cluster.
@@ -2356,11 +2443,12 @@ spec:
                   It is absent if an earlier version of the operator did so.
                 type: string
               partitions:
-                description: The number of partitions.
+                description: The last known number of partitions.
                 format: int32
                 type: integer
               recordsInPerSecond:
-                description: The records per second that producers write.
+                description: The records per second that producers write. It is absent
+                  while it is unknown.
                 type: number
               replicas:
                 description: The lowest number of replicas that any partition has.
@@ -2798,12 +2886,6 @@ rules:
   - update
   - patch
 - apiGroups:
-  - dohle.dev
-  resources:
-  - topics
-  verbs:
-  - create
-- apiGroups:
   - ""
   resources:
   - resourcequotas
@@ -2833,6 +2915,7 @@ rules:
   - dohle.dev
   resources:
   - clusters
+  - topics
   - users
   verbs:
   - create

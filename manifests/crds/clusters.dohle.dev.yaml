@@ -341,6 +341,12 @@ spec:
                       x-kubernetes-validations:
                         - message: dohle.initial.controllers must not be set in spec.config. The operator manages the metadata quorum.
                           rule: "false"
+                    dohle.quorum.recovery.file:
+                      description: This key must not be set.
+                      x-kubernetes-int-or-string: true
+                      x-kubernetes-validations:
+                        - message: dohle.quorum.recovery.file must not be set in spec.config. The operator manages the metadata quorum.
+                          rule: "false"
                     early.start.listeners:
                       description: This key must not be set.
                       x-kubernetes-int-or-string: true
@@ -1068,7 +1074,7 @@ spec:
                       type: object
                     deletionPolicy:
                       default: Retain
-                      description: Selects what happens to the claims when the Cluster is deleted. `Retain` keeps them, and a new Cluster with the same name reuses them. `Delete` deletes them with all data. If omitted, the policy is `Retain`, even if it was `Delete` before.
+                      description: Selects what happens to the claims and the certificate authorities when the Cluster is deleted. `Retain` keeps them, and a new Cluster with the same name reuses them. `Delete` deletes them with all data. If omitted, the policy is `Retain`, even if it was `Delete` before.
                       enum:
                         - Delete
                         - Retain
@@ -1244,7 +1250,7 @@ spec:
                   items:
                     properties:
                       bytes:
-                        description: The total size of the broker's replicas in bytes.
+                        description: The total size of the broker's replicas in bytes. It is absent while it is unknown.
                         format: int64
                         type: integer
                       id:
@@ -1252,7 +1258,7 @@ spec:
                         format: int32
                         type: integer
                       leaders:
-                        description: The number of partitions that the broker leads.
+                        description: The number of partitions that the broker leads. It is absent while it is unknown.
                         format: int64
                         type: integer
                       node:
@@ -1265,7 +1271,7 @@ spec:
                         description: True if the broker serves clients.
                         type: boolean
                       replicas:
-                        description: The number of replicas on the broker.
+                        description: The number of replicas on the broker. It is absent while it is unknown.
                         format: int64
                         type: integer
                       version:
@@ -1346,7 +1352,7 @@ spec:
                   items:
                     properties:
                       active:
-                        description: True if this is the active controller.
+                        description: True if this is the active controller. It is absent while it is unknown.
                         type: boolean
                       id:
                         description: The controller's id (`node.id`).
@@ -1365,7 +1371,7 @@ spec:
                         description: The version of the controller.
                         type: string
                       votes:
-                        description: True if the controller votes in the metadata quorum.
+                        description: True if the controller votes in the metadata quorum. It is absent while it is unknown.
                         type: boolean
                     required:
                       - id
@@ -1395,7 +1401,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     topicsAtRisk:
-                      description: The number of topics that the failure of one broker would take offline or make unavailable to producers that use `acks=all`.
+                      description: The number of topics that the failure of one broker would take offline or make unavailable to producers that use `acks=all`. It is absent while it is unknown.
                       format: int64
                       type: integer
                   type: object
@@ -1406,6 +1412,19 @@ spec:
                   description: The time at which the operator last wrote this status. It writes an unchanged status again after a minute, so a time that is more than two minutes old means that it has stopped.
                   format: date-time
                   type: string
+                lastKnownVoters:
+                  description: The voters of the metadata quorum when it last had a leader.
+                  items:
+                    properties:
+                      id:
+                        description: The id of the broker or dedicated controller.
+                        format: int32
+                        type: integer
+                    required:
+                      - id
+                    type: object
+                  type: array
+                  x-kubernetes-list-type: atomic
                 listeners:
                   description: The addresses to which clients connect.
                   items:
@@ -1468,9 +1487,29 @@ spec:
                   format: int64
                   type: integer
                 offlinePartitions:
-                  description: The number of partitions that have no leader.
+                  description: The number of partitions that have no leader. It is absent while it is unknown.
                   format: int64
                   type: integer
+                pendingTopicDeletions:
+                  description: The next 50 topics that will be deleted unless their Topics are applied again.
+                  items:
+                    properties:
+                      deletionTime:
+                        description: The time at which the grace period ends.
+                        format: date-time
+                        type: string
+                      resource:
+                        description: The deleted Topic, as `namespace/name`.
+                        type: string
+                      topicId:
+                        description: The id of the Kafka topic.
+                        type: string
+                      topicName:
+                        description: The name of the Kafka topic.
+                        type: string
+                    type: object
+                  type: array
+                  x-kubernetes-list-type: atomic
                 phase:
                   description: Summarises the conditions in one word.
                   type: string
@@ -1519,6 +1558,26 @@ spec:
                       description: The thing that is counted, such as `restart` or `replica`.
                       type: string
                   type: object
+                quorumRecovery:
+                  description: The recovery of a metadata quorum that has lost its majority.
+                  properties:
+                    generation:
+                      description: Increases with each finished recovery.
+                      format: int64
+                      type: integer
+                    message:
+                      description: Describes the proposal and what may be lost, or why there is no proposal.
+                      type: string
+                    phase:
+                      description: "`Observing` while nodes may only be restarting, `Proposed` while a plan waits for approval, and `Recovering` after the approval."
+                      type: string
+                    plan:
+                      description: The id with which the proposed recovery can be approved.
+                      type: string
+                    request:
+                      description: The approved request, until the survivor has carried it out. Its format is internal.
+                      type: string
+                  type: object
                 readyReplicas:
                   description: The number of brokers that serve clients.
                   format: int32
@@ -1538,7 +1597,7 @@ spec:
                       type: string
                   type: object
                 underReplicatedPartitions:
-                  description: The number of partitions with a replica that is out of sync. Replicas that are still being added do not count.
+                  description: The number of partitions with a replica that is out of sync. Replicas that are still being added do not count. It is absent while it is unknown.
                   format: int64
                   type: integer
                 upgrade:

@@ -162,6 +162,12 @@ spec:
                   maxProperties: 128
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                deletionGracePeriodSeconds:
+                  description: The time for which a topic that may hold records is kept after this resource was deleted. Applying the Topic again in that time cancels the deletion. With 0, the topic is deleted at once. If omitted, it is 86400, which is 24 hours.
+                  format: int32
+                  maximum: 31536000
+                  minimum: 0
+                  type: integer
                 deletionPolicy:
                   description: Selects what happens when this resource is deleted. `Delete` deletes the topic with all its records, and `Retain` keeps it. If omitted, a topic that this resource created is deleted and an adopted topic is retained. Removing `Retain` keeps `Retain` in effect. `status.deletionPolicy` shows the policy in effect.
                   enum:
@@ -203,8 +209,8 @@ spec:
                       rule: self.matches('^[-._a-zA-Z0-9]+$')
                     - message: The topic names '.' and '..' are not allowed. Choose another topicName.
                       rule: "self != '.' && self != '..'"
-                    - message: Names that begin with __ are reserved for Kafka's internal topics. Choose another topicName.
-                      rule: "!self.startsWith('__')"
+                    - message: This name is reserved for one of Kafka's internal topics. Choose another topicName.
+                      rule: "!(self in ['__cluster_metadata', '__consumer_offsets', '__dohle_canary', '__remote_log_metadata', '__share_group_state', '__transaction_state'])"
               type: object
               x-kubernetes-validations:
                 - message: Set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of any Kafka cluster), but not both.
@@ -249,14 +255,14 @@ spec:
                       type: integer
                   type: object
                 bytes:
-                  description: The size of all replicas on disk, in bytes.
+                  description: The size of all replicas on disk, in bytes. It is absent while it is unknown.
                   format: int64
                   type: integer
                 bytesInPerSecond:
-                  description: The bytes per second that producers write.
+                  description: The bytes per second that producers write. It is absent while it is unknown.
                   type: number
                 bytesOutPerSecond:
-                  description: The bytes per second that consumers read.
+                  description: The bytes per second that consumers read. It is absent while it is unknown.
                   type: number
                 clusterId:
                   description: The id of the Kafka cluster.
@@ -331,11 +337,11 @@ spec:
                   description: Whether this resource created the topic or adopted it. It is absent if an earlier version of the operator did so.
                   type: string
                 partitions:
-                  description: The number of partitions.
+                  description: The last known number of partitions.
                   format: int32
                   type: integer
                 recordsInPerSecond:
-                  description: The records per second that producers write.
+                  description: The records per second that producers write. It is absent while it is unknown.
                   type: number
                 replicas:
                   description: The lowest number of replicas that any partition has.
