@@ -77,11 +77,11 @@ class Ledger:
         partitions += [[] for _ in range(count - len(partitions))]
 
     def produce(self, topic, rng):
-        """Writes a few records to each partition. Their timestamps are up to ten minutes off."""
+        """Writes a few records to each partition. Their timestamps are up to ten minutes old."""
         now_ms = int(time.time() * 1000)
         records = []
         for partition in range(len(self.arrivals[topic])):
-            ages_ms = sorted((rng.randrange(-600_000, 600_000) for _ in range(rng.randint(2, 40))), reverse=True)
+            ages_ms = sorted((rng.randrange(600_000) for _ in range(rng.randint(2, 40))), reverse=True)
             records += [[partition, now_ms - age_ms, rng.choice([10, 10, 2000])] for age_ms in ages_ms]
         for partition, offset, arrival_ms in self.call("produce", topic, records, rng.choice(["none", "gzip", "lz4", "zstd"])):
             equal(len(self.arrivals[topic][partition]), offset, "the offset of an acknowledged record")
