@@ -150,3 +150,25 @@ def test_voters_return_with_newer_metadata(new_cluster, absence):
     for node in absent:
         kept = b"".join(path.read_bytes() for path in node.data.glob("*-stray/*.log"))
         check(b"only on the absent nodes" in kept and b"in an unknown topic" in kept, "records were destroyed")
+
+
+def test_metadata_is_older_than_the_partition_logs(new_cluster, tmp_path):
+    cluster = new_cluster(voters="dynamic")
+    *lost, survivor = nodes = start(cluster)
+    metadata = survivor.data / "__cluster_metadata-0"
+    survivor.pause()
+    shutil.copytree(metadata, tmp_path / "older")
+    survivor.resume()
+    for node in lost:  # Each restart of the leader raises the leader epoch.
+        cluster.restart(node)
+        cluster.await_whole("orders")
+        fill(cluster, count=2, first=20)
+    records = stored(survivor)
+    crash(nodes)
+    shutil.rmtree(metadata)
+    shutil.copytree(tmp_path / "older", metadata)
+    (survivor.data / "metadata-progress").unlink()
+    survivor.launch()
+    replace_disks(lost)
+    recover(survivor, "--yes")
+    await_recovered(cluster, records)
