@@ -37,6 +37,7 @@ nav:
           - how-to/transactions.md
           - how-to/connect-clients.md
           - how-to/manage-topics.md
+          - how-to/restore-topics.md
       - Prepare for production:
           - how-to/configure-cluster.md
           - how-to/secure-cluster.md
@@ -64,6 +65,8 @@ nav:
           - how-to/certificates.md
           - how-to/upgrade.md
           - how-to/recover.md
+          - how-to/recover-quorum.md
+          - how-to/restore.md
           - how-to/uninstall.md
       - Work without Kubernetes:
           - how-to/local-mode.md

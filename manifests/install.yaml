@@ -431,6 +431,13 @@ spec:
                     - message: dohle.initial.controllers must not be set in spec.config.
                         The operator manages the metadata quorum.
                       rule: "false"
+                  dohle.quorum.recovery.file:
+                    description: This key must not be set.
+                    x-kubernetes-int-or-string: true
+                    x-kubernetes-validations:
+                    - message: dohle.quorum.recovery.file must not be set in spec.config.
+                        The operator manages the metadata quorum.
+                      rule: "false"
                   early.start.listeners:
                     description: This key must not be set.
                     x-kubernetes-int-or-string: true
@@ -1335,11 +1342,11 @@ spec:
                     type: object
                   deletionPolicy:
                     default: Retain
-                    description: Selects what happens to the claims when the Cluster
-                      is deleted. `Retain` keeps them, and a new Cluster with the
-                      same name reuses them. `Delete` deletes them with all data.
-                      If omitted, the policy is `Retain`, even if it was `Delete`
-                      before.
+                    description: Selects what happens to the claims and the certificate
+                      authorities when the Cluster is deleted. `Retain` keeps them,
+                      and a new Cluster with the same name reuses them. `Delete` deletes
+                      them with all data. If omitted, the policy is `Retain`, even
+                      if it was `Delete` before.
                     enum:
                     - Delete
                     - Retain
@@ -1357,8 +1364,9 @@ spec:
                   volumes:
                     description: The volumes of each broker. Each volume holds one
                       of Kafka's log directories (`log.dirs`). You can add volumes,
-                      but you cannot remove or rename them. If omitted, the brokers
-                      keep their volumes.
+                      but you cannot rename them. A volume that you remove from the
+                      list stays in use, unless none of its claims was ever bound.
+                      If omitted, the brokers keep their volumes.
                     items:
                       properties:
                         autoGrow:
@@ -1440,9 +1448,10 @@ spec:
                     - name
                     x-kubernetes-list-type: map
                     x-kubernetes-validations:
-                    - message: A volume cannot be removed or renamed, because it holds
-                        data. Add it to the list again.
-                      rule: oldSelf.all(o, self.exists(v, v.name == o.name))
+                    - message: A volume cannot be renamed, because it holds data.
+                        Add it to the list again.
+                      rule: oldSelf.all(o, self.exists(v, v.name == o.name)) || self.all(v,
+                        oldSelf.exists(o, v.name == o.name))
                 type: object
               terminationGracePeriodSeconds:
                 default: 60
@@ -1820,6 +1829,27 @@ spec:
                   while it is unknown.
                 format: int64
                 type: integer
+              pendingTopicDeletions:
+                description: The next 50 topics that will be deleted unless their
+                  Topics are applied again.
+                items:
+                  properties:
+                    deletionTime:
+                      description: The time at which the grace period ends.
+                      format: date-time
+                      type: string
+                    resource:
+                      description: The deleted Topic, as `namespace/name`.
+                      type: string
+                    topicId:
+                      description: The id of the Kafka topic.
+                      type: string
+                    topicName:
+                      description: The name of the Kafka topic.
+                      type: string
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               phase:
                 description: Summarises the conditions in one word.
                 type: string
@@ -1867,6 +1897,30 @@ spec:
                     type: integer
                   unit:
                     description: The thing that is counted, such as `restart` or `replica`.
+                    type: string
+                type: object
+              quorumRecovery:
+                description: The recovery of a metadata quorum that has lost its majority.
+                properties:
+                  generation:
+                    description: Increases with each finished recovery.
+                    format: int64
+                    type: integer
+                  message:
+                    description: Describes the proposal and what may be lost, or why
+                      there is no proposal.
+                    type: string
+                  phase:
+                    description: '`Observing` while nodes may only be restarting,
+                      `Proposed` while a plan waits for approval, and `Recovering`
+                      after the approval.'
+                    type: string
+                  plan:
+                    description: The id with which the proposed recovery can be approved.
+                    type: string
+                  request:
+                    description: The approved request, until the survivor has carried
+                      it out. Its format is internal.
                     type: string
                 type: object
               readyReplicas:
@@ -2089,11 +2143,12 @@ spec:
                   keyOrder:
                     default: Strict
                     description: Whether the records of one key must stay in one partition.
-                      With `Strict`, autoscaling does not add partitions once the
-                      topic has received a record, and the status shows how many the
-                      load would need. With `Relaxed`, new records of a key may go
-                      to another partition than its older records. Choose `Relaxed`
-                      for records without keys. If omitted, it is `Strict`.
+                      With `Strict`, autoscaling does not add partitions unless the
+                      brokers confirm that no record of the topic has a key, and the
+                      status shows how many the load would need. With `Relaxed`, new
+                      records of a key may go to another partition than its older
+                      records. A compacted topic never grows automatically. If omitted,
+                      it is `Strict`.
                     enum:
                     - Strict
                     - Relaxed
@@ -2163,6 +2218,15 @@ spec:
                 maxProperties: 128
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              deletionGracePeriodSeconds:
+                description: The time for which a topic that may hold records is kept
+                  after this resource was deleted. Applying the Topic again in that
+                  time cancels the deletion. With 0, the topic is deleted at once.
+                  If omitted, it is 86400, which is 24 hours.
+                format: int32
+                maximum: 31536000
+                minimum: 0
+                type: integer
               deletionPolicy:
                 description: Selects what happens when this resource is deleted. `Delete`
                   deletes the topic with all its records, and `Retain` keeps it. If
@@ -2224,9 +2288,11 @@ spec:
                 - message: The topic names '.' and '..' are not allowed. Choose another
                     topicName.
                   rule: self != '.' && self != '..'
-                - message: Names that begin with __ are reserved for Kafka's internal
-                    topics. Choose another topicName.
-                  rule: '!self.startsWith(''__'')'
+                - message: This name is reserved for one of Kafka's internal topics.
+                    Choose another topicName.
+                  rule: '!(self in [''__cluster_metadata'', ''__consumer_offsets'',
+                    ''__dohle_canary'', ''__remote_log_metadata'', ''__share_group_state'',
+                    ''__transaction_state''])'
             type: object
             x-kubernetes-validations:
             - message: Set either cluster (the name of a Cluster in this namespace)
@@ -2364,7 +2430,8 @@ spec:
                     format: int64
                     type: integer
                   seconds:
-                    description: The age of the oldest unread record in seconds.
+                    description: The time since the oldest unread record arrived,
+                      in seconds. It is a lower bound if the arrival was not observed.
                     type: number
                 type: object
               observedGeneration:
@@ -2819,6 +2886,12 @@ rules:
   - update
   - patch
 - apiGroups:
+  - ""
+  resources:
+  - resourcequotas
+  verbs:
+  - list
+- apiGroups:
   - dohle.dev
   resources:
   - users
@@ -2826,6 +2899,7 @@ rules:
   - get
   - list
   - watch
+  - patch
 - apiGroups:
   - dohle.dev
   resources:
@@ -2837,6 +2911,14 @@ rules:
   - get
   - update
   - patch
+- apiGroups:
+  - dohle.dev
+  resources:
+  - clusters
+  - topics
+  - users
+  verbs:
+  - create
 - apiGroups:
   - dohle.dev
   resources:
@@ -2975,6 +3057,19 @@ rules:
   - persistentvolumes
   verbs:
   - get
+- apiGroups:
+  - storage.k8s.io
+  resources:
+  - storageclasses
+  verbs:
+  - list
+- apiGroups:
+  - ""
+  resources:
+  - persistentvolumes
+  verbs:
+  - list
+  - patch
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -3133,6 +3228,9 @@ spec:
       - args:
         - --broker-image=localhost/dohle-broker:0.1.0
         - --metrics-port=9404
+        - --lease-duration=15s
+        - --lease-renew-deadline=10s
+        - --lease-retry-period=2s
         - --own-pod-label=app.kubernetes.io/name=dohle-operator
         command:
         - /dohle-operator
@@ -3194,3 +3292,38 @@ metadata:
     app.kubernetes.io/version: 0.1.0
   name: dohle-operator
   namespace: dohle-system
+---
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: FlowSchema
+metadata:
+  labels:
+    app.kubernetes.io/component: operator
+    app.kubernetes.io/instance: dohle
+    app.kubernetes.io/managed-by: kustomize
+    app.kubernetes.io/name: dohle-operator
+    app.kubernetes.io/part-of: dohle
+    app.kubernetes.io/version: 0.1.0
+  name: dohle-system-dohle-operator-leader
+spec:
+  distinguisherMethod:
+    type: ByUser
+  matchingPrecedence: 200
+  priorityLevelConfiguration:
+    name: leader-election
+  rules:
+  - resourceRules:
+    - apiGroups:
+      - coordination.k8s.io
+      namespaces:
+      - dohle-system
+      resources:
+      - leases
+      verbs:
+      - get
+      - create
+      - update
+    subjects:
+    - kind: ServiceAccount
+      serviceAccount:
+        name: dohle-operator
+        namespace: dohle-system

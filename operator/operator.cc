@@ -8,6 +8,7 @@
 #include "lib/env/running_tasks.h"
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
+#include "lib/recovery/report_client.h"
 #include "operator/k8s/event_recorder.h"
 #include "operator/metering/certificate_metrics.h"
 #include "operator/metering/measurements.h"
@@ -91,7 +92,8 @@ struct Operator::Parts {
                   Observer(), reconcile::MakeHttpVersionFetcher(environment.transport, executor),
                   reconcile::MakeHttpTrafficFetcher(environment.transport, executor), &copies,
                   [this] { return IsLeader(); },
-                  reconcile::MakeHttpCertificatesFetcher(environment.transport, executor)}),
+                  reconcile::MakeHttpCertificatesFetcher(environment.transport, executor),
+                  std::bind_front(recovery::FetchReports, &environment.transport)}),
         topics(
             {environment, executor, gated, events, options.ns, [this] { return IsLeader(); },
              [this](const k8s::ObjectName& name) { return Locate(name); },
@@ -103,7 +105,7 @@ struct Operator::Parts {
              [this](const std::string& key, const std::set<std::string>& requested) {
                return copies.Request(key, requested);
              },
-             options.bootstrap_servers_namespaces}),
+             options.bootstrap_servers_namespaces, options.own_ns, [this] { PublishDeletions(); }}),
         measurements({environment, executor, kafka, [this] { return MeasurementTargets(); },
                       [this] { return IsLeader() && Synced(); }, options.partition_metrics}),
         partition_scaler({environment, executor, [this](const std::string& key) { return MetricsPages(key); },
@@ -118,12 +120,17 @@ struct Operator::Parts {
     ConnectUsers();
     if (options.lease) {
       election.emplace(client, environment.clock, environment.random, *options.lease, options.identity,
-                       runtime::ElectionTimeouts(), [this](bool leads) {
+                       options.election, [this](bool leads) {
                          if (leads) Lead();
                        });
     }
     clusters.clusters().AddHandler([this](const auto& before, const auto& after) {
       topics.ClusterChanged(after != nullptr ? after->meta.name : before->meta.name);
+    });
+    clusters.reconciler().SetStatusHook([this](const auto& cluster, api::ClusterStatus& status) {
+      status.pending_topic_deletions = topics.deletions().current()
+                                           ? topics.PendingDeletionsOf(cluster.meta.name, status.cluster_id)
+                                           : cluster.status.pending_topic_deletions;
     });
     copies.OnRequest([this](const std::string& key) {
       const size_t slash = key.find('/');
@@ -185,6 +192,15 @@ struct Operator::Parts {
       located.message = ready == nullptr ? "" : ready->message;
     }
     return located;
+  }
+
+  void PublishDeletions() {
+    for (const auto& [name, cluster] : clusters.clusters().all()) {
+      const api::ClusterStatus& status = cluster->status;
+      if (!status.pending_topic_deletions.empty() ||
+          !topics.PendingDeletionsOf(name, status.cluster_id).empty())
+        clusters.Wake(name);
+    }
   }
 
   void ConnectUsers() {
@@ -303,6 +319,16 @@ struct Operator::Parts {
   }
 
   void CollectWork(runtime::MetricSink& sink) {
+    sink.Gauge("dohle_topic_deletion_timestamp_seconds",
+               "The Unix time after which the topic of a deleted Topic will be deleted.");
+    for (const auto& [name, deletion] : topics.deletions().records()) {
+      const std::string cluster = deletion->topic.spec.cluster.value_or("");
+      sink.Sample({{"namespace", deletion->ns()},
+                   {"dohle_cluster", cluster},
+                   {"topic", name},
+                   {"topic_id", deletion->topic_id()}},
+                  static_cast<double>(deletion->delete_after_ms) / 1000);
+    }
     std::vector<ClusterWork> work;
     for (const auto& [name, status] : clusters.reconciler().statuses()) {
       const auto cluster = clusters.clusters().Get(name);

@@ -18,6 +18,7 @@
 #include "operator/console/status_table.h"
 #include "operator/k8s/client.h"
 #include "operator/resources/options.h"
+#include "operator/runtime/election.h"
 
 namespace dohle {
 
@@ -30,12 +31,15 @@ class Operator {
     std::string ns;  // The namespace to watch. Empty for all namespaces.
     // The Lease for leader election. If unset, this process always leads.
     std::optional<k8s::ObjectName> lease;
+    runtime::ElectionTimeouts election;
     env::Endpoint http;                   // The address for the metrics and health endpoints.
     bool partition_metrics = true;        // If false, the operator publishes no kafka_* series.
     std::vector<http::HttpRoute> routes;  // Additional routes for the HTTP server.
     resources::Options resources;
     // The namespaces whose Topics may use spec.bootstrapServers. The element "*" stands for all namespaces.
     std::set<std::string, std::less<>> bootstrap_servers_namespaces;
+    // The namespace in which the operator stores the pending deletions of topics.
+    std::string own_ns = "dohle-system";
   };
 
   // `env` and `client` must outlive this object.

@@ -14,8 +14,19 @@ brokerUserIds: auto
 # The Secrets for pulling the operator's image. Each Cluster has its own spec.imagePullSecrets.
 imagePullSecrets: []
 
-# With two replicas, the standby takes over within seconds if the leader fails.
+# With two replicas, the standby takes over within 20 seconds if the leader fails.
 replicas: 1
+
+leaderElection:
+  # A standby takes the Lease if it was not renewed for this time, which must exceed renewDeadlineSeconds.
+  leaseDurationSeconds: 15
+  # The leader acts for this time after a renewal. It must exceed twice retryPeriodSeconds.
+  renewDeadlineSeconds: 10
+  # The interval at which the Lease is renewed or checked.
+  retryPeriodSeconds: 2
+  # Adds a FlowSchema, so that a busy API server does not queue renewals behind the operator's other requests.
+  # A FlowSchema has no namespace, so the chart omits it if watch.namespaced is true or rbac.create is false.
+  flowSchema: true
 
 watch:
   # If false, the operator watches all namespaces and needs a ClusterRole. If true, it watches one namespace and
@@ -40,8 +51,13 @@ rbac:
   # Adds a ClusterRole that lets the operator get Nodes and PersistentVolumes. The operator needs it to find the
   # racks of brokers (spec.rack) and to recover from lost Nodes (spec.healing). The value is true, false or auto.
   # With auto, the chart adds the ClusterRole unless watch.namespaced is true.
+  # The ClusterRole also lets the operator list StorageClasses, so that it can report a missing class at once.
   readNodes: auto
-  # Lets the built-in roles view, edit and admin work with Clusters and Topics. The value is true, false or auto.
+  # Extends that ClusterRole to listing and patching PersistentVolumes. The operator can then save the volume of a
+  # claim that was deleted under a running Pod.
+  retainVolumes: true
+  # Lets the built-in roles view, edit and admin work with Clusters, Topics and Users. An editor can then create
+  # Users, and so gain access to records. The value is true, false or auto.
   # With auto, the chart adds these ClusterRoles unless watch.namespaced is true.
   aggregatedRoles: auto
   # Lets the operator manage TCPRoutes, which listeners of type gateway need. The CRDs need not be installed.

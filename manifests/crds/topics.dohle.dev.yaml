@@ -110,7 +110,7 @@ spec:
                   properties:
                     keyOrder:
                       default: Strict
-                      description: Whether the records of one key must stay in one partition. With `Strict`, autoscaling does not add partitions once the topic has received a record, and the status shows how many the load would need. With `Relaxed`, new records of a key may go to another partition than its older records. Choose `Relaxed` for records without keys. If omitted, it is `Strict`.
+                      description: Whether the records of one key must stay in one partition. With `Strict`, autoscaling does not add partitions unless the brokers confirm that no record of the topic has a key, and the status shows how many the load would need. With `Relaxed`, new records of a key may go to another partition than its older records. A compacted topic never grows automatically. If omitted, it is `Strict`.
                       enum:
                         - Strict
                         - Relaxed
@@ -162,6 +162,12 @@ spec:
                   maxProperties: 128
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                deletionGracePeriodSeconds:
+                  description: The time for which a topic that may hold records is kept after this resource was deleted. Applying the Topic again in that time cancels the deletion. With 0, the topic is deleted at once. If omitted, it is 86400, which is 24 hours.
+                  format: int32
+                  maximum: 31536000
+                  minimum: 0
+                  type: integer
                 deletionPolicy:
                   description: Selects what happens when this resource is deleted. `Delete` deletes the topic with all its records, and `Retain` keeps it. If omitted, a topic that this resource created is deleted and an adopted topic is retained. Removing `Retain` keeps `Retain` in effect. `status.deletionPolicy` shows the policy in effect.
                   enum:
@@ -203,8 +209,8 @@ spec:
                       rule: self.matches('^[-._a-zA-Z0-9]+$')
                     - message: The topic names '.' and '..' are not allowed. Choose another topicName.
                       rule: "self != '.' && self != '..'"
-                    - message: Names that begin with __ are reserved for Kafka's internal topics. Choose another topicName.
-                      rule: "!self.startsWith('__')"
+                    - message: This name is reserved for one of Kafka's internal topics. Choose another topicName.
+                      rule: "!(self in ['__cluster_metadata', '__consumer_offsets', '__dohle_canary', '__remote_log_metadata', '__share_group_state', '__transaction_state'])"
               type: object
               x-kubernetes-validations:
                 - message: Set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of any Kafka cluster), but not both.
@@ -320,7 +326,7 @@ spec:
                       format: int64
                       type: integer
                     seconds:
-                      description: The age of the oldest unread record in seconds.
+                      description: The time since the oldest unread record arrived, in seconds. It is a lower bound if the arrival was not observed.
                       type: number
                   type: object
                 observedGeneration:

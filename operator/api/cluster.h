@@ -291,12 +291,29 @@ struct FaultToleranceStatus {
   std::vector<TopicAtRisk> topics;  // Lists at most kMaxListedTopicsAtRisk of them, sorted by name.
 };
 
+// A topic whose Topic was deleted, and which is kept until its grace period ends.
+struct PendingTopicDeletion {
+  std::string topic_name, topic_id;
+  std::string resource;         // The deleted Topic, as "namespace/name".
+  int64_t delete_after_ms = 0;  // The Unix time at which the grace period ends.
+};
+inline constexpr size_t kMaxListedTopicDeletions = 50;
+
 // The progress of a long operation, such as a rolling restart.
 struct ProgressStatus {
   std::string operation;  // The kind of operation in CamelCase.
   std::string unit;       // The thing that is counted, in the singular, such as "replica".
   int64_t total = 0, remaining = 0;
   int64_t total_bytes = 0, remaining_bytes = 0;
+};
+
+// See reconcile/recovery/recovery_tracker.h.
+struct QuorumRecoveryStatus {
+  std::string phase;  // Observing, Proposed, Recovering or empty.
+  std::string plan;   // The id of the proposal that waits for approval.
+  std::string message;
+  std::string request;     // The approved recovery::Request, until it has been carried out.
+  int64_t generation = 0;  // The generation that the last recovery began, or 0.
 };
 
 // The operator writes an unchanged status of a Cluster again after this time, to show that it is running.
@@ -327,6 +344,8 @@ struct ClusterStatus {
   std::vector<PlanStep> plan;  // The next steps in order. EncodeStatus() writes at most kMaxPlanSteps.
   BalanceStatus balance;
   UpgradeStatus upgrade;
+  std::optional<QuorumRecoveryStatus> quorum_recovery;
+  std::vector<PendingTopicDeletion> pending_topic_deletions;
   std::optional<MaintenanceStatus> maintenance;
   std::optional<AutoscalingStatus> autoscaling;
   // Records the settings in effect, in the shape of a spec, so that omitting a field from the spec later does

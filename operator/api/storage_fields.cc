@@ -10,8 +10,8 @@ namespace {
 
 std::span<const CelRule> VolumesRules() {
   static const CelRule kRules[] = {
-      {"oldSelf.all(o, self.exists(v, v.name == o.name))",
-       "A volume cannot be removed or renamed, because it holds data. Add it to the list again."}};
+      {"oldSelf.all(o, self.exists(v, v.name == o.name)) || self.all(v, oldSelf.exists(o, v.name == o.name))",
+       "A volume cannot be renamed, because it holds data. Add it to the list again."}};
   return kRules;
 }
 
@@ -71,7 +71,8 @@ void DescribeVolume(FieldVisitor& v, StorageVolume& volume) {
 void DescribeStorage(FieldVisitor& v, Storage& storage) {
   v.ListOf({.name = "volumes",
             .doc = "The volumes of each broker. Each volume holds one of Kafka's log directories "
-                   "(`log.dirs`). You can add volumes, but you cannot remove or rename them. If omitted, the "
+                   "(`log.dirs`). You can add volumes, but you cannot rename them. A volume that you remove "
+                   "from the list stays in use, unless none of its claims was ever bound. If omitted, the "
                    "brokers keep their volumes.",
             .kept_if_omitted = true,
             .min_items = 1,
@@ -86,7 +87,8 @@ void DescribeStorage(FieldVisitor& v, Storage& storage) {
            "omitted, volumes do not grow automatically, and those that have already grown keep their size."},
       storage.auto_grow, DescribeAutoGrow);
   v.EnumChoice({.name = "deletionPolicy",
-                .doc = "Selects what happens to the claims when the Cluster is deleted. `Retain` keeps them, "
+                .doc = "Selects what happens to the claims and the certificate authorities when the Cluster "
+                       "is deleted. `Retain` keeps them, "
                        "and a new Cluster with the same name reuses them. `Delete` deletes them with all "
                        "data. If omitted, the policy is `Retain`, even if it was `Delete` before."},
                DeletionPolicyNames(), storage.deletion_policy);

@@ -1,8 +1,11 @@
+#include <fmt/format.h>
+
 #include <array>
 #include <cmath>
 
 #include "lib/base/byte_size_text.h"
 #include "operator/api/fields.h"
+#include "operator/api/reserved_topics.h"
 #include "operator/api/string_formats.h"
 #include "operator/api/time_text.h"
 
@@ -46,8 +49,8 @@ std::span<const CelRule> TopicNameRules() {
   static const CelRule kRules[] = {
       {"self != '.' && self != '..'",
        "The topic names '.' and '..' are not allowed. Choose another topicName."},
-      {"!self.startsWith('__')",
-       "Names that begin with __ are reserved for Kafka's internal topics. Choose another topicName."}};
+      {fmt::format("!(self in ['{}'])", fmt::join(kReservedTopics, "', '")),
+       "This name is reserved for one of Kafka's internal topics. Choose another topicName."}};
   return kRules;
 }
 
@@ -91,9 +94,10 @@ void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
   v.EnumChoice(
       {.name = "keyOrder",
        .doc = "Whether the records of one key must stay in one partition. With `Strict`, autoscaling does "
-              "not add partitions once the topic has received a record, and the status shows how many the "
-              "load would need. With `Relaxed`, new records of a key may go to another partition than its "
-              "older records. Choose `Relaxed` for records without keys. If omitted, it is `Strict`."},
+              "not add partitions unless the brokers confirm that no record of the topic has a key, and the "
+              "status shows how many the load would need. With `Relaxed`, new records of a key may go to "
+              "another partition than its older records. A compacted topic never grows automatically. If "
+              "omitted, it is `Strict`."},
       KeyOrderNames(), a.key_order);
 }
 
@@ -188,6 +192,13 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
               "and an adopted topic is retained. Removing `Retain` keeps `Retain` in effect. "
               "`status.deletionPolicy` shows the policy in effect."},
       DeletionPolicyNames(), s.deletion_policy);
+  v.OptionalInteger32({.name = "deletionGracePeriodSeconds",
+                       .doc = "The time for which a topic that may hold records is kept after this resource "
+                              "was deleted. Applying the Topic again in that time cancels the deletion. With "
+                              "0, the topic is deleted at once. If omitted, it is 86400, which is 24 hours.",
+                       .minimum = 0,
+                       .maximum = 365 * 86400},
+                      s.deletion_grace_period_seconds);
   v.EnumChoice(
       {.name = "adoptionPolicy",
        .doc = "Selects what happens if the topic already exists. `Adopt` manages it from now on, and "
@@ -204,7 +215,10 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
 void DescribeLag(FieldVisitor& v, TopicLag& lag) {
   v.PlainText({.name = "group", .doc = "The name of the consumer group."}, lag.group);
   v.Integer64({.name = "records", .doc = "The number of records that the group has not read."}, lag.records);
-  v.Number({.name = "seconds", .doc = "The age of the oldest unread record in seconds."}, lag.seconds);
+  v.Number({.name = "seconds",
+            .doc = "The time since the oldest unread record arrived, in seconds. It is a lower bound if the "
+                   "arrival was not observed."},
+           lag.seconds);
   v.Integer32({.name = "members", .doc = "The number of members of the group."}, lag.members);
   v.Integer32({.name = "idleMembers",
                .doc = "The number of members of the group that have no partition of any topic."},

@@ -17,11 +17,14 @@ constexpr cli::Command<Action> kCommands[] = {
     {"plan", Action::kPlan, 1, 1, "CLUSTER"},
     {"approve", Action::kApprove, 2, 2, "CLUSTER PLAN-ID"},
     {"roll", Action::kRoll, 1, 1, "CLUSTER"},
+    {"restart", Action::kRestart, 2, 2, "CLUSTER BROKER"},
+    {"replace-volumes", Action::kReplaceVolumes, 2, 2, "CLUSTER BROKER"},
     {"open-window", Action::kOpenWindow, 1, 2, "CLUSTER [TIME]"},
     {"fence", Action::kFence, 2, SIZE_MAX, "CLUSTER BROKER... (or all)"},
     {"unfence", Action::kUnfence, 2, SIZE_MAX, "CLUSTER BROKER... (or all)"},
     {"hibernate", Action::kHibernate, 1, 1, "CLUSTER"},
     {"wake", Action::kWake, 1, 1, "CLUSTER"},
+    {"recover-quorum", Action::kRecoverQuorum, 1, 1, "CLUSTER [--yes]"},
     {"logs", Action::kLogs, 1, 2, "CLUSTER [BROKER] [--follow]"},
     {"report", Action::kReport, 1, 1, "CLUSTER"},
     {"import", Action::kImport, 0, 1, "[KAFKA] [-f FILE]... [--name NAME] [--allow-plaintext]"},
@@ -39,7 +42,8 @@ bool LooksLikeFileName(std::string_view text) {
 }
 
 StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::string> words) {
-  if (action != Action::kLogs && words.size() == 1 && words[0] == "all") return std::vector<std::string>{"*"};
+  const bool accepts_all = action == Action::kFence || action == Action::kUnfence;
+  if (accepts_all && words.size() == 1 && words[0] == "all") return std::vector<std::string>{"*"};
   for (const std::string& word : words) {
     if (IsBrokerId(word)) continue;
     return MakeStatus(StatusCode::kInvalidArgument, "expected a broker id such as 0 or 1, not \"{}\"", word);
@@ -53,6 +57,7 @@ std::vector<cli::Option> OptionsOf(std::string_view verb, PluginCommand& command
                                       {"--context", &command.context}};
   if (verb == "status") options.push_back({"-w,--watch", &command.watch});
   if (verb == "logs") options.push_back({"-f,--follow", &command.follow});
+  if (verb == "recover-quorum") options.push_back({"--yes", &command.yes});
   if (verb == "import") {
     options.push_back({"-f,--filename", &command.files});
     options.push_back({"--name", &command.new_name});
@@ -116,11 +121,16 @@ std::string_view PluginHelpText() {
   kubectl dohle plan CLUSTER                 Shows the operator's next steps and what blocks them.
   kubectl dohle approve CLUSTER PLAN-ID      Approves a plan that is waiting for approval.
   kubectl dohle roll CLUSTER                 Starts a rolling restart of all brokers.
+  kubectl dohle restart CLUSTER BROKER       Restarts one broker or controller as soon as that is safe.
+  kubectl dohle replace-volumes CLUSTER BROKER
+                                             Gives one broker or controller empty volumes if no data is lost.
   kubectl dohle open-window CLUSTER [TIME]   Opens the maintenance windows once, for 1h or a time such as 30m.
   kubectl dohle fence CLUSTER BROKER...      Stops brokers and keeps them stopped. "all" means every broker.
   kubectl dohle unfence CLUSTER BROKER...    Starts fenced brokers again.
   kubectl dohle hibernate CLUSTER            Stops all brokers and keeps their volumes and configuration.
   kubectl dohle wake CLUSTER                 Starts a hibernated cluster again.
+  kubectl dohle recover-quorum CLUSTER       Rebuilds a metadata quorum that has lost its majority.
+        --yes         Shows what may be lost, but does not ask for confirmation.
   kubectl dohle logs CLUSTER [BROKER] [-f]   Prints the logs of one broker or of all brokers.
   kubectl dohle report CLUSTER               Prints a JSON report for support requests, with secrets redacted.
   kubectl dohle import [KAFKA]               Converts Strimzi's resources and prints them. It changes nothing.

@@ -17,11 +17,14 @@ struct PluginCommand {
     kPlan,
     kApprove,
     kRoll,
+    kRestart,
+    kReplaceVolumes,
     kOpenWindow,
     kFence,
     kUnfence,
     kHibernate,
     kWake,
+    kRecoverQuorum,
     kLogs,
     kReport,
     kImport,
@@ -30,12 +33,12 @@ struct PluginCommand {
   };
   Action action = Action::kHelp;
   std::string cluster;  // For import, it names a Kafka resource, and empty means all of them.
-  // The broker ids are used only by fence, unfence and logs. For fence and unfence, a single "*" means all
-  // brokers. For logs, there is at most one id.
+  // For fence and unfence, a single "*" means all brokers. For other commands, there is at most one id.
   std::vector<std::string> brokers;
   std::string plan_id;  // Used only by approve.
   bool follow = false;  // Used only by logs.
   bool watch = false;   // Used only by status.
+  bool yes = false;     // Used only by recover-quorum.
   // These are used only by import. Without files, it reads the API server. The file "-" is standard input.
   std::vector<std::string> files;
   std::string new_name;

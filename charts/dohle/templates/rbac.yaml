@@ -16,12 +16,19 @@ rules:
   - apiGroups: [dohle.dev]
     resources: [clusters, topics]
     verbs: [get, list, watch, update, patch]
+  - apiGroups: [""]
+    resources: [resourcequotas]
+    verbs: [list]
   - apiGroups: [dohle.dev]
     resources: [users]
-    verbs: [get, list, watch]
+    verbs: [get, list, watch, patch]
   - apiGroups: [dohle.dev]
     resources: [clusters/status, topics/status, users/status, clusters/scale]
     verbs: [get, update, patch]
+  {{- /* The operator never stores these kinds. A rejected request reveals whether their CRD is being deleted. */}}
+  - apiGroups: [dohle.dev]
+    resources: [clusters, topics, users]
+    verbs: [create]
   - apiGroups: [dohle.dev]
     resources: [clusters/finalizers, topics/finalizers]
     verbs: [update]
@@ -80,6 +87,14 @@ rules:
   - apiGroups: [""]
     resources: [nodes, persistentvolumes]
     verbs: [get]
+  - apiGroups: [storage.k8s.io]
+    resources: [storageclasses]
+    verbs: [list]
+  {{- if dig "retainVolumes" true .Values.rbac }}
+  - apiGroups: [""]
+    resources: [persistentvolumes]
+    verbs: [list, patch]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
@@ -112,6 +127,12 @@ rules:
     resourceNames: [{{ include "dohle.lease" . }}]
     {{- end }}
     verbs: [get, update]
+  {{- with $watched }}
+  - apiGroups: [""]
+    resources: [configmaps]
+    resourceNames: [dohle-topic-deletions-{{ . }}]
+    verbs: [list, create, patch, delete]
+  {{- end }}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -42,6 +42,7 @@ class ClusterController {
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.
     std::function<bool()> is_leader = nullptr;
     CertificatesFetcher fetch_certificates = nullptr;  // If it is not set, all nodes count as up to date.
+    QuorumReportFetcher fetch_reports = nullptr;       // If it is not set, no recovery is proposed.
   };
   // The objects that `dependencies` refers to must outlive the controller.
   explicit ClusterController(Dependencies dependencies);
@@ -71,6 +72,7 @@ class ClusterController {
   LiveObjects LiveOf(const k8s::ObjectName& cluster) const;
   runtime::Informer<ClusterResource>& clusters() { return clusters_; }
   CredentialStore& credentials() { return credentials_; }
+  ClusterReconciler& reconciler() { return reconciler_; }
   const ClusterReconciler& reconciler() const { return reconciler_; }
   const runtime::WorkQueue& queue() { return controller_.queue(); }
 

@@ -8,8 +8,10 @@
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/membership/node_racks.h"
+#include "operator/reconcile/restore/volume_identity.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
+#include "operator/reconcile/volumes/unbound_claims.h"
 #include "operator/resources/security_config.h"
 
 namespace dohle::reconcile {
@@ -30,6 +32,21 @@ SwitchSupport SwitchSupportIn(const api::ClusterStatus& status) {
   const api::Condition* pending = api::FindCondition(status.conditions, kSecurityPendingCondition);
   return pending != nullptr && pending->reason == kReasonBrokerTooOld ? SwitchSupport::kUnsupported
                                                                       : SwitchSupport::kUnknown;
+}
+
+// Returns the HTTP addresses of `pods` if their reports about the quorum are needed, and otherwise none.
+std::vector<env::Endpoint> ReportEndpoints(const ClusterObservation& observation,
+                                           const std::vector<PodState>& pods) {
+  const ClusterResource& cluster = *observation.cluster;
+  const Topology* topology = observation.observed_topology();
+  const bool recovering = cluster.status.quorum_recovery && !cluster.status.quorum_recovery->request.empty();
+  const bool has_leader = topology != nullptr && topology->quorum.leader != kNoNode;
+  std::vector<env::Endpoint> endpoints;
+  if (cluster.spec.hibernated || (has_leader && !recovering)) return endpoints;
+  for (const PodState& pod : pods) {
+    if (!pod.pod_ip.empty()) endpoints.push_back({pod.pod_ip, static_cast<uint16_t>(api::kMetricsPort)});
+  }
+  return endpoints;
 }
 
 }  // namespace
@@ -58,14 +75,19 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     observation.racks = co_await FindRacks(&dependencies_.client, cluster, before);
     if (MayHaveRoutes(*cluster)) observed.routes = co_await ListRoutes(&dependencies_.client, name);
   }
+  const std::vector<env::Endpoint> reporters = ReportEndpoints(observation, with_version);
+  if (dependencies_.fetch_reports) observed.quorum_reports = co_await dependencies_.fetch_reports(reporters);
   const LiveObjects for_nodes = dependencies_.live(name);
   observed.nodes =
       co_await FindNodeStates(&dependencies_.client, for_nodes, dependencies_.clock.WallTimeMs());
+  observed.storage = co_await ObserveStorageIfNeeded(&observation);
 
   // Read the objects after all requests, so that the plan is based on the latest state.
   observed.live = dependencies_.live(name);
   DropStaleObservers(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.topology.quorum);
-  observation.membership = ComputeMembership(*cluster, observed.live, observation.observed_topology());
+  observation.membership =
+      ComputeMembership(*cluster, observed.live, observation.observed_topology(), &observed.storage);
+  LearnClusterId(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.membership);
   observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live), support);
   observation.pods = NodePods(*cluster, observation.membership, observed.live);
   observation.listeners =
@@ -78,6 +100,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   }
   observation.node_states = observed.nodes.by_name;
   observation.upgrade = cluster->status.upgrade;
+  observation.quorum_recovery = cluster->status.quorum_recovery;
   co_return observed;
 }
 
@@ -103,6 +126,17 @@ env::Task<SwitchSupport> ClusterObserver::SupportsSwitch(std::shared_ptr<const C
       co_await dependencies_.kafka.HasProperty(observation->bootstrap, ready->id, key);
   if (supported.ok()) known = *supported ? SwitchSupport::kSupported : SwitchSupport::kUnsupported;
   co_return *known;
+}
+
+env::Task<StorageState> ClusterObserver::ObserveStorageIfNeeded(const ClusterObservation* observation) {
+  const ClusterResource& cluster = *observation->cluster;
+  const LiveObjects live = dependencies_.live(cluster.meta.name);
+  const Membership membership = ComputeMembership(cluster, live, observation->observed_topology());
+  bool& may_retain = histories_[cluster.meta.name].may_retain_volumes;
+  if (!may_retain && !HasUnsettledClaim(cluster, membership.members, live)) co_return StorageState();
+  StorageState storage = co_await ObserveStorage(&dependencies_.client, &cluster, &live);
+  may_retain = !storage.observed || !storage.retained.empty();
+  co_return storage;
 }
 
 bool ClusterObserver::MayHaveRoutes(const ClusterResource& cluster) {

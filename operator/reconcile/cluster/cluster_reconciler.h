@@ -59,6 +59,7 @@ class ClusterReconciler {
     // Returns true if this operator is the elected leader. It is checked before each action in Kafka, just as
     // `client` checks it before each write. If it is not set, acting is always allowed.
     std::function<bool()> is_leader = nullptr;
+    QuorumReportFetcher fetch_reports = nullptr;
   };
   explicit ClusterReconciler(Dependencies dependencies);
 
@@ -73,6 +74,10 @@ class ClusterReconciler {
                        const k8s::ObjectMeta* meta) {
     expected_.OnObjectChanged(resource, name, meta);
   }
+
+  // Sets a function that fills in the fields of a status that other controllers know, before each write.
+  using StatusHook = std::function<void(const ClusterResource& cluster, api::ClusterStatus& status)>;
+  void SetStatusHook(StatusHook hook) { status_hook_ = std::move(hook); }
 
   // Returns the state of the rolling restarts, for metrics.
   const RollMonitor& rolls() const { return rolls_; }
@@ -102,14 +107,20 @@ class ClusterReconciler {
     CertificateKeeper certificates;
     Status step_failure;  // The result of the last attempt to execute steps.
     int64_t due_steps = 0;
+    std::optional<PlannedStep> awaited;  // It is set while the objects of a backup are missing.
   };
 
   // Returns the state of `cluster`, which is created for its first pass.
   State& StateOf(const ClusterResource& cluster);
+  // Adopts objects and maintains the restore record. Returns false if the pass must wait for the informers.
+  env::Task<StatusOr<bool>> Prepare(Ref cluster, const LiveObjects* live);
+  // Plans the steps, publishes them in the status and executes them.
+  env::Task<runtime::Reconciled> Converge(Ref cluster);
   // Updates the certificates, observes the Cluster, and plans its steps if the spec is valid.
   env::Task<ClusterSnapshot> ObserveAndPlan(Ref cluster, State* state);
 
   Dependencies dependencies_;
+  StatusHook status_hook_;
   Expectations expected_;
   RollMonitor rolls_;
   StatusReporter reporter_;

@@ -10,6 +10,8 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/reconcile/cluster/pod_dry_run.h"
 #include "operator/reconcile/cluster/pod_secrets.h"
+#include "operator/reconcile/ownership/ownership.h"
+#include "operator/reconcile/restore/adoption.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/resources/names.h"
 
@@ -57,7 +59,13 @@ env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, cons
                                             const PlannedStep& step) {
   if (const auto* request = std::get_if<KafkaAction>(&step.action))
     co_return co_await Send(bootstrap, *request);
-  if (step.apply() != nullptr) co_return co_await Apply(cluster, *step.apply());
+  if (const ApplyObject* apply = step.apply()) {
+    const Status applied = co_await Apply(cluster, *apply);
+    if (apply->alternative == nullptr || !(IsRejection(applied) || absl::IsFailedPrecondition(applied)))
+      co_return applied;
+    const ApplyObject alternative{.key = apply->key, .body = apply->alternative, .creates = true};
+    co_return co_await Apply(cluster, alternative);
+  }
   DOHLE_CHECK(step.deletion() != nullptr);
   if (step.restart() != nullptr) {
     const Status prepared = co_await PrepareRestart(cluster, bootstrap, step);
@@ -67,18 +75,25 @@ env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, cons
 }
 
 env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const ApplyObject& apply) {
+  if (apply.patches) {
+    const StatusOr<k8s::Json> patched = co_await dependencies_.client.MergePatch(
+        apply.key.resource, apply.key.name, *apply.body, k8s::Subresource::kNone);
+    co_return patched.status();
+  }
   if (apply.creates) {
-    const Status free = co_await CheckNameIsFree(cluster, apply.key);
+    const Status free = co_await CheckNameIsFree(cluster, apply);
     if (absl::IsAlreadyExists(free)) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(free);
     const Status mountable = co_await CheckPodSecrets(&dependencies_.client, apply.body);
     DOHLE_CO_RETURN_IF_ERROR(mountable);
   }
   k8s::ApplyOptions options;
-  options.field_manager = kFieldManager;
+  options.field_manager = apply.field_manager.empty() ? kFieldManager : apply.field_manager;
   const StatusOr<k8s::Json> applied =
       co_await dependencies_.client.Apply(apply.key.resource, *apply.body, options);
   if (!applied.ok()) co_return ExplainRejection(apply, applied.status());
+  // Expectations does not track the versions of an object that is being deleted.
+  if (k8s::Find(*applied, "metadata.deletionTimestamp") != nullptr) co_return OkStatus();
   dependencies_.expected.Expect(apply.key.resource, apply.key.name,
                                 k8s::FindString(*applied, "metadata.resourceVersion"));
   co_return OkStatus();
@@ -86,16 +101,25 @@ env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const Appl
 
 // Checks that a new object's name is not taken. The informers only see objects with the operator's label, so
 // an apply could otherwise take over a foreign object.
-env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, const ObjectKey& key) {
+env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, const ApplyObject& apply) {
+  const ObjectKey& key = apply.key;
   const StatusOr<k8s::Json> existing = co_await dependencies_.client.Get(key.resource, key.name);
   if (absl::IsNotFound(existing.status())) co_return OkStatus();
   DOHLE_CO_RETURN_IF_ERROR(existing.status());
   const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*existing);
   DOHLE_CO_RETURN_IF_ERROR(meta.status());
-  if (meta->ControlledBy(cluster.meta.uid)) {
-    // A Pod that was just created must keep its spec. The next pass detects any change.
-    if (key.resource == k8s::kPods)
-      co_return MakeStatus(StatusCode::kAlreadyExists, "the Pod already exists");
+  if (IsPreparedClaim(key.resource, *meta)) {
+    // The next pass compares the claim's size and class with the spec.
+    DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta desired, k8s::ReadMeta(*apply.body));
+    const Status adopted = co_await AdoptClaim(&dependencies_.client, &cluster, &*meta, NodeOf(desired));
+    co_return adopted.ok() ? absl::AlreadyExistsError("the claim already exists") : adopted;
+  }
+  if (BelongsToCluster(*meta, cluster.meta)) {
+    // A Pod must keep its spec, and a claim its annotations. The next pass detects any change.
+    const bool watched_claim =
+        key.resource == k8s::kPersistentVolumeClaims && !meta->Label(resources::kManagedByLabel).empty();
+    if (key.resource == k8s::kPods || watched_claim)
+      co_return MakeStatus(StatusCode::kAlreadyExists, "the object already exists");
     co_return OkStatus();
   }
   co_return MakeStatus(
@@ -132,10 +156,11 @@ env::Task<Status> StepExecutor::PrepareRestart(const ClusterResource& cluster, c
 env::Task<Status> StepExecutor::Delete(const DeleteObject& deletion) {
   k8s::DeleteOptions options;
   options.uid = deletion.uid;
+  options.resource_version = deletion.resource_version;
   options.grace_period_s = deletion.grace_s;
   const Status deleted =
       co_await dependencies_.client.Delete(deletion.key.resource, deletion.key.name, options);
-  // The object has been replaced by one with another UID, so there is nothing left to delete.
+  // The object has changed or has been replaced, so the next pass decides again.
   if (absl::IsAborted(deleted)) co_return OkStatus();
   if (!deleted.ok() && !absl::IsNotFound(deleted)) co_return deleted;
   dependencies_.expected.Expect(deletion.key.resource, deletion.key.name, Expectations::kGone);

@@ -10,8 +10,9 @@
 #include "lib/base/check.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
-#include "operator/reconcile/healing/heal_safety.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/state/pod_state.h"
+#include "operator/reconcile/volumes/heal_safety.h"
 #include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
@@ -154,7 +155,8 @@ class Planner {
     *waiting = true;
     if (input_.topology == nullptr)
       return "no broker answers, so the operator cannot check whether other replicas exist";
-    const WipeScope scope = failure.all_claims ? WipeScope::kBroker : WipeScope::kDirectory;
+    WipeScope scope = failure.all_claims ? WipeScope::kBroker : WipeScope::kDirectory;
+    if (failure.problem == "NodeLost" && !IsVoter(*input_.topology, broker.id)) scope = WipeScope::kLostNode;
     if (std::string blocker = WipeBlocker(*input_.topology, broker.id, scope); !blocker.empty()) {
       *waiting = false;
       return blocker + "; repair the disk, or delete the claim and the Pod manually";
@@ -178,11 +180,12 @@ class Planner {
     if (broker.damaged && !IsBeingReplaced(broker)) {
       plan_.node_problems.push_back(
           {"DataDamaged",
-           fmt::format("The process of {} exited with code {}, because it cannot understand its data. The "
-                       "operator keeps the volumes, because the disk has not failed. See `kubectl logs {} "
-                       "--previous`. If a newer version wrote the data, restore that image. If the data is "
-                       "corrupt and other nodes have copies, delete the node's claims and its Pod.",
-                       NodeName(broker), kDamagedDataExitCode, broker.pod)});
+           fmt::format(
+               "The process of {} exited with code {}, because it cannot understand its data. The "
+               "operator keeps the volumes, because the disk has not failed. See `kubectl logs {} "
+               "--previous`. If a newer version wrote the data, restore that image. If the data is "
+               "corrupt and other nodes have copies, run `kubectl dohle replace-volumes` for this node.",
+               NodeName(broker), kDamagedDataExitCode, broker.pod)});
     }
     for (const HealClaim& claim : broker.claims) {
       if (!claim.unwritable) continue;
@@ -191,7 +194,7 @@ class Planner {
            fmt::format(
                "The log directory of {} on claim {} is offline, because the volume is full or "
                "write-protected. The operator keeps the volume. Enlarge it or correct its permissions, "
-               "and then delete the Pod {}.",
+               "and then restart Pod {} with `kubectl dohle restart`.",
                NodeName(broker), claim.name, broker.pod)});
     }
   }
@@ -331,7 +334,9 @@ HealPlan PlanHealing(const HealingInput& input) {
     }
     if (step.cause.empty()) continue;
     // Every wipe discards at least one log directory, so the check for that scope applies to all of them.
-    DOHLE_CHECK(WipeBlocker(*input.topology, step.broker, WipeScope::kDirectory).empty());
+    const WipeScope scope = step.cause.starts_with("NodeLost") ? WipeScope::kLostNode : WipeScope::kDirectory;
+    DOHLE_CHECK(WipeBlocker(*input.topology, step.broker, WipeScope::kDirectory).empty() ||
+                WipeBlocker(*input.topology, step.broker, scope).empty());
     wiped.insert(step.broker);
   }
   // One node at a time is restarted, and one node at a time loses its data.

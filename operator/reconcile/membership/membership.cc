@@ -26,7 +26,7 @@ using resources::Removal;
 void AddMissingMembers(const ClusterResource& cluster, const ClaimState& data, const Quorum& quorum,
                        const Topology* topology, std::map<int32_t, Member>* members) {
   const auto add = [&](int32_t id, bool initial_voter) {
-    if (members->contains(id)) return;
+    if (members->contains(id) && !initial_voter) return;
     Member& added = (*members)[id];
     if (const auto kept = data.brokers.find(id); kept != data.brokers.end()) added = kept->second;
     added.id = id;
@@ -149,26 +149,15 @@ Membership NewClusterMembership(const ClusterResource& cluster) {
                  cluster.spec.controllers.value_or(resources::DefaultVoterCount(cluster.spec.brokers)));
     membership.quorum = resources::NewQuorum(cluster.meta.uid, voters);
   }
+  if (Uuid::Parse(cluster.status.cluster_id)) membership.quorum.cluster_id = cluster.status.cluster_id;
   for (int32_t id = 0; id < cluster.spec.brokers; ++id)
     membership.members.push_back({.id = id, .initial_voter = membership.quorum.IsInitialVoter(id)});
   return membership;
 }
 
-// A standalone broker cannot be joined by others, because it has no controller address that they could reach.
-Membership StandaloneMembership(const ClusterResource& cluster, const ClaimState& data) {
-  Membership membership;
-  membership.members.push_back(data.brokers.begin()->second);
-  if (cluster.spec.brokers > 1) {
-    membership.refusal =
-        "an older operator created this cluster with a single broker, and no other broker can join it; set "
-        "spec.brokers to 1, or create a new Cluster";
-  }
-  return membership;
-}
-
 // Returns the brokers of a Cluster whose claims record a quorum.
 Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects& live, const ClaimState& data,
-                              const Topology* topology) {
+                              const Topology* topology, const StorageState* storage) {
   Membership membership;
   Quorum& quorum = membership.quorum = *data.quorum;
   quorum.formed = quorum.dynamic() && (quorum.formed || !cluster.status.cluster_id.empty());
@@ -189,7 +178,8 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
       return members.at(id).removal != Removal::kStopping || holds;
     });
   }
-  membership.broker_replacement = ChooseVolumeReplacement(cluster, live, membership, Role::kBroker, topology);
+  membership.broker_replacement =
+      ChooseVolumeReplacement(cluster, live, membership, Role::kBroker, topology, storage);
   DOHLE_CHECK(membership.leaving.empty() || !membership.broker_replacement.node);
 
   for (Member& member : membership.members) {
@@ -199,6 +189,7 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
                                      member, has_pod,
                                      AllBrokersReadyExcept(member.id, cluster, live, membership), topology)
                                : NextRemoval(member, membership.IsLeaving(member.id), has_pod, topology);
+    if (replacing && membership.broker_replacement.down) member.removal = Removal::kStopping;
     const bool stops = member.removal == Removal::kStopping || member.removal == Removal::kDone;
     // A broker that stays is never stopped, and one that is removed is known to have neither replicas nor a
     // vote.
@@ -212,10 +203,6 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
 }
 
 std::string DedicatedControllersRefusal(const Quorum& quorum) {
-  if (quorum.standalone()) {
-    return "an older operator created this cluster with a single broker that must remain its own controller; "
-           "remove spec.dedicatedControllers, or create a new Cluster";
-  }
   return quorum.dynamic() ? ""
                           : "an older operator created this cluster with a static quorum, whose voters "
                             "cannot change; remove spec.dedicatedControllers, or create a new Cluster";
@@ -247,7 +234,7 @@ std::optional<Member> DepartingController(Member member, const Topology* topolog
 // Appends the dedicated controllers to `membership`, and decides whether its brokers have the controller
 // role.
 void AddControllers(const ClusterResource& cluster, const LiveObjects& live, const ClaimState& claim_state,
-                    const Topology* topology, Membership* membership) {
+                    const Topology* topology, const StorageState* storage, Membership* membership) {
   Quorum& quorum = membership->quorum;
   const auto& specified = cluster.spec.dedicated_controllers;
   if (specified) membership->controllers_refusal = DedicatedControllersRefusal(quorum);
@@ -278,7 +265,7 @@ void AddControllers(const ClusterResource& cluster, const LiveObjects& live, con
   for (const auto& [id, member] : controllers) membership->members.push_back(member);
 
   membership->controller_replacement =
-      ChooseVolumeReplacement(cluster, live, *membership, Role::kController, topology);
+      ChooseVolumeReplacement(cluster, live, *membership, Role::kController, topology, storage);
   // The volume of a single controller holds the only copy of the metadata.
   DOHLE_CHECK(!membership->controller_replacement.node || membership->wanted_controllers > 1);
   for (Member& member : WithRole(membership->members, Role::kController)) {
@@ -297,12 +284,13 @@ const Member* Membership::Find(int32_t id) const {
 }
 
 Membership ComputeMembership(const ClusterResource& cluster, const LiveObjects& live,
-                             const Topology* topology) {
-  const ClaimState data = ReadClaims(cluster, live);
-  Membership membership = data.quorum            ? ExistingMembership(cluster, live, data, topology)
-                          : data.brokers.empty() ? NewClusterMembership(cluster)
-                                                 : StandaloneMembership(cluster, data);
-  AddControllers(cluster, live, data, topology, &membership);
+                             const Topology* topology, const StorageState* storage) {
+  ClaimState data = ReadClaims(cluster, live);
+  // Claims without annotations start with a provisional cluster id (see restore/volume_identity.h).
+  if (!data.quorum && !data.brokers.empty()) data.quorum = NewClusterMembership(cluster).quorum;
+  Membership membership = data.quorum ? ExistingMembership(cluster, live, data, topology, storage)
+                                      : NewClusterMembership(cluster);
+  AddControllers(cluster, live, data, topology, storage, &membership);
   DOHLE_CHECK(std::ranges::adjacent_find(membership.members, std::greater_equal(), &Member::id) ==
               membership.members.end());
 

@@ -122,7 +122,8 @@ class ProblemFinder {
     if (s_.membership.internal_tls.unsupported) Add({kReasonBrokerTooOld, PendingSecurityMessage(s_)});
     if (std::string problem = RackProblem(s_.racks); !problem.empty())
       Add({kReasonRackUnknown, std::move(problem)});
-    if (const auto& routes = s_.routes_condition; routes && !routes->ready)
+    if (const auto& routes = s_.routes_condition;
+        routes && !routes->ready && routes->reason != "RoutesUnknown")
       Add({routes->reason, routes->message, routes->transient});
     if (!certificates.ready && certificates.unusable_secrets.empty())
       Add({certificates.reason, certificates.message, certificates.transient});

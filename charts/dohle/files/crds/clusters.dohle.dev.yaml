@@ -341,6 +341,12 @@ spec:
                       x-kubernetes-validations:
                         - message: dohle.initial.controllers must not be set in spec.config. The operator manages the metadata quorum.
                           rule: "false"
+                    dohle.quorum.recovery.file:
+                      description: This key must not be set.
+                      x-kubernetes-int-or-string: true
+                      x-kubernetes-validations:
+                        - message: dohle.quorum.recovery.file must not be set in spec.config. The operator manages the metadata quorum.
+                          rule: "false"
                     early.start.listeners:
                       description: This key must not be set.
                       x-kubernetes-int-or-string: true
@@ -1068,7 +1074,7 @@ spec:
                       type: object
                     deletionPolicy:
                       default: Retain
-                      description: Selects what happens to the claims when the Cluster is deleted. `Retain` keeps them, and a new Cluster with the same name reuses them. `Delete` deletes them with all data. If omitted, the policy is `Retain`, even if it was `Delete` before.
+                      description: Selects what happens to the claims and the certificate authorities when the Cluster is deleted. `Retain` keeps them, and a new Cluster with the same name reuses them. `Delete` deletes them with all data. If omitted, the policy is `Retain`, even if it was `Delete` before.
                       enum:
                         - Delete
                         - Retain
@@ -1081,7 +1087,7 @@ spec:
                         - Retain
                       type: string
                     volumes:
-                      description: The volumes of each broker. Each volume holds one of Kafka's log directories (`log.dirs`). You can add volumes, but you cannot remove or rename them. If omitted, the brokers keep their volumes.
+                      description: The volumes of each broker. Each volume holds one of Kafka's log directories (`log.dirs`). You can add volumes, but you cannot rename them. A volume that you remove from the list stays in use, unless none of its claims was ever bound. If omitted, the brokers keep their volumes.
                       items:
                         properties:
                           autoGrow:
@@ -1146,8 +1152,8 @@ spec:
                         - name
                       x-kubernetes-list-type: map
                       x-kubernetes-validations:
-                        - message: A volume cannot be removed or renamed, because it holds data. Add it to the list again.
-                          rule: oldSelf.all(o, self.exists(v, v.name == o.name))
+                        - message: A volume cannot be renamed, because it holds data. Add it to the list again.
+                          rule: oldSelf.all(o, self.exists(v, v.name == o.name)) || self.all(v, oldSelf.exists(o, v.name == o.name))
                   type: object
                 terminationGracePeriodSeconds:
                   default: 60
@@ -1484,6 +1490,26 @@ spec:
                   description: The number of partitions that have no leader. It is absent while it is unknown.
                   format: int64
                   type: integer
+                pendingTopicDeletions:
+                  description: The next 50 topics that will be deleted unless their Topics are applied again.
+                  items:
+                    properties:
+                      deletionTime:
+                        description: The time at which the grace period ends.
+                        format: date-time
+                        type: string
+                      resource:
+                        description: The deleted Topic, as `namespace/name`.
+                        type: string
+                      topicId:
+                        description: The id of the Kafka topic.
+                        type: string
+                      topicName:
+                        description: The name of the Kafka topic.
+                        type: string
+                    type: object
+                  type: array
+                  x-kubernetes-list-type: atomic
                 phase:
                   description: Summarises the conditions in one word.
                   type: string
@@ -1530,6 +1556,26 @@ spec:
                       type: integer
                     unit:
                       description: The thing that is counted, such as `restart` or `replica`.
+                      type: string
+                  type: object
+                quorumRecovery:
+                  description: The recovery of a metadata quorum that has lost its majority.
+                  properties:
+                    generation:
+                      description: Increases with each finished recovery.
+                      format: int64
+                      type: integer
+                    message:
+                      description: Describes the proposal and what may be lost, or why there is no proposal.
+                      type: string
+                    phase:
+                      description: "`Observing` while nodes may only be restarting, `Proposed` while a plan waits for approval, and `Recovering` after the approval."
+                      type: string
+                    plan:
+                      description: The id with which the proposed recovery can be approved.
+                      type: string
+                    request:
+                      description: The approved request, until the survivor has carried it out. Its format is internal.
                       type: string
                   type: object
                 readyReplicas:
