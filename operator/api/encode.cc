@@ -22,7 +22,8 @@ Json Encode(std::string_view name, T& value) {
 // object into null and then rejects the whole status. An object without fields must therefore be omitted.
 Json WithoutEmptyObjects(Json object) {
   for (auto field = object.begin(); field != object.end();) {
-    if (field->is_object()) *field = WithoutEmptyObjects(std::move(*field));
+    // status.effective has no schema, and an empty object in it can differ from an omitted one.
+    if (field->is_object() && field.key() != "effective") *field = WithoutEmptyObjects(std::move(*field));
     field = field->is_object() && field->empty() ? object.erase(field) : std::next(field);
   }
   return object;
