@@ -111,3 +111,14 @@ class TestDedicatedControllers:
         _delete_with_claims(world, *(f"main-controller-{node}" for node in (1000, 1001, 1002)))
         _approve(world, **spec)
         _await_recovered(world, [1000, 1001, 1002])
+
+
+class TestAllClaimsDeleted:
+    def test_quorum_recovered_from_a_deleted_claim(self, world):
+        """Only its running Pod keeps the survivor's volume alive."""
+        _start(world, brokers=3)
+        _delete_with_claims(world, "main-broker-0", "main-broker-1")
+        _recovery(world, "plan")
+        world.command("delete", "persistentvolumeclaim", "data-main-2")
+        _approve(world, brokers=3)
+        _await_recovered(world, [0, 1, 2])
