@@ -54,7 +54,7 @@ def _close_window_after(world, action, **spec):
 
 class TestRestarts:
     def test_maintenance_restarts(self, started):
-        """A change reaches one broker in a short window, one through a repair, and the last in the regular window."""
+        """A change reaches one broker in a short window, and the others in the regular one, even after a repair."""
         world, before = started, _pods(started)
         stream = start_stream(world, "orders", "orders", PARTITIONS)
         change = {"config": {"queued.max.requests": 400}}
@@ -75,7 +75,9 @@ class TestRestarts:
         equal(2, len(outdated), "the number of brokers that were not restarted")
 
         world.signal_broker(signal.SIGSTOP, broker=outdated[0])
-        _await_waiting(world, "The restart of 1 Pod waits")
+        world.wait_for_log(f"Pod/main-broker-{outdated[0]}: the Pod returns with the last revision", LONG)
+        await_in_sync(world)
+        _await_waiting(world, "The restart of 2 Pods waits")
         equal([before[outdated[1]]], [uid for uid in _pods(world) if uid in before], "the old Pods after the repair")
 
         opens_s = minute_after(time.time() + 5)
