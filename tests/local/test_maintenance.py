@@ -76,7 +76,8 @@ class TestRestarts:
 
         world.signal_broker(signal.SIGSTOP, broker=outdated[0])
         world.wait_for_log(f"Pod/main-broker-{outdated[0]}: the Pod returns with the last revision", LONG)
-        await_in_sync(world)
+        world.until("Pod", f"main-broker-{outdated[0]}", lambda pod: condition(pod).get("status") == "True",
+                    "the repaired broker is ready", LONG)
         _await_waiting(world, "The restart of 2 Pods waits")
         equal([before[outdated[1]]], [uid for uid in _pods(world) if uid in before], "the old Pods after the repair")
 
