@@ -267,6 +267,7 @@ TEST(DecodeTest, ClusterStatusRoundTrips) {
   EXPECT_EQ(json["plan"].size(), kMaxPlanSteps);
   EXPECT_FALSE(json["plan"][0].contains("blockedBy"));
   EXPECT_EQ(json["readyReplicas"], 0);
+  EXPECT_FALSE(json.contains("faultTolerance") || json.contains("balance")) << "empty objects are omitted";
   const ClusterStatus again = DecodeClusterStatus({{"status", json}});
   EXPECT_EQ(EncodeStatus(again), json);
   EXPECT_EQ(again.conditions[0].last_transition_time_ms, 1'700'000'000'000);
