@@ -180,6 +180,7 @@ struct Operator::Parts {
     } else if (const auto address = clusters.BrokerAddress(name)) {
       located.unwritable_topics = clusters.reconciler().UnwritableTopics(name);
       located.state = State::kReady;
+      located.paused = cluster->spec.paused;
       located.bootstrap = address->bootstrap;
       located.security = address->security;
       located.brokers = cluster->spec.brokers;

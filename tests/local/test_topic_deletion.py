@@ -120,6 +120,37 @@ def test_another_tenant_can_neither_take_nor_delete_the_topic(world):
     world.await_records("secrets", RECORDS)
 
 
+def test_deletion_from_an_old_backup_gets_a_new_grace_period(world):
+    status = _fill(world, _tenant(world, "archive", "rescued", deletionPolicy="Retain"))
+    _delete(world, "rescued")
+    record = {**_tenant(world, "archive", "rescued"), "status": status, "deleteAfter": "2020-01-01T00:00:00Z"}
+    name = "dohle-topic-deletions-archive"
+    metadata = {"name": name, "namespace": "dohle-system", "labels": {"dohle.dev/topic-deletions": "true"}}
+    world.write("backup.yaml", {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata,
+                                "data": {status["topicId"]: json.dumps(record)}})
+    world.until("ConfigMap", name, bool, "the backup is restored")
+    # This deletion makes the operator read the stored records again.
+    _fill(world, _tenant(world, "archive", "obsolete", deletionGracePeriodSeconds=1))
+    _delete(world, "obsolete")
+    world.await_partitions("obsolete", 0)
+    world.await_records("rescued", RECORDS)
+    deadline = world.metric("dohle_topic_deletion_timestamp_seconds", topic="rescued")
+    equal(24, round((deadline - time.time()) / 3600), "the hours until the deletion")
+
+
+def test_paused_cluster_postpones_the_deletion(world):
+    _fill(world, topic("frozen", deletionGracePeriodSeconds=0))
+    world.write("cluster.yaml", world.cluster(brokers=3, paused=True))
+    try:
+        world.until("Cluster", "main", lambda cluster: cluster["status"]["phase"] == "Paused", "it is paused")
+        _delete(world, "frozen")
+        contains(world.event("frozen", "TopicDeletionDelayed"), "is paused", "the event")
+        world.await_records("frozen", RECORDS)
+    finally:
+        world.write("cluster.yaml", world.cluster(brokers=3))
+    world.await_partitions("frozen", 0)
+
+
 def test_hanging_brokers_do_not_block_the_deletion(world):
     _apply(world, _tenant(world, "shop", "unmeasured"))
     try:

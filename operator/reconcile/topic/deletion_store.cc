@@ -9,6 +9,8 @@ namespace dohle::reconcile {
 namespace {
 
 constexpr const char* kDeletionsLabel = "dohle.dev/topic-deletions";
+// A record that had expired for this long when its ConfigMap was created can only come from a backup.
+constexpr int64_t kMaxStoreDelayMs = 5 * 60'000;
 
 // The chart's RBAC rules contain this name too.
 std::string DeletionsMapName(const std::string& ns) { return "dohle-topic-deletions-" + ns; }
@@ -88,10 +90,15 @@ void DeletionStore::AddRecordsOf(const k8s::Json& config_map) {
   const k8s::Json* data = k8s::Find(config_map, "data");
   if (data == nullptr || !data->is_object()) return;
   const std::string name = k8s::FindString(config_map, "metadata.name");
+  const int64_t created_ms =
+      k8s::ParseTime(k8s::FindString(config_map, "metadata.creationTimestamp")).value_or(0);
   for (const auto& [id, text] : data->items()) {
-    const StatusOr<PendingDeletion> deletion =
+    StatusOr<PendingDeletion> deletion =
         DecodePendingDeletion(text.is_string() ? text.get<std::string>() : "");
     if (deletion.ok() && deletion->topic_id() == id && DeletionsMapName(deletion->ns()) == name) {
+      // The deletion may have been cancelled since the backup, or the restore may be meant to undo it.
+      if (deletion->delete_after_ms < created_ms - kMaxStoreDelayMs)
+        deletion->delete_after_ms = created_ms + int64_t{1000} * api::kDefaultDeletionGraceSeconds;
       records_.emplace(deletion->topic.KafkaName(), std::make_shared<const PendingDeletion>(*deletion));
     } else {
       log::Warning("operator",

@@ -1,4 +1,5 @@
-// Stores the pending deletions of topics, so that they survive a restart of the operator.
+// Stores the pending deletions of topics, so that they survive a restart of the operator. In this file, a
+// record is one stored PendingDeletion, not a Kafka record.
 //
 // The records of each namespace are in one ConfigMap in the operator's own namespace, where tenants cannot
 // forge them. A ConfigMap holds at most 1 MiB, so one tenant cannot use up the space of another. The leader is
@@ -23,8 +24,8 @@ class DeletionStore {
   using Records = std::multimap<std::string, PendingDeletionRef>;  // The key is the name of the Kafka topic.
   using Changes = std::map<std::string, PendingDeletionRef>;  // The key is a topic id. Null removes a record.
 
-  // `client` must outlive the store. `watched_ns` is empty if the operator watches all namespaces.
-  // `on_change` is called whenever records() may have changed.
+  // `client` must outlive the store. `own_ns` is the operator's namespace. `watched_ns` is empty if the
+  // operator watches all namespaces. `on_change` is called whenever records() may have changed.
   DeletionStore(k8s::Client& client, std::string own_ns, std::string watched_ns,
                 std::function<void()> on_change)
       : client_(client),
@@ -46,7 +47,8 @@ class DeletionStore {
   const std::string& watched_ns() const { return watched_ns_; }
 
   // Returns the pending deletion of the Kafka topic to which `topic` refers, or null. `topic_id` is the id of
-  // that topic. If it is empty because Kafka is unavailable, the namespace and the address must match instead.
+  // that topic. If it is empty because Kafka is unavailable, the deleted Topic must instead have had the
+  // same namespace and the same spec.cluster or spec.bootstrapServers.
   PendingDeletionRef Find(const TopicResource& topic, const std::string& topic_id) const;
 
  private:

@@ -40,6 +40,7 @@ env::Task<std::vector<TopicId>> DeletionSweeper::Sweep(KafkaClient* kafka, const
     if (cluster.state != State::kReady || kafka == nullptr)
       ready.Update(
           MakeStatus(StatusCode::kUnavailable, "{} is not available. {}", cluster.name, cluster.message));
+    if (cluster.paused) ready.Update(MakeStatus(StatusCode::kUnavailable, "{} is paused.", cluster.name));
     if (ready.ok()) {
       deleted = co_await Delete(kafka, due);
     } else {

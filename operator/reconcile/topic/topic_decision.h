@@ -64,6 +64,7 @@ struct KafkaCluster {
   bool outage = false;
   // Maps each topic that has refused writes for some seconds to a sentence with the cause. Empty if `external`.
   std::map<std::string, std::string> unwritable_topics;
+  bool paused = false;  // True while the Cluster has spec.paused, which postpones the deletion of topics.
 };
 
 struct ObservedTopic {

@@ -83,7 +83,8 @@ TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& obs
     LeaveTopic(decision, input, "TopicLeftBehind", "it is not the topic that this Topic managed.");
   } else if (input.topic != nullptr && seen_for_ms >= 0 && seen_for_ms < kDeletionDelayMs) {
     decision.requeue_after = absl::Milliseconds(kDeletionDelayMs - seen_for_ms);
-  } else if (input.topic != nullptr && !input.topic->empty && GraceSecondsOf(spec) != 0) {
+  } else if (input.topic != nullptr &&
+             (observed.cluster.paused || (!input.topic->empty && GraceSecondsOf(spec) != 0))) {
     ScheduleDeletion(decision, input, observed);
   } else {
     if (input.topic != nullptr) decision.remove = input.topic->id;
