@@ -214,9 +214,8 @@ groups:
           description: The Cluster's status.faultTolerance names the topics and the reason. Give them three replicas on three or more brokers.
           runbook: docs/runbooks/DohleTopicsAtRisk.md
       - alert: DohleTopicNotReady
-        # Unknown (-1) is excluded, because DohleClusterNotReady reports that outage once for all Topics.
         expr: >-
-          max by (namespace, dohle_cluster, topic) (dohle_topic_condition{condition="Ready"}) == 0
+          max by (namespace, dohle_cluster, topic) (dohle_topic_condition{condition="Ready"}) < 1
           unless on (namespace, dohle_cluster) max by (namespace, dohle_cluster) (dohle_cluster_brokers) == 0
         for: 10m
         labels: {severity: warning}
