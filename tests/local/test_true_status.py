@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from harness.scenario import check, contains, equal, eventually
+from harness.scenario import contains, equal
 from local.operations import await_in_sync, volume_of
 from local.world import LONG, condition, topic
 
@@ -70,12 +70,9 @@ def test_paused_cluster_below_min_in_sync_replicas(world):
     world.produce("strict", ["again"])
 
 
-def test_node_of_another_cluster_logs_the_name_of_the_error(world):
+def test_foreign_volume_outranks_its_symptoms(world):
+    """The broker also keeps crashing, and the topic `strict` falls below min.insync.replicas."""
     properties = volume_of(world, 2) / "log/meta.properties"
     properties.write_text(re.sub(r"cluster.id=.*", "cluster.id=MkU3OEVBNTcwNTJENDM2Qg", properties.read_text()))
     world.signal_broker(signal.SIGKILL, broker=2)
-
-    def logs():
-        return "".join(path.read_text() for path in (world.state / "logs").rglob("*") if path.is_file())
-    eventually(lambda: "Identical lines that were omitted" in logs(), "repeated lines are counted", LONG, 1)
-    check(0 < logs().count("INCONSISTENT_CLUSTER_ID") < 200, f"the error is missing or floods:\n{logs()[-3000:]}")
+    contains(world.not_ready("main", "ForeignVolume", LONG, kind="Cluster"), "MkU3OEVB", "the message")
