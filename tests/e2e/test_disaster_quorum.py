@@ -13,8 +13,13 @@ def _refusal(site, *words):
 
 
 def _delete_volumes(site, *brokers):
+    """Pauses the Cluster meanwhile, because the operator would otherwise rescue the volumes."""
+    site.edit(paused=True)
+    site.until(lambda c: c["status"]["phase"] == "Paused", "the Cluster is paused")
     site.kubectl("delete", "pvc", *(f"data-main-{broker}" for broker in brokers), "--wait=false")
-    site.kubectl("delete", "pod", *(f"main-broker-{broker}" for broker in brokers), "--wait=false")
+    site.kubectl("delete", "pod", *(f"main-broker-{broker}" for broker in brokers))
+    site.kubectl("delete", "pvc", *(f"data-main-{broker}" for broker in brokers), "--ignore-not-found")
+    site.edit(paused=False)
 
 
 def test_disaster_quorum_claims_deleted(site):
