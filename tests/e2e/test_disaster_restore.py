@@ -54,18 +54,22 @@ def create(site, things):
     site.kubectl("create", "-f", "-", stdin="".join(f"---\n{json.dumps(thing)}\n" for thing in things))
 
 
+def _patch_volume(site, claim, spec):
+    site.kubectl("patch", "pv", claim["spec"]["volumeName"], "--type=merge", "-p", json.dumps({"spec": spec}))
+
+
 def _lose_namespace(site):
     """Deletes and recreates the namespace, and returns the claims whose volumes were retained."""
     claims = site.world.api.list("persistentvolumeclaims", site.namespace)
     for claim in claims:
-        site.world.patch("pv", claim["spec"]["volumeName"], {"persistentVolumeReclaimPolicy": "Retain"})
+        _patch_volume(site, claim, {"persistentVolumeReclaimPolicy": "Retain"})
     site.kubectl("delete", "namespace", site.namespace, "--wait=false")
     eventually(lambda: not site.world.api.list("pods", site.namespace), "the Pods are gone", deadlines.GONE)
     site.stop_load()
     site.world.gone("namespaces", site.namespace, None)
     site.world.namespace(site.namespace)
     for claim in claims:
-        site.world.patch("pv", claim["spec"]["volumeName"], {"claimRef": None})
+        _patch_volume(site, claim, {"claimRef": None})
     return claims
 
 
@@ -125,7 +129,7 @@ def test_cluster_is_applied_over_retained_volumes(site):
     site.kubectl("delete", "pod", "main-broker-1", "main-broker-2")
     site.kubectl("delete", "pvc", "data-main-1", "data-main-2")
     for claim in retained:
-        site.world.patch("pv", claim["spec"]["volumeName"], {"claimRef": None})
+        _patch_volume(site, claim, {"claimRef": None})
     bind(retained)
     site.edit(paused=False)
     equal(cluster_id, site.healthy()["status"]["clusterId"], "the cluster id")
