@@ -109,7 +109,7 @@ def test_namespace_is_restored_in_the_worst_order(site):
     clients.expect("refused")
     site.recovered()
     site.cluster_manifest["spec"]["listeners"][-1]["port"] = 9097
-    site.edit()
+    site.world.patch("clusters", "main", site.cluster_manifest["spec"], site.namespace)
     site.world.until("services", "main-scram-0", lambda s: [p["port"] for p in s["spec"]["ports"]] == [9097],
                      "an adopted Service follows the spec", deadlines.CHANGE_SEEN, site.namespace)
 
