@@ -8,7 +8,7 @@ import pytest
 from harness.broker import free_port
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
-from local.world import ROOT, executable, topic
+from local.world import ROOT, SOON, executable, topic
 
 pytestmark = [pytest.mark.story, pytest.mark.quick]
 
@@ -68,8 +68,10 @@ def test_commands_get_and_describe(world):
     contains(" ".join(world.command("get", "clusters").split()), "quickstart True Ready 1/1", "the output of `get clusters`")
     out = world.command("get", "topics")
     contains(out, "orders", "the output of `get topics`")
-    contains(" ".join(out.split()), "NAME CLUSTER PARTITIONS REPLICAS READY IN OUT LAG AGE clicks quickstart 6 1 True 0 B/s 0 B/s -",
-             "the output of `get topics`")
+    # The rates and the lag are Unknown until the first measurement.
+    measured = "NAME CLUSTER PARTITIONS REPLICAS READY IN OUT LAG AGE clicks quickstart 6 1 True 0 B/s 0 B/s -"
+    eventually(lambda: measured in " ".join(world.command("get", "topics").split()),
+               f"`get topics` prints: {measured}", SOON)
     contains(world.command("get", "Topic", "clicks"), "clicks", "the output of `get Topic clicks`")
     contains(world.command("get", "pods"), "quickstart-broker-0", "the output of `get pods`")
     world.event("orders", "TopicCreated")
