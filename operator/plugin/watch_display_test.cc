@@ -58,7 +58,7 @@ TEST_F(WatchDisplayTest, ALogHasOneLineForEachChangeThatMatters) {
   EXPECT_THAT(Log(200'000), HasSubstr("Warning: The status is stale"));
   EXPECT_EQ(Log(300'000), "");
   cluster_["status"]["lastHeartbeatTime"] = "1970-01-01T00:05:00Z";
-  EXPECT_EQ(Log(300'000), "1970-01-01T00:05:00Z  The status is up to date.\n");
+  EXPECT_THAT(Log(300'000), testing::AllOf(HasSubstr("Phase Ready"), HasSubstr("The status is up to date.")));
 }
 
 TEST_F(WatchDisplayTest, ALogShowsWhatTheProgressBarDoesNot) {

@@ -170,7 +170,7 @@ TEST(PodTest, WaitsForAddresses) {
 TEST(PodTest, RevisionChangesOnlyIfRestartIsNeeded) {
   const Built base(Cases()[0]);
   // If this value changes, Pods without a settings record (see pod_settings.h) are restarted.
-  EXPECT_EQ(base.Revision(), "50cbe66bf86075bb");
+  EXPECT_EQ(base.Revision(), "eca8cb22e4aaecd7");
   const auto with = [](const std::string& spec) { return Built({.name = "", .spec = spec}).Revision(); };
   EXPECT_EQ(with("{}"), base.Revision());
   for (const char* spec :

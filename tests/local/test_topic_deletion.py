@@ -57,6 +57,7 @@ def test_applying_the_topic_again_cancels_the_deletion(world):
     _delete(world, "heartbeat")
     contains(world.event("heartbeat", "TopicDeletionScheduled"), "apply the Topic again", "the event")
     equal(first["topicId"], _await_pending(world, name)["topicId"], "the id of the pending deletion")
+    equal("default/heartbeat", _await_pending(world, name)["resource"], "the deleted Topic")
     deadline = world.metric("dohle_topic_deletion_timestamp_seconds", topic=name)
     equal(24, round((deadline - time.time()) / 3600), "the hours until the deletion")
 

@@ -51,6 +51,7 @@ def test_frozen_majority(world):
         _await_ready(world, "User", "shop", "Unknown")
         cluster = world.get("Cluster", "main")
         equal("Unknown", condition(cluster, "FaultTolerant")["status"], "the condition FaultTolerant")
+        equal([0, 1, 2], [voter["id"] for voter in cluster["status"]["lastKnownVoters"]], "the voters")
         equal([None] * 3, [broker.get("bytes") for broker in cluster["status"]["brokers"]], "the sizes")
         equal(None, world.metric("dohle_cluster_offline_partitions"), "the metric of offline partitions")
     equal(0, world.metric("dohle_cluster_offline_partitions"), "the metric after the recovery")

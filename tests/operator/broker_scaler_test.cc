@@ -132,7 +132,11 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
   // Sets the status that the Cluster reconciler reports for a healthy cluster.
   env::Task<void> MarkReady(int64_t brokers) {
     Json patch = Json::object();
-    patch["status"] = {{"phase", "Ready"}, {"readyReplicas", brokers}, {"observedGeneration", 1}};
+    patch["status"] = {{"phase", "Ready"},
+                       {"readyReplicas", brokers},
+                       {"observedGeneration", 1},
+                       {"offlinePartitions", 0},
+                       {"underReplicatedPartitions", 0}};
     const k8s::ObjectName name{"ns", "main"};
     const auto patched =
         co_await store_->MergePatch(k8s::kClusters, name, std::move(patch), k8s::Subresource::kStatus);

@@ -139,14 +139,15 @@ TEST_F(ReconcilerTest, WaitsForMissingCluster) {
   EXPECT_TRUE(AwaitGone("orders", absl::Seconds(2))) << "the deletion is not delayed";
 }
 
-TEST_F(ReconcilerTest, RemovesFinalizerWhenBrokersAreUnreachable) {
+// The fixture has no DeletionStore, so the reconciler retries with a back-off and then gives up.
+TEST_F(ReconcilerTest, LeavesTopicBehindIfNeitherBrokersNorStoreAreAvailable) {
   fixture_.StartOperator();
   fixture_.Apply("orders", 1);
   ASSERT_TRUE(AwaitReady("orders"));
   fixture_.kafka.bootstrap = "nowhere:9092";
   fixture_.Remove("orders");
   EXPECT_TRUE(AwaitReason("orders", "Deleting", absl::Seconds(10)));
-  EXPECT_TRUE(AwaitGone("orders", absl::Seconds(40)));
+  EXPECT_TRUE(AwaitGone("orders", absl::Seconds(90)));
   EXPECT_EQ(fixture_.events.Count("TopicLeftBehind"), 1) << fixture_.events.Text();
 }
 

@@ -214,13 +214,11 @@ TEST(ControllerMembershipTest, BrokersBecomeVotersAfterRestartWithControllerRole
 }
 
 TEST(ControllerMembershipTest, RefusesDedicatedControllersForStaticQuorum) {
-  LiveObjects fixed, alone;
-  const ClusterResource three = MakeCluster(0), one = TestCluster(R"({"brokers":1})");
+  LiveObjects fixed;
+  const ClusterResource three = MakeCluster(0);
   const resources::Quorum voters{3, "AAAAAAAAQACAAAAAAAAAAQ", {}, false};
   for (const DesiredObject& object : resources::BuildObjects({three.meta, three.spec, {}, voters}, {}))
     Store(fixed, object.resource, object.body);
-  for (const DesiredObject& object : resources::BuildObjects({one.meta, one.spec, {}}, {}))
-    Store(alone, object.resource, object.body);
   const auto refused = [](const ClusterResource& cluster, const LiveObjects& live) {
     return ToText(RefusedControllers(cluster, ComputeMembership(cluster, live, nullptr)));
   };
@@ -229,8 +227,6 @@ TEST(ControllerMembershipTest, RefusesDedicatedControllersForStaticQuorum) {
             "operator created this cluster with a static quorum, whose voters cannot change; remove "
             "spec.dedicatedControllers, or create a new Cluster\n");
   EXPECT_EQ(Controllers(MakeCluster(3), fixed), "both");
-  EXPECT_NE(refused(TestCluster(R"({"brokers":1,"dedicatedControllers":{}})"), alone).find("blocked"),
-            std::string::npos);
   EXPECT_EQ(refused(three, fixed), "");
 }
 

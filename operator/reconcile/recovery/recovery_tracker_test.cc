@@ -20,8 +20,8 @@ class RecoveryTrackerTest : public testing::Test {
     input_.stored = tracker_.Update(input_).status;
     return input_.stored.phase;
   }
-  void Approve() {
-    EXPECT_EQ(Pass(), "Observing");
+  void Approve(const std::string& first_phase = "Observing") {
+    EXPECT_EQ(Pass(), first_phase);
     EXPECT_EQ(Pass(), "Proposed");
     input_.approved = input_.stored.plan;
     EXPECT_EQ(Pass(), "Recovering");
@@ -68,7 +68,7 @@ TEST_F(RecoveryTrackerTest, ProposesAgainIfTheSurvivorIsLostToo) {
   Approve();
   input_.reports[0].node = 3;
   input_.reports[0].directory = "d";
-  Approve();
+  Approve("Recovering");  // The first request stands until the second one is proposed.
   EXPECT_EQ(recovery::ParseRequest(input_.stored.request).value().generation, 2);
 }
 

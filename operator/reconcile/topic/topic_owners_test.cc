@@ -70,7 +70,7 @@ TEST_F(TopicOwnersTest, AnOwnerKeepsItsTopicWhenTheClusterIsReplaced) {
 TEST_F(TopicOwnersTest, TransfersOwnershipOnceDeletedOwnerIsGone) {
   const auto owner = Add("owner", "one", "T"), waiting = Add("waiting", "one");
   Add("elsewhere", "two");
-  owner->meta.deletion_time_ms = 1;
+  owner->meta.deletion_time_ms = added_ + 1;
   owner->meta.finalizers.emplace_back(kTopicFinalizer);
   EXPECT_EQ(owners_.Claim(*owner, "one", "T")->successor, waiting->meta.name);
   EXPECT_EQ(Owner(waiting, "one", "T"), "owner");

@@ -124,7 +124,7 @@ TEST(UserPlanTest, NoUserCanNameWhatBelongsToTheOperatorOrToEveryone) {
 TEST(UserPlanTest, SuspendsAndReservesAPrincipalUntilItsUserIsRestored) {
   UserSnapshot snapshot = SnapshotWith("alice");
   snapshot.records["alice"] = RecordOf("alice", "old", "old-cluster");
-  UserPlan plan = PlanUsers({TestUser("rival", "scram", R"({"authentication": {"username": "alice"}})")},
+  UserPlan plan = PlanUsers({TestUser("rival", "oauth", R"({"authentication": {"username": "alice"}})")},
                             snapshot, Origins(), 0);
   EXPECT_THAT(plan.revocations, IsEmpty());
   EXPECT_THAT(plan.refused.at(0).second.message, HasSubstr("reserved"));

@@ -26,6 +26,7 @@ data:
     controller.listener.names=CONTROLLER
     default.replication.factor=1
     dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     inter.broker.listener.name=INTERNAL
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=1
@@ -59,6 +60,7 @@ data:
     controller.listener.names=CONTROLLER
     default.replication.factor=1
     dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     inter.broker.listener.name=INTERNAL
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=1
@@ -76,7 +78,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-45d6dbdcb2be2529
+  name: demo-config-543d4546cd6f0225
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -291,7 +293,7 @@ metadata:
     dohle.dev/asked: b95fb1a95636c029
     dohle.dev/initial-controllers: ""
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"1000,1001,1002\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null}"
-    dohle.dev/revision: "78dfa6dd41cbd3d0"
+    dohle.dev/revision: b2e178938fa53185
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -331,6 +333,8 @@ spec:
         - process.roles=controller
         - "--override"
         - controller.quorum.bootstrap.servers=demo-controllers.kafka.svc:9093,demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093
+        - "--override"
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
@@ -408,6 +412,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-controller-1000
   restartPolicy: Always
@@ -434,11 +441,17 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-45d6dbdcb2be2529
+        name: demo-config-543d4546cd6f0225
       name: config
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-controller-1000
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -474,7 +487,7 @@ metadata:
   annotations:
     dohle.dev/asked: "6caa67a4666ffe65"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null}"
-    dohle.dev/revision: "236a60c1fd46c3aa"
+    dohle.dev/revision: cc9cc506bb84629b
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -514,6 +527,8 @@ spec:
         - process.roles=controller
         - "--override"
         - controller.quorum.bootstrap.servers=demo-controllers.kafka.svc:9093,demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093
+        - "--override"
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - listeners=CONTROLLER://:9093
         - "--override"
@@ -585,6 +600,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-controller-1002
   restartPolicy: Always
@@ -611,11 +629,17 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-45d6dbdcb2be2529
+        name: demo-config-543d4546cd6f0225
       name: config
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-controller-1002
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -679,7 +703,7 @@ metadata:
   annotations:
     dohle.dev/asked: "0a37c06441d88d46"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"broker\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: c590201753790d15
+    dohle.dev/revision: "6101328316301096"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -719,6 +743,8 @@ spec:
         - process.roles=broker
         - "--override"
         - controller.quorum.bootstrap.servers=demo-controllers.kafka.svc:9093,demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093
+        - "--override"
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - listeners=INTERNAL://:9092
         - "--override"
@@ -795,6 +821,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-broker-0
   restartPolicy: Always
@@ -821,8 +850,14 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-45d6dbdcb2be2529
+        name: demo-config-543d4546cd6f0225
       name: config
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-0
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod

@@ -26,6 +26,7 @@ data:
     controller.listener.names=CONTROLLER
     default.replication.factor=1
     dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     inter.broker.listener.name=INTERNAL
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=1
@@ -59,6 +60,7 @@ data:
     controller.listener.names=CONTROLLER
     default.replication.factor=1
     dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     inter.broker.listener.name=INTERNAL
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=1
@@ -76,7 +78,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-45d6dbdcb2be2529
+  name: demo-config-543d4546cd6f0225
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -285,7 +287,7 @@ metadata:
   annotations:
     dohle.dev/asked: f27667e4fdfbb330
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null}"
-    dohle.dev/revision: "1bd8240fa75d2c49"
+    dohle.dev/revision: a71deebcb5edcbe2
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -324,6 +326,8 @@ spec:
         - process.roles=controller
         - "--override"
         - controller.quorum.bootstrap.servers=demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - "--override"
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - listeners=CONTROLLER://$(POD_IP):9093
         - "--override"
@@ -398,6 +402,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-controller-1000
   restartPolicy: Always
@@ -422,11 +429,17 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-45d6dbdcb2be2529
+        name: demo-config-543d4546cd6f0225
       name: config
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-controller-1000
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -462,7 +475,7 @@ metadata:
     dohle.dev/asked: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "0fcd3aea648144a5"
+    dohle.dev/revision: "9dcd7d1fe88892a6"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -499,6 +512,8 @@ spec:
         - node.id=$(BROKER_ID)
         - "--override"
         - controller.quorum.bootstrap.servers=demo-controller-1000.demo-controllers.kafka.svc:9093,demo-controller-1001.demo-controllers.kafka.svc:9093,demo-controller-1002.demo-controllers.kafka.svc:9093,demo-controller-1003.demo-controllers.kafka.svc:9093,demo-controller-1004.demo-controllers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - "--override"
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
@@ -586,6 +601,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-broker-0
   restartPolicy: Always
@@ -610,8 +628,14 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-45d6dbdcb2be2529
+        name: demo-config-543d4546cd6f0225
       name: config
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-0
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod

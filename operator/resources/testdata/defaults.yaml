@@ -208,7 +208,7 @@ metadata:
   annotations:
     dohle.dev/asked: "64c47120634a338f"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "50cbe66bf86075bb"
+    dohle.dev/revision: eca8cb22e4aaecd7
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -319,6 +319,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-broker-0
   restartPolicy: Always
@@ -348,3 +351,9 @@ spec:
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-0
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod

@@ -26,6 +26,7 @@ data:
     controller.listener.names=CONTROLLER
     default.replication.factor=3
     dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     inter.broker.listener.name=INTERNAL
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
@@ -59,6 +60,7 @@ data:
     controller.listener.names=CONTROLLER
     default.replication.factor=3
     dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     inter.broker.listener.name=INTERNAL
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
@@ -76,7 +78,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-5386dc4c19879e65
+  name: demo-config-45ff9aefd4f08605
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -221,7 +223,7 @@ metadata:
     dohle.dev/asked: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0,1,2\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "3cf07648d3ffa4bb"
+    dohle.dev/revision: fa03dba6c8b4b261
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -258,6 +260,8 @@ spec:
         - node.id=$(BROKER_ID)
         - "--override"
         - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - "--override"
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
@@ -343,6 +347,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-broker-0
   restartPolicy: Always
@@ -367,11 +374,17 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-5386dc4c19879e65
+        name: demo-config-45ff9aefd4f08605
       name: config
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-0
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -406,7 +419,7 @@ metadata:
   annotations:
     dohle.dev/asked: "92a58bda90113b61"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "40761330dc4ab4cf"
+    dohle.dev/revision: "18d321edc7c10b5d"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -443,6 +456,8 @@ spec:
         - node.id=$(BROKER_ID)
         - "--override"
         - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
+        - "--override"
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
         - listeners=INTERNAL://:9092,CONTROLLER://:9093
         - "--override"
@@ -522,6 +537,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-broker-3
   restartPolicy: Always
@@ -546,11 +564,17 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-5386dc4c19879e65
+        name: demo-config-45ff9aefd4f08605
       name: config
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-3
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -243,7 +243,7 @@ metadata:
     a/b: c
     dohle.dev/asked: "8851047833bb58b1"
     dohle.dev/made-of: "{\"affinity\":{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{\"key\":\"disk\",\"operator\":\"Exists\"}]}]}}},\"config\":{\"default.replication.factor\":\"af63ac4c86019afc\",\"group.initial.rebalance.delay.ms\":\"af63ad4c86019caf\",\"log.retention.hours\":\"08030007b4c31813\",\"num.partitions\":\"af63ae4c86019e62\"},\"defaultReplicas\":1,\"image\":\"registry.example/dohle:1\",\"imagePullPolicy\":\"Always\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":11,\"timeout\":3},\"nodeSelector\":{\"disk\":\"ssd\"},\"priorityClassName\":\"high\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"example.com/rack\",\"readinessProbe\":{\"failures\":2,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"1Gi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":30,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null,\"volumes\":[\"data\",\"config\"]}"
-    dohle.dev/revision: "7c31fb4248f11971"
+    dohle.dev/revision: cc2efdb4dbd6a707
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -359,6 +359,9 @@ spec:
           name: volume-data
         - mountPath: /var/lib/dohle/config
           name: volume-config
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-broker-0
   initContainers:
@@ -423,4 +426,7 @@ spec:
           - fieldRef:
               fieldPath: metadata.annotations['dohle.dev/rack-node']
             path: rack-node
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
       name: pod

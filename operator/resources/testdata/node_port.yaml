@@ -256,6 +256,9 @@ spec:
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
+  annotations:
+    argocd.argoproj.io/compare-options: IgnoreExtraneous
+    argocd.argoproj.io/sync-options: Prune=false,Delete=false
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -266,13 +269,6 @@ metadata:
     dohle.dev/cluster: demo
   name: data-demo-0
   namespace: kafka
-  ownerReferences:
-    - apiVersion: dohle.dev/v1alpha1
-      blockOwnerDeletion: true
-      controller: true
-      kind: Cluster
-      name: demo
-      uid: "00000000-0000-0000-0000-000000000001"
 spec:
   accessModes:
     - ReadWriteOnce
@@ -286,7 +282,7 @@ metadata:
   annotations:
     dohle.dev/asked: "64c47120634a338f"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":31234,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "48751ac29c3d4fa9"
+    dohle.dev/revision: cc0186f8670d6c99
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -400,6 +396,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-broker-0
   restartPolicy: Always
@@ -429,3 +428,9 @@ spec:
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-0
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod

@@ -26,6 +26,7 @@ data:
     controller.listener.names=CONTROLLER
     default.replication.factor=3
     dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     inter.broker.listener.name=INTERNAL
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
@@ -58,6 +59,7 @@ data:
     controller.listener.names=CONTROLLER
     default.replication.factor=3
     dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     inter.broker.listener.name=INTERNAL
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
@@ -74,7 +76,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-834be1dd2faac2a3
+  name: demo-config-5e4201f635413c83
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -217,7 +219,7 @@ metadata:
   annotations:
     dohle.dev/asked: "64c47120634a338f"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "81db49d81da31d03"
+    dohle.dev/revision: "0a8c9bd11367b144"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -337,6 +339,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-broker-0
   restartPolicy: Always
@@ -361,11 +366,17 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-834be1dd2faac2a3
+        name: demo-config-5e4201f635413c83
       name: config
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-0
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -398,7 +409,7 @@ metadata:
   annotations:
     dohle.dev/asked: "66126109ff16e2cd"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "3f6b086d9de6f42d"
+    dohle.dev/revision: ffaa1c1cc381dfd2
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -518,6 +529,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-broker-1
   restartPolicy: Always
@@ -542,11 +556,17 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-834be1dd2faac2a3
+        name: demo-config-5e4201f635413c83
       name: config
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-1
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -579,7 +599,7 @@ metadata:
   annotations:
     dohle.dev/asked: "732294a3b5cb59ef"
     dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "5328c23ba865aebb"
+    dohle.dev/revision: "3871a64ca435b92c"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -699,6 +719,9 @@ spec:
           readOnly: true
         - mountPath: /var/lib/dohle/data
           name: volume-data
+        - mountPath: /etc/dohle-pod
+          name: pod
+          readOnly: true
   enableServiceLinks: false
   hostname: demo-broker-2
   restartPolicy: Always
@@ -723,8 +746,14 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-834be1dd2faac2a3
+        name: demo-config-5e4201f635413c83
       name: config
     - name: volume-data
       persistentVolumeClaim:
         claimName: data-demo-2
+    - downwardAPI:
+        items:
+          - fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/quorum-recovery']
+            path: quorum-recovery
+      name: pod
