@@ -193,11 +193,13 @@ class ProblemFinder {
         affected.push_back(resources::NodeText(pod.id.value()));
     }
     if (down.empty() || affected.empty()) return;
+    // Kubernetes briefly marks healthy Nodes as not ready after the API server has stalled.
     Add({kReasonNodeDown,
          fmt::format("Node {} {} down, which affects {}. Start the machine or repair its kubelet. If you are "
                      "sure that it is off for good, run `kubectl delete node {}`.",
                      fmt::join(down, " and Node "), down.size() == 1 ? "is" : "are", JoinWithAnd(affected),
-                     fmt::join(down, " "))});
+                     fmt::join(down, " ")),
+         /*transient=*/true});
   }
 
   // Adds the kills in the Pods that are ready again if `recovered` is true, and otherwise in the other Pods.
