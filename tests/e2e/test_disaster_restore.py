@@ -58,6 +58,10 @@ def _patch_volume(site, claim, spec):
     site.kubectl("patch", "pv", claim["spec"]["volumeName"], "--type=merge", "-p", json.dumps({"spec": spec}))
 
 
+def _reserve_volume(site, claim, name):
+    _patch_volume(site, claim, {"claimRef": {"name": name, "uid": None, "resourceVersion": None}})
+
+
 def _lose_namespace(site):
     """Deletes and recreates the namespace, and returns the claims whose volumes were retained."""
     claims = site.world.api.list("persistentvolumeclaims", site.namespace)
@@ -68,8 +72,6 @@ def _lose_namespace(site):
     site.stop_load()
     site.world.gone("namespaces", site.namespace, None)
     site.world.namespace(site.namespace)
-    for claim in claims:
-        _patch_volume(site, claim, {"claimRef": None})
     return claims
 
 
@@ -85,7 +87,8 @@ def test_namespace_is_restored_in_the_worst_order(site):
         chosen = [t for t in backup if t["kind"] in kinds and t["metadata"]["name"].startswith(prefix)]
         backup[:] = [thing for thing in backup if thing not in chosen]
         create(site, chosen)
-    _lose_namespace(site)
+    for claim in _lose_namespace(site):
+        _reserve_volume(site, claim, claim["metadata"]["name"])
     restore("Cluster", "ServiceAccount")
     contains(site.degraded("AwaitingRestore"), "claim data-main-0", "the condition")
     restore("PersistentVolumeClaim", "Pod", "Service", "ConfigMap", "PodDisruptionBudget", "NetworkPolicy", "Topic")
@@ -117,19 +120,19 @@ def test_namespace_is_restored_in_the_worst_order(site):
 def test_cluster_is_applied_over_retained_volumes(site):
     """The volume of broker 0 is lost. The others get claims without annotations, which are swapped at first."""
     def bind(claims):
+        for broker, claim in enumerate(claims, 1):
+            _reserve_volume(site, claim, f"data-main-{broker}")
         create(site, [{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": claim["spec"],
                        "metadata": {"name": f"data-main-{broker}"}} for broker, claim in enumerate(claims, 1)])
     cluster_id = site.start(terminationGracePeriodSeconds=10).healthy()["status"]["clusterId"]
     retained = _lose_namespace(site)[1:]
-    bind(reversed(retained))
+    bind(retained[::-1])
     site.apply(site.cluster_manifest, site.topic_manifest)
     eventually(lambda: "to the claim of node" in site.degraded("ForeignVolume"), "the status names the right claim",
                deadlines.POD_BACK)
     site.edit(paused=True)
     site.kubectl("delete", "pod", "main-broker-1", "main-broker-2")
     site.kubectl("delete", "pvc", "data-main-1", "data-main-2")
-    for claim in retained:
-        _patch_volume(site, claim, {"claimRef": None})
     bind(retained)
     site.edit(paused=False)
     equal(cluster_id, site.healthy()["status"]["clusterId"], "the cluster id")
