@@ -153,7 +153,8 @@ def test_slow_api_server_degrades_nothing(site, world):
     skipped = len(log())
     stall(4, 4, 4, 4)
     check("has lost" not in log(), f"the operator lost its Lease:\n{log()}")
-    stall(16)
+    # This exceeds the renew deadline. After 16 seconds, the lab would also declare its Nodes to be down.
+    stall(11)
     eventually(lambda: "has acquired" in log(), "the operator leads again", deadlines.TAKE_OVER)
     site.recovered()
     check(f"{site.namespace}/main is in phase Degraded" not in log(), f"the Cluster was degraded:\n{log()}")

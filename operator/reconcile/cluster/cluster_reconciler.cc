@@ -134,6 +134,11 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
   State& state = StateOf(*cluster);
   ClusterSnapshot observed = co_await ObserveAndPlan(cluster, &state);
   ClusterObservation& observation = observed.observation;
+  // The observation can take seconds. If the Cluster was deleted meanwhile with --cascade=orphan, this plan would
+  // restore the owner references, and the garbage collector would then delete every Pod.
+  const Ref latest = dependencies_.clusters.Get(cluster->meta.name);
+  if (latest == nullptr || latest->meta.uid != cluster->meta.uid || latest->meta.deleting())
+    co_return std::optional(kRollPoll);
   // Without its certificate, the operator would mistake a healthy Cluster for an unreachable one.
   if (const Status unread = state.certificates.first_read_failure(); IsApiDelay(unread)) co_return unread;
   // Keep reporting a failed step until it succeeds, so that the status does not flap with each attempt.

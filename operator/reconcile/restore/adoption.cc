@@ -64,6 +64,15 @@ env::Task<Status> SendAdoption(k8s::Client* client, const k8s::Resource* resourc
   co_return patched.status();
 }
 
+// The cache may not show yet that the Cluster is being deleted and has orphaned its objects on purpose.
+env::Task<StatusOr<bool>> CanAdopt(k8s::Client* client, const ClusterResource* cluster) {
+  const StatusOr<k8s::Json> current = co_await client->Get(k8s::kClusters, cluster->meta.name);
+  if (absl::IsNotFound(current.status())) co_return false;
+  if (!current.ok()) co_return current.status();
+  co_return k8s::FindString(*current, "metadata.uid") ==
+      cluster->meta.uid&& k8s::FindString(*current, "metadata.deletionTimestamp").empty();
+}
+
 env::Task<StatusOr<bool>> AdoptPreparedClaims(k8s::Client* client, const ClusterResource* cluster,
                                               const LiveObjects* live) {
   bool found = false;
@@ -131,10 +140,14 @@ env::Task<Status> AdoptClaim(k8s::Client* client, const ClusterResource* cluster
 
 env::Task<StatusOr<bool>> AdoptObjects(k8s::Client* client, const ClusterResource* cluster,
                                        const LiveObjects* live) {
+  StatusOr<bool> can_adopt = false;
   for (const k8s::Resource* resource : kAdoptedKinds) {
     for (const auto& [name, object] : ObjectsOfKind(*live, *resource)) {
       k8s::Json patch = AdoptionPatch(*cluster, *resource, *object);
       if (patch.is_null()) continue;
+      if (!*can_adopt) can_adopt = co_await CanAdopt(client, cluster);
+      if (!can_adopt.ok()) co_return can_adopt.status();
+      if (!*can_adopt) co_return true;
       const Status adopted = co_await SendAdoption(client, resource, &object->meta, std::move(patch));
       DOHLE_CO_RETURN_IF_ERROR(adopted);
     }

@@ -24,8 +24,8 @@ k8s::Json AdoptionPatch(const ClusterResource& cluster, const k8s::Resource& res
                         const OwnedObject& object);
 
 // Applies AdoptionPatch() to the objects in `live`. If no claim records a quorum yet, it also looks for
-// prepared claims and labels them. Returns true if it has found such a claim, which means that `live` is
-// incomplete.
+// prepared claims and labels them. Returns true if the caller must wait for its caches, because such a claim
+// was found or because the Cluster has been deleted.
 env::Task<StatusOr<bool>> AdoptObjects(k8s::Client* client, const ClusterResource* cluster,
                                        const LiveObjects* live);
 

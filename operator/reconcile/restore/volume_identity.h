@@ -6,8 +6,8 @@
 // all of its initial voters. The operator then records the reported id on the claims and recreates the Pods.
 // The empty nodes join like nodes that have lost their disks.
 //
-// Once the quorum has formed, such a report means that the volume is foreign. The operator never deletes its
-// claim.
+// Once the quorum has formed, such a report means that the volume is foreign. So is the volume of another
+// node of the same cluster. The operator never deletes the claim of a foreign volume.
 #pragma once
 
 #include <cstdint>

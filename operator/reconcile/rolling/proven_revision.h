@@ -26,8 +26,9 @@
 
 namespace dohle::reconcile {
 
-// Returns true if `pod`, which has the proven revision, must not get the new one merely because it is not
-// ready. `updated` are the Pods with the new revision. `recreated` is true if the Pod was created after the
+// A rolling restart updates a Pod that is not ready at once, because the change may repair it. Returns true if
+// `pod`, which has the proven revision, is exempt from that because the change is the likelier cause.
+// `updated` are the Pods with the new revision. `recreated` is true if the Pod was created after the
 // change. `now_ms` is the wall-clock time.
 bool KeepsProvenRevision(const PodState& pod, bool recreated, std::span<const PodState> updated,
                          int64_t now_ms);
@@ -47,13 +48,14 @@ class ProvenRevision {
   // Returns the nodes for which KeepsProvenRevision() is true.
   std::set<int32_t> KeptNodes(int64_t now_ms) const;
 
-  // Adds the update of the record to `plan`, ahead of the restarts that it announces. `healthy` is true if
+  // Adds the update of the record to `plan`, so that a Pod is recorded before it is restarted. `healthy` is true if
   // the cluster responds. `stale` is true while an earlier update has not been observed, and no Pod is
   // created or restarted then.
   void Record(bool healthy, bool stale, PlannedSteps* plan) const;
 
  private:
-  // Returns the objects that node `id` would have with the proven spec.
+  // Returns the objects that node `id` would have with the proven spec. With `current_listeners`, the
+  // listeners come from the current spec instead.
   std::vector<DesiredObject> ProvenObjects(int32_t id, bool current_listeners) const;
   // Replaces `pod` with its proven revision, and adds the ConfigMap that it mounts to `maps`.
   void RestorePod(DesiredObject* pod, std::vector<DesiredObject>* maps);
