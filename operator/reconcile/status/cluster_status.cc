@@ -177,8 +177,10 @@ std::string PhaseOf(const ClusterObservation& s, const ConditionValue& ready,
                     const ConditionValue& progressing, const ConditionValue& degraded, bool recovering) {
   if (s.cluster->meta.deleting()) return "Deleting";
   if (!s.cluster->errors.empty()) return "Invalid";
-  // A pause must not hide an outage.
-  if (s.cluster->spec.paused) return degraded.is_true() && !ready.is_true() ? "Degraded" : "Paused";
+  // A pause must not hide an outage, but a Cluster that was paused from the start has none.
+  const bool has_run = !s.cluster->status.cluster_id.empty() || s.ready_brokers() > 0;
+  if (s.cluster->spec.paused)
+    return has_run && degraded.is_true() && !ready.is_true() ? "Degraded" : "Paused";
   if (Stopped(s) && s.cluster->spec.hibernated) return "Hibernated";
   if (degraded.is_true()) return "Degraded";
   if (ready.is_true() && Converged(s) && !recovering) return "Ready";
