@@ -90,6 +90,7 @@ Status RecoverQuorum(env::Env& env, k8s::Client* client, PluginCommand command, 
   command.plan_id = plan.id;
   DOHLE_ASSIGN_OR_RETURN(const std::string approved,
                          env::RunAndWait(executor, RunPlugin(client, command, ns, env.clock.WallTimeMs())));
+  DOHLE_RETURN_IF_ERROR(env::RunAndWait(executor, AwaitRecoveryStart(client, name, plan)));
   Write(stdout, fmt::format("{}Run `kubectl dohle status {} --watch` to follow the progress.\n", approved,
                             name.name));
   return OkStatus();

@@ -18,7 +18,8 @@ env::Task<StatusOr<RecoveryPlan>> AwaitRecoveryPlan(k8s::Client* client, k8s::Ob
                            ToString(name));
     }
     RecoveryPlan plan{k8s::FindString(*cluster, "status.quorumRecovery.plan"),
-                      k8s::FindString(*cluster, "status.quorumRecovery.message")};
+                      k8s::FindString(*cluster, "status.quorumRecovery.message"),
+                      k8s::FindInt(*cluster, "status.quorumRecovery.generation", 0)};
     if (!plan.id.empty()) co_return plan;
     if (plan.description.empty())
       plan.description =
@@ -30,6 +31,28 @@ env::Task<StatusOr<RecoveryPlan>> AwaitRecoveryPlan(k8s::Client* client, k8s::Ob
     }
     co_await env::Sleep(absl::Seconds(1));
   }
+}
+
+env::Task<Status> AwaitRecoveryStart(k8s::Client* client, k8s::ObjectName name, RecoveryPlan plan) {
+  constexpr int kMaxWaitSeconds = 120;
+  for (int second = 0; second < kMaxWaitSeconds; ++second) {
+    const StatusOr<k8s::Json> cluster = co_await GetCluster(client, name);
+    if (!cluster.ok()) co_return cluster.status();
+    const std::string phase = k8s::FindString(*cluster, "status.quorumRecovery.phase");
+    if (phase == "Recovering" ||
+        k8s::FindInt(*cluster, "status.quorumRecovery.generation", 0) > plan.generation)
+      co_return OkStatus();
+    if (phase != "Observing" && k8s::FindString(*cluster, "status.quorumRecovery.plan") != plan.id) {
+      co_return MakeStatus(StatusCode::kAborted,
+                           "The recovery has not started, because the nodes have changed since plan {} was "
+                           "proposed. Run the command again.",
+                           plan.id);
+    }
+    co_await env::Sleep(absl::Seconds(1));
+  }
+  co_return MakeStatus(
+      StatusCode::kDeadlineExceeded,
+      "Plan {} is approved, but the operator has not started it. Check that the operator runs.", plan.id);
 }
 
 }  // namespace dohle::plugin

@@ -97,7 +97,7 @@ class Round:
         return self.recover_quorum
 
     def recover_quorum(self):
-        eventually(lambda: self.site.kubectl("dohle", "recover-quorum", CLUSTER, "--yes"),
+        eventually(lambda: self.site.kubectl("dohle", "recover-quorum", CLUSTER, "--yes", timeout_s=deadlines.POD_BACK),
                    "the command accepts the recovery", deadlines.POD_BACK, 2)
 
     # --- Accidents

@@ -27,7 +27,7 @@ def test_install_least_rights(world):
     def can(*what):
         return world.kubectl("auth", "can-i", *what, "--as", account, "-q", "-A", check=False)[0] == 0
     for words in ("watch secrets", "list secrets", "create pods --subresource=exec", "get pods --subresource=log", "delete namespaces",
-                  "create roles", "create clusters.dohle.dev", "delete topics.dohle.dev", "list leases.coordination.k8s.io", "delete nodes", "list nodes",
+                  "create roles", "delete clusters.dohle.dev", "delete persistentvolumes", "delete topics.dohle.dev", "list leases.coordination.k8s.io", "delete nodes", "list nodes",
                   "watch nodes", "update customresourcedefinitions"):
         check(not can(*words.split()), f"the operator has the unnecessary permission to {words}")
     for words in ("get secrets", "patch pods", "watch topics.dohle.dev", "patch clusters.dohle.dev --subresource=status", "get nodes"):
