@@ -39,7 +39,7 @@ def test_plugin_report(world):
 def test_plugin_refuses(world):
     """A wrong command fails with an explanation and the proper exit code."""
     for words, code, expected_error in ((("status", "nobody"), 1, f"there is no Cluster nobody in the namespace {NAMESPACE}"),
-                                        (("restart", "quickstart"), 2, "unknown command restart; see kubectl dohle --help"),
+                                        (("reboot", "quickstart"), 2, "unknown command reboot; see kubectl dohle --help"),
                                         (("fence", "quickstart"), 2, "usage: kubectl dohle fence CLUSTER BROKER")):
         exit_code, _, err = world.kubectl("dohle", *words, "-n", NAMESPACE, check=False)
         equal(code, exit_code, f"the exit code of `kubectl dohle {' '.join(words)}`")
