@@ -131,7 +131,9 @@ def test_cluster_is_applied_over_retained_volumes(site):
     eventually(lambda: "to the claim of node" in site.degraded("ForeignVolume"), "the status names the right claim",
                deadlines.POD_BACK)
     site.edit(paused=True)
-    site.kubectl("delete", "pod", "main-broker-1", "main-broker-2")
+    site.until(lambda found: condition(found, "Progressing")["reason"] == "Paused", "the operator has paused")
+    # The operator may just have deleted a Pod that had the provisional cluster id.
+    site.kubectl("delete", "pod", "main-broker-1", "main-broker-2", "--ignore-not-found")
     site.kubectl("delete", "pvc", "data-main-1", "data-main-2")
     bind(retained)
     site.edit(paused=False)
