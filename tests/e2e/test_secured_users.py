@@ -103,7 +103,9 @@ def test_a_thousand_users(site, world):
         return sum_of(world.scrape(address), name, **labels) or 0
 
     def requests():
-        return [total("dohle_operator_api_requests_total", **labels) for labels in ({"resource": "users"}, {"resource": "secrets"}, {"resource": "secrets", "verb": "get"})]
+        page = world.scrape(address)
+        return [sum_of(page, "dohle_operator_api_requests_total", **labels) or 0
+                for labels in ({"resource": "users"}, {"resource": "secrets"}, {"resource": "secrets", "verb": "get"})]
     users = [user(f"many-{i}", ("tls", "scram")[i % 2], acl("private", "Write", "Read"), acl(f"many-{i}", "Read", kind="group"),
                   quotas={"producerByteRate": "1Mi"}) for i in range(MANY)]
     ready_before, before, began = total("dohle_user_ready"), requests(), time.monotonic()
