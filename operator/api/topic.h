@@ -21,8 +21,8 @@ enum class AdoptionPolicy {
 
 // Selects whether the records of one key may end up in two partitions.
 enum class KeyOrder {
-  kStrict,   // Autoscaling never adds partitions to a topic that has received records.
-  kRelaxed,  // Autoscaling may add partitions at any time.
+  kStrict,   // Autoscaling adds partitions only if no record of the topic has a key.
+  kRelaxed,  // Autoscaling may add partitions unless the topic is compacted.
 };
 
 // Records how a Topic came to manage its Kafka topic.
