@@ -40,7 +40,7 @@ struct Report {
 };
 
 // Asks `survivor` to begin `generation` as the only voter. Without a survivor, it announces that `generation`
-// has begun, so that a node with an older log must not vote.
+// has started, so that a node with an older log must not vote.
 struct Request {
   int64_t generation = 0;
   int32_t survivor = -1;

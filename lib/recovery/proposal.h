@@ -15,7 +15,7 @@ struct Proposal {
   Request request;
   std::set<int32_t> silent;  // The nodes that have not reported.
   bool may_return = false;   // True if the silent nodes could still complete a majority.
-  std::string description;   // Several lines that describe the nodes and what may be lost.
+  std::string description;   // Several lines that describe the nodes and the possible loss.
 };
 
 // Compares the `reports` of one cluster. The survivor is the node with the newest log, even if it is no voter.

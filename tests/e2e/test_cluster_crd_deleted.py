@@ -19,7 +19,7 @@ def test_deleted_crds_erase_neither_data_nor_credentials(site, world):
     site.kubectl("delete", "crd", CRDS[1])
     create(site, crds)
     site.kubectl("wait", "--for=condition=Established", "crd", *CRDS)
-    eventually(lambda: not world.api.list("pods", site.namespace), "the Pods are gone", deadlines.GONE)
+    eventually(lambda: not world.api.list("pods", site.namespace), "the Pods are deleted", deadlines.GONE)
     site.stop_load()
     site.apply(site.cluster_manifest, *clients.users)
     site.recovered()

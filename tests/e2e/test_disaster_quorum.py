@@ -13,7 +13,7 @@ def _refusal(site, *words):
 
 
 def _delete_volumes(site, *brokers):
-    """Pauses the Cluster meanwhile, because the operator would otherwise rescue the volumes."""
+    """Pauses the Cluster during the deletion, because the operator would otherwise rescue the volumes."""
     site.edit(paused=True)
     site.until(lambda c: c["status"]["phase"] == "Paused", "the Cluster is paused")
     site.kubectl("delete", "pvc", *(f"data-main-{broker}" for broker in brokers), "--wait=false")
@@ -39,7 +39,7 @@ def test_disaster_quorum_claims_deleted(site):
 
 
 def test_disaster_quorum_node_lost(site):
-    """One voter's Node is gone with its local volume, and the claim of a second voter is deleted."""
+    """One voter's Node is lost with its local volume, and the claim of a second voter is deleted."""
     world = site.world
     site.start(healing={"replaceAfterSeconds": 10})
     node, broker = max((site.get("pods", f"main-broker-{i}")["spec"]["nodeName"], i) for i in range(3))

@@ -68,7 +68,7 @@ def _lose_namespace(site):
     for claim in claims:
         _patch_volume(site, claim, {"persistentVolumeReclaimPolicy": "Retain"})
     site.kubectl("delete", "namespace", site.namespace, "--wait=false")
-    eventually(lambda: not site.world.api.list("pods", site.namespace), "the Pods are gone", deadlines.GONE)
+    eventually(lambda: not site.world.api.list("pods", site.namespace), "the Pods are deleted", deadlines.GONE)
     site.stop_load()
     site.world.gone("namespaces", site.namespace, None)
     site.world.namespace(site.namespace)

@@ -86,7 +86,7 @@ def test_recreated_cluster_keeps_credentials_of_remaining_users(world):
     world.up(topic("public"), **spec)
     logins = {name: site.ready(name) and site.login("tls", name) for name in names}
     world.delete("cluster.yaml")
-    eventually(lambda: not world.objects("Pod"), "the Pods are gone", LONG)
+    eventually(lambda: not world.objects("Pod"), "the Pods are deleted", LONG)
     for name in ("goes", "replaced"):
         site.delete(name)
         world.gone("Secret", name)

@@ -134,7 +134,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
   State& state = StateOf(*cluster);
   ClusterSnapshot observed = co_await ObserveAndPlan(cluster, &state);
   ClusterObservation& observation = observed.observation;
-  // The observation can take seconds. If the Cluster was deleted meanwhile with --cascade=orphan, this plan would
+  // The observation can take seconds. If the Cluster was since deleted with --cascade=orphan, this plan would
   // restore the owner references, and the garbage collector would then delete every Pod.
   const Ref latest = dependencies_.clusters.Get(cluster->meta.name);
   if (latest == nullptr || latest->meta.uid != cluster->meta.uid || latest->meta.deleting())

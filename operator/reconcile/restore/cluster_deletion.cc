@@ -53,7 +53,7 @@ env::Task<Status> FinalizeCluster(k8s::Client* client, const ClusterResource* cl
   if (!cluster->meta.HasFinalizer(kStorageFinalizer)) co_return OkStatus();
   const StatusOr<bool> keep = co_await KeepsStorage(client, cluster);
   if (!keep.ok()) co_return keep.status();
-  // If the cached Cluster is already gone, its CRD may be back, and the claims may belong to a successor.
+  // If the cached Cluster was deleted, its CRD may be back, and the claims may belong to a successor.
   const k8s::ObjectName& name = cluster->meta.name;
   const StatusOr<k8s::ObjectMeta> current = co_await GetMeta(client, k8s::kClusters, name);
   if (!current.ok()) co_return absl::IsNotFound(current.status()) ? OkStatus() : current.status();

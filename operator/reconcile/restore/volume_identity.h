@@ -2,7 +2,7 @@
 //
 // The id that the operator gives a new quorum is provisional until that quorum has formed. A node whose
 // volumes have another id exits and reports that id in its termination message
-// (lib/kafka/foreign_directory.h). The empty nodes cannot form a quorum meanwhile, because a new quorum needs
+// (lib/kafka/foreign_directory.h). The empty nodes cannot form a quorum alone, because a new quorum needs
 // all of its initial voters. The operator then records the reported id on the claims and recreates the Pods.
 // The empty nodes join like nodes that have lost their disks.
 //

@@ -1,4 +1,4 @@
-// A pending deletion is a Kafka topic whose Topic is gone, and which is deleted when its grace period ends.
+// A pending deletion is a Kafka topic whose Topic was deleted. It is removed when its grace period ends.
 // This file has the record and the rules about it. All functions are pure.
 #pragma once
 

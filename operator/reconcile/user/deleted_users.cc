@@ -12,7 +12,7 @@ void DeletedUsers::Add(Entry entry) {
 }
 
 env::Task<Status> DeletedUsers::FindCauses() {
-  // The response says nothing about a User that disappears during the request.
+  // The response does not apply to a User that disappears during the request.
   const std::map<std::string, Entry> entries = unexplained_;
   if (entries.empty()) co_return OkStatus();
   const StatusOr<bool> torn_down = co_await IsTornDown(&api_, k8s::kUsers, entries.begin()->second.secret.ns);
