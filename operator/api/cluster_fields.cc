@@ -4,7 +4,6 @@
 
 #include "operator/api/controller_fields.h"
 #include "operator/api/fields.h"
-#include "operator/api/healing_fields.h"
 #include "operator/api/maintenance_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/security_fields.h"
@@ -346,6 +345,25 @@ void DescribeUpgrade(FieldVisitor& v, Upgrade& upgrade) {
            "Selects when the feature levels are raised. `Auto` raises them after `soakSeconds`. `Manual` "
            "raises them when the annotation `dohle.dev/approve` contains the id in `status.upgrade.plan`."},
       kFeatureModes, upgrade.features);
+}
+
+constexpr std::array<std::string_view, 2> kHealingModes = {"Auto", "Report"};
+
+void DescribeHealing(FieldVisitor& v, Healing& healing) {
+  v.EnumChoice(
+      {.name = "mode",
+       .doc =
+           "With `Auto`, the operator restarts brokers that hang, force-deletes Pods whose Node is gone or "
+           "out of service, and replaces claims whose volume is unusable if that loses no data. With "
+           "`Report`, it only describes these steps in `status.plan` and in the condition `Degraded`."},
+      kHealingModes, healing.mode);
+  v.Integer32(
+      {.name = "replaceAfterSeconds",
+       .doc = "Sets how long the operator waits for a lost or damaged volume to recover. After that time "
+              "it replaces the claim, and the broker copies its data from the other brokers.",
+       .minimum = 10,
+       .maximum = 604800},
+      healing.replace_after_seconds);
 }
 
 // Describes the fields that control what the operator does to a running cluster.

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "operator/reconcile/membership/desired_objects.h"
-#include "operator/reconcile/membership/network_policies.h"
+#include "operator/reconcile/networking/network_policies.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {

@@ -3,17 +3,19 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <nlohmann/json.hpp>
 
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/base/status.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "operator/k8s/object.h"
 #include "operator/reconcile/cluster/pod_dry_run.h"
-#include "operator/reconcile/cluster/pod_secrets.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/restore/adoption.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/resources/names.h"
+#include "operator/resources/security_config.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -21,6 +23,28 @@ namespace {
 bool IsRefusedPermit(const PlannedStep& step, const Status& result) {
   return step.restart() != nullptr && step.restart()->permit &&
          kafka::client::KafkaError(result) == kafka::ErrorCode::kPolicyViolation;
+}
+
+// Returns kInvalidArgument if one of the operator's own Secret volumes in `pod` names a Secret that does not
+// exist. The check precedes the deletion of the old Pod, so that a misspelled name costs no broker. A Secret
+// that cannot be read counts as existing, because the kubelet may still be able to mount it.
+env::Task<Status> CheckPodSecrets(k8s::Client* client, std::shared_ptr<const k8s::Json> pod) {
+  const k8s::Json* volumes = k8s::Find(*pod, "spec.volumes");
+  if (volumes == nullptr) co_return OkStatus();
+  for (const k8s::Json& volume : *volumes) {
+    if (!k8s::FindString(volume, "name").starts_with(resources::kSecretVolumePrefix)) continue;
+    const k8s::ObjectName name{k8s::FindString(*pod, "metadata.namespace"),
+                               k8s::FindString(volume, "secret.secretName")};
+    if (name.name.empty()) continue;
+    const StatusOr<k8s::Json> secret = co_await client->Get(k8s::kSecrets, name);
+    if (!absl::IsNotFound(secret.status())) continue;
+    co_return MakeStatus(
+        StatusCode::kInvalidArgument,
+        "the Pod needs the Secret {}, which does not exist; create it, or correct its name in the "
+        "Cluster's spec",
+        name.name);
+  }
+  co_return OkStatus();
 }
 
 }  // namespace

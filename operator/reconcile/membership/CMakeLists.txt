@@ -1,11 +1,11 @@
 # Decides which nodes a Cluster has, which of them run and vote, and which objects they need.
 dohle_library(reconcile_membership
-  SRCS desired_objects.cc gateway_routes.cc membership.cc membership_steps.cc network_policies.cc node_racks.cc
+  SRCS desired_objects.cc membership.cc membership_steps.cc node_racks.cc
        stopped_nodes.cc volume_replacement_steps.cc voters.cc
   DEPS reconcile_upgrading reconcile_volumes)
 
 dohle_test(reconcile_membership_test
   SRCS controller_membership_test.cc desired_objects_test.cc membership_test.cc node_racks_test.cc
-       gateway_routes_test.cc internal_tls_switch_test.cc network_policies_test.cc volume_growth_test.cc
+       internal_tls_switch_test.cc volume_growth_test.cc
        voters_test.cc
   DEPS reconcile_membership)

@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "operator/reconcile/membership/gateway_routes.h"
+#include "operator/reconcile/networking/gateway_routes.h"
 
 namespace dohle::reconcile {
 namespace {

@@ -2,12 +2,12 @@
 
 #include <fmt/core.h>
 
+#include <string_view>
 #include <utility>
 
 #include "lib/base/log.h"
 #include "operator/reconcile/status/cluster_summary.h"
 #include "operator/reconcile/status/config_warnings.h"
-#include "operator/reconcile/status/kstatus_conditions.h"
 #include "operator/reconcile/status/maintenance_report.h"
 #include "operator/reconcile/status/progress.h"
 
@@ -28,6 +28,22 @@ std::vector<NodeId> FindOverdueNodes(const std::vector<PodState>& pods, int64_t 
     if (now_ms - since >= kMaxStartMs) overdue.push_back(pod.id);
   }
   return overdue;
+}
+
+// Derives the conditions Reconciling and Stalled from a result of StatusOf(). Flux and other users of the
+// kstatus library read them. They would otherwise look only at Ready, which stays true while a change is in
+// progress and while the spec is invalid.
+void SetKstatusConditions(int64_t now_ms, api::ClusterStatus* status) {
+  const auto set = [&](std::string_view type, bool is_true, std::string_view source) {
+    if (!is_true) return api::RemoveCondition(status->conditions, type);
+    api::Condition condition = *api::FindCondition(status->conditions, source);
+    condition.type = type;
+    api::SetCondition(status->conditions, std::move(condition), now_ms);
+  };
+  // Rebalancing can take hours and leaves the phase Ready, so it does not hold up a deployment.
+  const bool progressing = api::FindCondition(status->conditions, "Progressing")->status == "True";
+  set("Reconciling", progressing && status->phase != "Ready", "Progressing");
+  set("Stalled", status->phase == "Invalid", "Degraded");
 }
 
 }  // namespace

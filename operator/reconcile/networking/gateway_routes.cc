@@ -1,4 +1,4 @@
-#include "operator/reconcile/membership/gateway_routes.h"
+#include "operator/reconcile/networking/gateway_routes.h"
 
 #include <fmt/format.h>
 

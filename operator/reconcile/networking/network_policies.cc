@@ -1,4 +1,4 @@
-#include "operator/reconcile/membership/network_policies.h"
+#include "operator/reconcile/networking/network_policies.h"
 
 #include <algorithm>
 #include <map>
