@@ -17,7 +17,7 @@
 #include "broker/recover_command.h"
 #include "broker/server/config/config_sources.h"
 #include "broker/server/config/kafka_environment.h"
-#include "broker/storage/disk_diagnosis.h"
+#include "broker/storage/registry/disk_diagnosis.h"
 #include "broker/storage_command.h"
 #include "broker/version.h"
 #include "lib/base/log.h"

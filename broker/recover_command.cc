@@ -6,7 +6,7 @@
 #include "broker/metadata/quorum_recovery.h"
 #include "broker/server/config/host_port.h"
 #include "broker/startup/recovery_file.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "lib/base/text_list.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/standard_streams.h"

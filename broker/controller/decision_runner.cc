@@ -6,7 +6,7 @@
 #include "broker/controller/restart_permits.h"
 #include "broker/metadata/delta.h"
 #include "broker/metadata/format.h"
-#include "broker/storage/disk_reserve.h"
+#include "broker/storage/registry/disk_reserve.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::controller {

@@ -8,7 +8,7 @@
 #include "broker/format/metadata_directory.h"
 #include "broker/metadata/format.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "lib/base/log.h"
 
 namespace dohle {

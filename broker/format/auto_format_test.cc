@@ -4,7 +4,7 @@
 
 #include "broker/format/enforced_identity.h"
 #include "broker/metadata/format.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "lib/base/uuid.h"
 #include "lib/env/sim/sim_world.h"
 

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "broker/server/config/properties.h"
-#include "broker/storage/checkpoint_file.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/files/checkpoint_file.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "lib/base/crc32c.h"
 #include "lib/base/log.h"
 

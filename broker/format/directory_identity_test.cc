@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "lib/env/sim/sim_world.h"
 
 namespace dohle {

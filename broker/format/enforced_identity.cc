@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "broker/storage/log_directory.h"
-#include "broker/storage/meta_properties.h"
-#include "broker/storage/partition_directory.h"
+#include "broker/storage/files/partition_directory.h"
+#include "broker/storage/registry/log_directory.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "lib/base/log.h"
 #include "lib/kafka/foreign_directory.h"
 

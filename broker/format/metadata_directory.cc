@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "broker/server/config/kafka_environment.h"
-#include "broker/storage/log_directory.h"
-#include "broker/storage/partition_directory.h"
+#include "broker/storage/files/partition_directory.h"
+#include "broker/storage/registry/log_directory.h"
 #include "lib/base/log.h"
 
 namespace dohle {

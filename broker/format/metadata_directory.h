@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/server/config/broker_config.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "lib/base/status.h"
 #include "lib/env/file_system.h"
 

@@ -6,7 +6,7 @@
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/record.h"
 #include "broker/metadata/snapshot.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "fmt/format.h"
 #include "lib/base/check.h"
 #include "lib/kafka/record.h"

@@ -1,5 +1,5 @@
 #include "broker/metadata/snapshot.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 
 #include <gtest/gtest.h>
 

@@ -4,9 +4,9 @@
 
 #include "broker/server/config/config_issues.h"
 #include "broker/server/config/properties.h"
-#include "broker/storage/file_names.h"
+#include "broker/storage/files/file_names.h"
+#include "broker/storage/files/partition_directory.h"
 #include "broker/storage/old_messages.h"
-#include "broker/storage/partition_directory.h"
 #include "lib/base/java_text.h"
 
 namespace dohle::migrate {

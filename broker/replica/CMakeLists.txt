@@ -1,20 +1,30 @@
 dohle_library(broker_replica
-  SRCS local_log.cc leader_state.cc replica_role.cc log_flusher.cc log_move.cc replica_follower.cc log_reader.cc partition.cc
-       partition_registry.cc replication.cc rejected_producers.cc first_batch_tracker.cc fetch_waiter.cc fetched_batches.cc
-       replica_set.cc metadata_changes.cc unloadable_logs.cc log_directories.cc closing_logs.cc log_mover.cc
-       log_maintenance.cc log_compactor.cc maintenance.cc io_throttle.cc replication_quota.cc
-       fetch_plan.cc log_truncation.cc followed_partitions.cc replica_fetcher.cc replica_fetchers.cc
-       damage_tracker.cc log_scrubber.cc log_verification.cc peer_reader.cc replica_repairer.cc verification_guards.cc
-       leaderless_logs.cc key_scan.cc
+  SRCS closing_logs.cc leaderless_logs.cc log_compactor.cc log_directories.cc log_maintenance.cc
+       maintenance_scheduler.cc metadata_changes.cc move_scheduler.cc replica_set.cc unloadable_logs.cc
+       fetcher/fetch_plan.cc fetcher/followed_partitions.cc fetcher/log_truncation.cc
+       fetcher/replica_fetcher.cc fetcher/replica_fetchers.cc fetcher/replication_quota.cc
+       isr/fetch_waiter.cc isr/replication.cc
+       partition/damage_tracker.cc partition/fetched_batches.cc partition/first_batch_tracker.cc
+       partition/future_replica.cc partition/io_throttle.cc partition/leader_state.cc partition/local_log.cc
+       partition/log_flusher.cc partition/log_reader.cc partition/partition.cc partition/partition_registry.cc
+       partition/rejected_producers.cc partition/replica_follower.cc partition/replica_role.cc
+       partition/verification_guards.cc
+       repair/key_scan.cc repair/log_scrubber.cc repair/log_verification.cc repair/peer_reader.cc
+       repair/replica_repairer.cc
   DEPS broker_metadata broker_storage kafka_client env)
 
 dohle_test(broker_replica_test
-  SRCS closing_logs_test.cc damage_tracker_test.cc duplicate_test.cc fetch_plan_test.cc fetch_waiter_test.cc
-       fetched_batches_test.cc first_batch_tracker_test.cc followed_partitions_test.cc isr_scenario_test.cc
-       local_log_test.cc log_compactor_test.cc log_directories_test.cc log_flusher_test.cc
-       log_maintenance_test.cc log_move_test.cc log_mover_test.cc log_reader_test.cc log_truncation_test.cc
-       metadata_changes_test.cc partition_lead_test.cc partition_test.cc rejected_producers_test.cc
-       replica_fetchers_test.cc replica_follower_test.cc replica_repairer_test.cc replica_role_test.cc
-       replica_set_test.cc replication_property_test.cc replication_quota_test.cc replication_test.cc
-       truncation_property_test.cc uncommitted_appends_test.cc unloadable_logs_test.cc verification_guards_test.cc
+  SRCS closing_logs_test.cc log_compactor_test.cc log_directories_test.cc log_maintenance_test.cc
+       metadata_changes_test.cc move_scheduler_test.cc replica_set_test.cc unloadable_logs_test.cc
+       fetcher/fetch_plan_test.cc fetcher/followed_partitions_test.cc fetcher/log_truncation_test.cc
+       fetcher/replica_fetchers_test.cc fetcher/replication_quota_test.cc fetcher/truncation_property_test.cc
+       isr/fetch_waiter_test.cc isr/isr_scenario_test.cc isr/replication_property_test.cc
+       isr/replication_test.cc
+       partition/damage_tracker_test.cc partition/duplicate_test.cc partition/fetched_batches_test.cc
+       partition/first_batch_tracker_test.cc partition/future_replica_test.cc partition/local_log_test.cc
+       partition/log_flusher_test.cc partition/log_reader_test.cc partition/partition_lead_test.cc
+       partition/partition_test.cc partition/rejected_producers_test.cc partition/replica_follower_test.cc
+       partition/replica_role_test.cc partition/uncommitted_appends_test.cc
+       partition/verification_guards_test.cc
+       repair/replica_repairer_test.cc
   DEPS broker_replica env_posix env_sim)

@@ -4,7 +4,7 @@
 #include <map>
 #include <optional>
 
-#include "broker/replica/io_thread.h"
+#include "broker/replica/partition/io_thread.h"
 
 namespace dohle::replica {
 namespace {

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "broker/storage/log.h"
-#include "broker/storage/log_directory.h"
+#include "broker/storage/registry/log_directory.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/task.h"
 

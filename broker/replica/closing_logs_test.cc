@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 

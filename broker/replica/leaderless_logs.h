@@ -9,7 +9,7 @@
 #include <memory>
 #include <vector>
 
-#include "broker/replica/fetch_plan.h"
+#include "broker/replica/fetcher/fetch_plan.h"
 #include "broker/replica/unloadable_logs.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
 

@@ -27,7 +27,7 @@ Status CheckCompactable(Partition& partition) {
   if (!partition.local_log().usable()) return partition.local_log().UnusableError();
   if (partition.local_log().damage().HasRepairableDamage())
     return MakeStatus(StatusCode::kFailedPrecondition, "{} is being repaired", ToString(partition.name()));
-  if (!partition.log_move().active()) return OkStatus();
+  if (!partition.future_replica().active()) return OkStatus();
   return MakeStatus(StatusCode::kFailedPrecondition, "{} is being moved to another log directory",
                     ToString(partition.name()));
 }

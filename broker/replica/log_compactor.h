@@ -4,9 +4,9 @@
 
 #include <set>
 
-#include "broker/replica/io_throttle.h"
 #include "broker/replica/log_directories.h"
-#include "broker/storage/log_cleaner.h"
+#include "broker/replica/partition/io_throttle.h"
+#include "broker/storage/compaction/log_cleaner.h"
 
 namespace dohle::replica {
 

@@ -1,7 +1,7 @@
 #include "broker/replica/log_directories.h"
 
 #include "broker/replica/closing_logs.h"
-#include "broker/storage/disk_diagnosis.h"
+#include "broker/storage/registry/disk_diagnosis.h"
 #include "broker/storage/set_aside.h"
 #include "lib/base/log.h"
 #include "lib/env/time_slice.h"
@@ -100,7 +100,7 @@ env::Task<Status> LogDirectories::WriteCheckpoints(std::optional<DirectoryId> on
   const uint64_t turn = ++checkpoint_turns_;
   std::vector<storage::PartitionCheckpoint> checkpoints;
   const auto concerned = [&only](const Partition& partition) {
-    return !only || *only == partition.directory_id() || partition.log_move().active();
+    return !only || *only == partition.directory_id() || partition.future_replica().active();
   };
   for (const auto& partition : partitions_.Filter(concerned)) {
     std::vector<storage::PartitionCheckpoint> own = co_await partition->Checkpoints();
@@ -206,10 +206,10 @@ env::Task<void> LogDirectories::TakeOffline(DirectoryId id, Status cause) {
   }
   // The moves are cancelled last, because Cancel() waits for a copy step, which may hang on the failed disk.
   for (const auto& partition :
-       partitions_.Filter([](const Partition& one) { return one.log_move().active(); })) {
+       partitions_.Filter([](const Partition& one) { return one.future_replica().active(); })) {
     // If the source has failed, the partial copy is left on the destination disk.
     const std::optional<DirectoryId> to = partition->directory_id() == id ? std::nullopt : std::optional(id);
-    const std::unique_ptr<storage::FutureLog> future = co_await partition->log_move().Cancel(to);
+    const std::unique_ptr<storage::FutureLog> future = co_await partition->future_replica().Cancel(to);
   }
   co_await OnIoThread(env_.blocking_pool, [&logs] { logs.clear(); });
 }

@@ -8,8 +8,8 @@
 #include <map>
 #include <string>
 
-#include "broker/replica/log_rate_limiter.h"
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/log_rate_limiter.h"
+#include "broker/replica/partition/partition_registry.h"
 #include "lib/env/env.h"
 
 namespace dohle::replica {

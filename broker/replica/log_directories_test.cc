@@ -6,8 +6,8 @@
 #include <string_view>
 
 #include "broker/replica/testing/test_replica_set.h"
-#include "broker/storage/checkpoint_file.h"
-#include "broker/storage/log_directory.h"
+#include "broker/storage/files/checkpoint_file.h"
+#include "broker/storage/registry/log_directory.h"
 
 namespace dohle::replica {
 namespace {

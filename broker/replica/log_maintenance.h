@@ -1,5 +1,5 @@
 // Implements the periodic tasks that visit the logs of all partitions: retention, background flushes, and the
-// creation and closing of files. Maintenance schedules them. Failures are logged or reported to the
+// creation and closing of files. MaintenanceScheduler schedules them. Failures are logged or reported to the
 // partition's StorageListener.
 //
 // Each task may run concurrently with the other tasks, but not with itself.

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "broker/metadata/delta.h"
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition_registry.h"
 
 namespace dohle::replica {
 

@@ -241,7 +241,7 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     // log.
     co_await mover_.Abandon(*partition);
     // A released partition cannot begin another move, which would leave a future log behind.
-    DOHLE_CHECK(!partition->log_move().active());
+    DOHLE_CHECK(!partition->future_replica().active());
     if (log == nullptr) continue;
     directories.insert(partition->directory_id());
     logs.push_back(std::move(log));
@@ -356,7 +356,7 @@ std::vector<DirectoryAssignment> ReplicaSet::UnknownDirectories(const metadata::
     if (unknown.size() >= max) break;
     const auto* registration = image.topics.Partition(partition->name().topic, partition->name().partition);
     if (registration == nullptr || !registration->HasReplica(options_.node_id)) continue;
-    const DirectoryId directory = partition->log_move().announced_directory_id();
+    const DirectoryId directory = partition->future_replica().announced_directory_id();
     if (registration->DirectoryOf(options_.node_id) == directory) continue;
     unknown.push_back({partition->topic_id(), partition->name().partition, directory});
   }

@@ -1,6 +1,6 @@
 // Keeps the replicas of this broker consistent with the cluster metadata. As a metadata publisher, it loads,
 // creates and removes logs, wraps them in Partition objects, and passes leadership changes to those. It also
-// owns the objects that work on all replicas: LogDirectories, LogMover, LogMaintenance and LogCompactor.
+// owns the objects that work on all replicas: LogDirectories, MoveScheduler, LogMaintenance and LogCompactor.
 //
 // The metadata log calls Publish() for one update at a time. The other methods may be called from any
 // executor.
@@ -8,11 +8,11 @@
 
 #include "broker/metadata/own_registration.h"
 #include "broker/metadata/publisher.h"
+#include "broker/replica/fetcher/replica_fetchers.h"
 #include "broker/replica/leaderless_logs.h"
 #include "broker/replica/log_compactor.h"
 #include "broker/replica/log_maintenance.h"
-#include "broker/replica/log_mover.h"
-#include "broker/replica/replica_fetchers.h"
+#include "broker/replica/move_scheduler.h"
 #include "broker/replica/unloadable_logs.h"
 
 namespace dohle::replica {
@@ -76,7 +76,7 @@ class ReplicaSet : public metadata::MetadataPublisher {
   ReplicationQuota& follower_quota() { return follower_quota_; }
   LogDirectories& directories() { return directories_; }
   const LogDirectories& directories() const { return directories_; }
-  LogMover& mover() { return mover_; }
+  MoveScheduler& mover() { return mover_; }
   LogMaintenance& maintenance() { return maintenance_; }
   LogCompactor& compactor() { return compactor_; }
   LeaderlessLogs::Report leaderless_logs() const { return leaderless_.Current(); }
@@ -88,7 +88,7 @@ class ReplicaSet : public metadata::MetadataPublisher {
   env::Task<void> CheckFollowers();
   env::Task<LogsHealth> CheckHealth();
   // Returns up to `max` replicas whose log directory in `image` differs from
-  // LogMove::announced_directory_id(). The caller reports them to the controller (KIP-858).
+  // FutureReplica::announced_directory_id(). The caller reports them to the controller (KIP-858).
   std::vector<DirectoryAssignment> UnknownDirectories(const metadata::MetadataImage& image, size_t max) const;
 
  private:
@@ -117,7 +117,7 @@ class ReplicaSet : public metadata::MetadataPublisher {
   PartitionRegistry& partitions_;
   const LogConfigOf log_config_of_;
   LogDirectories directories_;
-  LogMover mover_{options_.node_id, env_, directories_, partitions_};
+  MoveScheduler mover_{options_.node_id, env_, directories_, partitions_};
   LogMaintenance maintenance_{env_, directories_, partitions_, options_.flush_times};
   LogCompactor compactor_{env_, directories_, partitions_, options_.cleaner_memory_bytes,
                           options_.cleaner_rate};

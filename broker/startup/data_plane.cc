@@ -72,7 +72,7 @@ void DataPlane::MakeMaintenance() {
     return absl::Milliseconds(components_.live_config.Current()->config.logs.log_cleaner_backoff_ms);
   };
   maintenance_ =
-      std::make_unique<replica::Maintenance>(std::move(options), *replicas_, *repairer_, *scrubber_);
+      std::make_unique<replica::MaintenanceScheduler>(std::move(options), *replicas_, *repairer_, *scrubber_);
 }
 
 void DataPlane::MakeFetchers() {

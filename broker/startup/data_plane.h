@@ -7,18 +7,18 @@
 #include <memory>
 #include <optional>
 
-#include "broker/replica/log_scrubber.h"
-#include "broker/replica/maintenance.h"
-#include "broker/replica/partition_registry.h"
-#include "broker/replica/replica_fetchers.h"
-#include "broker/replica/replica_repairer.h"
+#include "broker/replica/fetcher/replica_fetchers.h"
+#include "broker/replica/maintenance_scheduler.h"
+#include "broker/replica/partition/partition_registry.h"
+#include "broker/replica/repair/log_scrubber.h"
+#include "broker/replica/repair/replica_repairer.h"
 #include "broker/replica/replica_set.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/metrics/server_metrics.h"
 #include "broker/server/node/own_broker_epoch.h"
 #include "broker/server/node/progress_monitor.h"
 #include "broker/server/node/suspected_brokers.h"
-#include "broker/storage/log_registry.h"
+#include "broker/storage/registry/log_registry.h"
 
 namespace dohle {
 
@@ -43,7 +43,7 @@ class DataPlane {
   const replica::PartitionRegistry& partitions() const { return partitions_; }
   replica::ReplicaSet& replicas() { return *replicas_; }
   replica::ReplicaFetchers& fetchers() { return *fetchers_; }
-  replica::Maintenance& maintenance() { return *maintenance_; }
+  replica::MaintenanceScheduler& maintenance() { return *maintenance_; }
 
   // Returns the state of the logs, the fetchers and the repairs, for the metrics.
   env::Task<replica::LogsHealth> CheckLogs();
@@ -63,7 +63,7 @@ class DataPlane {
   std::unique_ptr<replica::ReplicaFetchers> fetchers_;
   std::unique_ptr<replica::ReplicaRepairer> repairer_;
   std::unique_ptr<replica::LogScrubber> scrubber_;
-  std::unique_ptr<replica::Maintenance> maintenance_;
+  std::unique_ptr<replica::MaintenanceScheduler> maintenance_;
 };
 
 }  // namespace dohle

@@ -7,7 +7,7 @@
 #include "broker/coordinator/state/group_config.h"
 #include "broker/coordinator/state/transaction_rules.h"
 #include "broker/raft/rules.h"
-#include "broker/replica/rules.h"
+#include "broker/replica/isr/rules.h"
 
 namespace dohle {
 

@@ -1,7 +1,7 @@
 // Creates and owns the components with which a broker's partitions and groups take part in transactions.
 #pragma once
 
-#include "broker/replica/rules.h"
+#include "broker/replica/isr/rules.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/participant/transaction_verifier.h"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/storage/sparse_index.h"
+#include "broker/storage/segment/sparse_index.h"
 
 namespace dohle::storage {
 

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "broker/storage/leader_epoch_scan.h"
-#include "broker/storage/producer_replay.h"
+#include "broker/storage/producers/producer_replay.h"
 #include "broker/storage/retention.h"
+#include "broker/storage/segment/leader_epoch_scan.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"

@@ -5,11 +5,11 @@
 #include <map>
 #include <random>
 
-#include "broker/storage/log_cleaner.h"
+#include "broker/storage/compaction/log_cleaner.h"
+#include "broker/storage/registry/stored_log.h"
+#include "broker/storage/repair/segment_repair.h"
+#include "broker/storage/repair/segment_verifier.h"
 #include "broker/storage/retention.h"
-#include "broker/storage/segment_repair.h"
-#include "broker/storage/segment_verifier.h"
-#include "broker/storage/stored_log.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_clock.h"
 #include "broker/storage/testing/test_directory.h"

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "broker/storage/leader_epoch_scan.h"
 #include "broker/storage/lost_segments.h"
 #include "broker/storage/old_messages.h"
 #include "broker/storage/partition_listing.h"
-#include "broker/storage/producer_replay.h"
+#include "broker/storage/producers/producer_replay.h"
+#include "broker/storage/segment/leader_epoch_scan.h"
 #include "broker/storage/segment_recovery.h"
 #include "lib/base/log.h"
 

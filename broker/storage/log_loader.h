@@ -11,12 +11,12 @@
 #include <memory>
 #include <string>
 
-#include "broker/storage/damage.h"
-#include "broker/storage/leader_epoch_store.h"
+#include "broker/storage/files/damage.h"
 #include "broker/storage/log_config.h"
 #include "broker/storage/log_manifest.h"
-#include "broker/storage/log_offsets.h"
-#include "broker/storage/producer_snapshot_files.h"
+#include "broker/storage/producers/producer_snapshot_files.h"
+#include "broker/storage/segment/leader_epoch_store.h"
+#include "broker/storage/segment/log_offsets.h"
 
 namespace dohle::storage {
 

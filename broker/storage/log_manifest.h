@@ -17,7 +17,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/storage/log_inventory.h"
+#include "broker/storage/segment/log_inventory.h"
 #include "lib/base/status.h"
 
 namespace dohle::storage {

@@ -6,7 +6,7 @@
 #include <random>
 
 #include "broker/storage/log.h"
-#include "broker/storage/producer_state.h"
+#include "broker/storage/producers/producer_state.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_clock.h"
 #include "broker/storage/testing/test_directory.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/storage/batch_scanner.h"
+#include "broker/storage/segment/batch_scanner.h"
 
 namespace dohle::storage {
 namespace {

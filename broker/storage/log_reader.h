@@ -4,10 +4,10 @@
 #include <optional>
 #include <vector>
 
-#include "broker/storage/damage.h"
-#include "broker/storage/leader_epoch_cache.h"
-#include "broker/storage/log_offsets.h"
-#include "broker/storage/segment_list.h"
+#include "broker/storage/files/damage.h"
+#include "broker/storage/segment/leader_epoch_cache.h"
+#include "broker/storage/segment/log_offsets.h"
+#include "broker/storage/segment/segment_list.h"
 
 namespace dohle::storage {
 

@@ -1,6 +1,6 @@
 #include "broker/storage/log.h"
 
-#include "broker/storage/producer_state.h"
+#include "broker/storage/producers/producer_state.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_directory.h"
 

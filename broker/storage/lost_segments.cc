@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "broker/storage/batch_scanner.h"
-#include "broker/storage/damage.h"
+#include "broker/storage/files/damage.h"
+#include "broker/storage/segment/batch_scanner.h"
 
 namespace dohle::storage {
 

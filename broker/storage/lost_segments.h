@@ -6,7 +6,7 @@
 
 #include <optional>
 
-#include "broker/storage/segment.h"
+#include "broker/storage/segment/segment.h"
 
 namespace dohle::storage {
 

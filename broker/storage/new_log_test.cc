@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "broker/storage/files/partition_directory.h"
 #include "broker/storage/log.h"
-#include "broker/storage/partition_directory.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_clock.h"
 #include "lib/env/sim/sim_disk.h"

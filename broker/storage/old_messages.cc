@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "broker/storage/batch_header.h"
-#include "broker/storage/file_names.h"
+#include "broker/storage/files/file_names.h"
+#include "broker/storage/segment/batch_header.h"
 #include "lib/kafka/crc32.h"
 #include "lib/kafka/endian.h"
 

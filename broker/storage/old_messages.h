@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "broker/storage/segment_place.h"
+#include "broker/storage/files/segment_place.h"
 #include "lib/base/status.h"
 #include "lib/env/file_system.h"
 

@@ -8,7 +8,7 @@
 
 #include "absl/strings/match.h"
 #include "broker/storage/log.h"
-#include "broker/storage/segment_repair.h"
+#include "broker/storage/repair/segment_repair.h"
 #include "broker/storage/testing/test_segments.h"
 #include "lib/kafka/crc32.h"
 

@@ -1,7 +1,7 @@
 #include "broker/storage/partition_listing.h"
 
-#include "broker/storage/checkpoint_file.h"
-#include "broker/storage/damage.h"
+#include "broker/storage/files/checkpoint_file.h"
+#include "broker/storage/files/damage.h"
 #include "broker/storage/lost_segments.h"
 #include "broker/storage/old_messages.h"
 #include "lib/base/log.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/storage/partition_directory.h"
+#include "broker/storage/files/partition_directory.h"
 
 namespace dohle::storage {
 

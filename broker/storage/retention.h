@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "broker/storage/log_config.h"
-#include "broker/storage/log_offsets.h"
-#include "broker/storage/segment_list.h"
+#include "broker/storage/segment/log_offsets.h"
+#include "broker/storage/segment/segment_list.h"
 
 namespace dohle::storage {
 

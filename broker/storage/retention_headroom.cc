@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "broker/storage/log_config.h"
-#include "broker/storage/segment_list.h"
+#include "broker/storage/segment/segment_list.h"
 
 namespace dohle::storage {
 

@@ -2,8 +2,8 @@
 
 #include <bit>
 
-#include "broker/storage/batch_checks.h"
 #include "broker/storage/old_messages.h"
+#include "broker/storage/segment/batch_checks.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 

@@ -5,7 +5,7 @@
 #include <optional>
 
 #include "absl/functional/function_ref.h"
-#include "broker/storage/segment.h"
+#include "broker/storage/segment/segment.h"
 #include "broker/storage/set_aside.h"
 
 namespace dohle::storage {

@@ -3,9 +3,9 @@
 
 #include <optional>
 
-#include "broker/storage/batch_scanner.h"
 #include "broker/storage/deferred_record_search.h"
-#include "broker/storage/segment_list.h"
+#include "broker/storage/segment/batch_scanner.h"
+#include "broker/storage/segment/segment_list.h"
 
 namespace dohle::storage {
 

@@ -5,7 +5,7 @@
 #include <set>
 #include <string>
 
-#include "broker/storage/producer_snapshot_files.h"
+#include "broker/storage/producers/producer_snapshot_files.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_clock.h"
 #include "broker/storage/testing/test_directory.h"

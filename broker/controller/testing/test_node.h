@@ -16,7 +16,7 @@
 #include "broker/controller/controller.h"
 #include "broker/metadata/format.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
 #include "lib/kafka/messages/broker_heartbeat_response.h"

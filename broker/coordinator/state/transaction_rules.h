@@ -1,7 +1,7 @@
 // Defines a switch for each rule with which the transaction coordinator and the group coordinator make
 // transactions safe, so that tests can prove that every rule is needed. If any of them is turned off, the
 // cluster simulation finds a violated guarantee (tests/sim/sim_rules_test.cc). Only tests turn a rule off.
-// The rules of partition leaders are in broker/replica/rules.h.
+// The rules of partition leaders are in broker/replica/isr/rules.h.
 #pragma once
 
 namespace dohle::coordinator {

@@ -4,7 +4,7 @@
 #include "broker/metadata/format.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/record.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "lib/env/sim/sim_world.h"
 #include "tests/support/test_scale.h"
 

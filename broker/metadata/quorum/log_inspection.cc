@@ -9,8 +9,8 @@
 #include "broker/metadata/log_replay.h"
 #include "broker/metadata/quorum/batch_checks.h"
 #include "broker/metadata/snapshot.h"
-#include "broker/storage/file_names.h"
-#include "broker/storage/whole_batch_reader.h"
+#include "broker/storage/files/file_names.h"
+#include "broker/storage/segment/whole_batch_reader.h"
 #include "lib/kafka/record.h"
 
 namespace dohle::metadata {

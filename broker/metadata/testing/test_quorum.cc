@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/metadata/record.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "lib/env/sim/run_in_world.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/endian.h"

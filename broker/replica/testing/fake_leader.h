@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replica/fetch_plan.h"
+#include "broker/replica/fetcher/fetch_plan.h"
 #include "broker/storage/log.h"
 #include "lib/base/check.h"
 #include "lib/kafka/client/testing/test_broker.h"

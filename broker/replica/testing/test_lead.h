@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replica/partition.h"
+#include "broker/replica/partition/partition.h"
 #include "broker/storage/testing/test_batches.h"
 #include "lib/env/sim/run_in_world.h"
 

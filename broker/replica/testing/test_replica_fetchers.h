@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/replica/replica_fetchers.h"
+#include "broker/replica/fetcher/replica_fetchers.h"
 #include "broker/replica/testing/fake_leader.h"
 #include "broker/replica/testing/test_ids.h"
 #include "broker/storage/testing/test_batches.h"

@@ -12,10 +12,10 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replica/replica_fetchers.h"
+#include "broker/replica/fetcher/replica_fetchers.h"
 #include "broker/replica/replica_set.h"
 #include "broker/replica/testing/test_ids.h"
-#include "broker/storage/meta_properties.h"
+#include "broker/storage/registry/meta_properties.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_directory.h"
 #include "lib/env/posix/posix_env.h"

@@ -9,8 +9,8 @@
 
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/metadata/image.h"
-#include "broker/replica/partition.h"
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition.h"
+#include "broker/replica/partition/partition_registry.h"
 #include "broker/server/adapters/internal_topic_log.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/config/internal_topics.h"

@@ -4,8 +4,8 @@
 #include <optional>
 #include <span>
 
-#include "broker/replica/log_verification.h"
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition_registry.h"
+#include "broker/replica/repair/log_verification.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "lib/kafka/record_batch.h"
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "broker/metadata/publisher.h"
-#include "broker/replica/replication_context.h"
+#include "broker/replica/isr/replication_context.h"
 
 namespace dohle::env {
 struct Env;

@@ -11,7 +11,7 @@
 #include <mutex>
 #include <string_view>
 
-#include "broker/replica/partition.h"
+#include "broker/replica/partition/partition.h"
 #include "broker/server/metrics/server_metrics.h"
 #include "lib/base/string_map.h"
 

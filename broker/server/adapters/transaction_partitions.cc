@@ -1,6 +1,6 @@
 #include "broker/server/adapters/transaction_partitions.h"
 
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition_registry.h"
 #include "broker/server/config/internal_topics.h"
 
 namespace dohle::server {

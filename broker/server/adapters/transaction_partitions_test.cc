@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition_registry.h"
 #include "broker/replica/testing/test_lead.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/config/internal_topics.h"

@@ -17,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition_registry.h"
 #include "broker/server/api/forwarding.h"
 #include "broker/server/api/record_workers.h"
 #include "broker/server/api/serve_api.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "broker/replica/partition.h"
+#include "broker/replica/partition/partition.h"
 #include "lib/base/status.h"
 #include "lib/kafka/error_code.h"
 

@@ -1,6 +1,6 @@
 #include "broker/server/api/local_partitions.h"
 
-#include "broker/replica/partition.h"
+#include "broker/replica/partition/partition.h"
 
 namespace dohle::server {
 

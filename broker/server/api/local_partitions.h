@@ -6,7 +6,7 @@
 #include <type_traits>
 
 #include "broker/metadata/publisher.h"
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition_registry.h"
 #include "broker/server/api/access.h"
 #include "lib/kafka/error_code.h"
 

@@ -4,7 +4,7 @@
 
 #include <memory>
 
-#include "broker/replica/partition.h"
+#include "broker/replica/partition/partition.h"
 #include "broker/server/fetch/fetch_session.h"
 #include "broker/server/fetch/fetch_session_use.h"
 #include "lib/kafka/error_code.h"

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/replica/fetch_waiter.h"
+#include "broker/replica/isr/fetch_waiter.h"
 #include "lib/base/ids.h"
 #include "lib/env/clock.h"
 #include "lib/env/lane.h"

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/replica/fetch_waiter.h"
+#include "broker/replica/isr/fetch_waiter.h"
 #include "broker/server/fetch/fetch_session_cache.h"
 #include "lib/base/ids.h"
 #include "lib/env/task.h"

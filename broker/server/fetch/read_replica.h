@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "broker/metadata/image.h"
-#include "broker/replica/replication.h"
+#include "broker/replica/isr/replication.h"
 #include "lib/base/ids.h"
 
 namespace dohle::server {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "broker/replica/fetch_waiter.h"
+#include "broker/replica/isr/fetch_waiter.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/fetch/fetch_authorization.h"

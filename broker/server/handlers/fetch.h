@@ -3,7 +3,7 @@
 #pragma once
 
 #include "broker/metadata/publisher.h"
-#include "broker/replica/replication_quota.h"
+#include "broker/replica/fetcher/replication_quota.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/api/api_table.h"
 #include "broker/server/api/local_partitions.h"

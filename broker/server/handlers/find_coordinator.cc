@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "broker/replica/partition.h"
+#include "broker/replica/partition/partition.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/config/internal_topics.h"

@@ -6,7 +6,7 @@
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/transaction/transaction_coordinator.h"
 #include "broker/metadata/publisher.h"
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition_registry.h"
 #include "broker/server/api/api_table.h"
 #include "broker/server/config/broker_config.h"
 

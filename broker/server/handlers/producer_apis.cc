@@ -6,7 +6,7 @@
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"
-#include "broker/storage/producer_state.h"
+#include "broker/storage/producers/producer_state.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/describe_producers_request.h"
 #include "lib/kafka/messages/describe_producers_response.h"

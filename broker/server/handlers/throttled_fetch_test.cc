@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "broker/metadata/publisher.h"
-#include "broker/replica/replication_quota.h"
+#include "broker/replica/fetcher/replication_quota.h"
 #include "broker/server/handlers/testing/test_replication.h"
 
 namespace dohle::server {

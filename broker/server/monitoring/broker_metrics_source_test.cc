@@ -13,7 +13,7 @@
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/state/partition_log.h"
 #include "broker/metadata/testing/fake_metadata_log.h"
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition_registry.h"
 #include "broker/replica/replica_set.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/dynamic_config/config_validator.h"

@@ -10,7 +10,7 @@
 
 #include "broker/metadata/image.h"
 #include "broker/metadata/publisher.h"
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition_registry.h"
 #include "broker/server/config/broker_config.h"
 #include "lib/env/env.h"
 #include "lib/env/one_shot.h"

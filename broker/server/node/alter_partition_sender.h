@@ -11,7 +11,7 @@
 #include <memory>
 #include <vector>
 
-#include "broker/replica/isr_updates.h"
+#include "broker/replica/isr/isr_updates.h"
 #include "lib/env/env.h"
 #include "lib/env/one_shot.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/storage/disk_diagnosis.h"
+#include "broker/storage/registry/disk_diagnosis.h"
 #include "lib/base/log.h"
 
 namespace dohle::server {

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/replica/partition.h"
+#include "broker/replica/partition/partition.h"
 #include "broker/server/participant/coordinator_client.h"
 #include "lib/base/metrics.h"
 

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/storage/batch_header.h"
+#include "broker/storage/segment/batch_header.h"
 
 namespace dohle::storage::testing {
 

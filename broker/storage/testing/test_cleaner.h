@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/storage/log_cleaner.h"
+#include "broker/storage/compaction/log_cleaner.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_clock.h"
 #include "broker/storage/testing/test_directory.h"

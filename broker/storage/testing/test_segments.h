@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "broker/storage/segment_list.h"
+#include "broker/storage/segment/segment_list.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_clock.h"
 #include "lib/env/sim/sim_disk.h"

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "broker/metadata/testing/fake_metadata_log.h"
-#include "broker/replica/partition_registry.h"
+#include "broker/replica/partition/partition_registry.h"
 #include "broker/server/adapters/replication_context.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/dynamic_config/live_config.h"

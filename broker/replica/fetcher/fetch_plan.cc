@@ -1,0 +1,309 @@
+#include "broker/replica/fetcher/fetch_plan.h"
+
+namespace dohle::replica {
+namespace {
+
+using kafka::ErrorCode;
+using kafka::FetchRequest;
+using kafka::FetchResponse;
+
+// Followers and leaders learn about a new epoch within milliseconds of each other. The first retry is
+// therefore quick, because replica.fetch.backoff.ms would dominate the duration of a failover.
+constexpr int64_t kFirstDelayMs = 10;
+constexpr int kMaxBackoffDoublings = 20;
+// The maximum wait of a fetch while logs are being truncated, so that those partitions can rejoin it soon.
+constexpr int32_t kWaitWhileTruncatingMs = 10;
+
+bool IsSamePosition(const FetchPosition& a, const FetchPosition& b) {
+  return a.leader_epoch == b.leader_epoch && a.fetch_offset == b.fetch_offset &&
+         a.last_fetched_epoch == b.last_fetched_epoch && a.log_start_offset == b.log_start_offset;
+}
+
+template <typename Topic>
+Topic& TopicOf(std::vector<Topic>& topics, const TopicId& id) {
+  if (topics.empty() || topics.back().topic_id != id) topics.emplace_back().topic_id = id;
+  return topics.back();
+}
+
+}  // namespace
+
+bool FetchPlan::Follow(const TopicIdPartition& key, const FetchPosition& position) {
+  const auto [place, is_new] = entries_.try_emplace(key);
+  Entry& entry = place->second;
+  if (!is_new && entry.position.leader_epoch >= position.leader_epoch) return false;
+  if (is_new) {
+    ++counts_[kReady];
+    // The leader removes a partition that a request lists both as fetched and as forgotten, so the pending
+    // removal is cancelled.
+    entry.in_session = forgotten_.erase(key) > 0;
+  }
+  entry.position = position;
+  entry.leader_high_watermark = kNoOffset;
+  entry.attempts = entry.out_of_range = 0;
+  SetState(key, entry, kReady);
+  return true;
+}
+
+void FetchPlan::Forget(const TopicIdPartition& key) {
+  const auto found = entries_.find(key);
+  if (found == entries_.end()) return;
+  Entry& entry = found->second;
+  SetState(key, entry, kReady);
+  --counts_[kReady];
+  if (entry.in_session) forgotten_.insert(key);
+  entries_.erase(found);
+}
+
+FetchPlan::Entry* FetchPlan::Find(const TopicIdPartition& key, LeaderEpoch leader_epoch) {
+  const auto found = entries_.find(key);
+  if (found == entries_.end() || found->second.position.leader_epoch != leader_epoch) return nullptr;
+  return &found->second;
+}
+
+void FetchPlan::SetState(const TopicIdPartition& key, Entry& entry, State state) {
+  if (entry.state == kDelayed) delayed_.erase({entry.due_ms, key});
+  DOHLE_CHECK(counts_[entry.state] > 0);
+  --counts_[entry.state];
+  ++counts_[state];
+  entry.state = state;
+  MarkChanged(key, entry);
+}
+
+void FetchPlan::MarkChanged(const TopicIdPartition& key, Entry& entry) {
+  if (!std::exchange(entry.changed, true)) changed_.push_back(key);
+}
+
+void FetchPlan::SetDelayed(const TopicIdPartition& key, Entry& entry, int64_t until_ms) {
+  // The end of the delay would revive a partition that has failed for the rest of its leader epoch.
+  DOHLE_CHECK(entry.state != kFailed);
+  SetState(key, entry, kDelayed);
+  entry.due_ms = until_ms;
+  delayed_.insert({until_ms, key});
+}
+
+void FetchPlan::WakeDelayed(int64_t now_ms) {
+  while (!delayed_.empty() && delayed_.begin()->first <= now_ms) {
+    const TopicIdPartition key = delayed_.begin()->second;
+    SetState(key, entries_.at(key), kReady);
+  }
+}
+
+bool FetchPlan::AnyReady(int64_t now_ms) {
+  WakeDelayed(now_ms);
+  DOHLE_CHECK(counts_[kDelayed] == delayed_.size());
+  DOHLE_CHECK(counts_[kReady] + counts_[kDelayed] + counts_[kHeld] + counts_[kFailed] == entries_.size());
+  return counts_[kReady] > 0;
+}
+
+std::optional<FetchRequest> FetchPlan::Next(BrokerEpoch broker_epoch, int64_t now_ms) {
+  if (!AnyReady(now_ms)) return std::nullopt;
+  DOHLE_CHECK(session_epoch_ == 0 || (session_epoch_ > 0 && session_id_ != 0));
+  FetchRequest request;
+  request.replica_id = options_.node_id.value();
+  request.replica_state.replica_id = options_.node_id.value();
+  request.replica_state.replica_epoch = broker_epoch.value();
+  request.max_wait_ms = MaxWaitMs(now_ms);
+  request.min_bytes = options_.min_bytes;
+  request.max_bytes = options_.response_max_bytes;
+  request.session_id = session_id_;
+  request.session_epoch = session_epoch_;
+  if (session_epoch_ == 0) {
+    AddEverything(&request);
+  } else {
+    AddChanges(&request);
+  }
+  changed_.clear();
+  forgotten_.clear();
+  return request;
+}
+
+int32_t FetchPlan::MaxWaitMs(int64_t now_ms) const {
+  int64_t wait_ms = options_.max_wait_ms;
+  if (counts_[kHeld] > 0) wait_ms = std::min<int64_t>(wait_ms, kWaitWhileTruncatingMs);
+  if (!delayed_.empty()) wait_ms = std::min(wait_ms, std::max<int64_t>(1, delayed_.begin()->first - now_ms));
+  return static_cast<int32_t>(wait_ms);
+}
+
+void FetchPlan::AddEverything(FetchRequest* request) {
+  const auto add = [&](Entries::iterator from, Entries::iterator to) {
+    for (; from != to; ++from) {
+      Entry& entry = from->second;
+      entry.changed = false;
+      entry.in_session = entry.state == kReady;
+      if (entry.in_session) AddToRequest(from->first, entry, request);
+    }
+  };
+  const auto first = entries_.upper_bound(last_served_);
+  add(first, entries_.end());
+  add(entries_.begin(), first);
+}
+
+void FetchPlan::AddChanges(FetchRequest* request) {
+  std::sort(changed_.begin(), changed_.end());
+  for (const TopicIdPartition& key : changed_) {
+    const auto found = entries_.find(key);
+    if (found == entries_.end()) continue;
+    Entry& entry = found->second;
+    if (!std::exchange(entry.changed, false)) continue;
+    if (entry.state != kReady) {
+      if (std::exchange(entry.in_session, false)) forgotten_.insert(key);
+    } else if (!entry.in_session || !IsSamePosition(entry.session_position, entry.position)) {
+      entry.in_session = true;
+      AddToRequest(key, entry, request);
+    }
+  }
+  for (const TopicIdPartition& key : forgotten_) {
+    TopicOf(request->forgotten_topics_data, key.topic_id).partitions.push_back(key.partition.value());
+  }
+}
+
+void FetchPlan::AddToRequest(const TopicIdPartition& key, Entry& entry, FetchRequest* request) const {
+  DOHLE_CHECK(entry.state == kReady);
+  // The leader would remove a partition that the request also lists as forgotten.
+  DOHLE_CHECK(!forgotten_.contains(key));
+  entry.session_position = entry.position;
+  FetchRequest::FetchPartition& partition = TopicOf(request->topics, key.topic_id).partitions.emplace_back();
+  partition.partition = key.partition.value();
+  partition.current_leader_epoch = entry.position.leader_epoch.value();
+  partition.fetch_offset = entry.position.fetch_offset.value();
+  partition.last_fetched_epoch = entry.position.last_fetched_epoch.value();
+  partition.log_start_offset = entry.position.log_start_offset.value();
+  partition.partition_max_bytes = options_.partition_max_bytes;
+}
+
+std::optional<int64_t> FetchPlan::next_due_ms() const {
+  if (delayed_.empty()) return std::nullopt;
+  return delayed_.begin()->first;
+}
+
+SessionResult FetchPlan::OnResponse(const FetchResponse& response) {
+  const bool full = session_epoch_ == 0;
+  switch (static_cast<ErrorCode>(response.error_code)) {
+    case ErrorCode::kNone:
+      break;
+    case ErrorCode::kFetchSessionIdNotFound:
+      session_id_ = 0;
+      [[fallthrough]];
+    case ErrorCode::kInvalidFetchSessionEpoch:
+    case ErrorCode::kFetchSessionTopicIdError:
+      session_epoch_ = 0;
+      return full ? SessionResult::kBackOff : SessionResult::kNewSession;
+    default:
+      session_epoch_ = 0;
+      return SessionResult::kBackOff;
+  }
+  if (full) {
+    // A session id of 0 means that the leader's session cache is full. Every fetch is then a full fetch.
+    session_id_ = response.session_id;
+    session_epoch_ = session_id_ == 0 ? 0 : 1;
+    return SessionResult::kOk;
+  }
+  if (response.session_id != session_id_) {
+    session_epoch_ = 0;
+    return SessionResult::kNewSession;
+  }
+  session_epoch_ = session_epoch_ == INT32_MAX ? 1 : session_epoch_ + 1;
+  return SessionResult::kOk;
+}
+
+// The session id is kept, because a request with epoch 0 and that id closes the old session on the leader.
+void FetchPlan::OnConnectionLost() { session_epoch_ = 0; }
+
+FetchAction FetchPlan::HandlePartitionResponse(const TopicId& topic_id,
+                                               const FetchResponse::PartitionData& data, int64_t now_ms) {
+  using Kind = FetchAction::Kind;
+  FetchAction action;
+  const TopicIdPartition key{topic_id, PartitionIndex(data.partition_index)};
+  const auto found = entries_.find(key);
+  if (found == entries_.end()) return action;
+  Entry& entry = found->second;
+  const bool current =
+      entry.state == kReady && entry.in_session && IsSamePosition(entry.session_position, entry.position);
+  if (!current) return action;
+  action.leader_epoch = entry.position.leader_epoch;
+  action.error = static_cast<ErrorCode>(data.error_code);
+  switch (action.error) {
+    case ErrorCode::kNone:
+      if (data.diverging_epoch.end_offset >= 0 || data.diverging_epoch.epoch >= 0) {
+        action.kind = Kind::kTruncate;
+        action.diverging_epoch = {LeaderEpoch(data.diverging_epoch.epoch),
+                                  Offset(data.diverging_epoch.end_offset)};
+        ++entry.attempts;
+        SetState(key, entry, kHeld);
+        return action;
+      }
+      action.kind = Kind::kAppend;
+      if (data.records && !data.records->empty()) last_served_ = key;
+      return action;
+    case ErrorCode::kOffsetOutOfRange:
+      action.kind = Kind::kFindOffsets;
+      action.out_of_range = ++entry.out_of_range;
+      ++entry.attempts;
+      SetState(key, entry, kHeld);
+      return action;
+    case ErrorCode::kFencedLeaderEpoch:
+      // The leader has a newer epoch. This broker will receive it with the metadata and call Follow().
+      action.kind = Kind::kFailed;
+      SetState(key, entry, kFailed);
+      return action;
+    default:
+      Retry(key, entry, now_ms);
+      return action;
+  }
+}
+
+void FetchPlan::Retry(const TopicIdPartition& key, Entry& entry, int64_t now_ms) {
+  const int64_t delay_ms = kFirstDelayMs << std::min(entry.attempts, kMaxBackoffDoublings);
+  ++entry.attempts;
+  SetDelayed(key, entry, now_ms + std::min<int64_t>(delay_ms, options_.backoff_ms));
+}
+
+void FetchPlan::MoveTo(const TopicIdPartition& key, const FetchPosition& position,
+                       Offset leader_high_watermark) {
+  Entry* entry = Find(key, position.leader_epoch);
+  if (entry == nullptr || entry->state == kFailed) return;
+  if (leader_high_watermark != kNoOffset) {
+    entry->leader_high_watermark = leader_high_watermark;
+    entry->attempts = entry->out_of_range = 0;
+  }
+  entry->position = position;
+  if (entry->state != kReady) {
+    SetState(key, *entry, kReady);
+  } else if (!IsSamePosition(entry->session_position, position)) {
+    MarkChanged(key, *entry);
+  }
+}
+
+void FetchPlan::Delay(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t now_ms) {
+  Entry* entry = Find(key, leader_epoch);
+  if (entry != nullptr && entry->state != kFailed) Retry(key, *entry, now_ms);
+}
+
+void FetchPlan::DelayUntil(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t until_ms) {
+  Entry* entry = Find(key, leader_epoch);
+  if (entry != nullptr && entry->state == kReady) SetDelayed(key, *entry, until_ms);
+}
+
+void FetchPlan::Fail(const TopicIdPartition& key, LeaderEpoch leader_epoch) {
+  Entry* entry = Find(key, leader_epoch);
+  if (entry != nullptr) SetState(key, *entry, kFailed);
+}
+
+int FetchPlan::attempts(const TopicIdPartition& key) const {
+  const auto found = entries_.find(key);
+  return found == entries_.end() ? 0 : found->second.attempts;
+}
+
+const FetchPosition* FetchPlan::Position(const TopicIdPartition& key) const {
+  const auto found = entries_.find(key);
+  return found == entries_.end() ? nullptr : &found->second.position;
+}
+
+int64_t FetchPlan::lag(const TopicIdPartition& key) const {
+  const auto found = entries_.find(key);
+  if (found == entries_.end() || found->second.leader_high_watermark == kNoOffset) return -1;
+  return std::max<int64_t>(
+      0, found->second.leader_high_watermark.value() - found->second.position.fetch_offset.value());
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,206 @@
+#include "broker/replica/fetcher/followed_partitions.h"
+
+#include "lib/base/log.h"
+
+namespace dohle::replica {
+namespace {
+
+// A throttled fetcher limits its response size, so that it needs at least this many responses per second to
+// reach the rate.
+constexpr int64_t kThrottledResponsesPerSecond = 20;
+
+bool SameTail(const FetchPosition& a, const FetchPosition& b) {
+  return a.fetch_offset == b.fetch_offset && a.last_fetched_epoch == b.last_fetched_epoch &&
+         a.log_start_offset == b.log_start_offset;
+}
+
+}  // namespace
+
+FetcherView FollowedPartitions::View() const {
+  FetcherView view{leader_, index_, plan_.size(), plan_.failed()};
+  view.bytes = bytes_;
+  for (const auto& [key, partition] : partitions_) {
+    const int64_t lag = plan_.lag(key);
+    if (lag >= 0) view.lags.emplace_back(partition->name(), lag);
+    view.max_lag = std::max(view.max_lag, lag);
+  }
+  return view;
+}
+
+env::Task<void> FollowedPartitions::Apply(const Change& change) {
+  const TopicIdPartition key = KeyOf(*change.partition);
+  FetchPosition position;
+  if (change.follow) position = co_await change.partition->follower().Position();
+  // The change for the newer epoch is still to come, and it may go to another fetcher. This stale change
+  // is skipped, so that two fetchers never replicate the same partition.
+  if (change.leader_epoch != kNoLeaderEpoch && position.leader_epoch > change.leader_epoch) co_return;
+  if (position.leader == leader_) {
+    plan_.Follow(key, position);
+    partitions_[key] = change.partition;
+  } else if (const auto found = partitions_.find(key);
+             found != partitions_.end() && found->second == change.partition) {
+    plan_.Forget(key);
+    partitions_.erase(found);
+  }
+  DOHLE_CHECK(partitions_.size() == plan_.size());
+}
+
+env::Task<void> FollowedPartitions::HandleResponse(const kafka::FetchResponse& response,
+                                                   std::vector<PendingTruncation>& truncations) {
+  for (const auto& topic : response.responses) {
+    for (const auto& data : topic.partitions) {
+      if (stopped_) co_return;
+      const TopicIdPartition key{topic.topic_id, PartitionIndex(data.partition_index)};
+      const FetchAction action = plan_.HandlePartitionResponse(topic.topic_id, data, NowMs());
+      if (action.kind == FetchAction::Kind::kAppend) {
+        co_await Append(key, action.leader_epoch, data);
+      } else if (action.kind == FetchAction::Kind::kTruncate ||
+                 action.kind == FetchAction::Kind::kFindOffsets) {
+        truncations.push_back({partitions_.at(key), *plan_.Position(key), action});
+      } else if (action.error != kafka::ErrorCode::kNone) {
+        LogLeaderError(key, action);
+      }
+    }
+  }
+}
+
+env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch leader_epoch,
+                                           const kafka::FetchResponse::PartitionData& data) {
+  const std::shared_ptr<Partition> partition = partitions_.at(key);
+  ReplicaFollower& follower = partition->follower();
+  const std::string_view records = data.records ? data.records->contiguous() : std::string_view();
+  const Offset leader_log_start(data.log_start_offset);
+  const auto append = [&] {
+    return follower.Append(leader_epoch, records, Offset(data.high_watermark), leader_log_start,
+                           clock_.WallTimeMs());
+  };
+  Status appended;
+  if (follower.pending_checkpoint_token() != 0)
+    appended = co_await WritePendingCheckpoints(partition->directory_id());
+  if (appended.ok()) appended = co_await append();
+  if (absl::IsInvalidArgument(appended)) {
+    appended = co_await RestartAtFirstBatch(follower, leader_epoch, records, leader_log_start);
+    if (appended.ok()) appended = co_await WritePendingCheckpoints(partition->directory_id());
+    if (appended.ok()) appended = co_await append();
+  }
+  if (!appended.ok()) co_return ReportFailure(*partition, leader_epoch, "append", appended);
+  const FetchPosition position = co_await follower.Position();
+  if (position.leader != leader_) co_return;
+  bytes_ += static_cast<int64_t>(records.size());
+  if (!records.empty()) context_.counters.bytes.Increment(records.size());
+  if (position.being_added) context_.counters.reassignment_bytes.Increment(records.size());
+  plan_.MoveTo(key, position, Offset(data.high_watermark));
+  if (context_.quota != nullptr && context_.quota->IsThrottled(partition->name()))
+    Throttle(key, records.size());
+  // A lag of zero does not prove that the copy is complete, because the high watermark stalls while too few
+  // replicas are in sync, although the log keeps growing. The response must also be far from full.
+  const bool last = records.size() < static_cast<size_t>(context_.options.plan.partition_max_bytes) / 2;
+  if (copies_ && last && plan_.lag(key) == 0)
+    co_await context_.end_copy(FetcherContext::FetcherId(leader_, index_), partition);
+}
+
+// The quota is charged only after a response has arrived. The first responses arrive from all leaders at
+// once, so their size is limited.
+int32_t FollowedPartitions::MaxResponseBytes() const {
+  if (!copies_ || context_.quota == nullptr) return INT32_MAX;
+  const int64_t share = context_.quota->bytes_per_second() / kThrottledResponsesPerSecond;
+  return static_cast<int32_t>(
+      std::clamp<int64_t>(share, context_.options.plan.partition_max_bytes, INT32_MAX));
+}
+
+void FollowedPartitions::Throttle(const TopicIdPartition& key, size_t bytes) {
+  const bool caught_up = plan_.lag(key) == 0;
+  // The regular traffic of a replica that has caught up is not charged, so that full copies get the whole
+  // rate.
+  if (caught_up && !copies_) return;
+  const int64_t now_ms = NowMs();
+  const int64_t free_at_ms = context_.quota->Record(bytes, now_ms);
+  if (free_at_ms <= now_ms || caught_up) return;
+  plan_.DelayUntil(key, plan_.Position(key)->leader_epoch, free_at_ms);
+}
+
+env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> truncations,
+                                             Status list_offsets) {
+  std::vector<const PendingTruncation*> finished;
+  for (const PendingTruncation& pending : truncations) {
+    if (pending.needs_offsets() &&
+        (pending.log_end_offset == kNoOffset || pending.log_start_offset == kNoOffset)) {
+      if (!stopped_ && leader_errors_.Admit(NowMs())) {
+        log::Warning(
+            "replica", "The ListOffsets request for {} to leader {} failed and will be retried: {}",
+            ToString(pending.partition->name()), leader_.value(),
+            list_offsets.ok() ? "the response has no offset for the partition" : Message(list_offsets));
+      }
+      plan_.Delay(KeyOf(*pending.partition), pending.action.leader_epoch, NowMs());
+      continue;
+    }
+    const Status truncated = co_await TruncateLog(pending);
+    if (truncated.ok()) {
+      finished.push_back(&pending);
+    } else {
+      ReportFailure(*pending.partition, pending.action.leader_epoch, "truncation", truncated);
+    }
+  }
+  std::map<DirectoryId, Status> checkpoint_results;
+  for (const PendingTruncation* pending : finished) {
+    Partition& partition = *pending->partition;
+    const DirectoryId directory = partition.directory_id();
+    const auto [written, is_first] = checkpoint_results.try_emplace(directory);
+    if (is_first) written->second = co_await WritePendingCheckpoints(directory);
+    if (!written->second.ok() && partition.follower().pending_checkpoint_token() != 0) {
+      ReportFailure(partition, pending->action.leader_epoch, "checkpoint", written->second);
+      continue;
+    }
+    const FetchPosition position = co_await partition.follower().Position();
+    // If the log has not changed, the same fetch would fail again, so it is retried with backoff.
+    if (position.leader == leader_ && !SameTail(position, pending->before)) {
+      plan_.MoveTo(KeyOf(partition), position, kNoOffset);
+    } else {
+      plan_.Delay(KeyOf(partition), pending->action.leader_epoch, NowMs());
+    }
+  }
+}
+
+// One write covers all partitions in the directory, because a leader failure can truncate thousands of logs.
+env::Task<Status> FollowedPartitions::WritePendingCheckpoints(DirectoryId directory) {
+  std::vector<std::pair<std::shared_ptr<Partition>, uint64_t>> awaiting_checkpoint;
+  for (const auto& [key, partition] : partitions_) {
+    const uint64_t token = partition->follower().pending_checkpoint_token();
+    if (token != 0 && partition->directory_id() == directory)
+      awaiting_checkpoint.emplace_back(partition, token);
+  }
+  if (awaiting_checkpoint.empty()) co_return OkStatus();
+  Status written = co_await context_.options.write_checkpoints(directory);
+  if (!written.ok()) co_return written;
+  for (const auto& [partition, token] : awaiting_checkpoint)
+    partition->follower().MarkCheckpointWritten(token);
+  co_return written;
+}
+
+void FollowedPartitions::ReportFailure(const Partition& partition, LeaderEpoch leader_epoch,
+                                       std::string_view what, const Status& cause) {
+  // After kFailedPrecondition, the replica is no longer a follower in this epoch. That is not an error, and
+  // the fetcher will receive the corresponding change soon.
+  if (absl::IsFailedPrecondition(cause)) return plan_.Fail(KeyOf(partition), leader_epoch);
+  if (env::IsDeviceFailure(cause)) {
+    plan_.Fail(KeyOf(partition), leader_epoch);
+  } else {
+    plan_.Delay(KeyOf(partition), leader_epoch, NowMs());
+  }
+  if (const auto suffix = local_errors_.Admit(NowMs())) {
+    log::Error("replica", "Cannot replicate {} from leader {}, because the {} failed: {}{}",
+               ToString(partition.name()), leader_.value(), what, Message(cause), *suffix);
+  }
+}
+
+void FollowedPartitions::LogLeaderError(const TopicIdPartition& key, const FetchAction& action) {
+  // A few errors are normal during a leader change.
+  if (plan_.attempts(key) <= 3) return;
+  if (const auto suffix = leader_errors_.Admit(NowMs())) {
+    log::Warning("replica", "Cannot replicate {}, because leader {} responds with {} in leader epoch {}{}.",
+                 ToString(partitions_.at(key)->name()), leader_.value(), kafka::Name(action.error),
+                 action.leader_epoch.value(), *suffix);
+  }
+}
+
+}  // namespace dohle::replica

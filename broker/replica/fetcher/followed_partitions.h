@@ -1,0 +1,141 @@
+// Holds the partitions that one ReplicaFetcher replicates, and applies the leader's responses to them. It
+// appends and truncates as the FetchPlan decides, reports the results to the plan, and charges the
+// replication quota. It never uses the network.
+//
+// The object belongs to the executor of its fetcher. Truncate() may overlap with the other methods, which
+// must not overlap with each other.
+#pragma once
+
+#include <functional>
+
+#include "absl/container/flat_hash_map.h"
+#include "broker/replica/fetcher/log_truncation.h"
+#include "broker/replica/fetcher/replication_quota.h"
+#include "broker/replica/partition/log_rate_limiter.h"
+#include "lib/base/metrics.h"
+#include "lib/env/transport.h"
+
+namespace dohle::replica {
+
+struct FetcherOptions {
+  FetchPlanOptions plan;
+  int fetchers_per_leader = 1;                        // num.replica.fetchers
+  absl::Duration socket_timeout = absl::Seconds(30);  // replica.socket.timeout.ms
+  // socket.request.max.bytes, which no batch can exceed.
+  uint64_t max_batch_bytes = uint64_t{100} << 20;
+  // The following callbacks must be thread-safe.
+  //
+  // Returns the address of `leader` in the current metadata.
+  std::function<std::optional<env::Endpoint>(NodeId leader)> endpoint_of;
+  // Returns the epoch of this broker, or -1 if it is not registered yet. In that case, nothing is fetched
+  // until ReplicaFetchers::WakeAll() is called.
+  std::function<BrokerEpoch()> broker_epoch;
+  // Returns the feature level of metadata.version.
+  std::function<int16_t()> metadata_version;
+  // Calls LogDirectories::WriteCheckpoints() for a directory.
+  std::function<env::Task<Status>(DirectoryId)> write_checkpoints;
+  // `on_leader_lost` is called whenever a connection to a leader fails or is lost, and `on_leader_response`
+  // is called for every fetch response. Both may be null.
+  std::function<void(NodeId leader)> on_leader_lost;
+  std::function<void(NodeId leader)> on_leader_response;
+};
+
+// The counters that all fetchers of this broker share. They are thread-safe.
+struct FetcherCounters {
+  metrics::Counter bytes;               // The bytes of all fetched records.
+  metrics::Counter reassignment_bytes;  // The part of `bytes` for replicas that a reassignment is adding.
+};
+
+// The state that all fetchers of a broker share.
+struct FetcherContext {
+  using FetcherId = std::pair<NodeId, int>;  // The leader and the index among its fetchers.
+
+  FetcherOptions options;
+  env::Transport& transport;
+  FetcherCounters counters;
+  ReplicationQuota* quota = nullptr;  // The follower's replication quota. It may be null.
+  // A fetcher for full copies calls this when `partition` has caught up, so that it moves to a regular
+  // fetcher.
+  std::function<env::Task<void>(FetcherId from, std::shared_ptr<Partition>)> end_copy;
+};
+
+// A snapshot of one fetcher, for metrics.
+struct FetcherView {
+  NodeId leader;
+  int index = 0;
+  size_t partitions = 0;
+  size_t failed_partitions = 0;
+  int64_t max_lag = 0;
+  int64_t requests = 0;  // The number of completed fetches since the fetcher was started.
+  int64_t bytes = 0;
+  std::vector<std::pair<TopicPartition, int64_t>> lags;  // The lag of each partition for which it is known.
+};
+
+class FollowedPartitions {
+ public:
+  // `context` and `clock` must outlive the object. See ReplicaFetcher for the other arguments.
+  FollowedPartitions(FetcherContext& context, const env::Clock& clock, FetcherContext::FetcherId id,
+                     bool copies)
+      : context_(context),
+        clock_(clock),
+        leader_(id.first),
+        index_(id.second),
+        copies_(copies),
+        plan_(context.options.plan) {}
+
+  // Returns the plan, from which the caller takes the requests. Only this class adds or removes its
+  // partitions.
+  FetchPlan& plan() { return plan_; }
+  // Returns the size limit that the quota imposes on a response.
+  int32_t MaxResponseBytes() const;
+  // Returns the state for metrics, without the number of requests.
+  FetcherView View() const;
+
+  struct Change {
+    std::shared_ptr<Partition> partition;
+    bool follow = false;  // False if this fetcher should stop fetching the partition.
+    LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  };
+  // Starts or stops fetching a partition.
+  env::Task<void> Apply(const Change& change);
+  // Appends the records in `response`. The logs that must be truncated first are added to `truncations`, and
+  // they are not fetched until they have been passed to Truncate().
+  env::Task<void> HandleResponse(const kafka::FetchResponse& response,
+                                 std::vector<PendingTruncation>& truncations);
+  // Truncates the logs, and then writes their checkpoints. `list_offsets` is the result of the requests for
+  // the leader's offsets. A log that fails is fetched again after a delay.
+  env::Task<void> Truncate(std::vector<PendingTruncation> truncations, Status list_offsets);
+  // Makes HandleResponse() ignore all further partitions.
+  void Stop() { stopped_ = true; }
+
+ private:
+  env::Task<void> Append(TopicIdPartition key, LeaderEpoch leader_epoch,
+                         const kafka::FetchResponse::PartitionData& data);
+  void Throttle(const TopicIdPartition& key, size_t bytes);
+  // Writes the checkpoints of `directory` if a truncated log needs that (see
+  // ReplicaFollower::pending_checkpoint_token()).
+  env::Task<Status> WritePendingCheckpoints(DirectoryId directory);
+  void ReportFailure(const Partition& partition, LeaderEpoch leader_epoch, std::string_view what,
+                     const Status& cause);
+  void LogLeaderError(const TopicIdPartition& key, const FetchAction& action);
+  int64_t NowMs() const { return clock_.Now().nanoseconds() / 1'000'000; }
+
+  FetcherContext& context_;
+  const env::Clock& clock_;
+  const NodeId leader_;
+  const int index_;
+  const bool copies_;
+  FetchPlan plan_;
+  absl::flat_hash_map<TopicIdPartition, std::shared_ptr<Partition>>
+      partitions_;  // It has the keys of `plan_`.
+  int64_t bytes_ = 0;
+  bool stopped_ = false;
+  LogRateLimiter leader_errors_, local_errors_;
+};
+
+// Returns the key under which the fetchers know `partition`.
+inline TopicIdPartition KeyOf(const Partition& partition) {
+  return {partition.topic_id(), partition.name().partition};
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,93 @@
+// Tests that replicas that copy a whole log are fetched, throttled and counted separately from the others.
+#include "broker/replica/fetcher/replica_fetchers.h"
+
+#include "broker/replica/testing/test_replica_fetchers.h"
+
+namespace dohle::replica {
+namespace {
+
+TEST_F(ReplicaFetchersTest, FullCopiesUseSeparateFetcherUntilCaughtUp) {
+  const auto placed = [this] {
+    std::map<int, size_t> partitions;
+    for (const FetcherView& fetcher : Get(Fetchers().Health()).fetchers)
+      partitions[fetcher.index] = fetcher.partitions;
+    return partitions;
+  };
+  options_.plan.partition_max_bytes = 1000;
+  for (int i = 0; i < 80; ++i) AppendTo(Lead(0), LeaderEpoch(0), 10);
+  AppendTo(Lead(1), LeaderEpoch(0), 10);
+  for (const int32_t i : {0, 1}) leader_.led[Key(i)].high_watermark = leader_logs_[i]->log_end_offset();
+  Follow({0, 1}, 0, kLeader, /*copies=*/true);
+  EXPECT_TRUE(CatchesUp(1));
+  world_.RunFor(absl::Milliseconds(20));
+  EXPECT_EQ(placed(), (std::map<int, size_t>{{0, 1}, {1, 1}}));
+  EXPECT_LT(End(0), leader_logs_[0]->log_end_offset());
+  EXPECT_TRUE(CatchesUp(0));
+  // The last response may have been full, in which case the copy does not count as complete yet.
+  AppendTo(*leader_logs_[0], LeaderEpoch(0), 1);
+  EXPECT_TRUE(CatchesUp(0));
+  world_.RunFor(absl::Milliseconds(20));
+  EXPECT_EQ(placed(), (std::map<int, size_t>{{0, 2}, {1, 0}}));
+  for (const int32_t i : {0, 1}) {
+    AppendTo(*leader_logs_[i], LeaderEpoch(0), 5);
+    EXPECT_TRUE(CatchesUp(i)) << i;
+  }
+}
+
+TEST_F(ReplicaFetchersTest, ManyCopiesStartNoFasterThanThrottle) {
+  Throttle(100'000);
+  counters_.bytes = registry_.AddCounter("fetched", "");
+  options_.plan.partition_max_bytes = 5000;
+  std::vector<int32_t> all;
+  for (int i = 0; i < 40; ++i) {
+    for (int batch = 0; batch < 20; ++batch) AppendTo(Lead(i), LeaderEpoch(0), 10);
+    leader_.led[Key(i)].high_watermark = leader_logs_[i]->log_end_offset();
+    all.push_back(i);
+  }
+  Follow(all, 0, kLeader, /*copies=*/true);
+  world_.RunFor(absl::Milliseconds(300));
+  // The limit includes the initial burst and one response.
+  EXPECT_LE(counters_.bytes.Value(), 30'000 + 10'000 + 5000);
+  EXPECT_GE(counters_.bytes.Value(), 20'000);
+  const double left_s =
+      static_cast<double>(40 * BytesOf(*leader_logs_[0]).size() - counters_.bytes.Value()) / 100'000;
+  const env::MonotonicTime began = world_.now();
+  for (const int i : all) EXPECT_TRUE(CatchesUp(i, absl::Seconds(20))) << i;
+  EXPECT_NEAR(absl::ToDoubleSeconds(world_.now() - began), left_s, 0.1 * left_s);
+}
+
+TEST_F(ReplicaFetchersTest, InSyncTrafficDoesNotConsumeQuota) {
+  Throttle(10'000);
+  options_.plan.partition_max_bytes = 1000;
+  AppendTo(Lead(0), LeaderEpoch(0), 1);
+  leader_.led[Key(0)].high_watermark = Offset(1);
+  Follow({0});
+  EXPECT_TRUE(CatchesUp(0));
+  for (int i = 0; i < 10; ++i) {
+    AppendTo(*leader_logs_[0], LeaderEpoch(0), 100);
+    leader_.led[Key(0)].high_watermark = leader_logs_[0]->log_end_offset();
+    EXPECT_TRUE(CatchesUp(0));
+  }
+  for (int batch = 0; batch < 20; ++batch) AppendTo(Lead(1), LeaderEpoch(0), 10);
+  leader_.led[Key(1)].high_watermark = leader_logs_[1]->log_end_offset();
+  Follow({1}, 0, kLeader, /*copies=*/true);
+  EXPECT_TRUE(CatchesUp(1, absl::Seconds(1))) << "5 kB at 10 kB a second";
+}
+
+TEST_F(ReplicaFetchersTest, CountsReassignmentBytesSeparately) {
+  counters_.bytes = registry_.AddCounter("fetched", "");
+  counters_.reassignment_bytes = registry_.AddCounter("reassigned", "");
+  for (int i = 0; i < 2; ++i) AppendTo(Lead(i), LeaderEpoch(0), 10);
+  Follow({0});
+  EXPECT_TRUE(CatchesUp(0));
+  adding_ = {kSelf};
+  Follow({1});
+  EXPECT_TRUE(CatchesUp(1));
+  world_.RunFor(absl::Milliseconds(50));
+  const size_t bytes = BytesOf(*logs_[1]).size();
+  EXPECT_EQ(counters_.reassignment_bytes.Value(), bytes);
+  EXPECT_EQ(counters_.bytes.Value(), 2 * bytes);
+}
+
+}  // namespace
+}  // namespace dohle::replica

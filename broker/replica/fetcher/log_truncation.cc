@@ -1,0 +1,89 @@
+#include "broker/replica/fetcher/log_truncation.h"
+
+#include "absl/container/flat_hash_map.h"
+#include "broker/storage/segment/batch_header.h"
+#include "lib/base/log.h"
+
+namespace dohle::replica {
+namespace {
+
+// If the leader keeps returning OFFSET_OUT_OF_RANGE although the fetch offset is within its log, it knows
+// neither the follower's last epoch nor an older one. The logs then have nothing in common, so the follower
+// discards its log after this many errors.
+constexpr int kMaxOutOfRangeAttempts = 3;
+
+}  // namespace
+
+kafka::ListOffsetsRequest MakeBoundsRequest(NodeId self, const std::vector<PendingTruncation>& truncations,
+                                            LogBound bound) {
+  kafka::ListOffsetsRequest request;
+  request.replica_id = self.value();
+  for (const PendingTruncation& pending : truncations) {
+    if (!pending.needs_offsets()) continue;
+    const TopicPartition& name = pending.partition->name();
+    if (request.topics.empty() || request.topics.back().name != name.topic)
+      request.topics.emplace_back().name = std::string_view(name.topic);
+    auto& partition = request.topics.back().partitions.emplace_back();
+    partition.partition_index = name.partition.value();
+    partition.current_leader_epoch = pending.action.leader_epoch.value();
+    partition.timestamp = static_cast<int64_t>(bound);
+  }
+  return request;
+}
+
+void ApplyBoundsResponse(const kafka::ListOffsetsResponse& response, LogBound bound,
+                         std::vector<PendingTruncation>& truncations) {
+  absl::flat_hash_map<TopicPartition, Offset*> requested;
+  for (PendingTruncation& pending : truncations) {
+    if (pending.needs_offsets())
+      requested[pending.partition->name()] =
+          bound == LogBound::kEnd ? &pending.log_end_offset : &pending.log_start_offset;
+  }
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      const auto found =
+          requested.find(TopicPartition{std::string(topic.name), PartitionIndex(partition.partition_index)});
+      if (found != requested.end() && partition.error_code == 0) *found->second = Offset(partition.offset);
+    }
+  }
+}
+
+env::Task<Status> TruncateLog(const PendingTruncation& pending) {
+  ReplicaFollower& follower = pending.partition->follower();
+  const LeaderEpoch epoch = pending.action.leader_epoch;
+  DOHLE_CHECK(epoch == pending.before.leader_epoch);
+  if (!pending.needs_offsets())
+    co_return co_await follower.TruncateToDiverging(epoch, pending.action.diverging_epoch);
+  DOHLE_CHECK(pending.log_start_offset != kNoOffset && pending.log_end_offset != kNoOffset);
+  const Offset end = pending.before.fetch_offset;
+  log::Info("replica", "The fetch offset {1} of {0} is out of range. Leader {2} has the offsets {3} to {4}.",
+            ToString(pending.partition->name()), end.value(), pending.before.leader.value(),
+            pending.log_start_offset.value(), pending.log_end_offset.value());
+  if (pending.log_end_offset < end) {
+    const storage::EpochEnd leader_end{kNoLeaderEpoch, pending.log_end_offset};
+    co_return co_await follower.TruncateToDiverging(epoch, leader_end);
+  }
+  if (pending.log_start_offset <= end && pending.action.out_of_range <= kMaxOutOfRangeAttempts)
+    co_return OkStatus();
+  co_return co_await follower.RestartAt(epoch, pending.log_start_offset);
+}
+
+env::Task<Status> RestartAtFirstBatch(ReplicaFollower& follower, LeaderEpoch leader_epoch,
+                                      std::string_view records, Offset leader_log_start) {
+  const FetchPosition position = co_await follower.Position();
+  Status refused =
+      MakeStatus(StatusCode::kInvalidArgument, "the fetched records do not continue at the log end offset {}",
+                 position.fetch_offset.value());
+  if (records.size() < storage::kBatchHeaderBytes) co_return refused;
+  const storage::BatchHeader first = storage::DecodeBatchHeader(records.data());
+  const bool within =
+      first.base_offset < position.fetch_offset && first.last_offset() >= position.fetch_offset;
+  // The local records may be discarded if they are all below the leader's log start offset, because they
+  // would be deleted anyway.
+  const bool nothing_in_common =
+      position.log_start_offset == position.fetch_offset || leader_log_start >= position.fetch_offset;
+  if (!within || !nothing_in_common) co_return refused;
+  co_return co_await follower.RestartAt(leader_epoch, first.base_offset);
+}
+
+}  // namespace dohle::replica

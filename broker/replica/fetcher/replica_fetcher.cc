@@ -1,0 +1,273 @@
+#include "broker/replica/fetcher/replica_fetcher.h"
+
+#include <fmt/format.h>
+
+#include "lib/base/log.h"
+
+namespace dohle::replica {
+namespace {
+
+constexpr int64_t kFirstReconnectMs = 20;
+constexpr int kMaxReconnectDoublings = 16;
+// The minimum interval between two fetches that are aborted for new partitions. Each abort discards the fetch
+// session.
+constexpr int64_t kAbortIntervalMs = 200;
+
+// A host that has lost power does not reject connections. The timeout is short, so that a new attempt reaches
+// the leader soon after it has returned at the same address.
+constexpr absl::Duration kConnectTimeout = absl::Seconds(2);
+
+constexpr int16_t k35Iv0 = 9, k35Iv1 = 10, k37Iv4 = 19, k39Iv0 = 21, k40Iv3 = 25, k41Iv1 = 27, k42Iv1 = 29;
+
+}  // namespace
+
+int16_t ReplicaFetchVersion(int16_t metadata_version) {
+  if (metadata_version >= k41Iv1) return 18;
+  if (metadata_version >= k39Iv0) return 17;
+  if (metadata_version >= k37Iv4) return 16;
+  if (metadata_version >= k35Iv1) return 15;
+  return metadata_version >= k35Iv0 ? 14 : 13;
+}
+
+int16_t ReplicaListOffsetsVersion(int16_t metadata_version) {
+  if (metadata_version >= k42Iv1) return 11;
+  if (metadata_version >= k40Iv3) return 10;
+  if (metadata_version >= k39Iv0) return 9;
+  return metadata_version >= k35Iv0 ? 8 : 7;
+}
+
+// ---- Calls from other threads
+
+void ReplicaFetcher::Start() {
+  executor_.Post([this, self = shared_from_this()] {
+    DOHLE_CHECK(running_ == 0);
+    ++running_;
+    env::Spawn(executor_, RunFetches(self));
+  });
+}
+
+void ReplicaFetcher::PostChanges(std::vector<Change> changes) {
+  executor_.Post([this, self = shared_from_this(), changes = std::move(changes)] {
+    changes_.insert(changes_.end(), changes.begin(), changes.end());
+    Wake();
+    if (std::ranges::any_of(changes, &Change::follow)) AbortFetch();
+  });
+}
+
+env::Task<void> ReplicaFetcher::Stop() {
+  executor_.Post([this, self = shared_from_this()] {
+    stopped_ = true;
+    partitions_.Stop();
+    if (connection_ != nullptr) connection_->Close();
+    Wake();
+    if (running_ == 0) ended_->Set(true);
+  });
+  co_await ended_->WaitForever();
+}
+
+env::Task<FetcherView> ReplicaFetcher::View() {
+  auto result = std::make_shared<env::OneShot<FetcherView>>();
+  executor_.Post([this, self = shared_from_this(), result] {
+    FetcherView view = partitions_.View();
+    view.requests = requests_;
+    result->Set(std::move(view));
+  });
+  auto view = co_await result->WaitForever();
+  co_return std::move(*view);
+}
+
+// ---- The fetch loop
+
+env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
+  FetchPlan& plan = partitions_.plan();
+  while (!stopped_) {
+    while (!changes_.empty()) {
+      const std::vector<Change> changes = std::exchange(changes_, {});
+      for (const Change& change : changes) co_await partitions_.Apply(change);
+    }
+    if (stopped_) break;
+    if (const ReplicationQuota* quota = context_.quota) {
+      const uint64_t version = quota->version();
+      if (std::exchange(quota_version_, version) != version) plan.EndDelays();
+    }
+    const int64_t now_ms = NowMs();
+    if (!plan.AnyReady(now_ms)) {
+      if (plan.empty()) connection_ = nullptr;
+      co_await WaitForChange(plan.next_due_ms());
+      continue;
+    }
+    const BrokerEpoch broker_epoch = options_.broker_epoch();
+    if (broker_epoch < BrokerEpoch(0)) {
+      // Without a broker epoch, the leader could not distinguish this process from the previous one
+      // (KIP-903).
+      co_await WaitForChange(std::nullopt);
+      continue;
+    }
+    if (connection_ == nullptr || connection_->closed()) {
+      if (!connecting_ && connect_at_ms_ <= now_ms) {
+        Connect();
+        continue;
+      }
+      const std::optional<int64_t> until_ms = connecting_ ? std::nullopt : std::optional(connect_at_ms_);
+      co_await WaitForChange(until_ms);
+      continue;
+    }
+    std::optional<kafka::FetchRequest> request = plan.Next(broker_epoch, now_ms);
+    DOHLE_CHECK(request.has_value());
+    request->max_bytes = std::min(request->max_bytes, partitions_.MaxResponseBytes());
+    co_await FetchOnce(std::move(*request));
+  }
+  connection_ = nullptr;
+  OnLoopEnded();
+}
+
+void ReplicaFetcher::OnLoopEnded() {
+  DOHLE_CHECK(running_ > 0);
+  if (--running_ == 0 && stopped_) ended_->Set(true);
+}
+
+void ReplicaFetcher::Wake() {
+  if (change_ != nullptr) change_->Set(true);
+}
+
+env::Task<void> ReplicaFetcher::WaitForChange(std::optional<int64_t> until_ms) {
+  if (!changes_.empty() || stopped_) co_return;
+  absl::Duration time = absl::InfiniteDuration();
+  if (until_ms) time = absl::Milliseconds(std::max<int64_t>(0, *until_ms - NowMs()));
+  DOHLE_CHECK(change_ == nullptr);
+  change_ = std::make_shared<env::OneShot<bool>>();
+  co_await change_->WaitFor(time);
+  change_ = nullptr;
+}
+
+void ReplicaFetcher::AbortFetch() {
+  if (!waiting_at_leader_ || fetch_aborted_) return;
+  const int64_t now_ms = NowMs();
+  const int64_t due_ms = last_abort_ms_ + kAbortIntervalMs;
+  if (due_ms > now_ms) {
+    if (std::exchange(abort_scheduled_, true)) return;
+    executor_.RunAfter(absl::Milliseconds(due_ms - now_ms), [self = shared_from_this()] {
+      self->abort_scheduled_ = false;
+      if (!self->changes_.empty() && !self->stopped_) self->AbortFetch();
+    });
+    return;
+  }
+  DOHLE_CHECK(connection_ != nullptr && !connecting_);
+  last_abort_ms_ = now_ms;
+  fetch_aborted_ = true;
+  connection_->Close();
+}
+
+env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
+  const int16_t version = ReplicaFetchVersion(options_.metadata_version());
+  // A fetch session allows only one request in flight.
+  DOHLE_CHECK(!waiting_at_leader_ && !connecting_);
+  waiting_at_leader_ = true;
+  fetch_aborted_ = false;
+  auto reply = co_await connection_->Call<kafka::FetchResponse>(std::move(request), version);
+  waiting_at_leader_ = false;
+  if (!reply.ok()) {
+    if (!fetch_aborted_) ReportLeaderLost();
+    OnConnectionLost("fetch request", reply.status());
+    co_return;
+  }
+  fetch_aborted_ = false;
+  ++requests_;
+  if (options_.on_leader_response) options_.on_leader_response(id_.first);
+  const kafka::FetchResponse& response = reply->message;
+  const SessionResult session = partitions_.plan().OnResponse(response);
+  if (session == SessionResult::kBackOff) {
+    const auto error = static_cast<kafka::ErrorCode>(response.error_code);
+    OnConnectionLost("fetch request", MakeStatus(StatusCode::kUnavailable, "{}", kafka::Name(error)));
+  }
+  if (session != SessionResult::kOk) co_return;
+  connect_failures_ = 0;
+  co_await partitions_.HandleResponse(response, pending_truncations_);
+  if (stopped_ || pending_truncations_.empty() || std::exchange(truncating_, true)) co_return;
+  ++running_;
+  env::Spawn(executor_, RunTruncations(shared_from_this()));
+}
+
+// ---- The connection
+
+// Connects in a separate coroutine, so that an unresponsive host delays neither changes nor Stop().
+void ReplicaFetcher::Connect() {
+  DOHLE_CHECK(!connecting_ && !waiting_at_leader_);
+  connection_ = nullptr;
+  partitions_.plan().OnConnectionLost();
+  std::optional<env::Endpoint> endpoint = options_.endpoint_of(id_.first);
+  if (!endpoint)
+    return OnConnectionLost("connection", MakeStatus(StatusCode::kUnavailable,
+                                                     "the metadata contains no address for the leader"));
+  connecting_ = true;
+  env::Spawn(executor_, OpenConnection(shared_from_this(), std::move(*endpoint)));
+}
+
+env::Task<void> ReplicaFetcher::OpenConnection([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self,
+                                               env::Endpoint endpoint) {
+  kafka::client::ConnectionOptions options;
+  options.client_id = fmt::format("broker-{}-fetcher-{}", options_.plan.node_id.value(), id_.second);
+  options.connect_timeout = std::min(kConnectTimeout, options_.socket_timeout);
+  options.request_timeout = options_.socket_timeout;
+  options.max_response_bytes =
+      static_cast<size_t>(options_.plan.response_max_bytes) + static_cast<size_t>(options_.max_batch_bytes);
+  auto opened = co_await kafka::client::BrokerConnection::Open(context_.transport, executor_,
+                                                               std::move(endpoint), std::move(options));
+  DOHLE_CHECK(connecting_ && connection_ == nullptr);
+  connecting_ = false;
+  if (stopped_) co_return;
+  if (opened.ok()) {
+    connection_ = std::move(*opened);
+  } else {
+    OnConnectionLost("connection", opened.status());
+    ReportLeaderLost();
+  }
+  Wake();
+}
+
+void ReplicaFetcher::OnConnectionLost(std::string_view what, const Status& cause) {
+  connection_ = nullptr;
+  partitions_.plan().OnConnectionLost();
+  if (stopped_ || std::exchange(fetch_aborted_, false)) return;
+  const int64_t delay_ms = std::min<int64_t>(
+      options_.plan.backoff_ms, kFirstReconnectMs << std::min(connect_failures_, kMaxReconnectDoublings));
+  connect_at_ms_ = NowMs() + delay_ms;
+  if (connect_failures_++ == 0) {
+    log::Warning("replica",
+                 "Cannot replicate {1} partitions from leader {2}, because the {0} failed: {3}. Retrying "
+                 "until the leader responds or changes.",
+                 what, partitions_.plan().size(), id_.first.value(), Message(cause));
+  }
+}
+
+void ReplicaFetcher::ReportLeaderLost() {
+  if (!stopped_ && options_.on_leader_lost) options_.on_leader_lost(id_.first);
+}
+
+// ---- Truncations
+
+env::Task<void> ReplicaFetcher::RunTruncations([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
+  while (!pending_truncations_.empty() && !stopped_) {
+    DOHLE_CHECK(truncating_);
+    std::vector<PendingTruncation> truncations = std::exchange(pending_truncations_, {});
+    Status listed = co_await ListOffsets(truncations, LogBound::kEnd);
+    if (listed.ok()) listed = co_await ListOffsets(truncations, LogBound::kStart);
+    co_await partitions_.Truncate(std::move(truncations), std::move(listed));
+    Wake();
+  }
+  truncating_ = false;
+  OnLoopEnded();
+}
+
+env::Task<Status> ReplicaFetcher::ListOffsets(std::vector<PendingTruncation>& truncations, LogBound bound) {
+  kafka::ListOffsetsRequest request = MakeBoundsRequest(options_.plan.node_id, truncations, bound);
+  if (request.topics.empty()) co_return OkStatus();
+  if (connection_ == nullptr)
+    co_return MakeStatus(StatusCode::kUnavailable, "there is no connection to the leader");
+  const int16_t version = ReplicaListOffsetsVersion(options_.metadata_version());
+  const auto reply = co_await connection_->Call<kafka::ListOffsetsResponse>(std::move(request), version);
+  if (reply.ok()) ApplyBoundsResponse(reply->message, bound, truncations);
+  co_return reply.status();
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,88 @@
+// Replicates partitions from one leader over one connection. This class runs the fetch loop and manages the
+// connection. FetchPlan decides what to request, and FollowedPartitions applies the responses.
+//
+// Only one fetch is in flight at a time, as a fetch session requires. The next fetch is sent as soon as the
+// records of the previous one are appended. Logs that must be truncated or reset are handled by a separate
+// coroutine, so that they do not delay the other partitions. If a partition is added while a fetch is waiting
+// at the leader, that fetch is aborted, so that the new partition does not have to wait for it.
+//
+// The fetcher runs on one executor. Its public methods may be called from any thread.
+#pragma once
+
+#include "broker/replica/fetcher/followed_partitions.h"
+#include "lib/kafka/client/connection.h"
+
+namespace dohle::replica {
+
+class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
+ public:
+  using Change = FollowedPartitions::Change;
+
+  // `context` and `executor` must stay valid until Stop() has completed. If `copies` is true, the fetcher
+  // serves replicas that copy a whole log, and keeps each of them only until it has caught up.
+  ReplicaFetcher(FetcherContext& context, env::Executor& executor, FetcherContext::FetcherId id, bool copies)
+      : context_(context), executor_(executor), id_(id), partitions_(context, executor.clock(), id, copies) {}
+
+  FetcherContext::FetcherId id() const { return id_; }
+
+  // Starts the fetch loop. It must be called only once.
+  void Start();
+  // Adds or removes partitions asynchronously. Partition::SetLeadership() must have been called before,
+  // because the fetcher reads the leader and the fetch position from the partition.
+  void PostChanges(std::vector<Change> changes);
+  // Stops the fetcher and waits until all its work has ended.
+  env::Task<void> Stop();
+  // Returns a snapshot of the fetcher's counters and of the lag of its partitions, for the metrics.
+  env::Task<FetcherView> View();
+
+ private:
+  // These coroutines run independently of each other. `self` keeps this object alive while they run.
+  env::Task<void> RunFetches(std::shared_ptr<ReplicaFetcher> self);
+  env::Task<void> RunTruncations(std::shared_ptr<ReplicaFetcher> self);
+  env::Task<void> OpenConnection(std::shared_ptr<ReplicaFetcher> self, env::Endpoint endpoint);
+
+  void OnLoopEnded();
+  // Makes the fetch loop return from WaitForChange().
+  void Wake();
+  // Waits until Wake() is called, or until the monotonic time `until_ms` if that is set.
+  env::Task<void> WaitForChange(std::optional<int64_t> until_ms);
+  // Closes the connection, now or soon, if a fetch is waiting at the leader.
+  void AbortFetch();
+  void Connect();
+  void OnConnectionLost(std::string_view what, const Status& cause);
+  void ReportLeaderLost();
+  env::Task<void> FetchOnce(kafka::FetchRequest request);
+  env::Task<Status> ListOffsets(std::vector<PendingTruncation>& truncations, LogBound bound);
+  int64_t NowMs() const { return executor_.clock().Now().nanoseconds() / 1'000'000; }
+
+  FetcherContext& context_;
+  const FetcherOptions& options_ = context_.options;
+  env::Executor& executor_;
+  const FetcherContext::FetcherId id_;
+
+  FollowedPartitions partitions_;
+  std::vector<Change> changes_;                         // The changes that have not been applied yet.
+  std::vector<PendingTruncation> pending_truncations_;  // The truncations that have not been started yet.
+  std::unique_ptr<kafka::client::BrokerConnection> connection_;
+  int connect_failures_ = 0;
+  int64_t connect_at_ms_ = 0;
+  int64_t last_abort_ms_ = INT64_MIN / 2;
+  bool waiting_at_leader_ = false;
+  bool fetch_aborted_ = false;
+  bool abort_scheduled_ = false;
+  bool connecting_ = false;
+  bool truncating_ = false;
+  bool stopped_ = false;
+  int running_ = 0;  // The number of running calls of RunFetches() and RunTruncations().
+  int64_t requests_ = 0;
+  uint64_t quota_version_ = 0;  // The ReplicationQuota::version() for which the delays in the plan are valid.
+  std::shared_ptr<env::OneShot<bool>> change_;  // It is set while the loop waits in WaitForChange().
+  const std::shared_ptr<env::OneShot<bool>> ended_ = std::make_shared<env::OneShot<bool>>();
+};
+
+// These functions return the versions of Fetch and ListOffsets that replicas use at a level of
+// metadata.version. They are the same as in Kafka, so every broker of the cluster supports them.
+int16_t ReplicaFetchVersion(int16_t metadata_version);
+int16_t ReplicaListOffsetsVersion(int16_t metadata_version);
+
+}  // namespace dohle::replica

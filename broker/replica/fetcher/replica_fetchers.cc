@@ -1,0 +1,105 @@
+#include "broker/replica/fetcher/replica_fetchers.h"
+
+namespace dohle::replica {
+namespace {
+
+// Distributes a topic's partitions over the fetchers. Unlike absl::Hash, the result is the same in every run.
+int FetcherIndex(const TopicIdPartition& key, int fetchers) {
+  const auto& bytes = key.topic_id.bytes();
+  return static_cast<int>((static_cast<uint32_t>(key.partition.value()) + bytes[14] + bytes[3]) %
+                          static_cast<uint32_t>(fetchers));
+}
+
+}  // namespace
+
+ReplicaFetchers::ReplicaFetchers(FetcherOptions options, env::Env& env, FetcherCounters counters,
+                                 ReplicationQuota* quota)
+    : context_{std::move(options), env.transport, std::move(counters), quota,
+               [this](FetcherId from, std::shared_ptr<Partition> partition) {
+                 return EndCopy(from, std::move(partition));
+               }},
+      env_(env) {}
+
+std::shared_ptr<ReplicaFetcher> ReplicaFetchers::FetcherOf(const Change& change,
+                                                           const TopicIdPartition& key) {
+  // A fetcher that is created after Stop() would never be stopped.
+  DOHLE_CHECK(!stopped_ && change.leader != kNoNode);
+  const int per_leader = std::max(1, context_.options.fetchers_per_leader);
+  const int index = FetcherIndex(key, per_leader) + (change.copies ? per_leader : 0);
+  std::shared_ptr<ReplicaFetcher>& fetcher = fetchers_[{change.leader, index}];
+  if (fetcher == nullptr) {
+    const size_t loop = static_cast<size_t>(change.leader.value() + index) % env_.executors.size();
+    fetcher = std::make_shared<ReplicaFetcher>(context_, *env_.executors[loop],
+                                               FetcherId(change.leader, index), change.copies);
+    fetcher->Start();
+  }
+  return fetcher;
+}
+
+env::Task<void> ReplicaFetchers::Follow(std::vector<Change> changes) {
+  // The map is ordered by fetcher id and not by address, so that simulations are reproducible.
+  std::map<FetcherId, std::vector<ReplicaFetcher::Change>> by_fetcher;
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  if (stopped_) co_return;
+  for (Change& change : changes) {
+    const TopicIdPartition key = KeyOf(*change.partition);
+    std::shared_ptr<ReplicaFetcher> to = change.leader == kNoNode ? nullptr : FetcherOf(change, key);
+    if (const auto found = placement_.find(key); found != placement_.end() && found->second.fetcher != to) {
+      by_fetcher[found->second.fetcher->id()].push_back({change.partition, false});
+      placement_.erase(found);
+    }
+    if (to == nullptr) continue;
+    placement_[key] = {to, change.partition.get(), change.leader_epoch};
+    by_fetcher[to->id()].push_back({std::move(change.partition), true, change.leader_epoch});
+  }
+  for (auto& [id, fetcher_changes] : by_fetcher) fetchers_.at(id)->PostChanges(std::move(fetcher_changes));
+}
+
+env::Task<void> ReplicaFetchers::EndCopy(FetcherId from, std::shared_ptr<Partition> partition) {
+  const TopicIdPartition key = KeyOf(*partition);
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  const auto found = placement_.find(key);
+  if (stopped_ || found == placement_.end()) co_return;
+  Placement& place = found->second;
+  // The partition may have a new leader by now, or it may have been replaced by a new replica with the same
+  // name.
+  if (place.fetcher->id() != from || place.partition != partition.get()) co_return;
+  place.fetcher->PostChanges({{partition, false}});
+  place.fetcher = FetcherOf({partition, from.first, false}, key);
+  DOHLE_CHECK(place.fetcher->id() != from);
+  place.fetcher->PostChanges({{std::move(partition), true, place.leader_epoch}});
+}
+
+env::Task<std::vector<std::shared_ptr<ReplicaFetcher>>> ReplicaFetchers::All() {
+  std::vector<std::shared_ptr<ReplicaFetcher>> all;
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  for (const auto& [id, fetcher] : fetchers_) all.push_back(fetcher);
+  co_return all;
+}
+
+env::Task<void> ReplicaFetchers::WakeAll() {
+  const std::vector<std::shared_ptr<ReplicaFetcher>> all = co_await All();
+  for (const auto& fetcher : all) fetcher->PostChanges({});
+}
+
+env::Task<void> ReplicaFetchers::Stop() {
+  env::LaneGuard in_lane = co_await lane_.Enter();
+  stopped_ = true;
+  in_lane.Leave();
+  const std::vector<std::shared_ptr<ReplicaFetcher>> all = co_await All();
+  for (const auto& fetcher : all) co_await fetcher->Stop();
+}
+
+env::Task<FetchersHealth> ReplicaFetchers::Health() {
+  FetchersHealth health;
+  const std::vector<std::shared_ptr<ReplicaFetcher>> all = co_await All();
+  for (const auto& fetcher : all) {
+    FetcherView view = co_await fetcher->View();
+    health.max_lag = std::max(health.max_lag, view.max_lag);
+    health.failed_partitions += static_cast<int64_t>(view.failed_partitions);
+    health.fetchers.push_back(std::move(view));
+  }
+  co_return health;
+}
+
+}  // namespace dohle::replica

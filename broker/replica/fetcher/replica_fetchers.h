@@ -1,0 +1,73 @@
+// Manages the replica fetchers of this broker. It creates up to num.replica.fetchers fetchers for each leader
+// on demand. A fetcher without partitions closes its connection and does no work.
+//
+// Replicas that copy a whole log, for example after a reassignment or the loss of a disk, use separate
+// fetchers until they have caught up. Otherwise, producers with acks=all would have to wait for their large
+// responses.
+//
+// Only the metadata publisher calls Follow(), one call at a time. The other methods may be called from any
+// executor.
+#pragma once
+
+#include <map>
+
+#include "broker/replica/fetcher/replica_fetcher.h"
+#include "lib/env/env.h"
+
+namespace dohle::replica {
+
+// A snapshot of the fetchers for metrics. It corresponds to Kafka's ReplicaFetcherManager, FetcherStats and
+// FetcherLagMetrics.
+struct FetchersHealth {
+  int64_t max_lag = 0;            // MaxLag, in records.
+  int64_t failed_partitions = 0;  // FailedPartitionsCount
+  int64_t dead_fetchers = 0;      // DeadThreadCount. It is always 0, because fetchers have no threads.
+  std::vector<FetcherView> fetchers;
+};
+
+class ReplicaFetchers {
+ public:
+  // `env` and `quota` must outlive this object. `quota` is the follower's replication quota, and may be null.
+  ReplicaFetchers(FetcherOptions options, env::Env& env, FetcherCounters counters = {},
+                  ReplicationQuota* quota = nullptr);
+
+  struct Change {
+    std::shared_ptr<Partition> partition;
+    // The leader to fetch from. It is kNoNode if the partition has no leader, is led by this broker, or was
+    // removed.
+    NodeId leader = kNoNode;
+    bool copies = false;  // See LeadershipChange::copies.
+    LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  };
+  // Assigns each partition to a fetcher for its leader, or removes it from its fetcher. The caller must have
+  // called Partition::SetLeadership() before. It does not wait for any fetch.
+  env::Task<void> Follow(std::vector<Change> changes);
+  // Wakes all fetchers, because the broker is now registered or the quota has changed.
+  env::Task<void> WakeAll();
+  // Stops all fetchers, and waits until nothing is being fetched or appended. They cannot be started again.
+  env::Task<void> Stop();
+  env::Task<FetchersHealth> Health();
+
+ private:
+  using FetcherId = FetcherContext::FetcherId;
+
+  // Moves a partition that has caught up to a regular fetcher, unless it has already left the fetcher `from`.
+  env::Task<void> EndCopy(FetcherId from, std::shared_ptr<Partition> partition);
+  std::shared_ptr<ReplicaFetcher> FetcherOf(const Change& change, const TopicIdPartition& key);
+  env::Task<std::vector<std::shared_ptr<ReplicaFetcher>>> All();
+
+  FetcherContext context_;
+  env::Env& env_;
+  env::Lane lane_;  // The lane guards all members below.
+  std::map<FetcherId, std::shared_ptr<ReplicaFetcher>> fetchers_;
+  struct Placement {
+    std::shared_ptr<ReplicaFetcher> fetcher;
+    // It identifies the replica among others with the same name. It may dangle, so it is only compared.
+    const Partition* partition = nullptr;
+    LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  };
+  absl::flat_hash_map<TopicIdPartition, Placement> placement_;
+  bool stopped_ = false;
+};
+
+}  // namespace dohle::replica

@@ -1,0 +1,325 @@
+#include "broker/replica/fetcher/replica_fetchers.h"
+
+#include "broker/replica/testing/test_replica_fetchers.h"
+#include "lib/base/log.h"
+
+namespace dohle::replica {
+namespace {
+
+TEST_F(ReplicaFetchersTest, ReplicatesExistingAndNewRecords) {
+  for (int i = 0; i < 3; ++i) AppendTo(Lead(i), LeaderEpoch(0), 10 + i);
+  Follow({0, 1, 2});
+  for (int i = 0; i < 3; ++i) EXPECT_TRUE(CatchesUp(i)) << i;
+  EXPECT_EQ(leader_.follower.replica_id, 1);
+  EXPECT_EQ(leader_.follower.replica_epoch, 55);
+  AppendTo(*leader_logs_[1], LeaderEpoch(0), 5);
+  EXPECT_TRUE(CatchesUp(1, absl::Milliseconds(100)));
+  // The leader learns the follower's new offset, and the follower then receives the new high watermark.
+  EXPECT_TRUE(
+      world_.RunUntil([&] { return leader_.led[Key(1)].fetched_to == Offset(16); }, absl::Milliseconds(100)));
+  leader_.led[Key(1)].high_watermark = Offset(16);
+  world_.RunFor(absl::Milliseconds(50));
+  EXPECT_EQ(Get(Replica(1)->Summarize()).high_watermark, Offset(16));
+  EXPECT_EQ(leader_.full_fetches, 1);
+  EXPECT_EQ(leader_.broker.connections, 1);
+  EXPECT_EQ(leader_.broker.peak_in_flight, 1);
+  const FetchersHealth health = Get(Fetchers().Health());
+  ASSERT_EQ(health.fetchers.size(), 1U);
+  EXPECT_EQ(health.fetchers[0].partitions, 3U);
+  EXPECT_GT(health.fetchers[0].bytes, 300);
+}
+
+TEST_F(ReplicaFetchersTest, FetchesOnceTheBrokerIsRegistered) {
+  const auto epoch = std::make_shared<BrokerEpoch>(-1);
+  options_.broker_epoch = [epoch] { return *epoch; };
+  AppendTo(Lead(0), LeaderEpoch(0), 3);
+  Follow({0});
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(leader_.broker.connections, 0);
+  *epoch = BrokerEpoch(55);
+  Run(Fetchers().WakeAll());
+  EXPECT_TRUE(CatchesUp(0, absl::Milliseconds(100)));
+}
+
+TEST_F(ReplicaFetchersTest, SurvivesTheLossOfConnectionsAndSessions) {
+  Lead(0);
+  Follow({0});
+  world_.RunFor(absl::Milliseconds(50));
+  for (int round = 0; round < 10; ++round) {
+    AppendTo(*leader_logs_[0], LeaderEpoch(0), 3);
+    if (round % 3 == 0) world_.network().ResetConnections("leader", "follower");
+    if (round % 3 == 1) leader_.ForgetSession();
+    EXPECT_TRUE(CatchesUp(0, absl::Milliseconds(300))) << round;
+  }
+  EXPECT_EQ(leader_.broker.connections, 1 + 4);
+  EXPECT_EQ(leader_.full_fetches, 1 + 4 + 3);
+}
+
+TEST_F(ReplicaFetchersTest, RetriesUntilLeaderIsReachable) {
+  AppendTo(Lead(0), LeaderEpoch(0), 3);
+  endpoints_[kLeader] = std::nullopt;
+  Follow({0});
+  world_.RunFor(absl::Seconds(20));
+  endpoints_[kLeader] = env::Endpoint{"leader", 1};  // Nothing listens on this port.
+  world_.RunFor(absl::Seconds(20));
+  EXPECT_EQ(leader_.broker.connections, 0);
+  endpoints_[kLeader] = env::Endpoint{"leader", kPort};
+  EXPECT_TRUE(CatchesUp(0, absl::Seconds(2)));
+}
+
+TEST_F(ReplicaFetchersTest, ReconnectsSoonToUnresponsiveHost) {
+  options_.socket_timeout = absl::Seconds(30);
+  AppendTo(Lead(0), LeaderEpoch(0), 3);
+  world_.network().CutBothWays("leader", "follower");
+  Follow({0});
+  world_.RunFor(absl::Seconds(20));
+  world_.network().ResetConnections("leader", "follower");  // This drops the packets in flight.
+  world_.network().HealAll();
+  EXPECT_TRUE(CatchesUp(0, absl::Seconds(4)));
+}
+
+TEST_F(ReplicaFetchersTest, FollowsTheNextLeader) {
+  AppendTo(Lead(0), LeaderEpoch(0), 3);
+  AppendTo(Lead(1), LeaderEpoch(0), 3);
+  Follow({0, 1});
+  EXPECT_TRUE(CatchesUp(0) && CatchesUp(1));
+  // A host that drops all packets must delay neither leadership changes nor the shutdown.
+  world_.network().CutBothWays("follower", "other");
+  Follow({0}, 1, NodeId(3));
+  world_.RunFor(absl::Seconds(1));
+  const int asked = leader_.led[Key(0)].asked;
+  AppendTo(Lead(0, 2), LeaderEpoch(2), 4);
+  AppendTo(*leader_logs_[1], LeaderEpoch(0), 4);
+  EXPECT_TRUE(CatchesUp(1, absl::Milliseconds(100)));
+  EXPECT_EQ(leader_.led[Key(0)].asked, asked);
+  Follow({0}, 2);
+  EXPECT_TRUE(CatchesUp(0, absl::Milliseconds(100)));
+  Follow({1}, 3, kSelf);
+  world_.RunFor(absl::Milliseconds(50));
+  const int asked_one = leader_.led[Key(1)].asked;
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(leader_.led[Key(1)].asked, asked_one);
+}
+
+TEST_F(ReplicaFetchersTest, NewPartitionDoesNotWaitForLongPoll) {
+  leader_.broker.delay = absl::Milliseconds(500);
+  Lead(0);
+  Follow({0});
+  world_.RunFor(absl::Seconds(1));
+  AppendTo(Lead(1), LeaderEpoch(0), 3);
+  AppendTo(Lead(2), LeaderEpoch(0), 3);
+  leader_.broker.delay = absl::ZeroDuration();
+  Follow({1});
+  EXPECT_TRUE(CatchesUp(1, absl::Milliseconds(10)));
+  leader_.broker.delay = absl::Milliseconds(500);
+  world_.RunFor(absl::Milliseconds(10));
+  leader_.broker.delay = absl::ZeroDuration();
+  // Aborting a fetch discards the session, so the second abort is delayed.
+  Follow({2});
+  EXPECT_TRUE(CatchesUp(2, absl::Milliseconds(220)));
+}
+
+TEST_F(ReplicaFetchersTest, AnIdleClusterIsCheap) {
+  leader_.broker.delay = absl::Milliseconds(500);
+  for (int i = 0; i < 20; ++i) Lead(i);
+  std::vector<int32_t> all;
+  for (int i = 0; i < 20; ++i) all.push_back(i);
+  Follow(all);
+  world_.RunFor(absl::Seconds(1));
+  const int before = leader_.fetches;
+  world_.RunFor(absl::Seconds(60));
+  EXPECT_LE(leader_.fetches - before, 121);
+  EXPECT_EQ(leader_.max_wait_ms, 500);
+}
+
+// The records that the leader does not have are truncated one epoch at a time.
+TEST_F(ReplicaFetchersTest, TruncatesRecordsThatLeaderDoesNotHave) {
+  storage::Log& leader = Lead(0, 1);
+  AppendTo(leader, LeaderEpoch(1), 10);
+  Follow({0}, 1);
+  EXPECT_TRUE(CatchesUp(0));
+  Follow({0}, 2, kSelf);
+  AppendTo(*logs_[0], LeaderEpoch(2), 4, 'x');
+  Follow({0}, 4, kSelf);
+  AppendTo(*logs_[0], LeaderEpoch(4), 4, 'y');
+  ASSERT_TRUE(leader.AssignEpochStart(LeaderEpoch(3), Offset(10)).ok());
+  AppendTo(leader, LeaderEpoch(3), 2);
+  AppendTo(Lead(0, 5), LeaderEpoch(5), 7);
+  Follow({0}, 5);
+  EXPECT_TRUE(CatchesUp(0));
+  EXPECT_EQ(End(0), Offset(19));
+}
+
+// The follower was the leader in an epoch without records.
+TEST_F(ReplicaFetchersTest, EpochWithoutRecordsDoesNotBlockReplication) {
+  AppendTo(Lead(0, 1), LeaderEpoch(1), 10);
+  Follow({0}, 1);
+  EXPECT_TRUE(CatchesUp(0));
+  Follow({0}, 2, kSelf);
+  AppendTo(Lead(0, 3), LeaderEpoch(3), 3);
+  Follow({0}, 3);
+  EXPECT_TRUE(CatchesUp(0));
+  EXPECT_EQ(checkpoints_, 0);
+}
+
+TEST_F(ReplicaFetchersTest, NothingIsAppendedBeforeTheCheckpointOfATruncation) {
+  AppendTo(Lead(0, 1), LeaderEpoch(1), 10);
+  Follow({0}, 1);
+  EXPECT_TRUE(CatchesUp(0));
+  Follow({0}, 2, kSelf);
+  AppendTo(*logs_[0], LeaderEpoch(2), 4, 'x');
+  EXPECT_TRUE(Get(Replica(0)->flusher().Flush(1000)).ok());
+  EXPECT_EQ(logs_[0]->recovery_point(), Offset(14));
+  AppendTo(Lead(0, 3), LeaderEpoch(3), 7);
+  checkpoint_ = MakeStatus(StatusCode::kResourceExhausted, "no space");
+  Follow({0}, 3);
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_GT(checkpoints_, 0);
+  EXPECT_EQ(End(0), Offset(10));
+  AppendTo(Lead(1, 3), LeaderEpoch(3), 7);
+  Follow({1}, 3);
+  EXPECT_TRUE(CatchesUp(1)) << "checkpoints can be written in its directory";
+  EXPECT_EQ(End(0), Offset(10));
+  checkpoint_ = OkStatus();
+  EXPECT_TRUE(CatchesUp(0));
+}
+
+TEST_F(ReplicaFetchersTest, OutOfRange) {
+  struct Case {
+    const char* name;
+    int ours, leaders_start, leaders_end;
+  };
+  int32_t partition = 0;
+  for (const Case& c :
+       {Case{"the leader has deleted the missing records", 5, 20, 30}, Case{"nothing here", 0, 20, 30},
+        Case{"in the middle of a batch", 0, 22, 30}, Case{"just its beginning", 20, 20, 30}}) {
+    SCOPED_TRACE(c.name);
+    storage::Log& leader = Lead(++partition, 1);
+    for (int i = 0; i < c.leaders_end; i += 5) AppendTo(leader, LeaderEpoch(1), 5);
+    ASSERT_TRUE(leader.AdvanceLogStartOffset(Offset(c.leaders_start)).ok());
+    Follow({partition}, 0, kSelf);
+    for (int i = 0; i < c.ours; ++i) AppendTo(*logs_[partition], LeaderEpoch(0), 1, 'x');
+    Follow({partition}, 1);
+    EXPECT_TRUE(CatchesUp(partition));
+    EXPECT_EQ(logs_[partition]->log_start_offset(), Offset(c.leaders_start));
+  }
+}
+
+TEST_F(ReplicaFetchersTest, LogsFailedListOffsetsRequests) {
+  leader_.broker.On<kafka::ListOffsetsRequest, kafka::ListOffsetsResponse>(
+      [](const kafka::ListOffsetsRequest&, int16_t) { return std::optional(kafka::ListOffsetsResponse()); });
+  AppendTo(Lead(0, 1), LeaderEpoch(1), 5);
+  SetLeader(0, NodeId(3), 0);
+  ASSERT_TRUE(Get(Replica(0)->follower().RestartAt(LeaderEpoch(0), Offset(40))).ok());
+  const log::Level level = log::CurrentLevel();
+  log::SetLevel(log::Level::kWarning);
+  ::testing::internal::CaptureStdout();
+  Follow({0}, 1);
+  world_.RunFor(absl::Seconds(5));
+  const std::string output = ::testing::internal::GetCapturedStdout();
+  log::SetLevel(level);
+  EXPECT_NE(output.find("ListOffsets"), std::string::npos) << output;
+}
+
+TEST_F(ReplicaFetchersTest, TruncatesLogWithoutEpochsToLeaderEnd) {
+  AppendTo(Lead(0, 1), LeaderEpoch(1), 5);
+  SetLeader(0, NodeId(3), 0);
+  ASSERT_TRUE(Get(Replica(0)->follower().RestartAt(LeaderEpoch(0), Offset(40))).ok());
+  Follow({0}, 1);
+  EXPECT_TRUE(world_.RunUntil([&] { return End(0) == Offset(5); }, absl::Seconds(5)));
+}
+
+TEST_F(ReplicaFetchersTest, ErrorsOfOnePartitionDoNotTouchTheOthers) {
+  AppendTo(Lead(0), LeaderEpoch(0), 3);
+  AppendTo(Lead(1), LeaderEpoch(0), 3);
+  leader_.led[Key(0)].corrupt = true;
+  Follow({0, 1});
+  EXPECT_TRUE(CatchesUp(1, absl::Seconds(1)));
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(End(0), Offset(0));
+  // The retries are limited by the backoff.
+  EXPECT_LT(leader_.led[Key(0)].asked, 25);
+  leader_.led[Key(0)].corrupt = false;
+  EXPECT_TRUE(CatchesUp(0, absl::Seconds(2)));
+}
+
+TEST_F(ReplicaFetchersTest, AFencedPartitionWaitsForTheMetadata) {
+  AppendTo(Lead(0, 4), LeaderEpoch(4), 3);
+  Follow({0}, 3);
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(leader_.led[Key(0)].asked, 1);
+  EXPECT_EQ(Get(Fetchers().Health()).failed_partitions, 1);
+  Follow({0}, 4);
+  EXPECT_TRUE(CatchesUp(0, absl::Seconds(1)));
+  EXPECT_EQ(Get(Fetchers().Health()).failed_partitions, 0);
+}
+
+TEST_F(ReplicaFetchersTest, RetriesSoonWhenLeaderHasOlderEpoch) {
+  AppendTo(Lead(0, 3), LeaderEpoch(3), 3);
+  Follow({0}, 4);
+  world_.RunFor(absl::Milliseconds(20));
+  EXPECT_EQ(End(0), Offset(0));
+  AppendTo(Lead(0, 4), LeaderEpoch(4), 3);
+  EXPECT_TRUE(CatchesUp(0, absl::Milliseconds(60)));
+}
+
+TEST_F(ReplicaFetchersTest, StopsFetchingPartitionOnFailedDisk) {
+  AppendTo(Lead(0), LeaderEpoch(0), 3);
+  AppendTo(Lead(1), LeaderEpoch(0), 3);
+  Replica(0);
+  follower_node_.disk().AddFault({.pattern = "/data/t-0/*", .op = env::DiskOp::kWrite});
+  Follow({0, 1});
+  EXPECT_TRUE(CatchesUp(1, absl::Seconds(1)));
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(leader_.led[Key(0)].asked, 1);
+  EXPECT_EQ(Get(Fetchers().Health()).failed_partitions, 1);
+}
+
+TEST_F(ReplicaFetchersTest, AFullDiskIsTriedAgain) {
+  AppendTo(Lead(0), LeaderEpoch(0), 3);
+  Replica(0);
+  const int fault = follower_node_.disk().AddFault(
+      {.pattern = "/data/t-0/*", .op = env::DiskOp::kWrite, .kind = env::DiskFaultKind::kNoSpace});
+  Follow({0});
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(End(0), Offset(0));
+  follower_node_.disk().RemoveFault(fault);
+  EXPECT_TRUE(CatchesUp(0, absl::Seconds(2)));
+}
+
+TEST_F(ReplicaFetchersTest, AFlushThatIsRefusedIsTriedAgain) {
+  AppendTo(Lead(0), LeaderEpoch(0), 3);
+  storage::LogConfig synced;
+  synced.flush_messages = 1;
+  Run(Replica(0)->SetConfig(std::make_shared<const storage::LogConfig>(synced)));
+  // The flush writes this file.
+  const int fault = follower_node_.disk().AddFault({.pattern = "/data/t-0/leader-epoch-checkpoint*",
+                                                    .op = env::DiskOp::kOpen,
+                                                    .kind = env::DiskFaultKind::kTooManyFiles});
+  Follow({0});
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_EQ(End(0), Offset(3));
+  EXPECT_EQ(leader_.led[Key(0)].fetched_to, Offset(0)) << "the leader would consider the records replicated";
+  follower_node_.disk().RemoveFault(fault);
+  EXPECT_TRUE(world_.RunUntil([&] { return leader_.led[Key(0)].fetched_to == Offset(3); }, absl::Seconds(2)));
+  EXPECT_EQ(logs_[0]->recovery_point(), Offset(3));
+  EXPECT_TRUE(Same(0));
+}
+
+TEST_F(ReplicaFetchersTest, SeveralFetchersShareALeadersPartitions) {
+  options_.fetchers_per_leader = 3;
+  std::vector<int32_t> all;
+  for (int i = 0; i < 30; ++i) {
+    AppendTo(Lead(i), LeaderEpoch(0), 3);
+    all.push_back(i);
+  }
+  // The fake leader has only one session, which the fetchers would take from each other.
+  leader_.has_sessions = false;
+  Follow(all);
+  for (const int i : all) EXPECT_TRUE(CatchesUp(i)) << i;
+  EXPECT_EQ(Get(Fetchers().Health()).fetchers.size(), 3U);
+  EXPECT_EQ(leader_.broker.connections, 3);
+}
+
+}  // namespace
+}  // namespace dohle::replica

@@ -1,0 +1,319 @@
+#include "broker/replica/isr/replication.h"
+
+#include "lib/base/check.h"
+
+namespace dohle::replica {
+// Returns true if `in_sync` is the proposed ISR.
+bool Replication::Pending::Is(const std::vector<NodeId>& in_sync) const {
+  const std::vector<IsrMember>& proposed = proposal.isr.in_sync_replicas;
+  return proposed.size() == in_sync.size() &&
+         std::ranges::all_of(proposed, [&](const IsrMember& member) { return Contains(in_sync, member.id); });
+}
+
+const Replication::Follower* Replication::Find(NodeId id) const {
+  const auto found = std::ranges::find(followers_, id, &Follower::id);
+  return found == followers_.end() ? nullptr : &*found;
+}
+
+bool Replication::InSync(NodeId follower) const {
+  const Follower* found = Find(follower);
+  return found != nullptr && found->in_sync;
+}
+
+void Replication::SetInSync(std::vector<NodeId> in_sync) {
+  in_sync_ = std::move(in_sync);
+  for (Follower& follower : followers_) follower.in_sync = Contains(in_sync_, follower.id);
+}
+
+Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, const LeaderView& view) {
+  DOHLE_CHECK(leadership.leader == self_);
+  DOHLE_CHECK(leadership.leader_epoch >= leader_epoch_);
+  const bool began = leader_epoch_ == kNoLeaderEpoch;
+  const bool new_epoch = leadership.leader_epoch != leader_epoch_;
+  std::vector<Follower> followers;
+  for (const NodeId id : leadership.replicas) {
+    if (id == self_) continue;
+    const Follower* known = Find(id);
+    Follower& follower = followers.emplace_back(known == nullptr ? Follower{} : *known);
+    follower.id = id;
+    if (!new_epoch) continue;
+    const bool in_sync = Contains(leadership.in_sync_replicas, id);
+    // A follower outside the ISR is not assumed to be caught up, so the high watermark does not wait for it.
+    follower.caught_up_ms = in_sync ? view.now_ms : kNever;
+    follower.last_fetch_ms = !began && in_sync ? view.now_ms : kNever;
+    follower.leader_end_at_last_fetch = began ? kNoOffset : view.log_end_offset;
+    follower.got_records = false;
+    follower.stalled_since_ms = kNever;
+    follower.has_fetched = false;
+    // An epoch was skipped, and the leader of that epoch may have made the follower truncate its log.
+    if (leadership.leader_epoch > leader_epoch_ + 1) follower.end = Offset(-1);
+  }
+  followers_ = std::move(followers);
+  if (new_epoch) {
+    epoch_start_ = view.log_end_offset;
+    leader_epoch_ = leadership.leader_epoch;
+    deposed_ = false;
+  }
+  partition_epoch_ = leadership.partition_epoch;
+  const Outcome outcome = !new_epoch && pending_ && pending_->Is(leadership.in_sync_replicas)
+                              ? pending_->outcome()
+                              : Outcome::kNothing;
+  pending_.reset();
+  SetInSync(leadership.in_sync_replicas);
+  return outcome;
+}
+
+FollowerFetchResult Replication::OnFetch(const FollowerFetch& fetch, const LeaderView& view,
+                                         BrokerStateOf brokers) {
+  const auto found = std::ranges::find(followers_, fetch.follower, &Follower::id);
+  if (found == followers_.end()) return FollowerFetchResult::kNotReplica;
+  if (fetch.broker_epoch != BrokerEpoch(-1) && rules_.check_broker_epochs) {
+    // The fetch comes from before the broker's restart, and the broker may have lost those records since
+    // (KIP-903).
+    const BrokerState state = brokers(fetch.follower);
+    if (state.alive && state.epoch > fetch.broker_epoch) return FollowerFetchResult::kStaleBrokerEpoch;
+  }
+  Follower& follower = *found;
+  if (fetch.fetch_offset >= view.log_end_offset) {
+    follower.caught_up_ms = std::max(follower.caught_up_ms, view.now_ms);
+  } else if (fetch.fetch_offset >= follower.leader_end_at_last_fetch) {
+    // The follower has reached the log end as of its previous fetch, so it was caught up at that time. Under
+    // a steady load, it would never reach the current log end.
+    follower.caught_up_ms = std::max(follower.caught_up_ms, follower.last_fetch_ms);
+  }
+  UpdateStallState(fetch, view.now_ms, follower);
+  follower.end = fetch.fetch_offset;
+  follower.log_start = fetch.log_start_offset;
+  follower.leader_end_at_last_fetch = std::max(follower.leader_end_at_last_fetch, view.log_end_offset);
+  follower.last_fetch_ms = view.now_ms;
+  follower.has_fetched = true;
+  follower.broker_epoch = fetch.broker_epoch;
+  return FollowerFetchResult::kAccepted;
+}
+
+void Replication::OnIdleSessionFetch(const ActiveFollower& active_follower, Offset end) {
+  const auto follower = std::ranges::find(followers_, active_follower.id, &Follower::id);
+  if (follower == followers_.end() || follower->end < end) return;
+  if (follower->broker_epoch != active_follower.broker_epoch)
+    return;  // The session is from another broker epoch.
+  follower->caught_up_ms = std::max(follower->caught_up_ms, active_follower.since_ms);
+  follower->last_fetch_ms = std::max(follower->last_fetch_ms, active_follower.since_ms);
+}
+
+void Replication::UpdateStallState(const FollowerFetch& fetch, int64_t now_ms, Follower& follower) {
+  if (fetch.fetch_offset != follower.end) {
+    follower.got_records = false;
+    follower.stalled_since_ms = kNever;
+  } else if (follower.got_records && follower.stalled_since_ms == kNever) {
+    follower.stalled_since_ms = now_ms;
+  }
+  follower.got_records = follower.got_records || fetch.gets_records;
+}
+
+bool Replication::IsStalled(const Follower& follower, const LeaderView& view) const {
+  return follower.stalled_since_ms != kNever &&
+         view.now_ms - follower.stalled_since_ms > std::min(kMaxStallMs, max_lag_ms_);
+}
+
+bool Replication::BlocksCommits(NodeId follower, const LeaderView& view) const {
+  const Follower* found = Find(follower);
+  return found != nullptr && found->in_sync && IsStalled(*found, view);
+}
+
+bool Replication::CaughtUp(const Follower& follower, const LeaderView& view) const {
+  if (follower.end == view.log_end_offset) return true;
+  return view.now_ms - follower.caught_up_ms <= max_lag_ms_ && !IsStalled(follower, view);
+}
+
+bool Replication::Eligible(const Follower& follower, BrokerStateOf brokers) const {
+  if (!follower.broker_epoch) return false;
+  const BrokerState state = brokers(follower.id);
+  if (!state.alive || state.shutting_down) return false;
+  return *follower.broker_epoch == BrokerEpoch(-1) || *follower.broker_epoch == state.epoch ||
+         !rules_.check_broker_epochs;
+}
+
+int32_t Replication::EffectiveMinimum(const LeaderView& view) const {
+  if (!rules_.min_in_sync_replicas) return 1;
+  return std::min(view.min_in_sync_replicas, static_cast<int32_t>(followers_.size()) + 1);
+}
+
+bool Replication::EnoughInSync(const LeaderView& view) const {
+  return static_cast<int32_t>(in_sync_.size()) >= EffectiveMinimum(view);
+}
+
+bool Replication::EnoughAfterAppend(const LeaderView& view) const {
+  const bool joins = pending_ && pending_->joins != kNoNode;
+  return static_cast<int32_t>(in_sync_.size()) + joins >= EffectiveMinimum(view);
+}
+
+Offset Replication::ComputeHighWatermark(const LeaderView& view, BrokerStateOf brokers) const {
+  DOHLE_CHECK(!pending_ || pending_->proposal.isr.leader_epoch == leader_epoch_);
+  if (!EnoughInSync(view)) return view.high_watermark;
+  Offset committed = own_end_;
+  if (!rules_.high_watermark_waits) return std::max(committed, view.high_watermark);
+  for (const Follower& follower : followers_) {
+    if (follower.end >= committed) continue;
+    // A follower whose addition is pending counts, because the controller may already have added it to the
+    // ISR and could elect it.
+    const bool counts = follower.in_sync || (pending_ && pending_->joins == follower.id) ||
+                        // A follower that is about to join counts too. Otherwise, it might never reach the
+                        // high watermark.
+                        (CaughtUp(follower, view) && Eligible(follower, brokers));
+    if (counts) committed = follower.end;
+  }
+  return std::max(committed, view.high_watermark);
+}
+
+std::optional<Replication::Proposal> Replication::Propose(std::vector<NodeId> in_sync, NodeId joins) {
+  DOHLE_CHECK(!pending_ && !in_flight_);
+  // The ISR in the metadata is accepted as it is, but this leader never adds a broker that is not a replica.
+  DOHLE_CHECK(joins == kNoNode || (HasReplica(joins) && !Contains(in_sync_, joins)));
+  DOHLE_CHECK(joins != kNoNode || in_sync.size() <= in_sync_.size());
+  Proposal proposal;
+  proposal.id = ++last_id_;
+  proposal.isr.leader_epoch = leader_epoch_;
+  proposal.isr.partition_epoch = partition_epoch_;
+  for (const NodeId id : in_sync) {
+    const Follower* follower = Find(id);
+    const bool known = follower != nullptr && follower->broker_epoch;
+    proposal.isr.in_sync_replicas.push_back({id, known ? *follower->broker_epoch : BrokerEpoch(-1)});
+  }
+  pending_ = Pending{proposal, joins, false};
+  in_flight_ = proposal.id;
+  return proposal;
+}
+
+std::optional<Replication::Proposal> Replication::ProposeExpansion(NodeId id, const LeaderView& view,
+                                                                   BrokerStateOf brokers) {
+  if (pending_ || in_flight_) return std::nullopt;
+  const Follower* follower = Find(id);
+  if (follower == nullptr || follower->in_sync) return std::nullopt;
+  // A new leader's high watermark may be too low, but everything that earlier leaders have committed is below
+  // the start of its epoch. The follower must therefore reach both offsets.
+  const bool lacks = follower->end < view.high_watermark || follower->end < epoch_start_;
+  if (lacks && rules_.join_caught_up) return std::nullopt;
+  if (!Eligible(*follower, brokers) || IsStalled(*follower, view)) return std::nullopt;
+  std::vector<NodeId> in_sync = in_sync_;
+  in_sync.push_back(id);
+  return Propose(std::move(in_sync), id);
+}
+
+std::optional<Replication::Proposal> Replication::ProposeExpansionAfterUnfencing(NodeId id,
+                                                                                 const LeaderView& view,
+                                                                                 BrokerStateOf brokers) {
+  const Follower* follower = Find(id);
+  // Only a recent fetch from this leader epoch and the broker's current epoch shows which records it has now.
+  const bool has_recent_fetch = follower != nullptr && follower->has_fetched &&
+                                view.now_ms - follower->last_fetch_ms <= kMaxFetchAgeMs &&
+                                follower->broker_epoch == brokers(id).epoch;
+  return has_recent_fetch ? ProposeExpansion(id, view, brokers) : std::nullopt;
+}
+
+std::optional<Replication::Proposal> Replication::ProposeShrinking(const LeaderView& view) {
+  if (pending_ || in_flight_) return std::nullopt;
+  std::vector<NodeId> stay;
+  for (const NodeId id : in_sync_) {
+    const Follower* follower = Find(id);
+    if (id == self_ || (follower != nullptr && CaughtUp(*follower, view))) stay.push_back(id);
+  }
+  if (stay.size() == in_sync_.size()) return std::nullopt;
+  DOHLE_CHECK(Contains(stay, self_) == Contains(in_sync_, self_));
+  return Propose(std::move(stay), kNoNode);
+}
+
+bool Replication::CanHandOver(const LeaderView& view) const {
+  const auto others = static_cast<int32_t>(in_sync_.size()) - (Contains(in_sync_, self_) ? 1 : 0);
+  return handover_refused_ != leader_epoch_ && others >= std::max(1, EffectiveMinimum(view));
+}
+
+std::optional<Replication::Proposal> Replication::ProposeHandover(const LeaderView& view,
+                                                                  Offset required_end) {
+  if (pending_ || in_flight_ || !CanHandOver(view)) return std::nullopt;
+  std::vector<NodeId> stay;
+  for (const NodeId id : in_sync_) {
+    if (id == self_) continue;
+    const Follower* follower = Find(id);
+    if (follower == nullptr || follower->end < std::min(required_end, view.log_end_offset))
+      return std::nullopt;
+    stay.push_back(id);
+  }
+  std::optional<Proposal> proposal = Propose(std::move(stay), kNoNode);
+  pending_->hands_over = true;
+  return proposal;
+}
+
+Replication::Outcome Replication::OnIsrUpdateResult(uint64_t id, const IsrUpdateResult& result) {
+  using kafka::ErrorCode;
+  if (in_flight_ == id) in_flight_.reset();
+  if (!pending_ || pending_->proposal.id != id) return Outcome::kNothing;
+  // Newer metadata would have discarded the proposal.
+  DOHLE_CHECK(pending_->proposal.isr.partition_epoch == partition_epoch_);
+  if (pending_->hands_over && result.error == ErrorCode::kInvalidRequest) {
+    // The controller does not support handovers. The epochs were valid, and it has changed nothing.
+    handover_refused_ = leader_epoch_;
+    pending_.reset();
+    return Outcome::kNothing;
+  }
+  switch (result.error) {
+    case ErrorCode::kNone:
+      break;
+    case ErrorCode::kOperationNotAttempted:
+    case ErrorCode::kIneligibleReplica:
+      // The partition epoch was current and the controller has changed nothing, so the old ISR still applies.
+      pending_.reset();
+      return Outcome::kNothing;
+    case ErrorCode::kFencedLeaderEpoch:
+    case ErrorCode::kNewLeaderElected:
+      deposed_ = true;
+      return Outcome::kNothing;
+    case ErrorCode::kUnknownTopicOrPartition:
+    case ErrorCode::kUnknownTopicId:
+    case ErrorCode::kInvalidUpdateVersion:
+    case ErrorCode::kInvalidRequest:
+      // The state on the controller is unknown, so the proposal stays pending until the metadata arrives.
+      // Until then, it is safe to wait for the larger of the two ISRs.
+      return Outcome::kNothing;
+    default:
+      DOHLE_CHECK(!in_flight_);
+      in_flight_ = id;
+      return Outcome::kRetry;
+  }
+  if (result.leader_epoch != leader_epoch_ || result.partition_epoch < partition_epoch_)
+    return Outcome::kNothing;
+  const Outcome outcome = pending_->outcome();
+  pending_.reset();
+  partition_epoch_ = result.partition_epoch;
+  SetInSync(result.in_sync_replicas);
+  return outcome;
+}
+
+std::optional<Replication::Proposal> Replication::ProposalToRetry(uint64_t id) {
+  if (in_flight_ != id) return std::nullopt;
+  if (!pending_ || pending_->proposal.id != id) {
+    in_flight_.reset();
+    return std::nullopt;
+  }
+  DOHLE_CHECK(pending_->proposal.isr.partition_epoch == partition_epoch_);
+  return pending_->proposal;
+}
+
+Offset Replication::LowWatermark(Offset own_log_start, BrokerStateOf brokers) const {
+  Offset low = own_log_start;
+  for (const Follower& follower : followers_) {
+    if (follower.log_start < low && brokers(follower.id).alive) low = follower.log_start;
+  }
+  return low;
+}
+
+std::vector<ReadReplica> Replication::ReadReplicas(Offset offset, const LeaderView& view) const {
+  std::vector<ReadReplica> replicas{{self_, view.log_end_offset, 0}};
+  for (const Follower& follower : followers_) {
+    if (!follower.in_sync || follower.end < offset || follower.log_start > offset) continue;
+    const bool lags = follower.end < view.log_end_offset;
+    replicas.push_back({follower.id, follower.end, lags ? view.now_ms - follower.caught_up_ms : 0});
+  }
+  return replicas;
+}
+
+}  // namespace dohle::replica

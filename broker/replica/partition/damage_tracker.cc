@@ -1,0 +1,203 @@
+#include "broker/replica/partition/damage_tracker.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/check.h"
+
+namespace dohle::replica {
+namespace {
+
+using storage::Damage;
+
+// Consumer groups that follow the end of a log all fetch the same offset, but they do so at the same time.
+constexpr int64_t kRepeatedFetchDelayMs = 200;
+constexpr int64_t kRepeatedFetchIntervalMs = 10'000;
+// Clients can cause verifications, so a replica spends at most a tenth of its time on them.
+constexpr int64_t kCheckPauseFactor = 9;
+constexpr int64_t kMinCheckPauseMs = 500;
+constexpr int64_t kFirstRetryDelayMs = 500;
+constexpr int64_t kMaxRetryDelayMs = 8000;
+
+// Returns the request to verify the batch at `offset`.
+VerificationRequest SuspicionAt(Offset offset) { return {.from = offset, .max_bytes = 1}; }
+
+}  // namespace
+
+void DamageTracker::Load(const storage::LoadFindings& findings) {
+  for (const Damage& damage : findings.missing) {
+    if (entries_.size() == kMaxEntries) {
+      // A loss must not be dropped, because no reader finds it again in a compacted log.
+      Damage& last = entries_.back().damage;
+      last = {damage.kind, std::min(last.first_offset, damage.first_offset),
+              std::max(last.end_offset, damage.end_offset)};
+    } else if (Add(damage)) {
+      entries_.back().lost = true;
+    }
+  }
+  for (const Offset offset : findings.suspects) RequestVerification(SuspicionAt(offset));
+  for (const Damage& damage : findings.checkpointed) {
+    // An entry whose verification did not fit into the queue would stay in the checkpoint forever.
+    if (std::ranges::count(verification_requests_, SuspicionAt(damage.first_offset)) > 0)
+      unverified_.push_back(damage);
+  }
+  checkpoint_outdated_ = checkpoint_outdated_ || findings.has_damage_checkpoint;
+}
+
+void DamageTracker::RequestVerification(VerificationRequest verification) {
+  if (verification_requests_.size() < kMaxEntries &&
+      std::ranges::find(verification_requests_, verification) == verification_requests_.end())
+    verification_requests_.push_back(verification);
+}
+
+bool DamageTracker::RecordRepeatedFetch(RecentFetch& recent, uint64_t bytes, int64_t now_ms) {
+  if (recent.check_after_ms == kNever) recent.check_after_ms = now_ms + kRepeatedFetchDelayMs;
+  if (now_ms < recent.check_after_ms) return false;
+  recent.check_after_ms = now_ms + kRepeatedFetchIntervalMs;
+  RequestVerification({.from = recent.offset, .max_bytes = bytes});
+  return true;
+}
+
+bool DamageTracker::Add(const Damage& damage) {
+  const bool known = std::ranges::any_of(entries_, [&](const Entry& entry) {
+    return entry.damage.first_offset <= damage.first_offset && damage.first_offset < entry.damage.end_offset;
+  });
+  DOHLE_CHECK(entries_.size() <= kMaxEntries);
+  if (known || entries_.size() == kMaxEntries) return false;
+  const bool recurs = std::ranges::count(repaired_offsets_, damage.first_offset) >= kMaxRepairsOfOneOffset;
+  entries_.push_back({.damage = damage, .state = recurs ? State::kAbandoned : State::kRepairPending});
+  checkpoint_outdated_ = true;
+  return true;
+}
+
+void DamageTracker::Trim(Offset log_start_offset, Offset log_end_offset) {
+  for (Entry& entry : entries_) {
+    entry.damage.first_offset = std::max(entry.damage.first_offset, log_start_offset);
+    entry.damage.end_offset = std::min(entry.damage.end_offset, log_end_offset);
+  }
+  const auto is_empty = [](const Entry& entry) {
+    return entry.damage.first_offset >= entry.damage.end_offset;
+  };
+  if (std::erase_if(entries_, is_empty) > 0) checkpoint_outdated_ = true;
+}
+
+ReadDecision DamageTracker::DecideRead(Offset offset, bool has_peers, bool from_follower) const {
+  ReadDecision decision;
+  for (const Entry& entry : entries_) {
+    const bool keeps_waiting = entry.lost && entry.state == State::kOverdue && !from_follower;
+    const bool repair_pending = has_peers && (entry.state == State::kRepairPending || keeps_waiting);
+    // Without a repair, a client can still use the records behind a gap and those with a wrong epoch.
+    if (offset >= entry.damage.end_offset ||
+        (!repair_pending && entry.damage.kind != Damage::Kind::kUnreadable))
+      continue;
+    if (offset >= entry.damage.first_offset)
+      return {repair_pending ? ReadDecision::Action::kRetry : ReadDecision::Action::kCorrupt};
+    decision.upper_bound = std::min(decision.upper_bound, entry.damage.first_offset);
+    // A fetch that is served must be able to make progress.
+    DOHLE_CHECK(decision.upper_bound > offset);
+  }
+  return decision;
+}
+
+bool DamageTracker::ExpectsRepair() const {
+  if (entries_.empty()) return !unexplained_failure_;
+  return std::ranges::any_of(entries_,
+                             [](const Entry& entry) { return entry.state == State::kRepairPending; });
+}
+
+bool DamageTracker::HasRepairableDamage() const {
+  return std::ranges::any_of(entries_, [](const Entry& entry) { return entry.state != State::kAbandoned; });
+}
+
+Offset DamageTracker::FirstRepairableOffset() const {
+  Offset first(INT64_MAX);
+  for (const Entry& entry : entries_) {
+    if (entry.state != State::kAbandoned) first = std::min(first, entry.damage.first_offset);
+  }
+  return first;
+}
+
+std::optional<VerificationRequest> DamageTracker::TakeVerificationRequest(int64_t now_ms) {
+  if (verification_requests_.empty() || now_ms < next_check_ms_) return std::nullopt;
+  const VerificationRequest first = verification_requests_.front();
+  verification_requests_.erase(verification_requests_.begin());
+  return first;
+}
+
+void DamageTracker::FinishVerification(const VerificationRequest& verification, int64_t started_ms,
+                                       int64_t now_ms) {
+  DOHLE_CHECK(started_ms <= now_ms);
+  next_check_ms_ = now_ms + std::max(kMinCheckPauseMs, kCheckPauseFactor * (now_ms - started_ms));
+  if (verification.read_failed) unexplained_failure_ = entries_.empty();
+  const auto is_verified = [&](const Damage& damage) {
+    return SuspicionAt(damage.first_offset) == verification;
+  };
+  if (std::erase_if(unverified_, is_verified) > 0) checkpoint_outdated_ = true;
+}
+
+std::optional<Damage> DamageTracker::NextRepair(int64_t now_ms) const {
+  const Entry* next = nullptr;
+  for (const Entry& entry : entries_) {
+    if (entry.state == State::kAbandoned || entry.next_attempt_ms > now_ms) continue;
+    if (next == nullptr || entry.next_attempt_ms < next->next_attempt_ms) next = &entry;
+  }
+  return next == nullptr ? std::nullopt : std::optional(next->damage);
+}
+
+void DamageTracker::RecordRepair(const Damage& damage, Offset base_offset, Offset end_offset, bool changed) {
+  for (Entry& entry : entries_) {
+    // A gap can span several segments, and its remainder is repaired next.
+    if (entry.damage.first_offset >= base_offset)
+      entry.damage.first_offset = std::max(entry.damage.first_offset, end_offset);
+  }
+  Trim(Offset(0), Offset(INT64_MAX));
+  std::erase_if(verification_requests_,
+                [](const VerificationRequest& verification) { return verification.read_failed; });
+  if (repaired_offsets_.size() >= kMaxEntries * kMaxRepairsOfOneOffset)
+    repaired_offsets_.erase(repaired_offsets_.begin());
+  repaired_offsets_.push_back(damage.first_offset);
+  gaps_confirmed_ = gaps_confirmed_ || (!changed && damage.kind == Damage::Kind::kMissing);
+  checkpoint_outdated_ = true;
+  unexplained_failure_ = false;
+  ++repair_count_;
+}
+
+bool DamageTracker::RecordFailure(const Damage& damage, Failure failure, int64_t now_ms) {
+  const auto entry = std::ranges::find(entries_, damage, &Entry::damage);
+  if (entry == entries_.end()) return false;
+  DOHLE_CHECK(entry->failures < kMaxFailures || entry->state == State::kAbandoned);
+  if (entry->first_attempt_ms == kNever || (entry->lost && failure == Failure::kBlocked))
+    entry->first_attempt_ms = now_ms;
+  entry->next_attempt_ms = now_ms + std::min(kMaxRetryDelayMs, kFirstRetryDelayMs << entry->attempts);
+  if ((kFirstRetryDelayMs << entry->attempts) < kMaxRetryDelayMs) ++entry->attempts;
+  if (failure == Failure::kFailed) ++entry->failures;
+  if (now_ms - entry->first_attempt_ms >= kMaxRetriableMs) entry->state = State::kOverdue;
+  if (failure == Failure::kImpossible || entry->failures >= kMaxFailures) entry->state = State::kAbandoned;
+  return entry->state == State::kAbandoned;
+}
+
+std::vector<Damage> DamageTracker::TakeUnreported() {
+  std::vector<Damage> unreported;
+  for (Entry& entry : entries_) {
+    if (!std::exchange(entry.reported, true)) unreported.push_back(entry.damage);
+  }
+  return unreported;
+}
+
+std::optional<std::vector<Damage>> DamageTracker::TakeCheckpoint() {
+  // After a restart, the old entries must stay on disk until they have been verified.
+  if (!checkpoint_outdated_ || (entries_.empty() && !verification_requests_.empty())) return std::nullopt;
+  checkpoint_outdated_ = false;
+  std::vector<Damage> all;
+  for (const Entry& entry : entries_) all.push_back(entry.damage);
+  for (const Damage& damage : unverified_) {
+    if (std::ranges::count(all, damage.first_offset, &Damage::first_offset) == 0) all.push_back(damage);
+  }
+  return all;
+}
+
+bool DamageTracker::has_work() const {
+  return checkpoint_outdated_ || !verification_requests_.empty() || HasRepairableDamage();
+}
+
+}  // namespace dohle::replica

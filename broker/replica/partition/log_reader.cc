@@ -1,0 +1,129 @@
+#include "broker/replica/partition/log_reader.h"
+
+namespace dohle::replica {
+namespace {
+
+constexpr size_t kChunkBytes = 256 * 1024;
+
+// Reads the log as far as known damage allows, and reports new damage. Returns kAborted if the reader
+// should retry after a repair.
+StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& role,
+                                            storage::ReadOptions read, const FetchOptions& fetch) {
+  const bool from_debugging_replica = fetch.from_debugging_replica;
+  storage::Log& log = local.log();
+  DamageTracker& damage = local.damage();
+  const bool waits_for_repair = role.leadership().replicas.size() > 1 && !from_debugging_replica;
+  const auto retry_later = [] { return MakeStatus(StatusCode::kAborted, "the records are being repaired"); };
+  if (damage.damaged() && read.offset >= log.log_start_offset()) {
+    const ReadDecision decision =
+        damage.DecideRead(read.offset, waits_for_repair, fetch.follower.has_value());
+    if (decision.action == ReadDecision::Action::kRetry) return retry_later();
+    if (decision.action == ReadDecision::Action::kCorrupt)
+      return MakeStatus(StatusCode::kDataLoss, "offset {} in {} is corrupt", read.offset.value(),
+                        log.directory());
+    read.upper_bound = std::min(read.upper_bound, decision.upper_bound);
+  }
+  StatusOr<storage::ReadResult> result = log.Read(read);
+  if (!result.ok()) {
+    if (!storage::IndicatesDamage(result.status())) return result;
+    damage.RequestVerification(
+        {.from = read.offset, .max_bytes = std::max<uint64_t>(1, read.max_bytes), .read_failed = true});
+    local.PublishDamage();
+    if (waits_for_repair && damage.ExpectsRepair()) return retry_later();
+    return result;
+  }
+  const std::optional<storage::Damage>& irregularity = result->irregularity;
+  if (irregularity && waits_for_repair &&
+      (irregularity->kind != storage::Damage::Kind::kMissing || !local.GapsExpected()) &&
+      damage.Add(*irregularity)) {
+    local.PublishDamage();
+    return retry_later();
+  }
+  const auto now_ms = [&role] { return role.context().NowMs(); };
+  if (result->records.length > 0 && !from_debugging_replica &&
+      damage.RecordFetch(read.offset, result->records.length, now_ms))
+    local.PublishDamage();
+  return result;
+}
+
+}  // namespace
+
+FetchError CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEpoch current,
+                            bool only_from_leader) {
+  if (!local.usable()) return local.offline_cause().ok() ? FetchError::kNotLeader : FetchError::kStorage;
+  const LeaderEpoch own = role.leadership().leader_epoch;
+  if (current != kNoLeaderEpoch && current < own) return FetchError::kFencedLeaderEpoch;
+  if (current != kNoLeaderEpoch && current > own) return FetchError::kUnknownLeaderEpoch;
+  return role.leads() || (!only_from_leader && own != kNoLeaderEpoch) ? FetchError::kNone
+                                                                      : FetchError::kNotLeader;
+}
+
+bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& options, bool may_block,
+                  FetchedPartition& fetched) {
+  DOHLE_CHECK(local.usable());
+  const storage::Log& log = local.log();
+  const ReplicationRules& rules = role.context().rules;
+  fetched.high_watermark = local.high_watermark();
+  fetched.last_stable_offset = local.LastStableOffset();
+  fetched.log_start_offset = log.log_start_offset();
+  if (options.last_fetched_epoch != kNoLeaderEpoch && rules.find_divergence) {
+    const storage::EpochEnd end = log.EndOffsetForEpoch(options.last_fetched_epoch);
+    const bool unknown = end.epoch == kNoLeaderEpoch || end.end_offset == kNoOffset;
+    if (unknown || options.offset < log.log_start_offset()) {
+      fetched.problem = FetchError::kOffsetOutOfRange;
+      return true;
+    }
+    if (end.epoch < options.last_fetched_epoch || end.end_offset < options.offset) {
+      fetched.diverging_epoch = end;
+      return true;
+    }
+  }
+  storage::ReadOptions read;
+  read.offset = options.offset;
+  read.max_bytes = options.max_bytes;
+  const bool stable_only = options.read_committed && rules.read_below_last_stable_offset;
+  read.upper_bound = stable_only ? fetched.last_stable_offset : local.high_watermark();
+  if (options.follower || !rules.read_below_high_watermark) read.upper_bound = log.log_end_offset();
+  DOHLE_CHECK(read.upper_bound <= log.log_end_offset());
+  fetched.at_end = options.offset >= read.upper_bound;
+  // A consumer without a fetch session asks for all its partitions every time, and most have no new records.
+  if (options.offset == log.log_end_offset() && !local.damage().damaged()) return true;
+  read.min_one_batch = options.min_one_batch;
+  read.may_block = may_block;
+  read.aborted_transactions = options.read_committed && rules.list_aborted_transactions;
+  auto result = ReadUndamaged(local, role, read, options);
+  if (result.ok()) {
+    // A partial batch is useless to the client, so no records are returned. The partition then comes earlier
+    // in the next fetch.
+    if (!result->first_batch_incomplete) fetched.records = std::move(result->records);
+    fetched.has_more = result->has_more && fetched.records.length > 0;
+    fetched.aborted = std::move(result->aborted);
+  } else if (absl::IsOutOfRange(result.status())) {
+    // A follower may lack committed records, and a consumer would reset its position needlessly. A replica
+    // that asks for a repair must learn that the records are not here.
+    const bool is_final = (role.leads() && !role.deposed()) || options.from_debugging_replica;
+    fetched.problem = is_final ? FetchError::kOffsetOutOfRange : FetchError::kNotLeader;
+  } else if (!may_block && absl::IsUnavailable(result.status())) {
+    return false;
+  } else if (absl::IsAborted(result.status())) {
+    // All clients retry after this error, and they also find the new leader if there is one.
+    fetched.problem = FetchError::kNotLeader;
+  } else {
+    fetched.problem = FetchError::kStorage;
+    fetched.storage_status = result.status();
+    local.ReportFailure("fetch", result.status());
+  }
+  return true;
+}
+
+void LoadIntoPageCache(const env::FileSlice& slice) {
+  const auto buffer = std::make_unique_for_overwrite<char[]>(kChunkBytes);
+  for (uint64_t done = 0; done < slice.length;) {
+    const auto n = static_cast<size_t>(std::min<uint64_t>(kChunkBytes, slice.length - done));
+    const auto got = slice.file->ReadAt(slice.position + done, buffer.get(), n);
+    if (!got.ok() || *got == 0) return;
+    done += *got;
+  }
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,84 @@
+// Reads the log of a partition for a Fetch request. It detects diverging followers, limits consumers to
+// committed records, and keeps readers away from damage that is being repaired. The functions keep no state.
+#pragma once
+
+#include "broker/replica/partition/replica_role.h"
+
+namespace dohle::replica {
+
+// Describes the follower that sent a Fetch request.
+struct FetchingFollower {
+  FollowerFetch fetch;  // Its fetch offset is ignored, because FetchOptions::offset is used.
+  // True if the leader should update the follower's state. It is false when a long poll reads again, because
+  // the follower's offset was already recorded.
+  bool update_follower_state = true;
+  // True if the replication quota is exhausted (see ReplicationQuota). A follower that is outside the ISR
+  // then receives neither records nor notifications.
+  bool throttled = false;
+};
+
+struct FetchOptions {
+  Offset offset{0};
+  uint64_t max_bytes = 0;
+  bool min_one_batch = false;
+  bool read_committed = false;
+  LeaderEpoch current_leader_epoch = kNoLeaderEpoch;  // -1 if the client does not know it (KIP-320).
+  LeaderEpoch last_fetched_epoch = kNoLeaderEpoch;    // It is used to detect divergence (KIP-595).
+  bool only_from_leader = true;                       // If false, a follower may serve the fetch (KIP-392).
+  // This is set if the fetch comes from a follower, which reads up to the log end and not only up to the high
+  // watermark.
+  std::optional<FetchingFollower> follower;
+  // True if the request has Kafka's debugging replica id, which other brokers use to fetch batches for a
+  // repair (see PeerReader). Such a caller needs to know what this replica contains right now, so the fetch
+  // differs from a consumer's in three ways:
+  // - It is never asked to retry while a repair is pending. A corrupt batch fails immediately with kStorage,
+  //   and a gap or a batch with an unexpected leader epoch is served as it is stored.
+  // - An offset outside the log fails with kOffsetOutOfRange even on a follower, and not with kNotLeader.
+  // - Repeating it does not trigger a verification of the log.
+  bool from_debugging_replica = false;
+};
+
+enum class FetchError : uint8_t {
+  kNone,
+  kNotLeader,
+  kFencedLeaderEpoch,   // The client's leader epoch is older than this replica's.
+  kUnknownLeaderEpoch,  // The client's leader epoch is newer than this replica's.
+  kOffsetOutOfRange,
+  kStorage,  // The log could not be read. See FetchedPartition::storage_status.
+};
+
+struct FetchedPartition {
+  FetchError problem = FetchError::kNone;
+  Status storage_status;
+  env::FileSlice records;
+  bool has_more = false;  // True if more readable records follow `records`.
+  bool at_end = false;    // True if nothing is readable at or after the fetch offset.
+  Offset high_watermark{-1};
+  Offset last_stable_offset{-1};
+  Offset log_start_offset{-1};
+  std::vector<storage::AbortedTransaction> aborted;
+  std::optional<storage::EpochEnd> diverging_epoch;
+  NodeId leader = kNoNode;
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  bool reassigning = false;  // True if a reassignment of the partition is in progress.
+  bool catching_up = false;  // True if the fetch comes from a follower that is outside the ISR.
+  // True if that follower is also throttled, so that no records were returned.
+  bool withheld_by_quota = false;
+  uint64_t changes = 0;  // The value of Partition::changes() at the time of the read.
+};
+
+// Returns kNone if the replica may serve a request with the leader epoch `current` (KIP-320), which is -1 if
+// the client does not know it. It must be called in the partition's lane.
+FetchError CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEpoch current,
+                            bool only_from_leader);
+
+// Stores the records, the offsets of the log and any error in `fetched`. Returns false if the read would
+// block and `may_block` is false. It must be called in the partition's lane, and the log must be usable.
+bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& options, bool may_block,
+                  FetchedPartition& fetched);
+
+// Reads `slice` into the page cache, so that sendfile does not block an event loop (architecture, decision
+// 5). It must run on an I/O thread. Read errors are ignored, because the sender will encounter them too.
+void LoadIntoPageCache(const env::FileSlice& slice);
+
+}  // namespace dohle::replica

@@ -1,0 +1,543 @@
+#include "broker/replica/partition/partition.h"
+
+#include "lib/base/log.h"
+#include "lib/kafka/control_record.h"
+
+namespace dohle::replica {
+namespace {
+
+// The delay before a proposal is sent again after an unexpected error.
+constexpr absl::Duration kProposeAgainAfter = absl::Seconds(1);
+// The time after which a leader without disk space checks again whether another replica has some.
+constexpr int64_t kHandOverAgainAfterMs = 5 * 60'000;
+
+const ReplicationContext& ContextOrDefault(const ReplicationContext* context) {
+  static const auto* const kWithoutOtherBrokers = new ReplicationContext();
+  return context == nullptr ? *kWithoutOtherBrokers : *context;
+}
+
+}  // namespace
+
+Partition::Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_watermark,
+                     env::BlockingPool& pool, storage::FlushTimes flush_times, StorageListener* listener,
+                     const ReplicationContext* replication)
+    : topic_id_(loaded.topic_id),
+      config_(loaded.log->shared_config()),
+      local_(std::move(loaded), high_watermark, pool, listener),
+      role_(node_id, local_, ContextOrDefault(replication)),
+      flusher_(local_, role_, std::move(flush_times)),
+      future_replica_(local_, role_, flusher_, listener),
+      follower_(local_, role_, flusher_, future_replica_) {}
+
+const Attachment& Partition::Attach(std::unique_ptr<const Attachment> attachment) {
+  const Attachment* stored = nullptr;
+  if (attachment_.compare_exchange_strong(stored, attachment.get(), std::memory_order_acq_rel))
+    return *attachment.release();
+  return *stored;
+}
+
+// ---- Metadata and life cycle
+
+env::Task<StatusOr<LeadershipChange>> Partition::SetLeadership(Leadership leadership) {
+  Notifications notifications;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  StatusOr<LeadershipChange> change = role_.Apply(std::move(leadership), notifications);
+  if (change.ok()) LeaveAndNotify(in_lane, std::move(notifications));
+  co_return change;
+}
+
+env::Task<void> Partition::SetConfig(std::shared_ptr<const storage::LogConfig> config) {
+  config_.store(config);
+  Notifications notifications;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (local_.has_log()) local_.log().set_config(std::move(config));
+  // A lower min.insync.replicas may allow the high watermark to advance.
+  if (LeaderState* leader = role_.leader_state()) leader->UpdateHighWatermark(notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
+}
+
+env::Task<std::unique_ptr<storage::Log>> Partition::GoOffline(DirectoryId directory, Status cause) {
+  Notifications notifications;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (directory != directory_id()) co_return nullptr;
+  local_.MarkOffline(std::move(cause));
+  std::unique_ptr<storage::Log> log = local_.Release();
+  role_.FailAllWaiters(notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
+  co_return log;
+}
+
+env::Task<std::unique_ptr<storage::Log>> Partition::Release() {
+  Notifications notifications;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  std::unique_ptr<storage::Log> log = local_.Release();
+  role_.FailAllWaiters(notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
+  co_return log;
+}
+
+// ---- Produce and DeleteRecords
+
+env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, AppendOptions options,
+                                                       const kafka::TransactionMarker* marker) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  const Status allowed = role_.CheckAppend(options.acks_all);
+  if (!allowed.ok()) co_return rejected_producers_.OnAppend(batches, allowed).status();
+  if (role_.leader_state() != nullptr && role_.context().may_be_deposed(options.acks_all))
+    co_return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
+  // Another leader may have written a marker since the guard was issued.
+  const kafka::VerificationGuard* guard =
+      options.verification == nullptr ? nullptr : options.verification->guard.get();
+  if (guard != nullptr && guard->leader_epoch != role_.leadership().leader_epoch)
+    co_return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
+  if (options.origin == storage::AppendOrigin::kClient) DOHLE_CO_RETURN_IF_ERROR(CheckOrder(batches));
+  if (options.expected_offset != kNoOffset && options.expected_offset != local_.log().log_end_offset())
+    co_return MakeStatus(StatusCode::kFailedPrecondition, "{} has records that the writer has not read",
+                         ToString(name()));
+  Status created;
+  if (!local_.log().has_files()) created = co_await local_.CreateFiles();
+  const LeaderEpoch epoch = role_.leadership().leader_epoch;
+  auto appended =
+      created.ok() ? AppendToLog(batches, options, marker) : StatusOr<storage::AppendResult>(created);
+  LeaderState::Proposal handover;
+  if (!appended.ok()) {
+    // CreateFiles() reports its own failure.
+    if (created.ok()) local_.ReportFailure("append", appended.status());
+    handover = HandOverAfter(appended.status());
+  }
+  appended = rejected_producers_.OnAppend(batches, std::move(appended));
+  if (!appended.ok()) {
+    in_lane.Leave();
+    Send(std::move(handover));
+    co_return appended.status();
+  }
+  Appended result{*std::move(appended), epoch};
+  Notifications notifications;
+  OnAppend(result, options.now_ms, notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
+  if (!result.flush_due) co_return result;
+
+  DOHLE_CO_RETURN_IF_ERROR(co_await flusher_.FlushTo(result.last_offset + 1, options.now_ms));
+  env::LaneGuard in_lane_again = co_await local_.EnterLane();
+  if (!role_.led_since(epoch)) co_return local_.NotLeaderError();
+  Notifications after_flush;
+  role_.UpdateDurableEnd(result.last_offset + 1, after_flush);
+  result.committed = role_.leader_state() == nullptr;
+  LeaveAndNotify(in_lane_again, std::move(after_flush));
+  co_return result;
+}
+
+LeaderState::Proposal Partition::HandOverAfter(const Status& failure) {
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr || !local_.usable()) return std::nullopt;
+  const Handover next{role_.leadership().leader_epoch, local_.log().log_end_offset(),
+                      role_.context().NowMs()};
+  // If the leadership has returned without a new record, the successor could not write either. Passing it
+  // around would fill the remaining space with metadata.
+  if (last_handover_.log_end == next.log_end && last_handover_.epoch != next.epoch &&
+      next.time_ms - last_handover_.time_ms < kHandOverAgainAfterMs)
+    return std::nullopt;
+  LeaderState::Proposal proposal = leader->OnAppendFailure(failure);
+  if (proposal) last_handover_ = next;
+  return proposal;
+}
+
+StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, const AppendOptions& options,
+                                                       const kafka::TransactionMarker* marker) {
+  storage::Log& log = local_.log();
+  const ReplicationRules& rules = role_.context().rules;
+  auto origin = rules.check_sequences ? options.origin : storage::AppendOrigin::kCoordinator;
+  if (origin == storage::AppendOrigin::kClient && options.verification != nullptr &&
+      options.verification->bumps_epoch)
+    origin = storage::AppendOrigin::kClientWithEpochPerTransaction;
+  const bool from_client = options.origin == storage::AppendOrigin::kClient;
+  DOHLE_RETURN_IF_ERROR(local_.ClaimSpace(
+      from_client ? storage::SpaceUse::kNewRecords : storage::SpaceUse::kCoordination, batches.size()));
+  const auto append = [&] {
+    return log.Append(batches, origin, role_.leadership().leader_epoch, options.now_ms, options.has_keys);
+  };
+  if (marker != nullptr) {
+    // The open transaction is the producer's next one, so the marker is a late duplicate.
+    if (marker->bumps_epoch() && log.HasOngoingTransaction(marker->producer_id, marker->producer_epoch))
+      return storage::AppendResult{.rejection = kafka::ErrorCode::kInvalidProducerEpoch};
+    StatusOr<storage::AppendResult> appended = append();
+    if (appended.ok() && appended->bytes > 0) guards_.OnMarker(*marker);
+    return appended;
+  }
+  if (options.verification == nullptr || !options.verification->required) return append();
+  DOHLE_CHECK(batches.size() >= storage::kBatchHeaderBytes);
+  const storage::BatchHeader batch = storage::DecodeBatchHeader(batches.data());
+  if (!batch.transactional() || log.HasOngoingTransaction(batch.producer_id, batch.producer_epoch))
+    return append();
+  if (auto rejected = guards_.Check(batch, origin, *options.verification, log.producers(),
+                                    rules.check_verification_guard)) {
+    rejected->log_start_offset = log.log_start_offset();
+    return *std::move(rejected);
+  }
+  StatusOr<storage::AppendResult> appended = append();
+  if (appended.ok() && appended->bytes > 0)
+    guards_.OnTransactionOpened(batch.producer_id, batch.producer_epoch);
+  return appended;
+}
+
+env::Task<StatusOr<Appended>> Partition::AppendMarker(kafka::TransactionMarker marker, int64_t now_ms) {
+  kafka::BatchOptions producer;
+  producer.producer_id = marker.producer_id;
+  producer.producer_epoch = marker.producer_epoch;
+  std::string batch = kafka::EndTransactionBatch(producer, marker.commit, marker.coordinator_epoch, now_ms);
+  const std::span<char> bytes(batch.data(), batch.size());
+  const AppendOptions options{
+      .origin = storage::AppendOrigin::kCoordinator, .now_ms = now_ms, .acks_all = true, .has_keys = false};
+  co_return co_await AppendBatches(bytes, options, &marker);
+}
+
+env::Task<Partition::VerificationStart> Partition::BeginVerification(ProducerSequence batch) {
+  VerificationStart start;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!role_.leads()) {
+    start.status = local_.NotLeaderError();
+    rejected_producers_.RecordRejection(batch, start.status);
+    co_return start;
+  }
+  if (const storage::ProducerEntry* known = local_.log().producers().FindTransactional(batch.producer)) {
+    start.old_epoch = batch.epoch < known->epoch;
+    start.coordinator_epoch = known->coordinator_epoch;
+  }
+  if (!start.old_epoch && !local_.log().HasOngoingTransaction(batch.producer, batch.epoch))
+    start.guard =
+        guards_.Issue(batch.producer, batch.epoch, batch.base_sequence, role_.leadership().leader_epoch);
+  co_return start;
+}
+
+env::Task<void> Partition::OnVerificationPostponed(ProducerSequence batch) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  rejected_producers_.RecordRejection(
+      batch,
+      MakeStatus(StatusCode::kUnavailable, "an earlier batch of the transaction could not be verified"));
+}
+
+Status Partition::CheckOrder(std::span<const char> batches) {
+  if (rejected_producers_.empty() && !role_.took_over()) return OkStatus();
+  const auto sequence = SequenceOf(batches);
+  if (!sequence || local_.log().KnowsProducer(sequence->producer)) return OkStatus();
+  DOHLE_RETURN_IF_ERROR(rejected_producers_.TakeErrorBefore(*sequence));
+  if (sequence->base_sequence == 0 || !role_.took_over()) return OkStatus();
+  if (!role_.leader_state()->ShouldWaitForEarlierBatch(sequence->producer)) return OkStatus();
+  return MakeStatus(StatusCode::kFailedPrecondition,
+                    "an earlier batch from producer {} for {} may still arrive", sequence->producer.value(),
+                    ToString(name()));
+}
+
+void Partition::OnAppend(Appended& result, int64_t now_ms, Notifications& notifications) {
+  DOHLE_CHECK(role_.led_since(result.leader_epoch));
+  result.flush_due = result.flush_due && role_.context().rules.flush_before_response;
+  local_.OnAppend(result.bytes, now_ms);
+  LeaderState* leader = role_.leader_state();
+  if (leader != nullptr) leader->OnAppend(result, notifications);
+  // The offset comes from the result and not from the log end. A duplicate shows only that its own records
+  // are durable, whereas later records may still be waiting for their flush.
+  if (!result.flush_due) role_.UpdateDurableEnd(result.last_offset + 1, notifications);
+  result.committed = leader == nullptr && !result.flush_due;
+  // A consumer can read new records as soon as the producer learns that they are committed.
+  DOHLE_CHECK(!result.committed || result.bytes == 0 || local_.high_watermark() == result.last_offset + 1);
+}
+
+env::Task<Status> Partition::WaitUntilCommitted(Offset end, LeaderEpoch appended_under,
+                                                absl::Duration timeout) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  const auto current_result = [&] {
+    if (!role_.led_since(appended_under)) return local_.NotLeaderError();
+    if (local_.high_watermark() >= end) return role_.CheckCommitted();
+    return MakeStatus(StatusCode::kDeadlineExceeded, "{} was not replicated up to offset {} in time",
+                      ToString(name()), end.value());
+  };
+  const bool pending = role_.led_since(appended_under) && local_.high_watermark() < end;
+  if (!pending || role_.leader_state() == nullptr || timeout <= absl::ZeroDuration())
+    co_return current_result();
+  const CommitWaiter waiter{end};
+  role_.leader_state()->commits().Add(waiter);
+  in_lane.Leave();
+
+  const std::optional<CommitOutcome> outcome = co_await waiter.outcome->WaitFor(timeout);
+  if (outcome == CommitOutcome::kCommitted) co_return OkStatus();
+  if (outcome == CommitOutcome::kNotEnoughReplicas) co_return role_.TooFewReplicas(StatusCode::kAborted);
+  env::LaneGuard in_lane_again = co_await local_.EnterLane();
+  if (outcome == CommitOutcome::kLost) co_return local_.NotLeaderError();
+  if (LeaderState* leader = role_.leader_state()) leader->commits().Remove(waiter);
+  co_return current_result();
+}
+
+env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::Duration timeout) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!role_.leads()) co_return local_.NotLeaderError();
+  const Offset target = offset == kNoOffset ? local_.high_watermark() : offset;
+  if (target > local_.high_watermark() || target < Offset(0)) {
+    co_return MakeStatus(StatusCode::kOutOfRange, "offset {} is beyond the high watermark {} of {}",
+                         target.value(), local_.high_watermark().value(), ToString(name()));
+  }
+  DOHLE_CO_RETURN_IF_ERROR(local_.log().AdvanceLogStartOffset(target));
+  local_.MarkChanged();
+  DOHLE_CHECK(local_.log().log_start_offset() >= target);
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr) co_return local_.log().log_start_offset();
+  if (const Offset low = leader->LowWatermark(); low >= target) co_return low;
+  const CommitWaiter waiter{target};
+  leader->deletions().Add(waiter);
+  in_lane.Leave();
+
+  const std::optional<CommitOutcome> outcome = co_await waiter.outcome->WaitFor(timeout);
+  env::LaneGuard in_lane_again = co_await local_.EnterLane();
+  leader = role_.leader_state();
+  if (leader == nullptr || outcome == CommitOutcome::kLost) co_return local_.NotLeaderError();
+  leader->deletions().Remove(waiter);
+  // The low watermark is checked again after a timeout, because a replica that has died during the wait no
+  // longer counts.
+  if (const Offset low = leader->LowWatermark(); low >= target) co_return low;
+  // The low watermark reached the target and has dropped since, for example because a replica has returned.
+  if (outcome) co_return target;
+  co_return MakeStatus(StatusCode::kDeadlineExceeded,
+                       "not all replicas of {} have advanced their log start offset to {} yet",
+                       ToString(name()), target.value());
+}
+
+// ---- Reading
+
+env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener) {
+  FetchedPartition fetched;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  fetched.leader = role_.leadership().leader;
+  fetched.leader_epoch = role_.leadership().leader_epoch;
+  fetched.reassigning = role_.leadership().reassigning();
+  fetched.problem = CheckLeaderEpoch(local_, role_, options.current_leader_epoch, options.only_from_leader);
+  fetched.storage_status = local_.offline_cause();
+  const auto ok = [&fetched] { return fetched.problem == FetchError::kNone; };
+  LeaderState* leader = role_.leader_state();
+  if (options.follower && ok() &&
+      (leader == nullptr || !leader->replication().HasReplica(options.follower->fetch.follower))) {
+    // The follower may know about an assignment that has not reached this broker yet, so the error is
+    // retriable.
+    const bool has_epoch = options.current_leader_epoch != kNoLeaderEpoch;
+    fetched.problem = has_epoch ? FetchError::kUnknownLeaderEpoch : FetchError::kNotLeader;
+  }
+  if (ok() && !ReadForFetch(local_, role_, options, /*may_block=*/false, fetched)) {
+    // The batch headers or index pages are not cached. The read is repeated on an I/O thread, which holds
+    // the lane but does not block the event loop.
+    co_await OnIoThread(local_.pool(),
+                        [&] { ReadForFetch(local_, role_, options, /*may_block=*/true, fetched); });
+  }
+  Notifications notifications;
+  LeaderState::Proposal proposal;
+  if (options.follower && ok() && !fetched.diverging_epoch) {
+    DOHLE_CHECK(role_.leads() && leader == role_.leader_state());
+    FollowerFetch& fetch = options.follower->fetch;
+    fetched.catching_up = !leader->replication().InSync(fetch.follower);
+    fetched.withheld_by_quota = fetched.catching_up && options.follower->throttled;
+    if (fetched.withheld_by_quota) fetched.records = {};
+    fetch.fetch_offset = options.offset;
+    fetch.gets_records = fetched.records.length > 0;
+    if (options.follower->update_follower_state && !leader->OnFetch(fetch, notifications, proposal))
+      fetched.problem = FetchError::kNotLeader;
+    fetched.high_watermark = local_.high_watermark();
+  }
+  fetched.changes = changes();
+  if (listener != nullptr && ok()) {
+    FetchListeners& listeners = options.follower ? leader->followers() : local_.consumers();
+    if (fetched.withheld_by_quota) {
+      listeners.Remove(listener);
+    } else {
+      listeners.Add(listener);
+    }
+  }
+  // Unflushed records at the end of the log were written recently, so they are in the page cache.
+  const bool fresh =
+      fetched.records.length == 0 || (!fetched.has_more && options.offset >= local_.log().recovery_point());
+  LeaveAndNotify(in_lane, std::move(notifications));
+  Send(std::move(proposal));
+  if (!fresh && !fetched.records.file->SeemsCached(fetched.records.position, fetched.records.length))
+    co_await OnIoThread(local_.pool(), [&fetched] { LoadIntoPageCache(fetched.records); });
+  co_return fetched;
+}
+
+env::Task<void> Partition::RemoveListener(std::shared_ptr<FetchListener> listener) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  local_.consumers().Remove(listener);
+  if (LeaderState* leader = role_.leader_state()) leader->followers().Remove(listener);
+}
+
+env::Task<std::vector<ReadReplica>> Partition::ReadReplicas(Offset offset) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr) co_return std::vector<ReadReplica>();
+  co_return leader->replication().ReadReplicas(offset, leader->View());
+}
+
+env::Task<EpochCheck> Partition::CheckEpochAndBounds(LeaderEpoch current_leader_epoch,
+                                                     bool only_from_leader) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  EpochCheck check{CheckLeaderEpoch(local_, role_, current_leader_epoch, only_from_leader)};
+  if (check.problem != FetchError::kNone) co_return check;
+  check.high_watermark = local_.high_watermark();
+  check.last_stable_offset = local_.LastStableOffset();
+  check.log_start_offset = local_.log().log_start_offset();
+  check.log_end_offset = local_.log().log_end_offset();
+  check.high_watermark_lags = role_.high_watermark_lags();
+  co_return check;
+}
+
+env::Task<Status> Partition::WithLog(LogQuery query, bool only_from_leader) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (only_from_leader ? !role_.leads() : !local_.usable()) co_return local_.NotLeaderError();
+  co_return query(local_.log(), local_.high_watermark());
+}
+
+env::Task<Status> Partition::SearchLog(LogQuery query, bool only_from_leader) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (only_from_leader ? !role_.leads() : !local_.usable()) co_return local_.NotLeaderError();
+  Status searched =
+      co_await OnIoThread(local_.pool(), [&] { return query(local_.log(), local_.high_watermark()); });
+  local_.RequestVerificationAfter(searched);
+  co_return searched;
+}
+
+env::Task<Status> Partition::Inspect(absl::FunctionRef<Status(const ReplicaAccess&)> inspect) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!local_.usable()) co_return local_.UnusableError();
+  const ReplicaAccess access{local_.log(), local_.damage(), role_.leadership(), local_.high_watermark(),
+                             local_.GapsExpected()};
+  const uint32_t old_repair_count = access.damage.repair_count();
+  Status inspected = co_await OnIoThread(local_.pool(), [&] { return inspect(access); });
+  // A repair never truncates the log.
+  DOHLE_CHECK(access.high_watermark <= access.log.log_end_offset());
+  // A move may have copied the damage before it was found, so the copy starts again after a repair.
+  if (access.damage.repair_count() != old_repair_count) future_replica_.InvalidateFrom(Offset(0));
+  // A repair may have rebuilt the producer state, in which all completed transactions count as unreplicated.
+  access.log.OnHighWatermark(access.high_watermark);
+  if (env::IsDeviceFailure(inspected)) local_.ReportFailure("verification or repair", inspected);
+  local_.PublishDamage();
+  co_return inspected;
+}
+
+env::Task<PartitionSummary> Partition::Summarize() {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  PartitionSummary summary{name(), topic_id_, directory_id()};
+  summary.offline = !local_.offline_cause().ok();
+  if (!local_.usable()) co_return summary;
+  const storage::Log& log = local_.log();
+  summary.leader = role_.leads();
+  summary.leader_epoch = role_.leadership().leader_epoch;
+  summary.log_start_offset = log.log_start_offset();
+  summary.log_end_offset = log.log_end_offset();
+  summary.high_watermark = local_.high_watermark();
+  summary.last_stable_offset = local_.LastStableOffset();
+  summary.size_bytes = log.size_bytes();
+  summary.has_keys = log.HasKeys();
+  summary.segment_count = log.segment_count();
+  summary.producer_ids = log.producer_count();
+  summary.oldest_transaction_timestamp_ms = log.producers().oldest_transaction_timestamp_ms();
+  if (summary.leader) {
+    summary.retention = storage::MeasureRetentionHeadroom(log.segments(), log.log_start_offset(),
+                                                          log.log_end_offset(), log.config());
+  }
+  if (const storage::FutureLog* future = future_replica_.future()) {
+    const int64_t lag = log.log_end_offset() - future->progress().end_offset;
+    summary.future = FutureSummary{future->directory_id(), future->progress().size_bytes, lag};
+  }
+  co_return summary;
+}
+
+env::Task<std::vector<storage::PartitionCheckpoint>> Partition::Checkpoints() {
+  std::vector<storage::PartitionCheckpoint> checkpoints;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (local_.usable()) checkpoints.emplace_back(local_.Checkpoint()).topic_id = topic_id_;
+  if (checkpoints.empty() || future_replica_.future() == nullptr) co_return checkpoints;
+  // The next start uses the entry for the future log only if the copy is complete and has replaced the
+  // current log.
+  storage::PartitionCheckpoint future = checkpoints.front();
+  future.directory_id = future_replica_.future()->directory_id();
+  DOHLE_CHECK(future.directory_id != checkpoints.front().directory_id);
+  future.recovery_point = future_replica_.future()->progress().recovery_point;
+  future.inventory = {};
+  future.log_start_offset = local_.log().log_start_offset();
+  if (future.cleaned_to) future.cleaned_to = std::min(*future.cleaned_to, future.recovery_point);
+  checkpoints.push_back(std::move(future));
+  co_return checkpoints;
+}
+
+// ---- Changes of the ISR
+
+env::Task<void> Partition::CheckFollowers() {
+  if (!has_followers()) co_return;
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (role_.leader_state() == nullptr) co_return;
+  Notifications notifications;
+  LeaderState::Proposal proposal = role_.leader_state()->CheckFollowers(notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
+  Send(std::move(proposal));
+}
+
+env::Task<void> Partition::OnBrokerUnfenced(NodeId broker) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr) co_return;
+  LeaderState::Proposal proposal = leader->replication().ProposeExpansionAfterUnfencing(
+      broker, leader->View(), role_.context().broker_state);
+  in_lane.Leave();
+  Send(std::move(proposal));
+}
+
+env::Task<bool> Partition::TryHandOver(LeaderEpoch leader_epoch, Offset required_end) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  LeaderState* leader = role_.leader_state();
+  if (leader == nullptr || role_.leadership().leader_epoch != leader_epoch) co_return false;
+  if (!leader->replication().CanHandOver(leader->View())) co_return false;
+  role_.set_resigning(true);
+  if (role_.deposed()) co_return true;
+  LeaderState::Proposal proposal = leader->replication().ProposeHandover(leader->View(), required_end);
+  in_lane.Leave();
+  if (proposal)
+    log::Info("replica", "Handing over the leadership of {}, because this replica is damaged.",
+              ToString(name()));
+  Send(std::move(proposal));
+  co_return true;
+}
+
+env::Task<void> Partition::EndHandover() {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  role_.set_resigning(false);
+}
+
+void Partition::Send(LeaderState::Proposal proposal) {
+  if (!proposal || role_.context().isr_updates == nullptr) return;
+  DOHLE_CHECK(role_.context().executor != nullptr);
+  env::Spawn(*role_.context().executor, Propose(shared_from_this(), std::move(proposal)));
+}
+
+env::Task<void> Partition::Propose(std::shared_ptr<Partition> partition, LeaderState::Proposal proposal) {
+  IsrUpdates& updates = *partition->role_.context().isr_updates;
+  while (proposal) {
+    proposal->isr.partition = partition->name();
+    proposal->isr.topic_id = partition->topic_id_;
+    const StatusOr<IsrUpdateResult> result = co_await updates.Propose(std::move(proposal->isr));
+    if (!result.ok()) co_return;  // The broker is stopping.
+    proposal = co_await partition->HandleIsrUpdateResult(proposal->id, *result);
+  }
+}
+
+env::Task<LeaderState::Proposal> Partition::HandleIsrUpdateResult(uint64_t id,
+                                                                  const IsrUpdateResult& result) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (role_.leader_state() == nullptr) co_return std::nullopt;
+  Notifications notifications;
+  const Replication::Outcome outcome = role_.OnIsrUpdateResult(id, result, notifications);
+  LeaveAndNotify(in_lane, std::move(notifications));
+  if (outcome != Replication::Outcome::kRetry) co_return std::nullopt;
+  log::Warning("replica", "The ISR update of {} failed with {} and will be retried.", ToString(name()),
+               kafka::Name(result.error));
+  auto pause = std::make_shared<env::OneShot<bool>>();
+  co_await pause->WaitFor(kProposeAgainAfter);
+  env::LaneGuard in_lane_again = co_await local_.EnterLane();
+  if (role_.leader_state() == nullptr) co_return std::nullopt;
+  co_return role_.leader_state()->replication().ProposalToRetry(id);
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,295 @@
+// Represents a partition that has a replica on this broker, and serves the requests of clients and followers.
+// It consists of the following parts, each of which uses only the ones above it:
+// - LocalLog owns the log, the high watermark and the lane.
+// - ReplicaRole knows whether this replica leads. Its LeaderState tracks the followers and the ISR.
+// - LogFlusher makes records durable.
+// - FutureReplica moves the log to another log directory.
+// - ReplicaFollower applies the responses of the leader.
+//
+// Every method that returns a Task enters the partition's lane while it accesses the state. It may be called
+// from a coroutine on any executor, provided that the caller is not in a lane. The other methods may be
+// called from any thread. Requests hold the partition by shared_ptr, so it can outlive its deletion. It then
+// returns kFailedPrecondition.
+//
+// The methods use the following error codes:
+// - kFailedPrecondition means that this broker is not the leader, or that the replica was removed.
+// - kUnavailable means that fewer replicas than min.insync.replicas are in sync. Nothing was appended.
+// - kResourceExhausted means that the disk is full or no file descriptor is available, and kPermissionDenied
+//   means that the disk is read-only. Reads continue to work, and later writes may succeed.
+// - kDataLoss means that stored records are corrupt or that the log directory has failed. In the second case,
+//   env::IsDeviceFailure() is true, and the partition stays offline even if the disk recovers.
+#pragma once
+
+#include <span>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "broker/replica/partition/log_reader.h"
+#include "broker/replica/partition/rejected_producers.h"
+#include "broker/replica/partition/replica_follower.h"
+#include "broker/replica/partition/verification_guards.h"
+#include "broker/storage/retention_headroom.h"
+
+namespace dohle::replica {
+
+struct AppendOptions {
+  storage::AppendOrigin origin = storage::AppendOrigin::kClient;
+  int64_t now_ms = 0;  // The time on the wall clock.
+  // If true, the append is rejected unless at least min.insync.replicas replicas are in sync.
+  bool acks_all = false;
+  // The evidence that a transactional batch needs in order to open a transaction. If it is null, none is needed.
+  // It must outlive the append.
+  const kafka::AppendVerification* verification = nullptr;
+  // If this is set and is not the log end offset, the append fails with kFailedPrecondition.
+  Offset expected_offset = kNoOffset;
+  std::optional<bool> has_keys = std::nullopt;  // See storage::Log::Append().
+};
+
+struct Appended : storage::AppendResult {
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;  // The leader epoch of the append.
+  // True if the records are already committed. Otherwise, the caller can use Partition::WaitUntilCommitted().
+  bool committed = false;
+};
+
+// The result of the leader epoch check (KIP-320) that Fetch, ListOffsets and OffsetForLeaderEpoch share. The
+// offsets are set only if there is no problem.
+struct EpochCheck {
+  FetchError problem = FetchError::kNone;
+  Offset high_watermark{-1};
+  Offset last_stable_offset{-1};
+  Offset log_start_offset{-1};
+  Offset log_end_offset{-1};
+  // True if this broker has just become the leader and its high watermark has not reached the start of its
+  // epoch. The previous leader may have reported a higher one.
+  bool high_watermark_lags = false;
+};
+
+// A consistent snapshot of a partition, for metrics and the Describe APIs.
+struct PartitionSummary {
+  TopicPartition partition;
+  TopicId topic_id;
+  DirectoryId directory_id;
+  std::optional<FutureSummary> future;
+  bool leader = false;
+  bool offline = false;  // True if the log directory has failed. The following fields are then not set.
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  Offset log_start_offset{0};
+  Offset log_end_offset{0};
+  Offset high_watermark{0};
+  Offset last_stable_offset{0};
+  uint64_t size_bytes = 0;
+  size_t segment_count = 0;
+  size_t producer_ids = 0;  // The number of producers for which the log keeps state.
+  // The timestamp of the latest batch of the oldest open transaction, if a transaction is open.
+  std::optional<int64_t> oldest_transaction_timestamp_ms;
+  storage::RetentionHeadroom retention;         // It is set only on the leader.
+  std::optional<bool> has_keys = std::nullopt;  // See storage::Log::HasKeys().
+};
+
+// The parts of a replica that verification and repair work with. The references are valid only during
+// Partition::Inspect().
+struct ReplicaAccess {
+  storage::Log& log;
+  DamageTracker& damage;
+  const Leadership& leadership;
+  Offset high_watermark;
+  bool gaps_expected = false;  // True if the topic is or was compacted.
+};
+
+// The base class for data that a user of partitions, such as the topic metrics, stores in a Partition to
+// avoid a lookup.
+class Attachment {
+ public:
+  virtual ~Attachment() = default;
+};
+
+class Partition : public std::enable_shared_from_this<Partition> {
+ public:
+  // Creates the partition for the log `loaded`. `node_id` is this broker. `high_watermark` is the
+  // checkpointed value, which is clamped to the log's offsets. The object must be owned by a shared_ptr.
+  //
+  // `pool` and `replication` must outlive the partition, and `listener` must outlive all calls to it.
+  // `listener` may be null. `replication` may be null if the cluster has no other brokers.
+  Partition(NodeId node_id, storage::LoadedLog loaded, Offset high_watermark, env::BlockingPool& pool,
+            storage::FlushTimes flush_times = {}, StorageListener* listener = nullptr,
+            const ReplicationContext* replication = nullptr);
+  ~Partition() { delete attachment_.load(); }
+
+  // These methods return the parts that the background tasks and the fetchers work with.
+  LocalLog& local_log() { return local_; }
+  const LocalLog& local_log() const { return local_; }
+  LogFlusher& flusher() { return flusher_; }
+  FutureReplica& future_replica() { return future_replica_; }
+  const FutureReplica& future_replica() const { return future_replica_; }
+  ReplicaFollower& follower() { return follower_; }
+
+  const TopicPartition& name() const { return local_.name(); }
+  TopicId topic_id() const { return topic_id_; }
+  DirectoryId directory_id() const { return local_.directory_id(); }
+  // Returns the topic's configuration, so that records can be validated before the lane is entered.
+  std::shared_ptr<const storage::LogConfig> config() const { return config_.load(); }
+  // Returns a counter that increases with every change that can affect the result of Fetch(). A caller does
+  // not have to repeat a fetch while the value is unchanged.
+  uint64_t changes() const { return local_.change_counter()->load(std::memory_order_acquire); }
+  // Returns the counter behind changes(), for callers that poll thousands of partitions. It may outlive the
+  // partition.
+  std::shared_ptr<const std::atomic<uint64_t>> change_counter() const { return local_.change_counter(); }
+
+  // Applies the partition's state from the metadata, and returns the effect on this replica. A new leader
+  // starts its epoch in the log. An update that is older than the current state, by leader epoch and then by
+  // partition epoch, is ignored.
+  env::Task<StatusOr<LeadershipChange>> SetLeadership(Leadership leadership);
+  env::Task<void> SetConfig(std::shared_ptr<const storage::LogConfig> config);
+
+  // Appends validated batches on the leader, and assigns their offsets in place. It returns when the records
+  // are as durable on this broker as flush.messages requires. It does not wait for the followers (see
+  // WaitUntilCommitted()). A batch that is out of order only because the producer's previous batch was
+  // rejected fails with the same error as that batch (see RejectedProducers). An OK status does not mean that
+  // the batch was accepted: the caller must also check `rejection` in the result.
+  //
+  // An error does not prove that the batch is absent from the log. The flush can fail after the append, and
+  // the leadership can end during the flush. A new leader also returns kFailedPrecondition for a batch of an
+  // unknown producer while an earlier batch of that producer may still arrive.
+  env::Task<StatusOr<Appended>> Append(std::span<char> batches, AppendOptions options) {
+    return AppendBatches(batches, options, nullptr);
+  }
+  // Appends the control batch for `marker` with acks=all, and otherwise behaves like Append(). A marker that
+  // bumps the epoch is rejected with INVALID_PRODUCER_EPOCH if a transaction of its own epoch is open (KIP-1228).
+  env::Task<StatusOr<Appended>> AppendMarker(kafka::TransactionMarker marker, int64_t now_ms);
+
+  struct VerificationStart {
+    Status status;           // An error if this broker is not the leader. The other fields are then not set.
+    bool old_epoch = false;  // True if the log has seen a higher epoch of the producer.
+    // The guard to pass to Append() after the coordinator has confirmed the partition. It is null if the
+    // transaction is already open in this partition, so that the coordinator need not be asked.
+    std::shared_ptr<const kafka::VerificationGuard> guard;
+    int32_t coordinator_epoch = -1;  // The coordinator epoch of the producer's last marker.
+  };
+  // Prepares the verification of a transactional batch (KIP-890). It must be called before the coordinator is
+  // asked.
+  env::Task<VerificationStart> BeginVerification(ProducerSequence batch);
+  // Records that `batch` was refused because its coordinator is unavailable. The producer's later batches then
+  // get a retriable error too, instead of OUT_OF_ORDER_SEQUENCE_NUMBER (see RejectedProducers).
+  env::Task<void> OnVerificationPostponed(ProducerSequence batch);
+
+  // Waits until the high watermark reaches `end`, which is the exclusive end of an append in the leader epoch
+  // `appended_under`. It can fail with the following codes:
+  // - kDeadlineExceeded means that `timeout` has elapsed. The records may still be committed later.
+  // - kAborted means that the records are committed, but fewer replicas than min.insync.replicas are in sync.
+  // - kFailedPrecondition means that this broker has lost the leadership since the append.
+  env::Task<Status> WaitUntilCommitted(Offset end, LeaderEpoch appended_under, absl::Duration timeout);
+
+  // Proposes to remove lagging followers from the ISR, and completes the requests that were waiting only for
+  // fenced brokers. It should be called every replica.lag.time.max.ms / 2, and whenever a broker is fenced.
+  // It returns immediately unless this broker leads the partition and has followers.
+  env::Task<void> CheckFollowers();
+  // Proposes to add `broker` to the ISR if it has caught up. It should be called when that broker is
+  // unfenced, so that the replica can join before its next fetch.
+  env::Task<void> OnBrokerUnfenced(NodeId broker);
+  bool has_followers() const { return role_.has_followers(); }
+  // Returns the in-sync replicas from which a consumer can read `offset` (KIP-392), with the leader first.
+  // The result is empty if this broker is not the leader or has no followers.
+  env::Task<std::vector<ReadReplica>> ReadReplicas(Offset offset);
+
+  // Reads records for a consumer or a follower. If `listener` is not null and the fetch succeeds, the
+  // listener is notified of everything that becomes readable afterwards.
+  env::Task<FetchedPartition> Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener);
+  // Unregisters `listener`, because its fetch session no longer contains this partition.
+  env::Task<void> RemoveListener(std::shared_ptr<FetchListener> listener);
+
+  // Compares `current_leader_epoch` with the epoch of this replica, and returns the offsets of the log. The
+  // comparison is skipped for kNoLeaderEpoch. If `only_from_leader` is false, a follower passes the check
+  // too.
+  env::Task<EpochCheck> CheckEpochAndBounds(LeaderEpoch current_leader_epoch, bool only_from_leader = true);
+
+  // Runs `query` in the lane with access to the log and the high watermark, and returns its result. It fails
+  // on a follower, unless `only_from_leader` is false. `query` must not keep references or read files.
+  using LogQuery = absl::FunctionRef<Status(storage::Log& log, Offset high_watermark)>;
+  env::Task<Status> WithLog(LogQuery query, bool only_from_leader = true);
+  // Does the same as WithLog(), but runs `query` on an I/O thread, so that it may read files.
+  env::Task<Status> SearchLog(LogQuery query, bool only_from_leader = true);
+  env::Task<PartitionSummary> Summarize();
+  // Returns the checkpoint entries of the current log, followed by those of the future log during a move. The
+  // result is empty if the log was removed or is offline.
+  env::Task<std::vector<storage::PartitionCheckpoint>> Checkpoints();
+
+  // Runs `inspect` in the lane on an I/O thread, whether this replica leads or not, and returns its result. A
+  // device failure in the result takes the log directory offline.
+  env::Task<Status> Inspect(absl::FunctionRef<Status(const ReplicaAccess&)> inspect);
+  // Makes one attempt to hand the leadership to another replica, because this replica is damaged. It does not
+  // wait for the handover.
+  //
+  // After a call has returned true, the partition rejects appends with kFailedPrecondition, so that the
+  // followers can catch up. Once every in-sync follower has reached `required_end` or the log end, whichever
+  // is lower, a call proposes an ISR without this broker. The controller then elects a new leader.
+  //
+  // Returns true while the handover is in progress, and the caller should then call again after a short
+  // delay. Returns false if there is nothing left to wait for. Either this broker no longer leads in
+  // `leader_epoch`, which is the normal end of a handover, or a handover is impossible (see
+  // Replication::CanHandOver()). The caller must call EndHandover() when it stops polling, whatever the
+  // result was.
+  env::Task<bool> TryHandOver(LeaderEpoch leader_epoch, Offset required_end);
+  // Makes the partition accept appends again after TryHandOver(). A new leader epoch has the same effect.
+  env::Task<void> EndHandover();
+
+  // Returns the attachment, or null before the first Attach(). It lives as long as the partition.
+  const Attachment* attachment() const { return attachment_.load(std::memory_order_acquire); }
+  // Stores `attachment` unless the partition already has one, and returns the stored attachment.
+  const Attachment& Attach(std::unique_ptr<const Attachment> attachment);
+
+  // Implements DeleteRecords. It raises the log start offset to `offset`, or to the high watermark if
+  // `offset` is -1. It then waits until the low watermark, which is the lowest log start offset of all live
+  // replicas, has reached that offset, and returns the low watermark. Returns kOutOfRange if `offset` is
+  // above the high watermark, and kDeadlineExceeded after `timeout`.
+  env::Task<StatusOr<Offset>> DeleteRecordsBefore(Offset offset, absl::Duration timeout);
+
+  // Takes the partition offline because `directory` has failed. All waiting requests are woken, and later
+  // requests fail with `cause`, or with an earlier device failure. Returns the log, so that the caller can
+  // destroy it outside the lane. Does nothing and returns null if the log is no longer in `directory`.
+  env::Task<std::unique_ptr<storage::Log>> GoOffline(DirectoryId directory, Status cause);
+  // Removes the log from the partition and returns it, for a deletion or a shutdown. All waiting requests are
+  // woken, and later requests fail with kFailedPrecondition. Returns null if the log was already released or
+  // taken offline.
+  env::Task<std::unique_ptr<storage::Log>> Release();
+
+ private:
+  // Implements Append() and AppendMarker(). `marker` is null unless `batches` is its control batch.
+  env::Task<StatusOr<Appended>> AppendBatches(std::span<char> batches, AppendOptions options,
+                                              const kafka::TransactionMarker* marker);
+  // Applies the rules of transactions, and appends to the log if they allow it. It runs in the lane.
+  StatusOr<storage::AppendResult> AppendToLog(std::span<char> batches, const AppendOptions& options,
+                                              const kafka::TransactionMarker* marker);
+  // Returns an error if the batch comes from an unknown producer whose earlier batch may still arrive. The
+  // log itself would accept such a batch. It runs in the lane.
+  Status CheckOrder(std::span<const char> batches);
+  // Updates the other parts after the log has returned `result` for an append. It runs in the lane.
+  void OnAppend(Appended& result, int64_t now_ms, Notifications& notifications);
+  // Returns the proposal that hands over the leadership after an append has failed, if another replica may be
+  // able to write. It runs in the lane.
+  LeaderState::Proposal HandOverAfter(const Status& failure);
+  // Starts sending `proposal` to the controller, unless it is empty. It must be called outside the lane.
+  void Send(LeaderState::Proposal proposal);
+  // Sends `proposal` until the controller has decided it or the metadata has superseded it.
+  static env::Task<void> Propose(std::shared_ptr<Partition> partition, LeaderState::Proposal proposal);
+  // Applies the controller's response. Returns the proposal after a delay if it must be sent again.
+  env::Task<LeaderState::Proposal> HandleIsrUpdateResult(uint64_t id, const IsrUpdateResult& result);
+
+  const TopicId topic_id_;
+  std::atomic<std::shared_ptr<const storage::LogConfig>> config_;
+  std::atomic<const Attachment*> attachment_{nullptr};  // The partition owns it.
+  LocalLog local_;
+  ReplicaRole role_;
+  LogFlusher flusher_;
+  FutureReplica future_replica_;
+  ReplicaFollower follower_;
+  RejectedProducers rejected_producers_;
+  VerificationGuards guards_;
+  // The state in which HandOverAfter() has last returned a proposal.
+  struct Handover {
+    LeaderEpoch epoch = kNoLeaderEpoch;
+    Offset log_end = kNoOffset;
+    int64_t time_ms = 0;
+  } last_handover_;
+};
+
+}  // namespace dohle::replica

@@ -1,0 +1,80 @@
+#include "broker/replica/partition/rejected_producers.h"
+
+#include <algorithm>
+
+#include "lib/base/check.h"
+#include "lib/kafka/record_batch.h"
+
+namespace dohle::replica {
+namespace {
+
+constexpr int kMaxLaterBatches = 4;
+constexpr size_t kMaxRejections = 64;
+
+// Returns true if `one` precedes `other` in the same epoch. Sequence numbers wrap, but those of a producer's
+// in-flight batches are close to each other.
+bool Precedes(const ProducerSequence& one, const ProducerSequence& other) {
+  constexpr uint32_t kHalf = uint32_t{1} << 30;
+  const uint32_t distance =
+      (static_cast<uint32_t>(other.base_sequence) - static_cast<uint32_t>(one.base_sequence)) & INT32_MAX;
+  return one.epoch == other.epoch && distance > 0 && distance < kHalf;
+}
+
+}  // namespace
+
+std::optional<ProducerSequence> SequenceOf(std::span<const char> batches) {
+  const auto batch = kafka::BatchCursor({batches.data(), batches.size()}).Next();
+  if (!batch || !batch->has_producer_id() || batch->is_control()) return std::nullopt;
+  return ProducerSequence{batch->producer_id(), batch->producer_epoch(), batch->base_sequence()};
+}
+
+StatusOr<storage::AppendResult> RejectedProducers::OnAppend(std::span<const char> batches,
+                                                            StatusOr<storage::AppendResult> appended) {
+  if (appended.ok() && empty()) return appended;
+  const auto sequence = SequenceOf(batches);
+  if (!sequence) return appended;
+  if (!appended.ok()) {
+    RecordRejection(*sequence, appended.status());
+  } else if (appended->rejection == kafka::ErrorCode::kOutOfOrderSequenceNumber) {
+    DOHLE_RETURN_IF_ERROR(TakeError(sequence->producer));
+  } else if (appended->rejection == kafka::ErrorCode::kNone) {
+    Forget(sequence->producer);
+  }
+  return appended;
+}
+
+std::vector<RejectedProducers::Rejection>::iterator RejectedProducers::Find(ProducerId producer) {
+  return std::ranges::find(rejections_, producer, [](const Rejection& one) { return one.first.producer; });
+}
+
+void RejectedProducers::RecordRejection(const ProducerSequence& batch, Status cause) {
+  DOHLE_CHECK(!cause.ok() && rejections_.size() <= kMaxRejections);
+  ProducerSequence first = batch;
+  if (const auto found = Find(batch.producer); found != rejections_.end()) {
+    if (Precedes(found->first, batch)) first = found->first;
+    rejections_.erase(found);
+  }
+  if (rejections_.size() == kMaxRejections) rejections_.erase(rejections_.begin());
+  rejections_.push_back({first, std::move(cause), kMaxLaterBatches});
+}
+
+void RejectedProducers::Forget(ProducerId producer) {
+  if (const auto found = Find(producer); found != rejections_.end()) rejections_.erase(found);
+}
+
+Status RejectedProducers::TakeError(ProducerId producer) {
+  const auto found = Find(producer);
+  if (found == rejections_.end()) return OkStatus();
+  DOHLE_CHECK(found->left > 0);
+  Status cause = found->cause;
+  if (--found->left == 0) rejections_.erase(found);
+  return cause;
+}
+
+Status RejectedProducers::TakeErrorBefore(const ProducerSequence& batch) {
+  const auto found = Find(batch.producer);
+  if (found == rejections_.end() || !Precedes(found->first, batch)) return OkStatus();
+  return TakeError(batch.producer);
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,161 @@
+#include "broker/replica/partition/replica_follower.h"
+
+#include "broker/replica/partition/fetched_batches.h"
+#include "broker/storage/registry/recovered_tail.h"
+#include "broker/storage/set_aside.h"
+#include "lib/base/log.h"
+#include "lib/kafka/internal_topics.h"
+
+namespace dohle::replica {
+namespace {
+
+// Larger appends run on an I/O thread, because they can take tens of milliseconds if the disk is busy.
+constexpr size_t kQuicklyWrittenBytes = 128 << 10;
+
+// Requests space for fetched batches. Their content is examined only if ordinary records no longer fit.
+Status ClaimSpaceForFetched(const LocalLog& local, std::span<const char> bytes) {
+  Status claimed = local.ClaimSpace(storage::SpaceUse::kReplication, bytes.size());
+  if (claimed.ok()) return claimed;
+  const auto batches = storage::ParsedBatches::Parse({bytes.data(), bytes.size()});
+  const bool only_markers =
+      batches.ok() && std::ranges::all_of(batches->headers, &storage::BatchHeader::control);
+  if (!only_markers && !kafka::IsInternalTopic(local.name().topic)) return claimed;
+  return local.ClaimSpace(storage::SpaceUse::kReplicatedCoordination, bytes.size());
+}
+
+// Returns the offset to truncate to, given the leader's end offset for an epoch. It corresponds to Kafka's
+// AbstractFetcherThread.getOffsetTruncationState.
+Offset TruncationOffset(const storage::Log& log, Offset high_watermark, storage::EpochEnd leaders) {
+  if (leaders.end_offset == kNoOffset) return high_watermark;
+  const Offset end = log.log_end_offset();
+  if (leaders.epoch == kNoLeaderEpoch) return std::min(leaders.end_offset, end);
+  // The logs agree only up to the point where the epoch ends on either of the two replicas.
+  const storage::EpochEnd ours = log.EndOffsetForEpoch(leaders.epoch);
+  return std::min(leaders.end_offset, ours.end_offset == kNoOffset ? end : ours.end_offset);
+}
+
+// Checks an offset that comes from the leader.
+Status CheckNotNegative(Offset offset) {
+  if (offset >= Offset(0)) return OkStatus();
+  return MakeStatus(StatusCode::kInvalidArgument, "the leader sent the negative offset {}", offset.value());
+}
+
+}  // namespace
+
+Status ReplicaFollower::NotFollowerError(LeaderEpoch leader_epoch) const {
+  DOHLE_RETURN_IF_ERROR(local_.offline_cause());
+  return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not a follower of {} in leader epoch {}",
+                    ToString(local_.name()), leader_epoch.value());
+}
+
+env::Task<FetchPosition> ReplicaFollower::Position() {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!local_.usable()) co_return FetchPosition();
+  const Leadership& leadership = role_.leadership();
+  co_return FetchPosition{.leader = role_.leads() ? kNoNode : leadership.leader,
+                          .leader_epoch = leadership.leader_epoch,
+                          .fetch_offset = local_.log().log_end_offset(),
+                          .last_fetched_epoch = local_.log().latest_epoch(),
+                          .log_start_offset = local_.log().log_start_offset(),
+                          .being_added = Contains(leadership.adding_replicas, role_.node_id())};
+}
+
+env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<const char> batches,
+                                          Offset leader_high_watermark, Offset leader_log_start_offset,
+                                          int64_t now_ms) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!role_.follows(leader_epoch)) co_return NotFollowerError(leader_epoch);
+  DOHLE_CHECK(role_.leader_state() == nullptr);
+  storage::Log& log = local_.log();
+  const auto selected =
+      SelectBatchesToAppend(batches, {log.log_end_offset(), leader_epoch, local_.GapsExpected()});
+  StatusOr<storage::AppendResult> appended = storage::AppendResult();
+  if (!selected.ok()) {
+    appended = selected.status();
+  } else if (!selected->empty()) {
+    if (!log.has_files()) DOHLE_CO_RETURN_IF_ERROR(co_await local_.CreateFiles());
+    auto append = [&] { return log.AppendReplicated(*selected, now_ms); };
+    if (Status claimed = ClaimSpaceForFetched(local_, *selected); !claimed.ok()) {
+      appended = std::move(claimed);
+    } else if (selected->size() <= kQuicklyWrittenBytes) {
+      appended = append();
+    } else {
+      appended = co_await OnIoThread(local_.pool(), append);
+    }
+    if (appended.ok()) local_.OnAppend(appended->bytes, now_ms);
+  }
+  if (!appended.ok()) {
+    local_.ReportFailure("append of fetched records", appended.status());
+    // Without the leader's high watermark and log start offset, retention could not free any space.
+    if (!absl::IsResourceExhausted(appended.status()) || !local_.usable()) co_return appended.status();
+  }
+  const Offset end = log.log_end_offset();
+  // The flush of an earlier attempt may have failed. It must be repeated, because the next fetch offset
+  // confirms to the leader that these records are durable here.
+  const bool flush_due = appended.ok() && (appended->flush_due || storage::SafeEndOffset(log) < end);
+  Notifications notifications;
+  local_.AdvanceHighWatermark(leader_high_watermark, notifications);
+  if (leader_log_start_offset > log.log_start_offset() && leader_log_start_offset <= end) {
+    DOHLE_CO_RETURN_IF_ERROR(log.AdvanceLogStartOffset(leader_log_start_offset));
+    local_.MarkChanged();
+  }
+  LeaveAndNotify(in_lane, std::move(notifications));
+  if (flush_due) co_return co_await flusher_.FlushTo(end, now_ms);
+  co_return appended.status();
+}
+
+env::Task<Status> ReplicaFollower::Truncate(LeaderEpoch leader_epoch,
+                                            absl::FunctionRef<Status(storage::Log&)> truncate) {
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!role_.follows(leader_epoch)) co_return NotFollowerError(leader_epoch);
+  // No request can be waiting for the records that are about to disappear.
+  DOHLE_CHECK(role_.leader_state() == nullptr);
+  storage::Log& log = local_.log();
+  const Offset start = log.log_start_offset();
+  const Offset recovery_point = log.recovery_point();
+  Status truncated = co_await OnIoThread(local_.pool(), [&] { return truncate(log); });
+  local_.MarkChanged();
+  if (!truncated.ok()) local_.ReportFailure("truncation", truncated);
+  local_.RequestVerificationAfter(truncated);
+  // Even a failed truncation may have removed some records.
+  future_replica_.InvalidateFrom(log.log_end_offset());
+  if (log.recovery_point() < recovery_point || log.log_start_offset() < start)
+    pending_checkpoint_token_ = local_.change_counter()->load();
+  if (local_.high_watermark() > log.log_end_offset()) {
+    log::Warning("replica", "Truncated {} to offset {}, which is below its high watermark {}.",
+                 ToString(local_.name()), log.log_end_offset().value(), local_.high_watermark().value());
+  }
+  local_.OnTruncation();
+  unconfirmed_end_ = std::min(unconfirmed_end_, log.log_end_offset());
+  co_return truncated;
+}
+
+Status ReplicaFollower::RemoveRecords(Offset from, absl::FunctionRef<Status()> remove) {
+  storage::Log& log = local_.log();
+  const Offset first = std::max(from, log.log_start_offset());
+  if (first >= std::max(local_.high_watermark(), unconfirmed_end_)) return remove();
+  return storage::SetAsideAndTruncate(log, from, remove);
+}
+
+env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,
+                                                       storage::EpochEnd leader_epoch_end) {
+  auto truncate = [&](storage::Log& log) -> Status {
+    const Offset target = TruncationOffset(log, local_.high_watermark(), leader_epoch_end);
+    DOHLE_RETURN_IF_ERROR(CheckNotNegative(target));
+    return RemoveRecords(target, [&] {
+      return target < log.log_start_offset() ? log.TruncateFullyAndStartAt(target) : log.TruncateTo(target);
+    });
+  };
+  co_return co_await Truncate(leader_epoch, truncate);
+}
+
+env::Task<Status> ReplicaFollower::RestartAt(LeaderEpoch leader_epoch, Offset offset) {
+  auto truncate = [&](storage::Log& log) -> Status {
+    DOHLE_RETURN_IF_ERROR(CheckNotNegative(offset));
+    // Retention or DeleteRecords has removed the records below the leader's log start offset.
+    return RemoveRecords(offset, [&] { return log.TruncateFullyAndStartAt(offset); });
+  };
+  co_return co_await Truncate(leader_epoch, truncate);
+}
+
+}  // namespace dohle::replica

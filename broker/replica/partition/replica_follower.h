@@ -1,0 +1,87 @@
+// Applies the responses of a partition's leader to the local log. It appends fetched records, and truncates
+// records that the leader does not have. Records that may be committed are set aside first (storage/set_aside.h).
+//
+// Methods that return a Task enter the partition's lane, and the others are thread-safe.
+#pragma once
+
+#include <span>
+
+#include "broker/replica/partition/future_replica.h"
+
+namespace dohle::replica {
+
+// The state from which a follower builds its next Fetch request for a partition.
+struct FetchPosition {
+  // The broker to fetch from. It is kNoNode if there is no leader, if this broker leads, or if the log was
+  // removed or is offline.
+  NodeId leader = kNoNode;
+  LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  Offset fetch_offset{0};                           // The log end offset.
+  LeaderEpoch last_fetched_epoch = kNoLeaderEpoch;  // The latest leader epoch in the log.
+  Offset log_start_offset{0};
+  bool being_added = false;  // True if a reassignment is adding this replica.
+};
+
+class ReplicaFollower {
+ public:
+  // The arguments must outlive the object.
+  ReplicaFollower(LocalLog& local, const ReplicaRole& role, LogFlusher& flusher,
+                  FutureReplica& future_replica)
+      : local_(local),
+        role_(role),
+        flusher_(flusher),
+        future_replica_(future_replica),
+        unconfirmed_end_(local.log().log_end_offset()) {}
+
+  // Returns the position from which this replica should fetch next.
+  env::Task<FetchPosition> Position();
+
+  // The next three methods apply the leader's responses on a follower. `leader_epoch` is the epoch of the
+  // fetch. If the replica is not a follower in that epoch, they return kFailedPrecondition and do nothing. A
+  // truncation to a negative offset fails with kInvalidArgument and keeps the log. The exception is the end
+  // offset -1 in TruncateToDiverging(), which truncates the log to its high watermark.
+
+  // Appends `batches` exactly as the leader stored them, and adopts the leader's high watermark as far as the
+  // log reaches. It adopts the leader's log start offset only if that offset is not beyond the log end.
+  // `batches` may be empty. It returns when the records are as durable as flush.messages requires.
+  //
+  // Returns kInvalidArgument if the batches overlap the log end. Returns kDataLoss if they are corrupt, or if
+  // the log directory has failed, which takes the partition offline. After any other error, the caller may
+  // pass the same batches again, even if they were appended and only the flush failed.
+  env::Task<Status> Append(LeaderEpoch leader_epoch, std::span<const char> batches,
+                           Offset leader_high_watermark, Offset leader_log_start_offset, int64_t now_ms);
+  // Truncates the records that the leader does not have. `leader_epoch_end` is the diverging epoch of a Fetch
+  // response (KIP-595) or the result of OffsetForLeaderEpoch. If this log does not contain that epoch, the
+  // truncation may be incomplete. The caller then fetches again, and the leader returns the next older epoch.
+  env::Task<Status> TruncateToDiverging(LeaderEpoch leader_epoch, storage::EpochEnd leader_epoch_end);
+  // Discards the whole log and restarts it at `offset`. A follower calls this with the leader's log start
+  // offset after OFFSET_OUT_OF_RANGE. If the follower is beyond the leader's log end, it uses
+  // TruncateToDiverging() instead.
+  env::Task<Status> RestartAt(LeaderEpoch leader_epoch, Offset offset);
+  // Returns a nonzero token if a truncation has lowered the recovery point or the log start offset, and the
+  // checkpoints do not reflect that yet. The fetcher must then call LogDirectories::WriteCheckpoints() before
+  // it appends again. Otherwise, a recovery would treat the new records as flushed or as deleted.
+  uint64_t pending_checkpoint_token() const { return pending_checkpoint_token_.load(); }
+  // Records that the checkpoints were written. `token` is the value that pending_checkpoint_token() returned
+  // before the write. The call has no effect if another truncation has changed the token since then.
+  void MarkCheckpointWritten(uint64_t token) { pending_checkpoint_token_.compare_exchange_strong(token, 0); }
+
+ private:
+  Status NotFollowerError(LeaderEpoch leader_epoch) const;
+  // Runs the blocking function `truncate` in the lane, and updates the state that depends on the log end.
+  env::Task<Status> Truncate(LeaderEpoch leader_epoch, absl::FunctionRef<Status(storage::Log&)> truncate);
+  // Calls `remove`, which removes the records from the offset `from` on, after it has set aside those that may be
+  // committed. It runs within Truncate().
+  Status RemoveRecords(Offset from, absl::FunctionRef<Status()> remove);
+
+  LocalLog& local_;
+  const ReplicaRole& role_;
+  LogFlusher& flusher_;
+  FutureReplica& future_replica_;
+  // The end of the records that the previous process left behind. They may all be committed, because the checkpoint of
+  // the high watermark can be outdated or damaged.
+  Offset unconfirmed_end_;
+  std::atomic<uint64_t> pending_checkpoint_token_{0};
+};
+
+}  // namespace dohle::replica

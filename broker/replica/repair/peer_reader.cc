@@ -1,0 +1,102 @@
+#include "broker/replica/repair/peer_reader.h"
+
+#include <fmt/format.h>
+
+#include <map>
+#include <utility>
+
+#include "lib/kafka/client/connection.h"
+#include "lib/kafka/replica_id.h"
+
+namespace dohle::replica {
+namespace {
+
+using kafka::ErrorCode;
+using kafka::client::BrokerConnection;
+
+// This is the first version with topic ids, and every broker of a KRaft cluster supports it.
+constexpr int16_t kFetchVersion = 13;
+constexpr int32_t kFetchBytes = 1 << 20;
+constexpr int32_t kNoSessionEpoch = -1;
+constexpr absl::Duration kPeerConnectTimeout = absl::Seconds(2);
+constexpr absl::Duration kPeerRequestTimeout = absl::Seconds(5);
+
+Status Unavailable(NodeId peer, std::string_view reason) {
+  return MakeStatus(StatusCode::kUnavailable, "broker {} cannot provide the records: {}", peer.value(),
+                    reason);
+}
+
+kafka::FetchRequest MakeRequest(const TopicIdPartition& partition, Offset offset) {
+  kafka::FetchRequest request;
+  request.replica_id = kafka::kDebuggingReplicaId;
+  request.max_wait_ms = 0;
+  request.min_bytes = 0;
+  request.max_bytes = kFetchBytes;
+  request.session_epoch = kNoSessionEpoch;
+  auto& topic = request.topics.emplace_back();
+  topic.topic_id = partition.topic_id;
+  auto& wanted = topic.partitions.emplace_back();
+  wanted.partition = partition.partition.value();
+  wanted.fetch_offset = offset.value();
+  wanted.partition_max_bytes = kFetchBytes;
+  return request;
+}
+
+StatusOr<std::string> BatchesOf(NodeId peer, const kafka::FetchResponse& response) {
+  if (response.responses.empty() || response.responses.front().partitions.empty())
+    return Unavailable(peer, kafka::Name(static_cast<ErrorCode>(response.error_code)));
+  const auto& data = response.responses.front().partitions.front();
+  const auto error = static_cast<ErrorCode>(data.error_code);
+  if (error == ErrorCode::kCorruptMessage)
+    return MakeStatus(StatusCode::kDataLoss, "the copy on broker {} is corrupt as well", peer.value());
+  if (error != ErrorCode::kNone && error != ErrorCode::kOffsetOutOfRange)
+    return Unavailable(peer, kafka::Name(error));
+  if (!data.records || data.records->empty())
+    return MakeStatus(StatusCode::kNotFound, "broker {} has no committed copy of the records", peer.value());
+  return std::string(data.records->contiguous());
+}
+
+class FetchingPeerReader : public PeerReader {
+ public:
+  FetchingPeerReader(PeerReaderOptions options, env::Transport& transport, env::Executor& executor)
+      : options_(std::move(options)), transport_(transport), executor_(executor) {}
+
+  env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset) override {
+    if (!connections_.contains(peer)) co_await Connect(peer);
+    BrokerConnection* connection = connections_.at(peer).get();
+    if (connection == nullptr || connection->closed()) co_return Unavailable(peer, "it is not reachable");
+    kafka::FetchRequest request = MakeRequest(partition, offset);
+    auto response = co_await connection->Call<kafka::FetchResponse>(std::move(request), kFetchVersion);
+    if (!response.ok()) co_return Unavailable(peer, Message(response.status()));
+    co_return BatchesOf(peer, response->message);
+  }
+
+ private:
+  env::Task<void> Connect(NodeId peer) {
+    connections_[peer] = nullptr;
+    std::optional<env::Endpoint> endpoint = options_.endpoint_of(peer);
+    if (!endpoint) co_return;
+    kafka::client::ConnectionOptions options;
+    options.client_id = fmt::format("broker-{}-repair", options_.node_id.value());
+    options.connect_timeout = kPeerConnectTimeout;
+    options.request_timeout = kPeerRequestTimeout;
+    options.max_response_bytes = static_cast<size_t>(options_.max_batch_bytes) + 2 * kFetchBytes;
+    auto opened =
+        co_await BrokerConnection::Open(transport_, executor_, std::move(*endpoint), std::move(options));
+    if (opened.ok()) connections_[peer] = std::move(*opened);
+  }
+
+  const PeerReaderOptions options_;
+  env::Transport& transport_;
+  env::Executor& executor_;
+  std::map<NodeId, std::unique_ptr<BrokerConnection>> connections_;  // Null if the peer was not reachable.
+};
+
+}  // namespace
+
+std::unique_ptr<PeerReader> MakePeerReader(PeerReaderOptions options, env::Transport& transport,
+                                           env::Executor& executor) {
+  return std::make_unique<FetchingPeerReader>(std::move(options), transport, executor);
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,43 @@
+// Reads committed batches from the replicas on other brokers, whether they lead or follow.
+//
+// It uses the Fetch request with Kafka's debugging replica id, which Apache Kafka serves as well. Such a
+// fetch returns only records below the high watermark, and it does not affect the ISR.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "broker/replica/fetcher/fetch_plan.h"
+#include "lib/base/ids.h"
+#include "lib/base/status.h"
+#include "lib/env/executor.h"
+#include "lib/env/task.h"
+#include "lib/env/transport.h"
+
+namespace dohle::replica {
+
+// A reader serves one attempt to repair a replica. It is used and destroyed on one executor.
+class PeerReader {
+ public:
+  virtual ~PeerReader() = default;
+
+  // Returns the batches of `peer`, starting with the one that contains `offset` or follows it. The last batch
+  // may be cut off. Returns kDataLoss if the peer knows that its copy is corrupt, kNotFound if the peer has
+  // responded that it has no committed batch there, and kUnavailable if it is unknown what the peer has.
+  virtual env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset) = 0;
+};
+
+struct PeerReaderOptions {
+  NodeId node_id = kNoNode;      // This broker.
+  uint64_t max_batch_bytes = 0;  // socket.request.max.bytes, which no batch can exceed.
+  std::function<std::optional<env::Endpoint>(NodeId)> endpoint_of;
+};
+
+// Returns a reader that connects to the peers when it needs them. It does not try a peer again after its
+// connection has failed. `transport` and `executor` must outlive the reader.
+std::unique_ptr<PeerReader> MakePeerReader(PeerReaderOptions options, env::Transport& transport,
+                                           env::Executor& executor);
+
+}  // namespace dohle::replica

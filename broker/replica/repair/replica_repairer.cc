@@ -1,0 +1,310 @@
+#include "broker/replica/repair/replica_repairer.h"
+
+#include "broker/replica/repair/log_verification.h"
+#include "broker/storage/repair/segment_repair.h"
+#include "lib/env/limited_log.h"
+#include "lib/env/sleep.h"
+#include "lib/kafka/record_batch.h"
+
+namespace dohle::replica {
+namespace {
+
+using storage::Damage;
+using Failure = DamageTracker::Failure;
+
+constexpr uint64_t kCopyStepBytes = 1 << 20;
+// Producers have to retry while the leader waits for its followers and for the controller.
+constexpr absl::Duration kHandoverPollInterval = absl::Milliseconds(25);
+constexpr int kMaxHandoverPolls = 40;
+
+// Returns the other replicas, with those that are in sync first.
+std::vector<NodeId> PeersOf(const Leadership& leadership, NodeId self) {
+  std::vector<NodeId> peers = leadership.replicas;
+  std::erase(peers, self);
+  std::ranges::stable_partition(peers, [&](NodeId id) { return Contains(leadership.in_sync_replicas, id); });
+  return peers;
+}
+
+// Returns the first batch if it is complete and has a valid CRC.
+std::optional<kafka::RecordBatchView> FirstIntactBatch(std::string_view batches) {
+  const auto batch = kafka::BatchCursor(batches).Next();
+  if (!batch || !batch->CrcMatches()) return std::nullopt;
+  return *batch;
+}
+
+// Returns true if a peer has responded to a request for `offset` with a later batch. The range of a corrupt
+// batch includes the gap before it, so a batch that ends with this range is the wanted one.
+bool SkipsOffset(const kafka::RecordBatchView& batch, Offset offset, const Damage& damage) {
+  const bool is_damaged_batch = damage.kind == Damage::Kind::kUnreadable && offset == damage.first_offset &&
+                                batch.next_offset() == damage.end_offset;
+  return batch.base_offset() > offset && !is_damaged_batch;
+}
+
+}  // namespace
+
+struct ReplicaRepairer::Attempt {
+  Partition& partition;
+  std::optional<Damage> damage;
+  Leadership leadership;
+  Offset high_watermark{0};
+  std::unique_ptr<PeerReader> reader;
+  std::unique_ptr<storage::SegmentRepair> repair;  // Null until a peer has provided the damaged batch.
+  bool in_sync_peer_has_copy = false;
+  bool peer_unreachable = false;
+};
+
+ReplicaRepairer::ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
+                                 PeerReaderFactory make_reader, uint64_t slice_bytes)
+    : node_id_(node_id),
+      env_(env),
+      partitions_(partitions),
+      make_reader_(std::move(make_reader)),
+      slice_bytes_(slice_bytes),
+      throttle_(env.clock, nullptr) {}
+
+int64_t ReplicaRepairer::NowMs() const { return env_.clock.Now().nanoseconds() / 1'000'000; }
+
+size_t ReplicaRepairer::CountDamagedReplicas() const {
+  return partitions_.Filter([](const Partition& partition) { return partition.local_log().damaged(); })
+      .size();
+}
+
+env::Task<void> ReplicaRepairer::RepairAll() {
+  const auto has_work = [](const Partition& partition) { return partition.local_log().needs_repair(); };
+  const std::vector<std::shared_ptr<Partition>> partitions = partitions_.Filter(has_work);
+  std::erase_if(resume_offsets_, [&](const auto& entry) {
+    return std::ranges::none_of(partitions, [&](const auto& other) { return other.get() == entry.first; });
+  });
+  for (const auto& partition : partitions) {
+    if (throttle_.stopped()) co_return;
+    co_await RunRequestedVerification(*partition);
+    co_await RepairNext(*partition);
+  }
+}
+
+env::Task<void> ReplicaRepairer::RunRequestedVerification(Partition& partition) {
+  const int64_t started_ms = NowMs();
+  std::optional<VerificationRequest> verification;
+  auto take = [&](const ReplicaAccess& replica) {
+    verification = replica.damage.TakeVerificationRequest(started_ms);
+    return OkStatus();
+  };
+  (void)co_await partition.Inspect(take);
+  if (!verification) co_return;
+  VerificationOptions options{
+      .from = verification->from, .max_bytes = verification->max_bytes, .throttle = &throttle_};
+  std::optional<Offset> resume_at;
+  if (verification->from == Offset(0) && verification->max_bytes == UINT64_MAX) {
+    if (const auto entry = resume_offsets_.extract(&partition)) options.from = entry.mapped();
+    options.check_indexes = true;
+    options.slice_bytes = slice_bytes_;
+    options.resume_at = &resume_at;
+  }
+  const Status verified = co_await VerifyLog(partition, env_.blocking_pool, options);
+  if (!verified.ok())
+    log::Debug("replica", "The replica of {} was not verified: {}", ToString(partition.name()),
+               Message(verified));
+  DOHLE_CHECK(!resume_at || verified.ok());
+  if (resume_at) resume_offsets_[&partition] = *resume_at;
+  auto finish = [&](const ReplicaAccess& replica) {
+    if (resume_at) {
+      replica.damage.RequestVerification(*verification);
+      // Only the last slice can show that a failed read has no explanation.
+      verification->read_failed = false;
+    }
+    replica.damage.FinishVerification(*verification, started_ms, NowMs());
+    return OkStatus();
+  };
+  (void)co_await partition.Inspect(finish);
+}
+
+// Logs new damage and updates the damage checkpoint. It runs in the lane of the partition.
+void ReplicaRepairer::ReportDamage(const Partition& partition, const ReplicaAccess& replica) {
+  for (const Damage& damage : replica.damage.TakeUnreported()) {
+    ++damage_found_;
+    log::Error("replica", "The replica of {} in {} is damaged: {}.", ToString(partition.name()),
+               replica.log.directory(), Describe(damage));
+  }
+  const std::optional<std::vector<Damage>> checkpoint = replica.damage.TakeCheckpoint();
+  if (!checkpoint) return;
+  const Status saved = replica.log.SaveDamage(*checkpoint);
+  if (saved.ok()) return;
+  log::LimitedWarning("replica", "The update of the damage checkpoint of {} will be retried: {}",
+                      ToString(partition.name()), Message(saved));
+  // The tracker treats a checkpoint of unknown content as outdated, as it does after a restart.
+  storage::LoadFindings findings;
+  findings.has_damage_checkpoint = true;
+  replica.damage.Load(findings);
+}
+
+env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
+  Attempt attempt{partition};
+  auto take = [&](const ReplicaAccess& replica) {
+    replica.damage.Trim(replica.log.log_start_offset(), replica.log.log_end_offset());
+    ReportDamage(partition, replica);
+    // The replicas are unknown until the partition has received its metadata.
+    if (!replica.leadership.replicas.empty()) attempt.damage = replica.damage.NextRepair(NowMs());
+    attempt.leadership = replica.leadership;
+    attempt.high_watermark = replica.high_watermark;
+    return OkStatus();
+  };
+  (void)co_await partition.Inspect(take);
+  if (!attempt.damage) co_return;
+  attempt.reader = make_reader_();
+  const Status result = co_await Repair(attempt);
+  // Installing an incomplete copy would lose the rest of the segment.
+  DOHLE_CHECK(!result.ok() || attempt.repair->done());
+  auto record = [&](const ReplicaAccess& replica) {
+    // The installation and its result are recorded without leaving the lane, so that no reader sees a state
+    // in between.
+    Status installed = result.ok() ? attempt.repair->Install(replica.log) : result;
+    RecordResult(attempt, installed, replica);
+    ReportDamage(partition, replica);
+    return installed;
+  };
+  const Status recorded = co_await partition.Inspect(record);
+  // A repair cancels the verifications that failed reads have requested.
+  if (recorded.ok()) resume_offsets_.erase(&partition);
+  // The destructor removes the files of a copy that was not installed.
+  co_await OnIoThread(env_.blocking_pool, [&attempt] { attempt.repair.reset(); });
+}
+
+void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica) {
+  const std::string name = ToString(attempt.partition.name());
+  const Damage& damage = *attempt.damage;
+  if (result.ok()) {
+    const storage::SegmentRepair& repair = *attempt.repair;
+    replica.damage.RecordRepair(damage, repair.base_offset(), repair.end_offset(), repair.changed());
+    if (repair.changed()) {
+      ++repairs_;
+      log::Info("replica", "Repaired the segment at offset {} of {} with {} bytes from other replicas.",
+                repair.base_offset().value(), name, repair.fetched_bytes());
+    } else {
+      log::Info("replica",
+                "The segment at offset {} of {} needs no repair, because the other replicas agree with it.",
+                repair.base_offset().value(), name);
+    }
+    return;
+  }
+  if (absl::IsCancelled(result)) return;
+  const bool is_temporary = absl::IsUnavailable(result) || absl::IsAborted(result);
+  Failure failure = is_temporary ? Failure::kPostponed : Failure::kFailed;
+  const bool lacks_space = absl::IsResourceExhausted(result) && damage.kind == Damage::Kind::kMissing;
+  if (lacks_space || (is_temporary && attempt.peer_unreachable)) failure = Failure::kBlocked;
+  if (attempt.leadership.replicas.size() <= 1) failure = Failure::kImpossible;
+  if (replica.damage.RecordFailure(damage, failure, NowMs())) {
+    log::Error(
+        "replica",
+        "Cannot repair offset {} of {}: {}. The broker keeps the data and serves the intact records. "
+        "Restore the segment from a backup and restart the broker, or delete the records up to the damage.",
+        damage.first_offset.value(), name, Message(result));
+  } else if (replica.damage.ExpectsRepair()) {
+    log::Warning("replica", "The repair of offset {} of {} will be retried: {}", damage.first_offset.value(),
+                 name, Message(result));
+  }
+}
+
+// Writes the repaired copy of the segment, but does not install it.
+env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
+  // Offer() treats the first request to the peers as a probe only while no repair exists.
+  DOHLE_CHECK(attempt.damage && attempt.repair == nullptr);
+  const Damage& damage = *attempt.damage;
+  // Copying a segment is expensive, so the peers are asked first whether they can help at all.
+  const Status probed = co_await FetchFromPeers(attempt, damage.first_offset);
+  if (probed.ok() && attempt.in_sync_peer_has_copy) {
+    co_await HandOverLeadership(attempt, Offset(INT64_MAX));
+  } else if (!probed.ok() && damage.kind == Damage::Kind::kUnreadable &&
+             damage.first_offset >= attempt.high_watermark) {
+    // The followers can never copy this uncommitted batch. Under a new leader, this replica truncates it.
+    co_await HandOverLeadership(attempt, damage.first_offset);
+  }
+  if (!probed.ok()) co_return probed;
+
+  auto start = [&](const ReplicaAccess& replica) -> Status {
+    DOHLE_ASSIGN_OR_RETURN(
+        attempt.repair, storage::SegmentRepair::Start(replica.log, damage.first_offset, replica.gaps_expected,
+                                                      env_.clock.WallTimeMs()));
+    return OkStatus();
+  };
+  Status status = co_await attempt.partition.Inspect(start);
+  auto step = [&attempt] { return attempt.repair->Step(kCopyStepBytes); };
+  while (status.ok() && !attempt.repair->done()) {
+    if (throttle_.stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
+    status = co_await OnIoThread(env_.blocking_pool, step);
+    const std::optional<Offset> needed = attempt.repair->needed_offset();
+    if (status.ok() && needed) status = co_await FetchFromPeers(attempt, *needed);
+  }
+  co_return status;
+}
+
+// Asks one peer after the other until the repair accepts a response. Returns kUnavailable if a later attempt
+// may succeed, and kDataLoss if every peer has responded and none has a usable batch.
+env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offset) {
+  const TopicIdPartition key{attempt.partition.topic_id(), attempt.partition.name().partition};
+  Status failure =
+      MakeStatus(StatusCode::kDataLoss, "no other replica has an intact copy of offset {}", offset.value());
+  std::map<Offset, std::string> gaps;  // Responses that start after `offset`, by their first offset.
+  bool in_sync_peer_responded = false;
+  bool peer_may_have_records = false;
+  // A leader knows that the offset is committed, and its followers have no other source for the batch.
+  // If they have a part of a lost range, the repair is completed after they have skipped the rest.
+  const bool partly_restored = attempt.damage->kind == Damage::Kind::kMissing && attempt.repair != nullptr &&
+                               attempt.repair->changed();
+  const bool absence_is_final =
+      attempt.leadership.leader == node_id_ && offset < attempt.high_watermark && !partly_restored;
+  const std::vector<NodeId> peers = PeersOf(attempt.leadership, node_id_);
+  for (const NodeId peer : peers) {
+    if (throttle_.stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
+    const bool in_sync = Contains(attempt.leadership.in_sync_replicas, peer);
+    StatusOr<std::string> batches = co_await attempt.reader->Read(peer, key, offset);
+    const bool unavailable = absl::IsUnavailable(batches.status());
+    attempt.peer_unreachable = attempt.peer_unreachable || unavailable;
+    const bool absent = absl::IsNotFound(batches.status());
+    if (unavailable || (absent && !absence_is_final))
+      failure = MakeStatus(StatusCode::kUnavailable, "{}", Message(batches.status()));
+    // A peer hides the records above its high watermark, which may merely lag behind. After a crash, that is
+    // also true of a peer outside the ISR that holds the only copy of a lost range.
+    const bool hidden = absent && (in_sync || attempt.damage->kind == Damage::Kind::kMissing);
+    peer_may_have_records = peer_may_have_records || unavailable || hidden;
+    if (!batches.ok()) continue;
+    const std::optional<kafka::RecordBatchView> first = FirstIntactBatch(*batches);
+    if (!first) continue;
+    if (SkipsOffset(*first, offset, *attempt.damage)) {
+      in_sync_peer_responded = in_sync_peer_responded || in_sync;
+      const Offset first_offset = first->base_offset();
+      gaps.emplace(first_offset, *std::move(batches));
+      continue;
+    }
+    const StatusOr<bool> accepted = co_await Offer(attempt, *batches);
+    if (!accepted.ok() || *accepted) {
+      attempt.in_sync_peer_has_copy = in_sync;
+      co_return accepted.status();
+    }
+  }
+  // A peer may lack the records because it is damaged itself, so a gap is accepted only as a last resort.
+  // Even a replica outside the ISR may hold the only copy.
+  if (gaps.empty() || !in_sync_peer_responded) co_return failure;
+  if (peer_may_have_records) co_return MakeStatus(StatusCode::kUnavailable, "{}", Message(failure));
+  const StatusOr<bool> accepted = co_await Offer(attempt, gaps.begin()->second);
+  if (!accepted.ok() || *accepted) co_return accepted.status();
+  co_return failure;
+}
+
+env::Task<StatusOr<bool>> ReplicaRepairer::Offer(Attempt& attempt, const std::string& batches) {
+  if (attempt.repair == nullptr) co_return true;
+  co_return co_await OnIoThread(env_.blocking_pool, [&] { return attempt.repair->Offer(batches); });
+}
+
+// A failed handover is harmless, because the repair also works while this broker leads.
+env::Task<void> ReplicaRepairer::HandOverLeadership(Attempt& attempt, Offset required_end) {
+  if (attempt.leadership.leader != node_id_) co_return;
+  for (int poll = 0; poll < kMaxHandoverPolls && !throttle_.stopped(); ++poll) {
+    const bool in_progress =
+        co_await attempt.partition.TryHandOver(attempt.leadership.leader_epoch, required_end);
+    if (!in_progress) break;
+    co_await env::Sleep(kHandoverPollInterval);
+  }
+  co_await attempt.partition.EndHandover();
+}
+
+}  // namespace dohle::replica

@@ -1,0 +1,85 @@
+// Repairs the damaged replicas of this broker with batches from the other replicas.
+//
+// For each partition whose DamageTracker has work, the repairer does the following:
+//
+// 1. It verifies a suspicious range, and stores the known damage in the damage checkpoint.
+// 2. It asks the other replicas for the damaged batch. If none has it, the attempt ends. If this broker leads
+//    and the batch is unreadable and not committed, it first hands over the leadership.
+// 3. If this broker leads and an in-sync replica has the batch, it hands over the leadership.
+// 4. It replaces the segment with a repaired copy (storage::SegmentRepair).
+//
+// A repair never truncates the log, and it keeps every intact local batch. Other replicas return only batches
+// below their high watermark. Such a batch is committed, so every replica that has its offsets has the same
+// records there, except for those that compaction has removed. A repair is therefore safe for a replica in
+// any role, and for replicas that are damaged in different places.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "broker/replica/partition/io_throttle.h"
+#include "broker/replica/partition/partition_registry.h"
+#include "broker/replica/repair/peer_reader.h"
+#include "lib/env/env.h"
+#include "lib/env/task.h"
+
+namespace dohle::replica {
+
+// One coroutine at a time calls RepairAll(), always on the same executor. All other methods may be called
+// from any thread.
+class ReplicaRepairer {
+ public:
+  using PeerReaderFactory = std::function<std::unique_ptr<PeerReader>()>;
+
+  static constexpr uint64_t kDefaultSliceBytes = 64 << 20;
+
+  // `env` and `partitions` must outlive the repairer. The verification of a whole log gives way to other work
+  // at the first segment boundary after `slice_bytes`.
+  ReplicaRepairer(NodeId node_id, env::Env& env, const PartitionRegistry& partitions,
+                  PeerReaderFactory make_reader, uint64_t slice_bytes = kDefaultSliceBytes);
+
+  // Performs at most one slice of a verification and one repair for each partition that needs them. Failures
+  // are logged and recorded in the partition's DamageTracker, which decides when to try again.
+  env::Task<void> RepairAll();
+
+  // Makes the current call of RepairAll() and all later ones return soon.
+  void Stop() { throttle_.Stop(); }
+
+  // These return the number of damaged ranges that were found, and the number of repairs that changed a
+  // segment, since the start of the broker.
+  uint64_t damage_found() const { return damage_found_; }
+  uint64_t repairs() const { return repairs_; }
+  // Returns the number of replicas that have known damage now.
+  size_t CountDamagedReplicas() const;
+
+ private:
+  struct Attempt;
+
+  env::Task<void> RunRequestedVerification(Partition& partition);
+  void ReportDamage(const Partition& partition, const ReplicaAccess& replica);
+  env::Task<void> RepairNext(Partition& partition);
+  void RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica);
+  env::Task<Status> Repair(Attempt& attempt);
+  env::Task<Status> FetchFromPeers(Attempt& attempt, Offset offset);
+  // Returns true if the repair accepts `batches`, or if it has not started and the request was only a probe.
+  env::Task<StatusOr<bool>> Offer(Attempt& attempt, const std::string& batches);
+  env::Task<void> HandOverLeadership(Attempt& attempt, Offset required_end);
+  int64_t NowMs() const;
+
+  const NodeId node_id_;
+  env::Env& env_;
+  const PartitionRegistry& partitions_;
+  const PeerReaderFactory make_reader_;
+  const uint64_t slice_bytes_;
+  // Holds the offsets at which unfinished verifications of whole logs continue. The keys are only compared.
+  std::map<const Partition*, Offset> resume_offsets_;
+  IoThrottle throttle_;  // It has no limit and only carries the stop signal.
+  std::atomic<uint64_t> damage_found_{0};
+  std::atomic<uint64_t> repairs_{0};
+};
+
+}  // namespace dohle::replica

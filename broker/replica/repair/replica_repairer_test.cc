@@ -1,0 +1,270 @@
+// Tests the scrubber, the repairer and their throttle with simulated disks and time.
+#include "broker/replica/repair/replica_repairer.h"
+
+#include <gtest/gtest.h>
+
+#include "broker/replica/log_maintenance.h"
+#include "broker/replica/repair/log_scrubber.h"
+#include "broker/replica/repair/log_verification.h"
+#include "broker/replica/testing/test_lead.h"
+
+namespace dohle::replica {
+namespace {
+
+constexpr const char* kSegment = "/data-1/t-0/00000000000000000000.log";
+constexpr const char* kDamageCheckpoint = "/data-1/t-0/dohle-damage-checkpoint";
+
+// Returns the same batches for every peer, or kUnavailable if there are none. A peer that has an entry in
+// `errors` returns that error instead.
+class FakePeerReader : public PeerReader {
+ public:
+  FakePeerReader(const std::string& batches, const std::map<int32_t, StatusCode>& errors)
+      : batches_(batches), errors_(errors) {}
+  env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition, Offset offset) override {
+    if (errors_.contains(peer.value())) co_return MakeStatus(errors_.at(peer.value()), "the peer has failed");
+    std::string_view rest = batches_;
+    kafka::BatchCursor cursor(rest);
+    while (const auto batch = cursor.Next()) {
+      if (batch->next_offset() > offset) co_return std::string(rest);
+      rest.remove_prefix(batch->size());
+    }
+    co_return MakeStatus(StatusCode::kUnavailable, "the peer is down");
+  }
+
+ private:
+  const std::string& batches_;
+  const std::map<int32_t, StatusCode>& errors_;
+};
+
+class ReplicaRepairerTest : public LeadTest {
+ protected:
+  // Creates a leader with three committed batches of two records, and damages the second batch.
+  void Prepare(std::vector<int32_t> in_sync) {
+    partition_ = Open(1);
+    partitions_.Add({partition_});
+    Lead(*partition_, in_sync);
+    for (int i = 0; i < 3; ++i) ASSERT_TRUE(Run(AppendTo(partition_, 2, false)).ok());
+    for (const int32_t id : in_sync) {
+      if (id != 1) Fetch(*partition_, id, 6);
+    }
+    original_ = peer_batches_ = SegmentBytes();
+    // If the test has chosen tiny segments, the second batch is not in this file and stays intact.
+    node_.disk().Corrupt(kSegment, storage::testing::SimpleBatch(2, 1000).size() + 70);
+  }
+  std::string SegmentBytes() { return node_.env().file_system.ReadFileToString(kSegment).value(); }
+  FetchedPartition Consume(int64_t offset) {
+    FetchOptions options;
+    options.offset = Offset(offset);
+    options.max_bytes = 1 << 20;
+    return Run(partition_->Fetch(std::move(options), nullptr));
+  }
+  static env::Task<bool> Complete(env::Task<void> task) {
+    co_await std::move(task);
+    co_return true;
+  }
+  void RepairRepeatedly() {
+    for (int i = 0; i < 2 * DamageTracker::kMaxFailures; ++i) {
+      Repair();
+      world_.RunFor(absl::Seconds(10));
+    }
+  }
+  void Scrub() { Run(Complete(scrubber_.ScrubAll())); }
+  void Repair() { Run(Complete(repairer_.RepairAll())); }
+
+  PartitionRegistry partitions_;
+  std::shared_ptr<Partition> partition_;
+  std::string original_;
+  std::string peer_batches_;
+  std::map<int32_t, StatusCode> peer_errors_;
+  LogScrubber scrubber_{node_.env(), partitions_, [] { return 1e6; }};
+  ReplicaRepairer repairer_{NodeId(1), node_.env(), partitions_,
+                            [this] { return std::make_unique<FakePeerReader>(peer_batches_, peer_errors_); },
+                            /*slice_bytes=*/1};
+};
+
+TEST_F(ReplicaRepairerTest, ADamagedLeaderHandsOverAndIsRepaired) {
+  Prepare({1, 2, 3});
+  updates_.error = kafka::ErrorCode::kNewLeaderElected;
+  Scrub();
+  EXPECT_EQ(repairer_.CountDamagedReplicas(), 1u);
+  EXPECT_EQ(Consume(0).records.length, original_.size() / 3);
+  EXPECT_EQ(Consume(2).problem, FetchError::kNotLeader);
+  Repair();
+  ASSERT_EQ(updates_.proposals.size(), 1u);
+  EXPECT_EQ(updates_.proposals[0].in_sync_replicas.size(), 2u);
+  EXPECT_EQ(SegmentBytes(), original_);
+  EXPECT_EQ(repairer_.repairs(), 1u);
+  EXPECT_FALSE(partition_->local_log().needs_repair());
+  EXPECT_FALSE(node_.env().file_system.Exists(kDamageCheckpoint));
+}
+
+TEST_F(ReplicaRepairerTest, TheLastInSyncReplicaKeepsEverythingUntilAPeerReturns) {
+  Prepare({1});
+  peer_batches_.clear();
+  const std::string damaged = SegmentBytes();
+  EXPECT_EQ(Run(VerifyBeforeLoading(*partition_, node_.env().blocking_pool, Offset(0), 1 << 20)).code(),
+            StatusCode::kUnavailable);
+  Repair();
+  EXPECT_EQ(SegmentBytes(), damaged);
+  EXPECT_TRUE(node_.env().file_system.Exists(kDamageCheckpoint));
+  EXPECT_GT(Consume(4).records.length, 0u);
+  EXPECT_TRUE(Run(AppendTo(partition_, 2, false)).ok());
+
+  peer_batches_ = original_;
+  world_.RunFor(absl::Seconds(10));
+  Repair();
+  EXPECT_TRUE(updates_.proposals.empty());
+  EXPECT_EQ(SegmentBytes().substr(0, original_.size()), original_);
+  EXPECT_TRUE(Run(VerifyBeforeLoading(*partition_, node_.env().blocking_pool, Offset(0), 1 << 20)).ok());
+}
+
+TEST_F(ReplicaRepairerTest, GapIsNotAcceptedWhileReplicaOutsideIsrIsDown) {
+  config_.cleanup_compact = true;
+  Prepare({1, 2});
+  peer_batches_.erase(original_.size() / 3, original_.size() / 3);
+  peer_errors_[3] = StatusCode::kUnavailable;
+  const std::string damaged = SegmentBytes();
+  Scrub();
+  RepairRepeatedly();
+  EXPECT_EQ(SegmentBytes(), damaged);
+  EXPECT_GT(Consume(4).records.length, 0u);
+
+  peer_errors_.clear();
+  Repair();
+  EXPECT_EQ(SegmentBytes(), peer_batches_);
+}
+
+TEST_F(ReplicaRepairerTest, ACompactedLogIsReadAndRepairedWhileAReplicaIsDown) {
+  config_.cleanup_compact = true;
+  const storage::LogOpenOptions options = OptionsOf(1);
+  ASSERT_TRUE(options.file_system->CreateDirectories(options.directory).ok());
+  for (const int64_t offset : {0, 10, 20}) {
+    std::string batch = storage::testing::SimpleBatch(2, 1000);
+    kafka::SetBaseOffset(batch.data(), Offset(offset));
+    kafka::SetPartitionLeaderEpoch(batch.data(), LeaderEpoch(0));
+    peer_batches_ += batch;
+  }
+  ASSERT_TRUE(options.file_system->WriteFileAtomically(kSegment, peer_batches_).ok());
+  partition_ = Open(1, Offset(22));
+  partitions_.Add({partition_});
+  Lead(*partition_, {1});
+  peer_errors_[3] = StatusCode::kUnavailable;
+  Scrub();
+  EXPECT_GT(Consume(2).records.length, 0u);
+  EXPECT_FALSE(partition_->local_log().damaged());
+
+  ASSERT_TRUE(node_.disk().Corrupt(kSegment, peer_batches_.size() / 3 + 70));
+  Scrub();
+  Repair();
+  EXPECT_EQ(SegmentBytes(), peer_batches_);
+}
+
+TEST_F(ReplicaRepairerTest, ALeaderGivesUpIfNoOtherReplicaEverHadTheBatch) {
+  Prepare({1});
+  peer_errors_ = {{2, StatusCode::kNotFound}, {3, StatusCode::kUnavailable}};
+  Scrub();
+  RepairRepeatedly();
+  EXPECT_TRUE(partition_->local_log().needs_repair());
+  peer_errors_[3] = StatusCode::kNotFound;
+  RepairRepeatedly();
+  EXPECT_FALSE(partition_->local_log().needs_repair());
+  EXPECT_TRUE(partition_->local_log().damaged());
+}
+
+TEST_F(ReplicaRepairerTest, AFailedWriteOfTheDamageCheckpointIsRetried) {
+  Prepare({1});
+  peer_batches_.clear();
+  Scrub();
+  node_.disk().AddFault({.pattern = "*dohle-damage-checkpoint*"});
+  Repair();
+  node_.disk().ClearFaults();
+  ASSERT_FALSE(node_.env().file_system.Exists(kDamageCheckpoint));
+  Repair();
+  EXPECT_TRUE(node_.env().file_system.Exists(kDamageCheckpoint));
+}
+
+TEST_F(ReplicaRepairerTest, AWholeLogIsVerifiedInSlices) {
+  config_.segment_bytes = static_cast<int32_t>(storage::testing::SimpleBatch(2, 1000).size());
+  Prepare({1});
+  ASSERT_TRUE(node_.disk().Corrupt("/data-1/t-0/00000000000000000004.log", 70));
+  auto suspect = [](const ReplicaAccess& replica) {
+    replica.damage.RequestVerification({.read_failed = true});
+    return OkStatus();
+  };
+  ASSERT_TRUE(Run(partition_->Inspect(suspect)).ok());
+  for (int pass = 0; pass < 3; ++pass) {
+    EXPECT_FALSE(partition_->local_log().damaged());
+    Repair();
+    world_.RunFor(absl::Seconds(10));
+  }
+  EXPECT_TRUE(partition_->local_log().damaged());
+}
+
+TEST_F(ReplicaRepairerTest, AMoveWaitsForTheRepairAndThenCopiesAgain) {
+  Prepare({1});
+  // The second batch is missing from the copy that the move has made so far.
+  std::unique_ptr<storage::Log> copy = storage::Log::Begin(OptionsOf(2), TopicId(0, 7));
+  ASSERT_TRUE(node_.env().file_system.CreateDirectories("/data-2").ok());
+  const std::string with_hole = std::string(original_).erase(original_.size() / 3, original_.size() / 3);
+  ASSERT_TRUE(copy->AppendReplicated(with_hole, 1000).ok());
+  auto future = std::make_unique<storage::FutureLog>(std::move(copy), DirectoryId(0, 200));
+  ASSERT_EQ(Run(partition_->future_replica().Begin(std::move(future))), nullptr);
+  Scrub();
+  EXPECT_EQ(Run(partition_->future_replica().CopyChunk(1000)).next, MoveStep::Next::kPause);
+  EXPECT_EQ(Run(partition_->future_replica().ReplaceLog(DirectoryId(0, 200), Uuid(), 1000)), nullptr);
+  Repair();
+  for (int i = 0; i < 3; ++i) Run(partition_->future_replica().CopyChunk(1000));
+  EXPECT_EQ(node_.env().file_system.ReadFileToString("/data-2/t-0/00000000000000000000.log").value(),
+            original_);
+}
+
+TEST_F(ReplicaRepairerTest, RetentionSyncsTheFilesOfARoll) {
+  config_.retention_ms = 1;
+  Prepare({1});
+  ASSERT_TRUE(Run(RollAndApplyRetention(*partition_, 1'000'000)).ok());
+  auto check = [](const ReplicaAccess& replica) {
+    EXPECT_EQ(replica.log.log_start_offset(), Offset(6));
+    EXPECT_FALSE(replica.log.has_unsynced_files());
+    return OkStatus();
+  };
+  ASSERT_TRUE(Run(partition_->Inspect(check)).ok());
+}
+
+TEST_F(ReplicaRepairerTest, ARepeatedFetchLeadsToARepair) {
+  Prepare({1});
+  for (int i = 0; i < 3; ++i) {
+    EXPECT_GT(Consume(2).records.length, 0u);
+    world_.RunFor(absl::Milliseconds(300));
+  }
+  Repair();
+  EXPECT_EQ(SegmentBytes(), original_);
+}
+
+TEST_F(ReplicaRepairerTest, ALeaderHandsOverIfAnUncommittedBatchIsDamaged) {
+  Prepare({1, 2, 3});
+  ASSERT_TRUE(node_.disk().Corrupt(kSegment, original_.size() / 3 + 70));  // This undoes the damage.
+  ASSERT_TRUE(Run(AppendTo(partition_, 2, false)).ok());
+  ASSERT_TRUE(node_.disk().Corrupt(kSegment, original_.size() + 70));
+  updates_.error = kafka::ErrorCode::kNewLeaderElected;
+  Scrub();
+  Repair();
+  EXPECT_EQ(updates_.proposals.size(), 1u);
+}
+
+TEST_F(ReplicaRepairerTest, AChangedRateReachesATaskThatIsAlreadyWaiting) {
+  double rate = 1000;
+  IoThrottle throttle(node_.env().clock, [&rate] { return rate; });
+  const env::MonotonicTime started = node_.env().clock.Now();
+  EXPECT_TRUE(Run(throttle.Consume(5000)));
+  EXPECT_NEAR(absl::ToDoubleSeconds(node_.env().clock.Now() - started), 5, 0.3);
+
+  const auto waiting = Begin(throttle.Consume(1'000'000));
+  world_.RunFor(absl::Seconds(10));
+  EXPECT_FALSE(waiting->has_value());
+  rate = -1;
+  world_.RunFor(absl::Milliseconds(300));
+  EXPECT_TRUE(waiting->has_value());
+}
+
+}  // namespace
+}  // namespace dohle::replica

@@ -1,0 +1,82 @@
+// Decides which records of one batch survive compaction, and rewrites the batch accordingly. It performs no
+// I/O.
+//
+// The rules are those of Kafka's Cleaner.cleanInto and MemoryRecords.filterTo:
+// - Offsets, sequence numbers and the codec are preserved.
+// - A tombstone, or a transaction marker whose records were all removed, gets a delete horizon when the
+//   cleaner first sees it (KIP-534). It is removed after the horizon has passed.
+// - The last batch of each producer is kept, even if it has no records left.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "broker/storage/compaction/cleaned_transactions.h"
+#include "broker/storage/compaction/offset_map.h"
+#include "broker/storage/log_config.h"
+#include "broker/storage/segment/batch_header.h"
+#include "lib/base/status.h"
+#include "lib/kafka/record.h"
+
+namespace dohle::storage {
+
+// The most recent write of a producer whose state has not expired.
+struct LastRecord {
+  // The last offset of the producer's last data batch, or -1 if the log knows only a marker for this epoch.
+  Offset last_data_offset{-1};
+  ProducerEpoch epoch{-1};
+};
+using LastRecords = absl::flat_hash_map<ProducerId, LastRecord>;
+
+// The limit for the decompressed size of a stored batch. The broker accepts no larger batch, so a batch that
+// exceeds the limit is corrupt.
+inline constexpr size_t kMaxDecompressedBytes = INT32_MAX;
+
+// Returns `batch`, or an equivalent batch if `batch` uses LZ4 with dependent blocks. Earlier versions of the
+// broker accepted that format from producers, although neither the Java client nor RecordReader can read it.
+// The equivalent batch is stored in `rewritten`, and the result then points into that string. A corrupt batch is
+// returned unchanged.
+std::string_view ReadableBatch(std::string_view batch, std::string& rewritten);
+
+// Filters the batches of a log, which the caller passes in offset order. This class is not thread-safe.
+class BatchCleaner {
+ public:
+  // The parameters of one round of compaction. The referenced objects must outlive the cleaner.
+  struct Round {
+    const OffsetMap& map;
+    // The last offset that `map` covers. All later records are kept.
+    Offset latest_offset;
+    const LastRecords& last_records;
+    const LogConfig& config;
+    // The batch that ends just before this offset is kept even if it is empty, so that the log still shows
+    // how far its offsets reach.
+    Offset round_end;
+    int64_t now_ms;
+  };
+  // `transactions` must outlive the cleaner.
+  BatchCleaner(const Round& round, CleanedTransactions& transactions)
+      : round_(round), transactions_(transactions) {}
+
+  // Compacts the complete batch `batch` and appends the result to `out`. The result is nothing, the unchanged
+  // batch, or a new batch that covers the same offsets. Returns kDataLoss if the batch is corrupt.
+  Status Clean(std::string_view batch, std::string& out);
+
+ private:
+  struct Kept {
+    int32_t records = 0;
+    int32_t total_records = 0;
+    bool tombstones = false;
+  };
+  bool Keeps(const BatchHeader& header, const kafka::Record& record) const;
+  bool MustRetainEmptyBatch(const BatchHeader& header) const;
+  StatusOr<Kept> Count(const BatchHeader& header, std::string_view batch) const;
+  Status Rebuild(const BatchHeader& header, std::string_view batch, bool set_horizon, std::string& out) const;
+
+  const Round round_;
+  CleanedTransactions& transactions_;
+};
+
+}  // namespace dohle::storage

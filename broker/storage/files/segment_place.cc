@@ -1,0 +1,43 @@
+#include "broker/storage/files/segment_place.h"
+
+namespace dohle::storage {
+
+Status SegmentPlace::CreateEmptyFile(std::string_view suffix) const {
+  const std::string path = Path(suffix);
+  const auto created = file_system->Open(path, env::OpenMode::kCreateExclusive);
+  if (created.status().code() != StatusCode::kAlreadyExists) return created.status();
+  DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
+                         file_system->Open(path, env::OpenMode::kReadWrite));
+  return file->Truncate(0);
+}
+
+Status SegmentPlace::RenameFiles(std::string_view new_state) const {
+  const SegmentPlace to{file_system, directory, base_offset, new_state};
+  for (const std::string_view suffix : kSegmentSuffixes) {
+    Status renamed = file_system->Rename(Path(suffix), to.Path(suffix));
+    if (!renamed.ok() && !absl::IsNotFound(renamed)) return renamed;
+  }
+  return OkStatus();
+}
+
+StatusOr<std::shared_ptr<env::File>> SegmentFile::OpenForWriting(const SegmentPlace& place,
+                                                                 std::string_view suffix) {
+  if (file_ == nullptr || read_only_) {
+    DOHLE_CHECK(!unsynced_);  // Replacing such a descriptor could hide a write-back error.
+    DOHLE_ASSIGN_OR_RETURN(file_, place.file_system->Open(place.Path(suffix), env::OpenMode::kReadWrite));
+    read_only_ = false;
+  }
+  return file_;
+}
+
+StatusOr<std::shared_ptr<env::File>> SegmentFile::OpenForReading(const SegmentPlace& place,
+                                                                 std::string_view suffix) {
+  if (file_ != nullptr) return file_;
+  auto writable = OpenForWriting(place, suffix);
+  if (!absl::IsPermissionDenied(writable.status())) return writable;
+  DOHLE_ASSIGN_OR_RETURN(file_, place.file_system->Open(place.Path(suffix), env::OpenMode::kReadOnly));
+  read_only_ = true;
+  return file_;
+}
+
+}  // namespace dohle::storage

@@ -1,0 +1,77 @@
+// Locates and opens the files of a segment.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "broker/storage/files/file_names.h"
+#include "lib/base/check.h"
+#include "lib/base/ids.h"
+#include "lib/base/status.h"
+#include "lib/env/file_system.h"
+
+namespace dohle::storage {
+
+// The location of a segment's files. It is cheap to copy, because a path is built only when it is needed.
+struct SegmentPlace {
+  env::FileSystem* file_system = nullptr;
+  // The log's directory. The string must outlive the segment, and it changes if the directory is renamed.
+  const std::string* directory = nullptr;
+  Offset base_offset;
+  // An additional suffix of all file names, such as "", ".cleaned" or ".swap". It must refer to a literal.
+  std::string_view state;
+  // If this is false, index reads return kUnavailable instead of waiting for the disk.
+  bool may_block = true;
+
+  std::string Path(std::string_view suffix) const {
+    return env::JoinPath(*directory, SegmentFileName(base_offset, suffix).append(state));
+  }
+  // Returns a copy of this place in which `may_block` has the value `allowed`.
+  SegmentPlace WithBlocking(bool allowed) const {
+    return {file_system, directory, base_offset, state, allowed};
+  }
+  // Returns true if `offset` fits into a 32-bit offset relative to the base offset.
+  bool CanHold(Offset offset) const { return offset >= base_offset && offset - base_offset <= INT32_MAX; }
+  // Creates the file with `suffix`, or truncates it if it exists.
+  Status CreateEmptyFile(std::string_view suffix) const;
+  // Renames the files of the segment that exist, so that their names end with `new_state` instead of `state`.
+  Status RenameFiles(std::string_view new_state) const;
+  // Removes all files of the segment, and ignores errors.
+  void RemoveFiles() const {
+    for (const std::string_view suffix : kSegmentSuffixes) (void)file_system->Remove(Path(suffix));
+  }
+};
+
+// One file of a segment, which is opened on demand. It can still be read after the file system has become
+// read-only. This class is not thread-safe.
+class SegmentFile {
+ public:
+  // These methods open the file if necessary and return it. `place` and `suffix` must be the same in every
+  // call, except that the directory may have been renamed.
+  StatusOr<std::shared_ptr<env::File>> OpenForWriting(const SegmentPlace& place, std::string_view suffix);
+  StatusOr<std::shared_ptr<env::File>> OpenForReading(const SegmentPlace& place, std::string_view suffix);
+
+  // Closes the file unless it has unsynced writes. The kernel may forget a write-back error of a file that
+  // no process has open, and a later sync would then succeed although the data is lost.
+  void Close() {
+    if (!unsynced_) file_.reset();
+  }
+  // Records that the caller writes to the file that OpenForWriting() returned.
+  void MarkWritten() {
+    DOHLE_CHECK(file_ != nullptr && !read_only_);
+    unsynced_ = true;
+  }
+  bool unsynced() const { return unsynced_; }
+  // Returns the descriptor if it has unsynced writes, and null otherwise. The caller becomes responsible for
+  // syncing it.
+  std::shared_ptr<env::File> TakeUnsynced() { return std::exchange(unsynced_, false) ? file_ : nullptr; }
+
+ private:
+  std::shared_ptr<env::File> file_;
+  bool read_only_ = false;
+  bool unsynced_ = false;
+};
+
+}  // namespace dohle::storage

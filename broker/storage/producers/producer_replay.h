@@ -1,0 +1,25 @@
+// Rebuilds the producer state and the transaction indexes of a log when the log is loaded or truncated.
+#pragma once
+
+#include <vector>
+
+#include "broker/storage/producers/producer_snapshot_files.h"
+#include "broker/storage/segment/log_offsets.h"
+
+namespace dohle::storage {
+
+// Replaces `states` with the latest valid snapshot, and applies the batches from there to the log end. The
+// producers of the snapshot that have been idle for `expiration_ms` at `now_ms` are dropped. It also rebuilds
+// the transaction indexes for the replayed batches, and deletes the snapshots that are not needed. Damaged
+// batches are skipped, and their offsets are added to `suspects`. The transactions that are open at
+// such a batch are added to SegmentList::undecided(). Blocks.
+Status ReplayProducers(SegmentList& segments, const LogOffsets& offsets, int64_t now_ms,
+                       int64_t expiration_ms, ProducerSnapshotFiles& snapshots, ProducerStates& states,
+                       std::vector<Offset>& suspects);
+
+// Rebuilds the transaction indexes of the segments at the ascending positions `indexes` from their batches. It
+// changes no snapshot, and handles damage like ReplayProducers(). Blocks.
+Status RebuildTransactionIndexes(SegmentList& segments, const std::vector<size_t>& indexes, Offset log_end,
+                                 const ProducerSnapshotFiles& snapshots, std::vector<Offset>& suspects);
+
+}  // namespace dohle::storage

@@ -1,0 +1,38 @@
+#include "broker/storage/registry/disk_reserve.h"
+
+#include <algorithm>
+
+#include "lib/kafka/volume_reserve.h"
+
+namespace dohle::storage {
+
+int64_t ReserveBytes(uint64_t total_bytes) { return kafka::VolumeReserveBytes(total_bytes); }
+
+Status DiskReserve::Claim(SpaceUse use, uint64_t bytes) {
+  if (free_bytes_ <= measure_at_bytes_) Measure();
+  const int64_t kept = reserve_bytes_ * static_cast<int64_t>(use) / 8;
+  const int64_t free = free_bytes_;
+  if (free - static_cast<int64_t>(bytes) < kept) {
+    return MakeStatus(StatusCode::kResourceExhausted,
+                      "the disk of {} is full: it has {} bytes of free space, and {} bytes are reserved. "
+                      "Shorten the retention, delete records or topics, or enlarge the volume",
+                      path_, free, kept);
+  }
+  free_bytes_ -= static_cast<int64_t>(bytes);
+  return OkStatus();
+}
+
+void DiskReserve::Measure() {
+  constexpr uint64_t kUnlimited = uint64_t{1} << 62;
+  // Some file systems report a size of zero if they have no fixed size.
+  const env::SpaceInfo space = file_system_.Space(path_).value_or(env::SpaceInfo());
+  const auto free =
+      static_cast<int64_t>(space.total_bytes == 0 ? kUnlimited : std::min(space.free_bytes, kUnlimited));
+  const int64_t reserve = ReserveBytes(space.total_bytes);
+  reserve_bytes_ = reserve;
+  free_bytes_ = free;
+  // Other log directories and other brokers may be filling the same volume.
+  measure_at_bytes_ = free - std::max((free - reserve) / 8, reserve / 64);
+}
+
+}  // namespace dohle::storage
