@@ -1,5 +1,4 @@
-# `kubectl apply --server-side -k manifests` installs the CRDs, and the operator in the namespace dohle-system.
-# It does not apply the samples.
+# Written by dohle-crd from operator/api; don't edit.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

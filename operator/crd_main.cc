@@ -1,6 +1,6 @@
 // dohle-crd generates the CRDs and their reference from operator/api, or checks that they are up to date.
 //
-//   dohle-crd --write ROOT    Writes manifests/crds/*.yaml and docs/crd-reference.md below ROOT.
+//   dohle-crd --write ROOT    Writes manifests/{crds/*,kustomization}.yaml and docs/crd-reference.md below ROOT.
 //   dohle-crd --check ROOT    Exits with code 1 if --write would change any of these files.
 
 #include <cstdio>
@@ -14,6 +14,7 @@
 #include "lib/base/command_line.h"
 #include "lib/env/posix/posix_env.h"
 #include "operator/api/crd.h"
+#include "operator/api/kinds.h"
 #include "operator/api/reference.h"
 #include "operator/api/yaml.h"
 
@@ -29,10 +30,15 @@ struct Generated {
 
 std::vector<Generated> Generate() {
   constexpr std::string_view kNotice = "# Written by dohle-crd from operator/api; don't edit.\n";
-  return {{"manifests/crds/clusters.dohle.dev.yaml", std::string(kNotice) + api::ToYaml(api::ClusterCrd())},
-          {"manifests/crds/topics.dohle.dev.yaml", std::string(kNotice) + api::ToYaml(api::TopicCrd())},
-          {"manifests/crds/users.dohle.dev.yaml", std::string(kNotice) + api::ToYaml(api::UserCrd())},
-          {"docs/crd-reference.md", api::CrdReference()}};
+  std::vector<Generated> files = {{"docs/crd-reference.md", api::CrdReference()}};
+  std::string list = "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources:\n";
+  for (const api::Kind& kind : api::Kinds()) {
+    const std::string path = fmt::format("crds/{}.{}.yaml", kind.resource.plural, kind.resource.group);
+    files.push_back({"manifests/" + path, std::string(kNotice) + api::ToYaml(api::CrdOf(kind.resource))});
+    list += "  - " + path + "\n";
+  }
+  files.push_back({"manifests/kustomization.yaml", std::string(kNotice) + list + "  - operator\n"});
+  return files;
 }
 
 Status Write(env::FileSystem& file_system, const std::string& path, const std::string& content) {

@@ -132,9 +132,7 @@ int Run(const PluginCommand& command) {
   const auto access = k8s::ReadKubeconfig(env.file_system, kubeconfig, command.context, plugins);
   if (!access.ok()) return Fail(access.status());
   const std::string ns = OrDefault(command.ns.empty() ? access->ns : command.ns);
-  k8s::RestClient::Options options;
-  options.version = kOperatorVersion;
-  auto client = k8s::RestClient::Open(*access, std::move(options), env);
+  auto client = k8s::RestClient::Open(*access, {.version = kOperatorVersion}, env);
   if (!client.ok()) return Fail(client.status());
   posix.Start();
   const int exit_code = Execute(env, client->get(), command, ns);

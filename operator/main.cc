@@ -17,6 +17,8 @@
 #include "lib/env/run_and_wait.h"
 #include "lib/env/sleep.h"
 #include "lib/env/stop_signal.h"
+#include "operator/api/kinds.h"
+#include "operator/api/user.h"
 #include "operator/commands/check.h"
 #include "operator/commands/command_line.h"
 #include "operator/commands/local_commands.h"
@@ -26,8 +28,6 @@
 #include "operator/local_mode/local_mode.h"
 #include "operator/operator.h"
 #include "operator/reconcile/ownership/finalizers.h"
-#include "operator/reconcile/restore/cluster_deletion.h"
-#include "operator/reconcile/topic/topic_finalizer.h"
 #include "operator/version.h"
 
 namespace dohle {
@@ -105,9 +105,7 @@ int ServeOnKubernetes(env::PosixEnv& posix, const OperatorCommand& command) {
   if (!access.ok()) return Fail(access.status());
   auto options = OptionsOnKubernetes(env, command, *access);
   if (!options.ok()) return Fail(options.status());
-  k8s::RestClient::Options rest;
-  rest.version = kOperatorVersion;
-  auto client = k8s::RestClient::Open(*access, std::move(rest), env);
+  auto client = k8s::RestClient::Open(*access, {.version = kOperatorVersion}, env);
   if (!client.ok()) return Fail(client.status());
   posix.Start();
   Operator dohle(env, **client, std::move(*options));
@@ -131,22 +129,22 @@ int RemoveFinalizers(env::PosixEnv& posix, const OperatorCommand& command) {
   env::Env& env = posix.env();
   const auto access = Access(env.file_system, command);
   if (!access.ok()) return Fail(access.status());
-  k8s::RestClient::Options rest;
-  rest.version = kOperatorVersion;
-  auto client = k8s::RestClient::Open(*access, std::move(rest), env);
+  auto client = k8s::RestClient::Open(*access, {.version = kOperatorVersion}, env);
   if (!client.ok()) return Fail(client.status());
   posix.Start();
-  const StatusOr<int64_t> removed = env::RunAndWait(
-      *env.executors[0], reconcile::RemoveTopicFinalizers(client->get(), command.watch_namespace));
-  const StatusOr<int64_t> clusters = env::RunAndWait(
-      *env.executors[0], reconcile::RemoveFinalizers(client->get(), k8s::kClusters,
-                                                     reconcile::kStorageFinalizer, command.watch_namespace));
+  Status failure;
+  for (const api::Kind& kind : api::Kinds()) {
+    if (kind.finalizer.empty()) continue;
+    const StatusOr<int64_t> removed = env::RunAndWait(
+        *env.executors[0],
+        reconcile::RemoveFinalizers(client->get(), kind.resource, kind.finalizer, command.watch_namespace));
+    failure.Update(removed.status());
+    if (removed.ok())
+      log::Info("operator", "Removed the finalizer from {} {}s. No data was deleted.", *removed,
+                kind.resource.kind);
+  }
   posix.Stop();
-  if (!removed.ok()) return Fail(removed.status());
-  if (!clusters.ok()) return Fail(clusters.status());
-  log::Info("operator", "Removed the finalizer from {} Clusters. No claim was deleted.", *clusters);
-  log::Info("operator", "Removed the finalizer from {} Topics. No Kafka topic was deleted.", *removed);
-  return 0;
+  return failure.ok() ? 0 : Fail(failure);
 }
 
 // Running in local mode.

@@ -334,7 +334,8 @@ struct Operator::Parts {
     for (const auto& [name, status] : clusters.reconciler().statuses()) {
       const auto cluster = clusters.clusters().Get(name);
       if (cluster == nullptr) continue;
-      work.push_back({ToString(name), status.phase, cluster->spec.balance.tolerance_percent / 100.0,
+      work.push_back({ToString(name), api::PhaseName(status.phase),
+                      cluster->spec.balance.tolerance_percent / 100.0,
                       clusters.reconciler().ProgressOf(name)});
       const reconcile::LiveObjects live = clusters.LiveOf(name);
       for (const auto& [claim, object] : reconcile::ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {

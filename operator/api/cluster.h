@@ -319,10 +319,25 @@ struct QuorumRecoveryStatus {
 // The operator writes an unchanged status of a Cluster again after this time, to show that it is running.
 inline constexpr int64_t kHeartbeatIntervalMs = 60'000;
 
+// Summarises the conditions of a Cluster. It is kUnset until the operator has written a status.
+enum class ClusterPhase {
+  kPending,
+  kCreating,
+  kReady,
+  kUpdating,
+  kDegraded,
+  kPaused,
+  kHibernated,
+  kDeleting,
+  kInvalid,
+  kUnset
+};
+// Returns the value of status.phase, such as "Ready". It is empty for kUnset.
+std::string PhaseName(ClusterPhase phase);
+
 struct ClusterStatus {
   int64_t observed_generation = 0;
-  // One of Pending, Creating, Ready, Updating, Degraded, Paused, Hibernated, Deleting and Invalid.
-  std::string phase;
+  ClusterPhase phase = ClusterPhase::kUnset;
   std::vector<Condition> conditions;
   // The number of brokers that have a Pod, and the number of brokers that serve clients.
   int32_t replicas = 0, ready_replicas = 0;

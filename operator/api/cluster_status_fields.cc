@@ -148,7 +148,7 @@ void DescribeProgress(FieldVisitor& v, ClusterStatus& s) {
 void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   v.Integer64({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
               s.observed_generation);
-  v.TextChoice({.name = "phase", .doc = "Summarises the conditions in one word."}, kPhases, s.phase);
+  v.EnumChoice({.name = "phase", .doc = "Summarises the conditions in one word."}, kPhases, s.phase);
   DescribeConditions(v, s.conditions);
   v.Integer32({.name = "replicas", .doc = "The number of brokers that have a Pod."}, s.replicas);
   v.Integer32({.name = "readyReplicas", .doc = "The number of brokers that serve clients."},
@@ -205,6 +205,11 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
 void Describe(FieldVisitor& visitor, ClusterStatus& status) {
   visitor.Group({.name = "status", .doc = "The observed state of the Cluster. The operator writes it."},
                 [&](FieldVisitor& v) { DescribeStatus(v, status); });
+}
+
+std::string PhaseName(ClusterPhase phase) {
+  static_assert(static_cast<size_t>(ClusterPhase::kUnset) == kPhases.size());
+  return std::string(phase == ClusterPhase::kUnset ? "" : kPhases[static_cast<size_t>(phase)]);
 }
 
 }  // namespace dohle::api

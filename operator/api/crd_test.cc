@@ -7,6 +7,7 @@
 
 #include "operator/api/decode.h"
 #include "operator/api/encode.h"
+#include "operator/api/kinds.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/yaml.h"
 
@@ -32,7 +33,7 @@ void FillDefaults(const Json& schema, Json& value) {
 }
 
 TEST(CrdTest, SchemaDefaultsMatchDecodingDefaults) {
-  const Json cluster_crd = ClusterCrd();
+  const Json cluster_crd = CrdOf(k8s::kClusters);
   for (const char* text :
        {"{}", R"({"spec":{"storage":{"volumes":[{"name":"a"}]},"listeners":[{"name":"x"}]}})",
         R"({"spec":{"livenessProbe":{"periodSeconds":9}}})"}) {
@@ -49,7 +50,7 @@ TEST(CrdTest, SchemaDefaultsMatchDecodingDefaults) {
   }
   Json topic = Json::parse(R"({"spec":{"cluster":"c"}})");
   const Json decoded = EncodeSpec(DecodeTopicSpec(topic).value);
-  FillDefaults(Schema(TopicCrd()), topic);
+  FillDefaults(Schema(CrdOf(k8s::kTopics)), topic);
   EXPECT_EQ(topic["spec"], decoded);
 }
 
@@ -89,13 +90,12 @@ void CheckStructural(const Json& schema, const std::string& path) {
 }
 
 TEST(CrdTest, TheSchemasAreStructural) {
-  CheckStructural(Schema(ClusterCrd()), "");
-  CheckStructural(Schema(TopicCrd()), "");
-  CheckStructural(Schema(UserCrd()), "");
+  for (const Kind& kind : Kinds()) CheckStructural(Schema(CrdOf(kind.resource)), "");
 }
 
 TEST(CrdTest, CrdsStayWithinSizeLimit) {
-  const size_t bytes = ToYaml(ClusterCrd()).size() + ToYaml(TopicCrd()).size() + ToYaml(UserCrd()).size();
+  size_t bytes = 0;
+  for (const Kind& kind : Kinds()) bytes += ToYaml(CrdOf(kind.resource)).size();
   RecordProperty("bytes", static_cast<int>(bytes));
   EXPECT_LE(bytes, kMaxCrdBytes);
   EXPECT_GE(bytes, 10'000u);
@@ -103,23 +103,23 @@ TEST(CrdTest, CrdsStayWithinSizeLimit) {
 
 TEST(CrdTest, NoDefaultCanReduceACluster) {
   Json object = Json::parse(R"({"spec":{"dedicatedControllers":{"storage":{}},"autoscaling":{}}})");
-  FillDefaults(Schema(ClusterCrd()), object);
+  FillDefaults(Schema(CrdOf(k8s::kClusters)), object);
   for (const char* path : {"/brokers", "/controllers", "/storage/volumes", "/autoscaling/minBrokers",
                            "/dedicatedControllers/replicas", "/dedicatedControllers/storage/size"}) {
     EXPECT_FALSE(object["spec"].contains(Json::json_pointer(path))) << path;
   }
   object = Json::parse(R"({"spec":{"storage":{"volumes":[{"name":"a"}]}}})");
-  FillDefaults(Schema(ClusterCrd()), object);
+  FillDefaults(Schema(CrdOf(k8s::kClusters)), object);
   EXPECT_EQ(object["spec"]["storage"]["volumes"][0].size(), 1u);
 }
 
 TEST(CrdTest, ScalesBrokers) {
-  EXPECT_EQ(ClusterCrd()["spec"]["versions"][0]["subresources"]["scale"]["specReplicasPath"],
+  EXPECT_EQ(CrdOf(k8s::kClusters)["spec"]["versions"][0]["subresources"]["scale"]["specReplicasPath"],
             ".spec.brokers");
 }
 
 TEST(CrdTest, RefusesEveryOwnedConfigKey) {
-  const Json crd = ClusterCrd();
+  const Json crd = CrdOf(k8s::kClusters);
   const Json& forbidden = Schema(crd)["properties"]["spec"]["properties"]["config"]["properties"];
   size_t keys = 0;
   for (const OwnedConfig& owned : OwnedBrokerConfig()) {

@@ -7,6 +7,7 @@
 #include "operator/api/config_value.h"
 #include "operator/api/reader.h"
 #include "operator/api/validate.h"
+#include "operator/k8s/object.h"
 
 namespace dohle::api {
 namespace {
@@ -14,40 +15,20 @@ namespace {
 using Json = nlohmann::json;
 
 template <typename T>
-std::vector<FieldError> Read(const Json& object, UnknownFields unknown, T& value) {
-  std::vector<FieldError> errors;
-  if (!object.is_object()) {
-    errors.push_back({"", "the resource must be a JSON object"});
-    return errors;
-  }
-  Reader reader(object, "", unknown, errors);
-  Describe(reader, value);
-  return errors;
-}
-
-std::string MetadataName(const Json& object) {
-  if (!object.is_object()) return {};
-  const auto metadata = object.find("metadata");
-  if (metadata == object.end() || !metadata->is_object()) return {};
-  const auto name = metadata->find("name");
-  return name != metadata->end() && name->is_string() ? name->get<std::string>() : std::string();
-}
-
-template <typename T>
 Decoded<T> DecodeSpec(const Json& object, UnknownFields unknown) {
   Decoded<T> decoded;
-  decoded.errors = Read(object, unknown, decoded.value);
+  decoded.errors = DecodeFields(object, FieldsOf(decoded.value), unknown);
   for (auto& [key, value] : decoded.value.config) {
     if (!IsSecretConfigKey(key)) value = WithoutExponent(value);
   }
-  Validate(MetadataName(object), decoded.value, decoded.errors);
+  Validate(k8s::NameOf(object).name, decoded.value, decoded.errors);
   return decoded;
 }
 
 template <typename T>
 T DecodeStatus(const Json& object) {
   T status;
-  Read(object, UnknownFields::kIgnored, status);
+  DecodeFields(object, FieldsOf(status));
   return status;
 }
 
@@ -62,19 +43,23 @@ std::string ToString(const std::vector<FieldError>& errors) {
   return text;
 }
 
+std::vector<FieldError> DecodeFields(const Json& object, const BoundFields& fields, UnknownFields unknown) {
+  std::vector<FieldError> errors;
+  if (!object.is_object()) {
+    errors.push_back({"", "the resource must be a JSON object"});
+    return errors;
+  }
+  Reader reader(object, "", unknown, errors);
+  fields(reader);
+  return errors;
+}
+
 Decoded<ClusterSpec> DecodeClusterSpec(const Json& object, UnknownFields unknown) {
   return DecodeSpec<ClusterSpec>(object, unknown);
 }
 Decoded<TopicSpec> DecodeTopicSpec(const Json& object, UnknownFields unknown) {
   return DecodeSpec<TopicSpec>(object, unknown);
 }
-Decoded<UserSpec> DecodeUserSpec(const Json& object, UnknownFields unknown) {
-  Decoded<UserSpec> decoded;
-  decoded.errors = Read(object, unknown, decoded.value);
-  Validate(MetadataName(object), decoded.value, decoded.errors);
-  return decoded;
-}
-UserStatus DecodeUserStatus(const Json& object) { return DecodeStatus<UserStatus>(object); }
 ClusterStatus DecodeClusterStatus(const Json& object) { return DecodeStatus<ClusterStatus>(object); }
 TopicStatus DecodeTopicStatus(const Json& object) { return DecodeStatus<TopicStatus>(object); }
 

@@ -11,8 +11,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include "operator/api/cluster.h"
 #include "operator/api/field_error.h"
+#include "operator/api/fields.h"
 #include "operator/api/topic.h"
-#include "operator/api/user.h"
 
 namespace dohle::api {
 
@@ -38,13 +38,15 @@ Decoded<ClusterSpec> DecodeClusterSpec(const nlohmann::json& object,
                                        UnknownFields unknown = UnknownFields::kIgnored);
 Decoded<TopicSpec> DecodeTopicSpec(const nlohmann::json& object,
                                    UnknownFields unknown = UnknownFields::kIgnored);
-Decoded<UserSpec> DecodeUserSpec(const nlohmann::json& object,
-                                 UnknownFields unknown = UnknownFields::kIgnored);
 
 // Decode the status of `object`. The operator wrote the status itself, so invalid fields are treated as
 // absent and are not reported.
 ClusterStatus DecodeClusterStatus(const nlohmann::json& object);
 TopicStatus DecodeTopicStatus(const nlohmann::json& object);
-UserStatus DecodeUserStatus(const nlohmann::json& object);
+
+// Sets `fields` from `object`, and returns the errors in their types and formats. It works for every kind. For a
+// spec, the caller then passes the errors to the kind's Validate().
+std::vector<FieldError> DecodeFields(const nlohmann::json& object, const BoundFields& fields,
+                                     UnknownFields unknown = UnknownFields::kIgnored);
 
 }  // namespace dohle::api

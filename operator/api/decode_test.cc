@@ -253,7 +253,7 @@ TEST(DecodeTest, TheNumberOfFaultsIsBounded) {
 TEST(DecodeTest, ClusterStatusRoundTrips) {
   ClusterStatus status;
   status.observed_generation = 7;
-  status.phase = "Updating";
+  status.phase = api::ClusterPhase::kUpdating;
   SetCondition(status.conditions, {"Ready", "True", "Serves", "all is well", 7}, 1'700'000'000'000);
   status.replicas = 1;
   status.selector = "a=b";

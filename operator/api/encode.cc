@@ -10,11 +10,10 @@ namespace {
 
 using Json = nlohmann::json;
 
-template <typename T>
-Json Encode(std::string_view name, T& value) {
+Json Encode(std::string_view name, const BoundFields& fields) {
   Json object = Json::object();
   Writer writer(object);
-  Describe(writer, value);
+  fields(writer);
   return std::move(object[std::string(name)]);
 }
 
@@ -33,11 +32,11 @@ Json WithoutEmptyObjects(Json object) {
 
 Json EncodeStatus(ClusterStatus status) {
   if (status.plan.size() > kMaxPlanSteps) status.plan.resize(kMaxPlanSteps);
-  return WithoutEmptyObjects(Encode("status", status));
+  return EncodeStatus(FieldsOf(status));
 }
-Json EncodeStatus(TopicStatus status) { return WithoutEmptyObjects(Encode("status", status)); }
-Json EncodeStatus(UserStatus status) { return WithoutEmptyObjects(Encode("status", status)); }
-Json EncodeSpec(ClusterSpec spec) { return Encode("spec", spec); }
-Json EncodeSpec(TopicSpec spec) { return Encode("spec", spec); }
+Json EncodeStatus(TopicStatus status) { return EncodeStatus(FieldsOf(status)); }
+Json EncodeStatus(const BoundFields& status) { return WithoutEmptyObjects(Encode("status", status)); }
+Json EncodeSpec(ClusterSpec spec) { return Encode("spec", FieldsOf(spec)); }
+Json EncodeSpec(TopicSpec spec) { return Encode("spec", FieldsOf(spec)); }
 
 }  // namespace dohle::api

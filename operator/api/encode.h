@@ -4,8 +4,8 @@
 
 #include <nlohmann/json_fwd.hpp>
 #include "operator/api/cluster.h"
+#include "operator/api/fields.h"
 #include "operator/api/topic.h"
-#include "operator/api/user.h"
 
 namespace dohle::api {
 
@@ -14,7 +14,7 @@ namespace dohle::api {
 // kMaxPlanSteps.
 nlohmann::json EncodeStatus(ClusterStatus status);
 nlohmann::json EncodeStatus(TopicStatus status);
-nlohmann::json EncodeStatus(UserStatus status);
+nlohmann::json EncodeStatus(const BoundFields& status);  // This overload works for every kind.
 
 // Return the value of the object's `spec` field, including all defaults.
 nlohmann::json EncodeSpec(ClusterSpec spec);

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -17,7 +18,6 @@
 #include "absl/functional/function_ref.h"
 #include "operator/api/cluster.h"
 #include "operator/api/topic.h"
-#include "operator/api/user.h"
 
 namespace dohle::api {
 
@@ -163,13 +163,20 @@ void FieldVisitor::ListOf(const Field& field, std::vector<T>& items, void (*desc
                .describe_new = describe_new});
 }
 
-// Each overload describes one top-level field of the object, either `spec` or `status`.
+// Passes the fields of one spec or status to a visitor.
+using BoundFields = std::function<void(FieldVisitor&)>;
+// Binds the overload of Describe() for `value`, which must outlive the result.
+template <typename T>
+BoundFields FieldsOf(T& value) {
+  return [&value](FieldVisitor& visitor) { Describe(visitor, value); };
+}
+
+// Each overload describes one top-level field of the object, either `spec` or `status`. Other kinds declare
+// their overloads in their own header, as user.h does.
 void Describe(FieldVisitor& visitor, ClusterSpec& spec);
 void Describe(FieldVisitor& visitor, ClusterStatus& status);
 void Describe(FieldVisitor& visitor, TopicSpec& spec);
 void Describe(FieldVisitor& visitor, TopicStatus& status);
-void Describe(FieldVisitor& visitor, UserSpec& spec);
-void Describe(FieldVisitor& visitor, UserStatus& status);
 // Describes status.conditions, which is the same for all kinds.
 void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& conditions);
 // Describes a list of strings. An item of another type becomes an empty string, which validation must report.
@@ -180,7 +187,6 @@ void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>
 // Return the rules that apply to the whole object. Only these rules can refer to metadata.name.
 std::span<const CelRule> ClusterRules();
 std::span<const CelRule> TopicRules();
-std::span<const CelRule> UserRules();
 
 // Return the names that the enumerators have in a manifest, in the order of their declaration.
 std::span<const std::string_view> DeletionPolicyNames();

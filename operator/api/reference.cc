@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "operator/api/fields.h"
+#include "operator/api/kinds.h"
 #include "operator/api/string_formats.h"
 #include "operator/api/writer.h"
 
@@ -96,17 +97,17 @@ class ReferenceWriter : public FieldVisitor {
   Reference& out_;
 };
 
-template <typename Spec, typename Status>
-std::string Section(std::string_view intro, std::span<const CelRule> rules) {
+std::string Section(const Kind& kind) {
+  const std::string intro =
+      fmt::format("## {}\n\nShort name `{}`. It has the {}.", kind.resource.kind, kind.short_name,
+                  kind.scale_field.empty() ? "subresource `status`" : "subresources `status` and `scale`");
   Reference reference;
   ReferenceWriter spec_writer("", true, reference);
-  Spec spec;
-  Describe(spec_writer, spec);
+  kind.describe_spec(spec_writer);
   Reference status_reference;
   ReferenceWriter status_writer("", false, status_reference);
-  Status status;
-  Describe(status_writer, status);
-  for (const CelRule& rule : rules) reference.rule_messages.push_back(rule.message);
+  kind.describe_status(status_writer);
+  for (const CelRule& rule : kind.rules) reference.rule_messages.push_back(rule.message);
 
   constexpr std::string_view kHead = "| field | type | if omitted | description |\n|---|---|---|---|\n";
   constexpr std::string_view kStatusHead = "| field | type | | description |\n|---|---|---|---|\n";
@@ -121,16 +122,11 @@ std::string Section(std::string_view intro, std::span<const CelRule> rules) {
 
 std::string CrdReference() {
   std::string text =
-      "# Cluster, Topic and User: every field\n\n"
+      "# Custom resources: every field\n\n"
       "`dohle-crd` generates this file from operator/api, so do not edit it. The definitions are in\n"
       "manifests/crds/*.yaml, with the group `dohle.dev` and the version `v1alpha1`.\n"
       "`kubectl explain cluster.spec` shows the same descriptions.\n\n";
-  text += Section<ClusterSpec, ClusterStatus>(
-      "## Cluster\n\nShort name `dohle`. It has the subresources `status` and `scale`.", ClusterRules());
-  text += Section<TopicSpec, TopicStatus>("## Topic\n\nShort name `dt`. It has the subresource `status`.",
-                                          TopicRules());
-  text += Section<UserSpec, UserStatus>("## User\n\nShort name `du`. It has the subresource `status`.",
-                                        UserRules());
+  for (const Kind& kind : Kinds()) text += Section(kind);
   text.pop_back();
   return text;
 }

@@ -1,4 +1,4 @@
-// Generates docs/crd-reference.md, which documents every field of Cluster and Topic.
+// Generates docs/crd-reference.md, which documents every field of the custom resources.
 #pragma once
 
 #include <string>

@@ -184,11 +184,11 @@ std::string LeaseName(std::string_view watched) {
 }
 
 std::string_view OperatorHelpText() {
-  return R"(dohle-operator: manages Dohle clusters and their topics, on Kubernetes or on a single machine.
+  return R"(dohle-operator: manages Dohle clusters, topics and users, on Kubernetes or on a single machine.
 
-  dohle-operator [flags]                          Manages Cluster and Topic resources on Kubernetes.
+  dohle-operator [flags]                          Manages Clusters, Topics and Users on Kubernetes.
   dohle-operator --local DIR [flags]              Runs the resources that DIR describes on this machine.
-  dohle-operator get KIND [NAME] --local DIR      Lists resources, such as clusters, topics, pods or events.
+  dohle-operator get KIND [NAME] --local DIR      Lists resources, such as clusters, topics, users or pods.
   dohle-operator describe KIND NAME --local DIR   Shows a resource with its status and events.
   dohle-operator apply FILE --local DIR           Validates a manifest and copies it into DIR.
   dohle-operator delete KIND NAME --local DIR     Deletes a resource and removes its document from DIR.

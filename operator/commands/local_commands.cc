@@ -10,7 +10,8 @@
 #include "absl/strings/ascii.h"
 #include "lib/http/http_client.h"
 #include "lib/kafka/client/cluster_client.h"
-#include "operator/api/crd.h"
+#include "operator/api/kinds.h"
+#include "operator/api/user.h"
 #include "operator/commands/local_delete.h"
 #include "operator/commands/resource_table.h"
 #include "operator/k8s/object.h"
@@ -61,24 +62,15 @@ env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory)
   co_return k8s::ParseJson(response->body);
 }
 
-std::string ReadyText(const Json& object) {
-  const Json* conditions = k8s::Find(object, "status.conditions");
-  if (conditions == nullptr || !conditions->is_array()) return "-";
-  for (const Json& condition : *conditions) {
-    if (FindString(condition, "type") == "Ready") return FindString(condition, "status");
-  }
-  return "-";
-}
-
 std::string ListText(const Json& objects, const std::string& kind, const std::string& name, int64_t now_ms) {
   std::vector<const Json*> selected;
   for (const Json& object : objects) {
     if (FindString(object, "kind") == kind && (name.empty() || FindString(object, "metadata.name") == name))
       selected.push_back(&object);
   }
-  if (kind == "Cluster") return ResourceTable(api::ClusterCrd(), selected, now_ms);
-  if (kind == "Topic") return ResourceTable(api::TopicCrd(), selected, now_ms);
-  if (kind == "User") return ResourceTable(api::UserCrd(), selected, now_ms);
+  for (const api::Kind& custom : api::Kinds()) {
+    if (custom.resource.kind == kind) return ResourceTable(custom, selected, now_ms);
+  }
   std::string text = fmt::format("{:<40} {:<8} {}\n", "NAME", "READY", "DETAILS");
   for (const Json* item : selected) {
     const Json& object = *item;
@@ -89,7 +81,8 @@ std::string ListText(const Json& objects, const std::string& kind, const std::st
       details = fmt::format("{} {}: {}", FindString(object, "regarding.name"), FindString(object, "reason"),
                             FindString(object, "note"));
     }
-    text += fmt::format("{:<40} {:<8} {}\n", own, ReadyText(object), details);
+    const std::string ready = k8s::ReadyStatus(object);
+    text += fmt::format("{:<40} {:<8} {}\n", own, ready.empty() ? "-" : ready, details);
   }
   return text;
 }
@@ -148,15 +141,12 @@ Status CheckNothingIsLost(env::FileSystem& files, const std::string& destination
 // Validates the custom resources in `documents`, and returns the errors that the operator would report.
 Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument>& documents) {
   std::string wrong;
-  for (const auto& [resource, definition] :
-       {std::pair(k8s::kClusters, api::ClusterCrd()), std::pair(k8s::kTopics, api::TopicCrd()),
-        std::pair(k8s::kUsers, api::UserCrd())}) {
-    DOHLE_ASSIGN_OR_RETURN(const local::SchemaValidator validator,
-                           local::SchemaValidator::FromDefinition(definition, api::kVersion));
+  for (const api::Kind& custom : api::Kinds()) {
+    const local::SchemaValidator validator = local::SchemaValidator::For(custom.resource);
     for (const local::YamlDocument& document : documents) {
       const local::Kind* kind =
           local::FindKind(FindString(*document.value, "apiVersion"), FindString(*document.value, "kind"));
-      if (kind == nullptr || kind->resource != resource) continue;
+      if (kind == nullptr || kind->resource != custom.resource) continue;
       Json object = *document.value;
       for (const local::AdmissionError& error : validator.Admit(object, nullptr)) {
         wrong += fmt::format("{}{}:{}: {}: {}", wrong.empty() ? "" : "\n", file, document.LineOf(error.path),

@@ -5,6 +5,7 @@
 
 #include "absl/strings/ascii.h"
 #include "lib/base/aligned_text.h"
+#include "operator/api/kinds.h"
 #include "operator/api/time_text.h"
 #include "operator/k8s/object.h"
 
@@ -26,7 +27,7 @@ const Json* SelectItem(const Json& list, std::string_view selector) {
   return item == list.end() ? nullptr : &*item;
 }
 
-// Evaluates the subset of JSONPath that api/crd.cc uses. Returns null if there is no such value.
+// Evaluates the subset of JSONPath that api/kinds.cc uses. Returns null if there is no such value.
 const Json* Evaluate(const Json& object, std::string_view path) {
   path.remove_prefix(1);  // A path starts with a dot.
   const size_t open = path.find('[');
@@ -37,23 +38,23 @@ const Json* Evaluate(const Json& object, std::string_view path) {
   return item == nullptr ? nullptr : Evaluate(*item, path.substr(close + 1));
 }
 
-std::string Cell(const Json& object, const Json& column, int64_t now_ms) {
-  const Json* value = Evaluate(object, FindString(column, "jsonPath"));
+std::string Cell(const Json& object, const api::Column& column, int64_t now_ms) {
+  const Json* value = Evaluate(object, column.json_path);
   if (value == nullptr) return "";
   if (!value->is_string()) return k8s::WriteJson(*value);
   const auto& text = value->get_ref<const std::string&>();
-  if (FindString(column, "type") != "date") return text;
+  if (column.type != "date") return text;
   return api::ShortDuration((now_ms - api::ParseTimestamp(text).value_or(now_ms)) / 1000);
 }
 
 }  // namespace
 
-std::string ResourceTable(const Json& definition, const std::vector<const Json*>& objects, int64_t now_ms) {
+std::string ResourceTable(const api::Kind& kind, const std::vector<const Json*>& objects, int64_t now_ms) {
   std::vector<TextRow> rows = {{"NAME"}};
   for (const Json* object : objects) rows.push_back({FindString(*object, "metadata.name")});
-  for (const Json& column : *Evaluate(definition, ".spec.versions[0].additionalPrinterColumns")) {
-    if (column.contains("priority")) continue;
-    rows[0].push_back(absl::AsciiStrToUpper(FindString(column, "name")));
+  for (const api::Column& column : kind.columns) {
+    if (column.wide) continue;
+    rows[0].push_back(absl::AsciiStrToUpper(std::string(column.name)));
     for (size_t i = 0; i < objects.size(); ++i) rows[i + 1].push_back(Cell(*objects[i], column, now_ms));
   }
   return AlignedText(rows);

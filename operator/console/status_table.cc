@@ -96,9 +96,9 @@ std::string StatusTable(const TableInput& input) {
       leaders = leaders + broker.leaders;
       bytes = bytes + broker.bytes;
     }
-    clusters.push_back({name.name, status.phase, fmt::format("{}/{}", status.ready_replicas, status.replicas),
-                        leaders.Text(CountCell), bytes.Text(SizeCell), Bootstrap(status),
-                        AttentionMessage(status.conditions)});
+    clusters.push_back({name.name, api::PhaseName(status.phase),
+                        fmt::format("{}/{}", status.ready_replicas, status.replicas), leaders.Text(CountCell),
+                        bytes.Text(SizeCell), Bootstrap(status), AttentionMessage(status.conditions)});
   }
   std::vector<const TopicRow*> ordered;
   for (const TopicRow& topic : input.topics) ordered.push_back(&topic);
@@ -139,7 +139,9 @@ std::vector<std::string> ChangedLines::Update(const TableInput& input) {
   for (const auto& [name, status] : input.clusters) {
     const std::string message = AttentionMessage(status.conditions);
     Add("Cluster " + LoggedName(name.ns, name.name),
-        status.phase + (status.phase == "Ready" ? " and accepts clients at " + Bootstrap(status) : "") +
+        api::PhaseName(status.phase) +
+            (status.phase == api::ClusterPhase::kReady ? " and accepts clients at " + Bootstrap(status)
+                                                       : "") +
             (message.empty() ? "" : ": " + message),
         lines);
   }

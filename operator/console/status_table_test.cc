@@ -21,7 +21,7 @@ api::Condition Condition(const char* type, const char* status, const char* messa
 
 api::ClusterStatus Cluster() {
   api::ClusterStatus cluster;
-  cluster.phase = "Ready";
+  cluster.phase = api::ClusterPhase::kReady;
   cluster.replicas = 1;
   cluster.ready_replicas = 1;
   cluster.brokers.resize(1);
@@ -112,8 +112,8 @@ TEST(StatusTable, ShowsTheBusiestOfManyTopics) {
 TEST(ChangedLines, DistinguishesNamespaces) {
   ChangedLines changed;
   TableInput input;
-  input.clusters[{"default", "main"}].phase = "Updating";
-  input.clusters[{"other", "main"}].phase = "Paused";
+  input.clusters[{"default", "main"}].phase = api::ClusterPhase::kUpdating;
+  input.clusters[{"other", "main"}].phase = api::ClusterPhase::kPaused;
   input.topics = {RowOf({"default", "orders"}, Topic(0)), RowOf({"other", "orders"}, api::TopicStatus())};
   EXPECT_THAT(changed.Update(input),
               ElementsAre("Cluster main is Updating", "Cluster other/main is Paused",

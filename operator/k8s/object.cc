@@ -199,6 +199,23 @@ bool FindBool(const Json& object, std::string_view path, bool fallback) {
   return found != nullptr && found->is_boolean() ? found->get<bool>() : fallback;
 }
 
+const Json& FindList(const Json& object, std::string_view path) {
+  static const Json* const none = new Json(Json::array());
+  const Json* found = Find(object, path);
+  return found != nullptr && found->is_array() ? *found : *none;
+}
+
+ObjectName NameOf(const Json& object) {
+  return {FindString(object, "metadata.namespace"), FindString(object, "metadata.name")};
+}
+
+std::string ReadyStatus(const Json& object) {
+  for (const Json& condition : FindList(object, "status.conditions")) {
+    if (FindString(condition, "type") == "Ready") return FindString(condition, "status");
+  }
+  return "";
+}
+
 std::string FormatTime(int64_t ms) {
   return absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(ms), absl::UTCTimeZone());
 }

@@ -61,6 +61,13 @@ const Json* Find(const Json& object, std::string_view path);
 std::string FindString(const Json& object, std::string_view path, std::string_view fallback = {});
 int64_t FindInt(const Json& object, std::string_view path, int64_t fallback);
 bool FindBool(const Json& object, std::string_view path, bool fallback);
+// Returns the array at `path`, or an empty array if there is none.
+const Json& FindList(const Json& object, std::string_view path);
+
+// Returns metadata.namespace and metadata.name. A missing field is empty.
+ObjectName NameOf(const Json& object);
+// Returns the status of the condition Ready, such as "True", or an empty string if there is no such condition.
+std::string ReadyStatus(const Json& object);
 
 // Format milliseconds since the Unix epoch as RFC 3339 in UTC. FormatTime() produces a metav1.Time such as
 // "2026-11-21T12:00:00Z", and FormatMicroTime() produces a metav1.MicroTime with six decimals.

@@ -160,8 +160,7 @@ StatusOr<Json> ParseResponse(const HttpResponseHead& head, std::string body) {
 
 // Returns the URL path of `object`.
 StatusOr<std::string> PathOf(const Resource& resource, const Json& object, Subresource subresource) {
-  return ObjectPath(resource, {FindString(object, "metadata.namespace"), FindString(object, "metadata.name")},
-                    subresource);
+  return ObjectPath(resource, NameOf(object), subresource);
 }
 
 StatusOr<ListPage> PageOf(const Resource& resource, Json response) {

@@ -216,7 +216,7 @@ env::Task<StatusOr<Json>> ApiStore::MergePatch(Resource resource, ObjectName nam
   }
   after.merge_patch(patch);
   // This also rejects a patch that replaces the object or its metadata with another type.
-  if (NameOf(after) != name)
+  if (k8s::NameOf(after) != name)
     co_return MakeStatus(StatusCode::kInvalidArgument,
                          "metadata: a patch must not change the object's name or namespace");
   DOHLE_CO_RETURN_IF_ERROR(CheckMetadata(*target.kind, after));

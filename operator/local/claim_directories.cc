@@ -46,7 +46,7 @@ Json BoundStatus(const ObjectName& name, const Json& claim) {
 bool LacksClass(const Json& claim, const std::vector<Json>& classes) {
   const std::string name = k8s::FindString(claim, "spec.storageClassName");
   if (name.empty() || classes.empty() || k8s::FindString(claim, "status.phase") == "Bound") return false;
-  return std::ranges::none_of(classes, [&](const Json& one) { return NameOf(one).name == name; });
+  return std::ranges::none_of(classes, [&](const Json& one) { return k8s::NameOf(one).name == name; });
 }
 
 }  // namespace

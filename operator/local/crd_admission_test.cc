@@ -27,8 +27,8 @@ class CrdAdmissionTest : public testing::Test {
     return object;
   }
 
-  const SchemaValidator clusters_ = SchemaValidator::FromDefinition(api::ClusterCrd(), api::kVersion).value();
-  const SchemaValidator topics_ = SchemaValidator::FromDefinition(api::TopicCrd(), api::kVersion).value();
+  const SchemaValidator clusters_ = SchemaValidator::For(k8s::kClusters);
+  const SchemaValidator topics_ = SchemaValidator::For(k8s::kTopics);
 };
 
 TEST_F(CrdAdmissionTest, EmptyClusterGetsDefaults) {

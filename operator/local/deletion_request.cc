@@ -48,7 +48,7 @@ std::vector<DeletionRequest> TakeDeletionRequests(env::Env& env, const std::stri
     for (const Json& object : *objects) {
       const Kind* kind = FindKind(k8s::FindString(object, "apiVersion"), k8s::FindString(object, "kind"));
       if (kind == nullptr) continue;
-      requests.push_back({kind, NameOf(object), UidOf(object)});
+      requests.push_back({kind, k8s::NameOf(object), UidOf(object)});
     }
   }
   return requests;

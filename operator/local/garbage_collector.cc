@@ -149,7 +149,7 @@ StatusOr<bool> GarbageCollector::EmptyNamespace(const std::string& ns) {
 }
 
 bool GarbageCollector::IsOrphan(const Json& object) const {
-  const Json& owners = ArrayAt(object, "metadata.ownerReferences");
+  const Json& owners = k8s::FindList(object, "metadata.ownerReferences");
   const auto exists = [&](const Json& owner) { return store_.HasUid(k8s::FindString(owner, "uid")); };
   return !owners.empty() && std::none_of(owners.begin(), owners.end(), exists);
 }

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "operator/api/kinds.h"
 #include "operator/api/regular_expression.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/storage_class.h"
@@ -20,10 +21,7 @@ constexpr size_t kMaxSubdomain = 253;
 constexpr size_t kMaxLabel = 63;
 constexpr size_t kMaxAnnotationBytes = size_t{256} << 10;
 
-constexpr auto kKinds = std::to_array<Kind>({
-    {.resource = k8s::kClusters, .has_status = true, .scale_field = "brokers"},
-    {.resource = k8s::kTopics, .has_status = true},
-    {.resource = k8s::kUsers, .has_status = true},
+constexpr auto kBuiltInKinds = std::to_array<Kind>({
     {.resource = k8s::kPods, .has_status = true, .graceful_deletion = true},
     {.resource = k8s::kPersistentVolumeClaims, .has_status = true},
     {.resource = k8s::kPersistentVolumes, .has_status = true},
@@ -101,18 +99,27 @@ Status CheckPairs(const Json& object, std::string_view field, bool values_are_la
 
 }  // namespace
 
-std::span<const Kind> AllKinds() { return kKinds; }
+std::span<const Kind> AllKinds() {
+  static const std::vector<Kind>* const kAll = [] {
+    auto* kinds = new std::vector<Kind>;
+    for (const api::Kind& kind : api::Kinds())
+      kinds->push_back({.resource = kind.resource, .has_status = true, .scale_field = kind.scale_field});
+    kinds->insert(kinds->end(), kBuiltInKinds.begin(), kBuiltInKinds.end());
+    return kinds;
+  }();
+  return *kAll;
+}
 
 const Kind* FindKind(const k8s::Resource& resource) {
-  const auto* found = std::ranges::find(kKinds, resource, &Kind::resource);
-  return found == kKinds.end() ? nullptr : found;
+  const auto found = std::ranges::find(AllKinds(), resource, &Kind::resource);
+  return found == AllKinds().end() ? nullptr : &*found;
 }
 
 const Kind* FindKind(std::string_view api_version, std::string_view name) {
-  const auto* found = std::find_if(kKinds.begin(), kKinds.end(), [&](const Kind& kind) {
-    return kind.resource.kind == name && kind.resource.ApiVersion() == api_version;
-  });
-  return found == kKinds.end() ? nullptr : found;
+  for (const Kind& kind : AllKinds()) {
+    if (kind.resource.kind == name && kind.resource.ApiVersion() == api_version) return &kind;
+  }
+  return nullptr;
 }
 
 Status CheckMetadata(const Kind& kind, const Json& object) {

@@ -8,6 +8,7 @@
 #include "absl/strings/ascii.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/requests.h"
 #include "operator/local/admission_error.h"
 #include "operator/local/object_fields.h"
 
@@ -187,7 +188,7 @@ void ManifestDirectory::AddItem(const std::string& name, YamlDocument document, 
     return error("metadata.annotations", "Invalid value: must be a map");
   annotations[kManifestAnnotation] = name;
   Item item;
-  item.key = {kind, NameOf(object)};
+  item.key = {kind, k8s::NameOf(object)};
   item.object = k8s::WriteJson(object);
   item.object.shrink_to_fit();
   item.line = document.line;
@@ -293,22 +294,16 @@ env::Task<void> ManifestDirectory::FindKeptResources() {
   size_t count = 0;
   const std::set<Key> described = DescribedResources();
   for (const Kind& kind : AllKinds()) {
-    k8s::ListOptions options;
-    do {
-      const StatusOr<k8s::ListPage> page = co_await client_.List(kind.resource, options);
-      if (!page.ok()) {
-        kept_is_stale_ = true;
-        break;
-      }
-      for (const Json& object : page->items) {
-        const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(object);
-        if (!meta.ok() || meta->deleting() || described.contains({&kind, meta->name})) continue;
-        const std::string file(meta->Annotation(kManifestAnnotation));
-        if (file.empty() || ++count > kMaxListedKeptResources) continue;
-        kept_.push_back({file, 1, "", KeptNotice(kind, meta->name, directory_)});
-      }
-      options.continue_token = page->continue_token;
-    } while (!options.continue_token.empty());
+    const auto note = [&](const Json& object) {
+      const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(object);
+      if (!meta.ok() || meta->deleting() || described.contains({&kind, meta->name})) return;
+      const std::string file(meta->Annotation(kManifestAnnotation));
+      if (file.empty() || ++count > kMaxListedKeptResources) return;
+      kept_.push_back({file, 1, "", KeptNotice(kind, meta->name, directory_)});
+    };
+    const k8s::ListOptions all;
+    const auto listed = co_await k8s::ListEach(&client_, kind.resource, all, note);
+    if (!listed.ok()) kept_is_stale_ = true;
   }
   if (count > kept_.size()) {
     kept_.push_back({directory_, 1, "",

@@ -9,7 +9,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/log.h"
-#include "operator/api/crd.h"
+#include "operator/api/kinds.h"
 #include "operator/k8s/object.h"
 #include "operator/local/manifest_directory.h"
 #include "operator/local/schema_validator.h"
@@ -47,10 +47,8 @@ spec:
 class ManifestMistakesTest : public StoreTest {
  protected:
   ManifestMistakesTest() {
-    for (const auto& [resource, definition] :
-         {std::pair(k8s::kClusters, api::ClusterCrd()), std::pair(k8s::kTopics, api::TopicCrd())}) {
-      store().AddRule(resource, SchemaValidator::FromDefinition(definition, api::kVersion).value().Rule());
-    }
+    for (const api::Kind& kind : api::Kinds())
+      store().AddRule(kind.resource, SchemaValidator::For(kind.resource).Rule());
     EXPECT_TRUE(node().env().file_system.CreateDirectories("/manifests").ok());
     log::SetLevel(log::Level::kWarning);  // Otherwise every applied document is logged.
   }

@@ -9,16 +9,6 @@ namespace dohle::local {
 
 using k8s::Json;
 
-const Json& ArrayAt(const Json& object, std::string_view path) {
-  static const Json* const none = new Json(Json::array());
-  const Json* found = k8s::Find(object, path);
-  return found != nullptr && found->is_array() ? *found : *none;
-}
-
-k8s::ObjectName NameOf(const Json& object) {
-  return {k8s::FindString(object, "metadata.namespace"), k8s::FindString(object, "metadata.name")};
-}
-
 std::string UidOf(const Json& object) { return k8s::FindString(object, "metadata.uid"); }
 
 bool IsDeleting(const Json& object) { return k8s::Find(object, "metadata.deletionTimestamp") != nullptr; }
@@ -28,13 +18,13 @@ int64_t GracePeriodSeconds(const Json& pod) {
 }
 
 bool HasFinalizer(const Json& object, std::string_view finalizer) {
-  const Json& finalizers = ArrayAt(object, "metadata.finalizers");
+  const Json& finalizers = k8s::FindList(object, "metadata.finalizers");
   return std::find(finalizers.begin(), finalizers.end(), Json(finalizer)) != finalizers.end();
 }
 
 Json FinalizersExcept(const Json& object, std::string_view finalizer) {
   Json others = Json::array();
-  for (const Json& other : ArrayAt(object, "metadata.finalizers")) {
+  for (const Json& other : k8s::FindList(object, "metadata.finalizers")) {
     if (other != Json(finalizer)) others.push_back(other);
   }
   return others;

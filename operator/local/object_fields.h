@@ -11,10 +11,6 @@
 
 namespace dohle::local {
 
-// Returns the array at the dotted `path`, or an empty array if there is none.
-const k8s::Json& ArrayAt(const k8s::Json& object, std::string_view path);
-
-k8s::ObjectName NameOf(const k8s::Json& object);
 std::string UidOf(const k8s::Json& object);
 // Returns true if `object` has a deletionTimestamp.
 bool IsDeleting(const k8s::Json& object);

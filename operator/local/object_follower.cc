@@ -36,7 +36,7 @@ env::Task<StatusOr<std::string>> ObjectFollower::ListAll() {
     StatusOr<k8s::ListPage> page = co_await client_.List(resource_, options);
     if (!page.ok()) co_return page.status();
     for (k8s::Json& item : page->items) {
-      const k8s::ObjectName name = NameOf(item);
+      const k8s::ObjectName name = k8s::NameOf(item);
       gone.erase(name);
       Set(name, std::make_shared<const k8s::Json>(std::move(item)));
     }
@@ -60,7 +60,7 @@ env::Task<Status> ObjectFollower::WatchFrom(std::string* version) {
     *version = k8s::FindString(*event->object, "metadata.resourceVersion");
     if (event->type == k8s::WatchEvent::Type::kBookmark) continue;
     const bool deleted = event->type == k8s::WatchEvent::Type::kDeleted;
-    Set(NameOf(*event->object), deleted ? nullptr : event->object);
+    Set(k8s::NameOf(*event->object), deleted ? nullptr : event->object);
   }
   co_return OkStatus();
 }

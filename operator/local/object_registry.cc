@@ -45,7 +45,7 @@ void KeepReadOnlyFields(const Kind& kind, Json& object, const Json* stored) {
 
 void AddFinalizer(Json& object, std::string_view finalizer) {
   if (HasFinalizer(object, finalizer)) return;
-  Json finalizers = ArrayAt(object, "metadata.finalizers");
+  Json finalizers = k8s::FindList(object, "metadata.finalizers");
   finalizers.push_back(finalizer);
   object["metadata"]["finalizers"] = std::move(finalizers);
 }
@@ -70,7 +70,7 @@ Status CheckPreconditions(const Json& object, const k8s::DeleteOptions& options)
 }  // namespace
 
 bool CanBeErased(const Json& object) {
-  return IsDeleting(object) && ArrayAt(object, "metadata.finalizers").empty() &&
+  return IsDeleting(object) && k8s::FindList(object, "metadata.finalizers").empty() &&
          k8s::FindInt(object, "metadata.deletionGracePeriodSeconds", 0) == 0;
 }
 
@@ -160,7 +160,7 @@ Status ObjectRegistry::Delete(const RequestTarget& target, const k8s::DeleteOpti
   const std::string uid = UidOf(before);
   if (options.foreground && !store_.DependentsOf(uid).empty()) AddFinalizer(after, kForegroundFinalizer);
   if (target.kind->resource == k8s::kNamespaces) AddFinalizer(after, kNamespaceFinalizer);
-  if (grace_s == 0 && ArrayAt(after, "metadata.finalizers").empty()) return Erase(target);
+  if (grace_s == 0 && k8s::FindList(after, "metadata.finalizers").empty()) return Erase(target);
   Json& metadata = after["metadata"];
   const bool deleting = IsDeleting(before);
   // Deleting an object again can only shorten its grace period.
@@ -182,7 +182,7 @@ Status ObjectRegistry::Erase(const RequestTarget& target) {
   DOHLE_RETURN_IF_ERROR(store_.Erase(*target.kind, target.name));
   on_garbage_({target.kind, target.name}, UidOf(object));
   // An owner or the namespace may have been waiting for this object to disappear.
-  for (const Json& owner : ArrayAt(object, "metadata.ownerReferences")) {
+  for (const Json& owner : k8s::FindList(object, "metadata.ownerReferences")) {
     const Kind* kind = FindKind(k8s::FindString(owner, "apiVersion"), k8s::FindString(owner, "kind"));
     if (kind == nullptr) continue;
     on_garbage_({kind, {kind->resource.namespaced ? target.name.ns : "", k8s::FindString(owner, "name")}},

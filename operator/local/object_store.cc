@@ -19,7 +19,7 @@ constexpr uint64_t kLogSlackBytes = uint64_t{8} << 20;
 
 std::vector<std::string> OwnersOf(const Json& object) {
   std::vector<std::string> uids;
-  for (const Json& owner : ArrayAt(object, "metadata.ownerReferences"))
+  for (const Json& owner : k8s::FindList(object, "metadata.ownerReferences"))
     uids.push_back(k8s::FindString(owner, "uid"));
   return uids;
 }

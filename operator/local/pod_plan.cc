@@ -62,17 +62,17 @@ class Planner {
   Planner(const Json& pod, const PodContext& pod_context)
       : pod_(pod),
         pod_context_(pod_context),
-        name_(NameOf(pod)),
+        name_(k8s::NameOf(pod)),
         directory_(PodDirectory(pod_context.data_directory, name_)),
         domain_(fmt::format(".{}.svc", name_.ns)) {}
 
   StatusOr<PodPlan> Plan() {
-    const Json& volumes = ArrayAt(pod_, "spec.volumes");
+    const Json& volumes = k8s::FindList(pod_, "spec.volumes");
     for (size_t i = 0; i < volumes.size(); ++i)
       DOHLE_RETURN_IF_ERROR(PlanVolume(volumes[i], fmt::format("spec.volumes[{}]", i)));
-    const Json& containers = ArrayAt(pod_, "spec.containers");
+    const Json& containers = k8s::FindList(pod_, "spec.containers");
     if (containers.empty()) return InvalidFieldError("spec.containers", "Required value");
-    if (!ArrayAt(pod_, "spec.initContainers").empty())
+    if (!k8s::FindList(pod_, "spec.initContainers").empty())
       return InvalidFieldError("spec.initContainers", "not supported in local mode");
     plan_.directories.push_back(directory_);
     plan_.directories.push_back(env::JoinPath(pod_context_.data_directory, "logs"));
@@ -98,7 +98,7 @@ class Planner {
     } else if (const Json* secret = k8s::Find(volume, "secret")) {
       DOHLE_RETURN_IF_ERROR(PlanSecret(secret, "secretName", directory, path + ".secret"));
     } else if (k8s::Find(volume, "projected") != nullptr) {
-      for (const Json& source : ArrayAt(volume, "projected.sources"))
+      for (const Json& source : k8s::FindList(volume, "projected.sources"))
         DOHLE_RETURN_IF_ERROR(
             PlanSecret(k8s::Find(source, "secret"), "name", directory, path + ".projected"));
     } else if (k8s::Find(volume, "downwardAPI") != nullptr) {
@@ -120,7 +120,7 @@ class Planner {
     SecretVolume volume{
         k8s::FindString(*source, name_field), directory, {}, k8s::FindBool(*source, "optional", false)};
     if (volume.secret.empty()) return InvalidFieldError(path, "must name a Secret");
-    for (const Json& item : ArrayAt(*source, "items")) {
+    for (const Json& item : k8s::FindList(*source, "items")) {
       std::string file = k8s::FindString(item, "path");
       if (!IsSafeName(file) || file.starts_with(".."))
         return InvalidFieldError(path + ".items", "each path must be a plain file name in local mode");
@@ -131,7 +131,7 @@ class Planner {
   }
 
   Status PlanDownwardApi(const Json& volume, const std::string& directory, const std::string& path) {
-    for (const Json& item : ArrayAt(volume, "downwardAPI.items")) {
+    for (const Json& item : k8s::FindList(volume, "downwardAPI.items")) {
       const std::string file = k8s::FindString(item, "path");
       std::string value;
       if (!IsSafeName(file) || !FieldOf(k8s::FindString(item, "fieldRef.fieldPath"), value))
@@ -150,7 +150,7 @@ class Planner {
     }
     const Json* data = k8s::Find(*map, "data");
     if (data == nullptr || !data->is_object()) return OkStatus();
-    const Json& items = ArrayAt(volume, "configMap.items");
+    const Json& items = k8s::FindList(volume, "configMap.items");
     for (const auto& [key, value] : data->items()) {
       std::string file = key;
       if (!items.empty()) {
@@ -176,12 +176,12 @@ class Planner {
     plan.working_directory = directory_;
     DOHLE_ASSIGN_OR_RETURN(const std::vector<Mount> mounts, MountsOf(container, path));
     DOHLE_ASSIGN_OR_RETURN(const Pairs environment, EnvironmentOf(container, path));
-    const Json& command = ArrayAt(container, "command");
+    const Json& command = k8s::FindList(container, "command");
     if (command.empty() || !command[0].is_string())
       return InvalidFieldError(path + ".command",
                                "Required value: local mode cannot read the command from an image");
     for (const char* field : {"command", "args"}) {
-      for (const Json& part : ArrayAt(container, field)) {
+      for (const Json& part : k8s::FindList(container, field)) {
         if (!part.is_string()) return InvalidFieldError(path + "." + field, "must contain only strings");
         plan.argv.push_back(
             ReplaceNames(ReplaceMounts(ExpandVariables(part.get<std::string>(), environment), mounts)));
@@ -232,7 +232,7 @@ class Planner {
 
   StatusOr<std::vector<Mount>> MountsOf(const Json& container, const std::string& path) {
     std::vector<Mount> mounts;
-    const Json& list = ArrayAt(container, "volumeMounts");
+    const Json& list = k8s::FindList(container, "volumeMounts");
     for (size_t i = 0; i < list.size(); ++i) {
       const std::string name = k8s::FindString(list[i], "name");
       std::string mount_path = k8s::FindString(list[i], "mountPath");
@@ -260,7 +260,7 @@ class Planner {
 
   StatusOr<Pairs> EnvironmentOf(const Json& container, const std::string& path) {
     Pairs environment;
-    const Json& list = ArrayAt(container, "env");
+    const Json& list = k8s::FindList(container, "env");
     for (size_t i = 0; i < list.size(); ++i) {
       const std::string name = k8s::FindString(list[i], "name");
       const std::string field = fmt::format("{}.env[{}]", path, i);
@@ -306,7 +306,7 @@ class Planner {
 
   static StatusOr<uint16_t> PortOf(const Json* port, const Json& container, const std::string& path) {
     if (port != nullptr && port->is_string()) {
-      for (const Json& candidate : ArrayAt(container, "ports")) {
+      for (const Json& candidate : k8s::FindList(container, "ports")) {
         if (candidate.is_object() && candidate.contains("name") && candidate["name"] == *port)
           port = k8s::Find(candidate, "containerPort");
       }
@@ -329,7 +329,7 @@ class Planner {
     DOHLE_ASSIGN_OR_RETURN(plan.port, PortOf(k8s::Find(action, "port"), container, path));
     plan.host = k8s::FindString(action, "host");
     plan.path = k8s::FindString(action, "path", "/");
-    for (const Json& header : ArrayAt(action, "httpHeaders"))
+    for (const Json& header : k8s::FindList(action, "httpHeaders"))
       plan.headers.emplace_back(k8s::FindString(header, "name"), k8s::FindString(header, "value"));
     // The fallback values are the defaults of a core/v1 Probe.
     plan.initial_delay = absl::Seconds(k8s::FindInt(probe, "initialDelaySeconds", 0));
@@ -369,7 +369,7 @@ std::string ContainerLogFile(const std::string& data_directory, const k8s::Objec
 
 PodDependencies DependenciesOf(const Json& pod) {
   PodDependencies needs;
-  for (const Json& volume : ArrayAt(pod, "spec.volumes")) {
+  for (const Json& volume : k8s::FindList(pod, "spec.volumes")) {
     if (const std::string claim = k8s::FindString(volume, "persistentVolumeClaim.claimName"); !claim.empty())
       needs.claims.push_back(claim);
     const std::string map = k8s::FindString(volume, "configMap.name");

@@ -28,7 +28,7 @@ RestartPolicy PolicyOf(const Json& pod) {
 }
 
 int RestartsOf(const Json& pod, const std::string& container) {
-  for (const Json& status : ArrayAt(pod, "status.containerStatuses")) {
+  for (const Json& status : k8s::FindList(pod, "status.containerStatuses")) {
     // The container ran under the previous operator process, so starting it now counts as a restart.
     if (k8s::FindString(status, "name") == container)
       return static_cast<int>(k8s::FindInt(status, "restartCount", 0)) + 1;
@@ -401,7 +401,7 @@ Json PodRunner::StatusOf(Pod& pod) const {
   Json containers = Json::array();
   for (const auto& container : pod.containers) containers.push_back(container->StatusJson());
   if (!pod.begun) {
-    for (const Json& spec : ArrayAt(*pod.object, "spec.containers")) {
+    for (const Json& spec : k8s::FindList(*pod.object, "spec.containers")) {
       containers.push_back({{"name", k8s::FindString(spec, "name")},
                             {"image", k8s::FindString(spec, "image")},
                             {"imageID", ""},

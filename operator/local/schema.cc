@@ -24,7 +24,7 @@ std::optional<int64_t> Count(const json& schema, const char* name) {
 
 std::vector<std::string> Strings(const json& schema, const char* name) {
   std::vector<std::string> strings;
-  for (const json& item : ArrayAt(schema, name)) {
+  for (const json& item : k8s::FindList(schema, name)) {
     if (item.is_string()) strings.push_back(item.get<std::string>());
   }
   return strings;
@@ -35,7 +35,7 @@ Status At(const std::string& path, const Status& status) {
 }
 
 Status ReadRules(const json& definition, const std::string& path, Schema& schema) {
-  for (const json& rule : ArrayAt(definition, "x-kubernetes-validations")) {
+  for (const json& rule : k8s::FindList(definition, "x-kubernetes-validations")) {
     StatusOr<CelProgram> program = CelProgram::Parse(k8s::FindString(rule, "rule"));
     if (!program.ok()) return At(path + ": " + k8s::FindString(rule, "rule"), program.status());
     SchemaRule read{std::move(*program), k8s::FindString(rule, "message")};
@@ -76,8 +76,8 @@ StatusOr<Schema> ReadSchema(const json& definition, const std::string& path, int
   schema.preserve_unknown = k8s::FindBool(definition, "x-kubernetes-preserve-unknown-fields", false) ||
                             k8s::FindBool(definition, "x-kubernetes-embedded-resource", false);
   ReadBounds(definition, schema);
-  schema.choices = ArrayAt(definition, "enum").get_ref<const json::array_t&>();
-  schema.excluded = ArrayAt(definition, "not.enum").get_ref<const json::array_t&>();
+  schema.choices = k8s::FindList(definition, "enum").get_ref<const json::array_t&>();
+  schema.excluded = k8s::FindList(definition, "not.enum").get_ref<const json::array_t&>();
   if (const auto found = definition.find("default"); found != definition.end()) schema.default_value = *found;
   schema.pattern = k8s::FindString(definition, "pattern");
   if (!schema.pattern.empty()) {

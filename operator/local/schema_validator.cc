@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "operator/api/crd.h"
 #include "operator/api/nearest_name.h"
 #include "operator/k8s/object.h"
 #include "operator/local/object_fields.h"
@@ -248,8 +249,12 @@ class Validation {
 
 }  // namespace
 
+SchemaValidator SchemaValidator::For(const k8s::Resource& resource) {
+  return FromDefinition(api::CrdOf(resource), resource.version).value();
+}
+
 StatusOr<SchemaValidator> SchemaValidator::FromDefinition(const Json& definition, std::string_view version) {
-  for (const Json& candidate : ArrayAt(definition, "spec.versions")) {
+  for (const Json& candidate : k8s::FindList(definition, "spec.versions")) {
     const Json* schema = k8s::Find(candidate, "schema.openAPIV3Schema");
     if (k8s::FindString(candidate, "name") != version || schema == nullptr) continue;
     DOHLE_ASSIGN_OR_RETURN(Schema read, ReadSchema(*schema, "openAPIV3Schema", 0));

@@ -31,6 +31,8 @@ class SchemaValidator {
   // Creates the validator for one version of a CRD. Returns kInvalidArgument if that version does not exist,
   // or with the location of the error if its schema is invalid.
   static StatusOr<SchemaValidator> FromDefinition(const k8s::Json& definition, std::string_view version);
+  // Creates the validator for a custom resource from the table in api/kinds.h.
+  static SchemaValidator For(const k8s::Resource& resource);
 
   // Sets the defaults in `object` and returns its validation errors. `before` is the stored object, or null
   // on creation.

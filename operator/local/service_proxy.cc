@@ -17,13 +17,6 @@ namespace {
 
 using k8s::Json;
 
-bool IsReady(const Json& pod) {
-  for (const Json& condition : ArrayAt(pod, "status.conditions")) {
-    if (k8s::FindString(condition, "type") == "Ready") return k8s::FindString(condition, "status") == "True";
-  }
-  return false;
-}
-
 uint16_t AsPort(int64_t number) { return number > 0 && number < 65536 ? static_cast<uint16_t>(number) : 0; }
 
 // Returns the port in the Service's annotation, or 0 if there is none.
@@ -43,8 +36,8 @@ uint16_t TargetPort(const Json& service_port, const Json& pod) {
   if (target == nullptr) return AsPort(k8s::FindInt(service_port, "port", 0));
   if (target->is_number_integer()) return AsPort(target->get<int64_t>());
   if (!target->is_string()) return 0;
-  for (const Json& container : ArrayAt(pod, "spec.containers")) {
-    for (const Json& port : ArrayAt(container, "ports")) {
+  for (const Json& container : k8s::FindList(pod, "spec.containers")) {
+    for (const Json& port : k8s::FindList(container, "ports")) {
       if (k8s::FindString(port, "name") == target->get<std::string>())
         return AsPort(k8s::FindInt(port, "containerPort", 0));
     }
@@ -100,7 +93,7 @@ std::map<uint16_t, ServiceProxy::Wanted> ServiceProxy::WantedPorts() {
   std::map<uint16_t, Wanted> wanted;
   for (const auto& [created, name] : by_age) {
     const std::shared_ptr<const Json>& object = services_.objects().at(name);
-    const Json& ports = ArrayAt(*object, "spec.ports");
+    const Json& ports = k8s::FindList(*object, "spec.ports");
     const auto want = [&](uint16_t port, size_t index) {
       if (port == 0) return;
       const auto [holder, is_first] = wanted.try_emplace(port, Wanted{name, object, index});
@@ -158,7 +151,7 @@ std::optional<env::Endpoint> ServiceProxy::Choose(const Wanted& wanted) {
   const ObjectSelector selector = ObjectSelector::FromMap(*labels);
   std::vector<env::Endpoint> ready;
   for (const auto& [name, pod] : pods_.objects()) {
-    if (name.ns != wanted.service.ns || !IsReady(*pod) || !selector.Matches(*pod)) continue;
+    if (name.ns != wanted.service.ns || k8s::ReadyStatus(*pod) != "True" || !selector.Matches(*pod)) continue;
     const env::Endpoint endpoint{k8s::FindString(*pod, "status.podIP"),
                                  TargetPort((*ports)[wanted.port_index], *pod)};
     if (endpoint.port != 0 && !endpoint.host.empty()) ready.push_back(endpoint);

@@ -47,14 +47,14 @@ class ConfigPlanner {
   ConfigPlanner(const Json& cluster, const Objects& users, const Objects& secrets,
                 const std::string& data_directory)
       : cluster_(cluster),
-        name_(local::NameOf(cluster)),
+        name_(k8s::NameOf(cluster)),
         users_(users),
         secrets_(secrets),
         data_directory_(data_directory) {}
 
   ClientConfigs Plan() {
-    for (const Json& listener : local::ArrayAt(cluster_, "spec.listeners")) {
-      for (const Json& status : local::ArrayAt(cluster_, "status.listeners")) {
+    for (const Json& listener : k8s::FindList(cluster_, "spec.listeners")) {
+      for (const Json& status : k8s::FindList(cluster_, "status.listeners")) {
         if (FindString(status, "name") == FindString(listener, "name")) PlanListener(listener, status);
       }
     }

@@ -10,7 +10,8 @@
 #include "lib/base/log.h"
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
-#include "operator/api/crd.h"
+#include "operator/api/kinds.h"
+#include "operator/api/user.h"
 #include "operator/local/api_store.h"
 #include "operator/local/manifest_directory.h"
 #include "operator/local/pod_runner.h"
@@ -62,13 +63,8 @@ struct LocalMode::Parts {
     lock = std::move(*locked);
     DOHLE_ASSIGN_OR_RETURN(
         store, local::ApiStore::Open(env, executor, env::JoinPath(options.data_directory, "objects")));
-    for (const auto& [resource, definition] :
-         {std::pair(k8s::kClusters, api::ClusterCrd()), std::pair(k8s::kTopics, api::TopicCrd()),
-          std::pair(k8s::kUsers, api::UserCrd())}) {
-      DOHLE_ASSIGN_OR_RETURN(const local::SchemaValidator validator,
-                             local::SchemaValidator::FromDefinition(definition, api::kVersion));
-      store->AddRule(resource, validator.Rule());
-    }
+    for (const api::Kind& kind : api::Kinds())
+      store->AddRule(kind.resource, local::SchemaValidator::For(kind.resource).Rule());
     return OkStatus();
   }
 

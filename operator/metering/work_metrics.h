@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "operator/reconcile/autoscaling/scaler_report.h"
-#include "operator/reconcile/status/work_tracker.h"
+#include "operator/reconcile/status/progress.h"
 #include "operator/runtime/metrics.h"
 
 namespace dohle {

@@ -8,6 +8,7 @@
 
 #include "operator/api/yaml.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/requests.h"
 #include "operator/local/yaml_document.h"
 #include "operator/plugin/plugin.h"
 #include "operator/strimzi/import.h"
@@ -45,10 +46,10 @@ env::Task<StatusOr<std::vector<Json>>> ListStrimziResources(k8s::Client* client,
   for (k8s::Resource resource : kStrimziKinds) {
     k8s::ListOptions options;
     options.ns = ns;
-    StatusOr<std::vector<Json>> listed = co_await ListAll(client, resource, options);
+    StatusOr<std::vector<Json>> listed = co_await k8s::ListAll(client, resource, options);
     if (absl::IsNotFound(listed.status())) {
       resource.version = "v1beta2";
-      listed = co_await ListAll(client, resource, options);
+      listed = co_await k8s::ListAll(client, resource, options);
     }
     // Older versions of Strimzi have no node pools.
     if (absl::IsNotFound(listed.status())) continue;
@@ -65,7 +66,7 @@ env::Task<StatusOr<std::vector<Json>>> ListStrimziResources(k8s::Client* client,
     for (const k8s::ObjectName& cluster : watched) {
       options.ns = cluster.ns;
       options.selector.labels = "strimzi.io/cluster=" + cluster.name;
-      listed = co_await ListAll(client, resource, options);
+      listed = co_await k8s::ListAll(client, resource, options);
       if (!listed.ok()) co_return listed.status();
       std::ranges::move(*listed, std::back_inserter(objects));
     }

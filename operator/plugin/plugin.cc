@@ -9,7 +9,9 @@
 #include <utility>
 
 #include "lib/base/text_list.h"
+#include "operator/api/kinds.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/requests.h"
 #include "operator/plugin/cluster_progress.h"
 #include "operator/plugin/plugin_text.h"
 #include "operator/resources/names.h"
@@ -120,16 +122,13 @@ bool RegardsOneOf(const Json& event, const std::vector<Json>& objects) {
   });
 }
 
-// The kinds that name their Cluster in spec.cluster instead of having its label.
-constexpr std::array<const k8s::Resource*, 2> kReportedByReference = {&k8s::kTopics, &k8s::kUsers};
-
 env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::ObjectName name) {
   std::vector<Json> objects = {std::move(cluster)};
   k8s::ListOptions ours;
   ours.ns = name.ns;
   ours.selector.labels = fmt::format("{}={}", resources::kClusterLabel, name.name);
   for (const k8s::Resource* resource : kReported) {
-    StatusOr<std::vector<Json>> listed = co_await ListAll(client, *resource, ours);
+    StatusOr<std::vector<Json>> listed = co_await k8s::ListAll(client, *resource, ours);
     if (!listed.ok()) co_return listed.status();
     std::move(listed->begin(), listed->end(), std::back_inserter(objects));
   }
@@ -140,18 +139,20 @@ env::Task<StatusOr<std::string>> Report(k8s::Client* client, Json cluster, k8s::
   }
   k8s::ListOptions everything;
   everything.ns = name.ns;
-  for (const k8s::Resource* resource : kReportedByReference) {
-    StatusOr<std::vector<Json>> listed = co_await ListAll(client, *resource, everything);
+  // The other custom resources name their Cluster in spec.cluster instead of having its label.
+  for (const api::Kind& kind : api::Kinds()) {
+    if (kind.resource == k8s::kClusters) continue;
+    StatusOr<std::vector<Json>> listed = co_await k8s::ListAll(client, kind.resource, everything);
     if (absl::IsNotFound(listed.status())) continue;  // The CRD has been deleted.
     if (!listed.ok()) co_return listed.status();
     for (Json& object : *listed) {
       if (k8s::FindString(object, "spec.cluster") == name.name) objects.push_back(std::move(object));
     }
   }
-  StatusOr<std::vector<Json>> events = co_await ListAll(client, k8s::kEvents, everything);
+  StatusOr<std::vector<Json>> events = co_await k8s::ListAll(client, k8s::kEvents, everything);
   if (absl::IsPermissionDenied(events.status())) {
     // The built-in roles view, edit and admin may list events only in the core API group.
-    events = co_await ListAll(client, kCoreEvents, everything);
+    events = co_await k8s::ListAll(client, kCoreEvents, everything);
   }
   if (!events.ok()) co_return events.status();
   std::erase_if(*events, [&](const Json& event) { return !RegardsOneOf(event, objects); });
@@ -170,7 +171,7 @@ env::Task<StatusOr<std::string>> RequestForNode(k8s::Client* client, PluginComma
   options.ns = name.ns;
   options.selector.labels =
       fmt::format("{}={},{}={}", resources::kClusterLabel, name.name, resources::IdLabelOf(id), id);
-  const StatusOr<std::vector<Json>> objects = co_await ListAll(client, resource, options);
+  const StatusOr<std::vector<Json>> objects = co_await k8s::ListAll(client, resource, options);
   if (!objects.ok()) co_return objects.status();
   std::set<std::string> uids;
   for (const Json& object : *objects) {
@@ -185,9 +186,7 @@ env::Task<StatusOr<std::string>> RequestForNode(k8s::Client* client, PluginComma
   }
   const Json patch = Annotate(
       restart ? resources::RestartAnnotation(id) : resources::ReplaceVolumesAnnotation(id), Joined(uids));
-  const StatusOr<Json> changed =
-      co_await client->MergePatch(k8s::kClusters, name, patch, k8s::Subresource::kNone);
-  if (!changed.ok()) co_return changed.status();
+  DOHLE_CO_RETURN_IF_ERROR(co_await k8s::Patch(client, k8s::kClusters, name, patch));
   co_return fmt::format(
       "{}: {} {} will {} as soon as that is safe. Run `kubectl dohle plan {}` to see what the operator is "
       "waiting for.\n",
@@ -209,26 +208,11 @@ env::Task<StatusOr<std::string>> RunOnce(k8s::Client* client, PluginCommand comm
   if (!meta.ok()) co_return meta.status();
   const StatusOr<Change> change = ChangeFor(command, *meta, now_ms);
   if (!change.ok()) co_return change.status();
-  const StatusOr<Json> changed =
-      co_await client->MergePatch(k8s::kClusters, name, change->patch, k8s::Subresource::kNone);
-  if (!changed.ok()) co_return changed.status();
+  DOHLE_CO_RETURN_IF_ERROR(co_await k8s::Patch(client, k8s::kClusters, name, change->patch));
   co_return change->message;
 }
 
 }  // namespace
-
-env::Task<StatusOr<std::vector<Json>>> ListAll(k8s::Client* client, k8s::Resource resource,
-                                               k8s::ListOptions options) {
-  std::vector<Json> all;
-  do {
-    const k8s::ListOptions page_options = options;
-    StatusOr<k8s::ListPage> page = co_await client->List(resource, page_options);
-    if (!page.ok()) co_return page.status();
-    std::move(page->items.begin(), page->items.end(), std::back_inserter(all));
-    options.continue_token = page->continue_token;
-  } while (!options.continue_token.empty());
-  co_return all;
-}
 
 env::Task<StatusOr<Json>> GetCluster(k8s::Client* client, k8s::ObjectName name) {
   StatusOr<Json> cluster = co_await client->Get(k8s::kClusters, name);

@@ -23,9 +23,6 @@ env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand co
 
 // Reads a Cluster. If it does not exist, returns kNotFound with advice for the user.
 env::Task<StatusOr<k8s::Json>> GetCluster(k8s::Client* client, k8s::ObjectName name);
-// Lists the objects of all pages.
-env::Task<StatusOr<std::vector<k8s::Json>>> ListAll(k8s::Client* client, k8s::Resource resource,
-                                                    k8s::ListOptions options);
 
 // Returns the arguments with which kubectl shows the logs that `command` requests.
 std::vector<std::string> LogsArguments(const PluginCommand& command, const std::string& ns);

@@ -156,7 +156,7 @@ std::string_view EmptyPlanText(const Json& cluster) {
 // Returns a table of the dedicated controllers, or an empty string if there are none.
 std::string ControllersText(const Json& cluster) {
   std::vector<TextRow> rows = {{"CONTROLLER", "POD", "NODE", "READY", "VOTES", "ACTIVE", "VERSION"}};
-  for (const Json& controller : ListAt(cluster, "status.controllers")) {
+  for (const Json& controller : k8s::FindList(cluster, "status.controllers")) {
     rows.push_back({fmt::format("{}", FindInt(controller, "id", -1)), OrDash(FindString(controller, "pod")),
                     OrDash(FindString(controller, "node")), YesOrNoAt(controller, "ready"),
                     YesOrNoAt(controller, "votes"), YesOrNoAt(controller, "active"),
@@ -173,7 +173,7 @@ std::string FenceAnnotation(const Json& cluster) {
 // Returns a table of the brokers. It includes fenced brokers, which the status omits because they have no Pod.
 std::string BrokersText(const Json& cluster) {
   std::map<int64_t, TextRow> brokers;
-  for (const Json& broker : ListAt(cluster, "status.brokers")) {
+  for (const Json& broker : k8s::FindList(cluster, "status.brokers")) {
     const int64_t id = FindInt(broker, "id", -1);
     brokers[id] = {
         fmt::format("{}", id),      OrDash(FindString(broker, "pod")),    OrDash(FindString(broker, "node")),
@@ -193,12 +193,6 @@ std::string BrokersText(const Json& cluster) {
 }
 
 }  // namespace
-
-const Json& ListAt(const Json& object, std::string_view path) {
-  static const Json* const kNone = new Json(Json::array());
-  const Json* list = Find(object, path);
-  return list != nullptr && list->is_array() ? *list : *kNone;
-}
 
 std::string BrokerCountText(const Json& cluster) {
   const int64_t desired = FindInt(cluster, "spec.brokers", 1);
@@ -230,25 +224,25 @@ std::string StatusText(const Json& stored, int64_t now_ms) {
        fmt::format("{} offline, {} under-replicated", CountAt(cluster, "status.offlinePartitions"),
                    CountAt(cluster, "status.underReplicatedPartitions")));
   AddVersion(cluster, fact);
-  for (const Json& listener : ListAt(cluster, "status.listeners")) {
+  for (const Json& listener : k8s::FindList(cluster, "status.listeners")) {
     const std::string protocol = FindString(listener, "protocol", "PLAINTEXT");
     fact("Listener " + FindString(listener, "name"),
          FindString(listener, "bootstrap") + (protocol == "PLAINTEXT" ? "" : " (" + protocol + ")"));
   }
   if (const std::string stage = FindString(cluster, "status.internalTls"); !stage.empty())
     fact("Internal TLS", stage);
-  for (const Json& deletion : ListAt(cluster, "status.pendingTopicDeletions")) {
+  for (const Json& deletion : k8s::FindList(cluster, "status.pendingTopicDeletions")) {
     fact("Pending deletion",
          fmt::format("Topic {} will be deleted after {}. To keep it, apply the Topic {} again.",
                      FindString(deletion, "topicName"), FindString(deletion, "deletionTime"),
                      FindString(deletion, "resource")));
   }
-  for (const Json& certificate : ListAt(cluster, "status.certificates")) {
+  for (const Json& certificate : k8s::FindList(cluster, "status.certificates")) {
     fact("Certificate " + FindString(certificate, "name"),
          fmt::format("{}, expires {}", FindString(certificate, "phase"),
                      OrDash(FindString(certificate, "notAfter"))));
   }
-  for (const Json& condition : ListAt(cluster, "status.conditions")) {
+  for (const Json& condition : k8s::FindList(cluster, "status.conditions")) {
     fact(FindString(condition, "type"),
          fmt::format("{} ({}) {}", FindString(condition, "status"), FindString(condition, "reason"),
                      FindString(condition, "message")));
@@ -262,7 +256,7 @@ std::string StatusText(const Json& stored, int64_t now_ms) {
 }
 
 std::string PlanText(const Json& cluster) {
-  const Json& plan = ListAt(cluster, "status.plan");
+  const Json& plan = k8s::FindList(cluster, "status.plan");
   if (plan.empty()) return fmt::format("Plan: {}\n", EmptyPlanText(cluster));
   std::string text = fmt::format("Plan: {} step{}\n", plan.size(), plan.size() == 1 ? "" : "s");
   size_t number = 0;

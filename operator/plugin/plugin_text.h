@@ -12,9 +12,6 @@
 
 namespace dohle::plugin {
 
-// Returns the list at `path`, or an empty list if there is none.
-const k8s::Json& ListAt(const k8s::Json& object, std::string_view path);
-
 // Returns a summary of the Cluster, followed by its brokers, its dedicated controllers and its plan. It
 // begins with warnings if the status is stale at the Unix time `now_ms`.
 std::string StatusText(const k8s::Json& cluster, int64_t now_ms);

@@ -62,7 +62,7 @@ std::map<std::string, std::string> LinesOf(const Json& stored, const std::string
   lines["warning"] =
       warnings.empty() ? "The status is up to date." : fmt::format("Warning: {}", fmt::join(warnings, " "));
   const bool has_bar = ProgressBarOf(cluster).has_value();
-  for (const Json& condition : ListAt(cluster, "status.conditions")) {
+  for (const Json& condition : k8s::FindList(cluster, "status.conditions")) {
     const std::string type = FindString(condition, "type");
     if (type == "Reconciling") continue;  // It repeats Progressing for GitOps tools.
     // These messages repeat the number of brokers, or the progress with an estimate that keeps changing.

@@ -5,6 +5,7 @@
 #include <string>
 
 #include "operator/api/pod_template.h"
+#include "operator/api/user.h"
 
 namespace dohle::resources {
 

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/api/user.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_parts.h"
 

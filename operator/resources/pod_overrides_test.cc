@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/api/decode.h"
+#include "operator/api/user.h"
 #include "operator/resources/pod.h"
 #include "operator/resources/pod_settings.h"
 

@@ -88,9 +88,7 @@ class Informer : private ReflectorSink {
       log::Warning("operator", "Ignoring one of the {}, because it cannot be decoded: {}", plural_,
                    Message(decoded.status()));
       // The object still exists, so EndList() must not report it as deleted.
-      if (listing_)
-        listed_.insert(k8s::ObjectName{k8s::FindString(object, "metadata.namespace"),
-                                       k8s::FindString(object, "metadata.name")});
+      if (listing_) listed_.insert(k8s::NameOf(object));
       return;
     }
     auto after = std::make_shared<const T>(std::move(*decoded));
@@ -102,9 +100,7 @@ class Informer : private ReflectorSink {
     Reindex(before, after);
     for (const Handler& handler : handlers_) handler(before, after);
   }
-  void Remove(const k8s::Json& object) override {
-    Forget({k8s::FindString(object, "metadata.namespace"), k8s::FindString(object, "metadata.name")});
-  }
+  void Remove(const k8s::Json& object) override { Forget(k8s::NameOf(object)); }
   void Forget(const k8s::ObjectName& name) {
     const auto it = objects_.find(name);
     if (it == objects_.end()) return;

@@ -6,6 +6,7 @@
 
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/requests.h"
 
 namespace dohle::runtime {
 namespace {
@@ -72,20 +73,12 @@ void Reflector::Interrupt() {
 }
 
 env::Task<Status> Reflector::List() {
-  k8s::ListOptions options;
-  options.ns = scope_.ns;
-  options.selector = scope_.selector;
+  const k8s::ListOptions options{.ns = scope_.ns, .selector = scope_.selector};
+  const auto upsert = [this](const k8s::Json& object) { sink_.Upsert(object); };
   sink_.BeginList();
-  std::string version;
-  do {
-    StatusOr<k8s::ListPage> page = co_await client_.List(scope_.resource, options);
-    if (!page.ok()) co_return page.status();
-    for (const k8s::Json& object : page->items) sink_.Upsert(object);
-    options.continue_token = page->continue_token;
-    version = page->resource_version;
-  } while (!options.continue_token.empty());
+  DOHLE_CO_ASSIGN_OR_RETURN(resource_version_,
+                            co_await k8s::ListEach(&client_, scope_.resource, options, upsert));
   sink_.EndList();
-  resource_version_ = std::move(version);
   synced_ = true;
   co_return OkStatus();
 }

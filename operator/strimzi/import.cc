@@ -10,6 +10,7 @@
 
 #include "operator/api/decode.h"
 #include "operator/api/reserved_topics.h"
+#include "operator/api/user.h"
 #include "operator/k8s/object.h"
 #include "operator/strimzi/config.h"
 #include "operator/strimzi/kafka.h"
@@ -176,7 +177,10 @@ void ConvertFamily(const Family& family, const std::string& name, const ImportOp
   for (Source* source : family.users) {
     Json user = ConvertUser(*source, name);
     MoveToCluster(*source, family.kafka, user);
-    ReportInvalid(*source, api::DecodeUserSpec(user, api::UnknownFields::kRejected).errors);
+    api::UserSpec spec;
+    auto errors = api::DecodeFields(user, api::FieldsOf(spec), api::UnknownFields::kRejected);
+    api::Validate(k8s::NameOf(user).name, spec, errors);
+    ReportInvalid(*source, errors);
     dependents.push_back(std::move(user));
   }
 }

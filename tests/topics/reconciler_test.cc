@@ -7,6 +7,8 @@
 
 #include "lib/base/log.h"
 #include "lib/env/posix/testing/test_seed.h"
+#include "operator/api/kinds.h"
+#include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/topic/topic_deletion.h"
 #include "tests/support/test_scale.h"
 #include "tests/topics/topics_fixture.h"
@@ -48,7 +50,7 @@ TEST_F(ReconcilerTest, CreatesGrowsReconfiguresAndDeletesTopic) {
   EXPECT_EQ(topic.status.topic_id, ToString(topics["orders"].id));
   EXPECT_EQ(topic.status.partitions, 2);
   EXPECT_EQ(topic.status.replicas, 1);
-  EXPECT_TRUE(topic.meta.HasFinalizer(reconcile::kTopicFinalizer));
+  EXPECT_TRUE(topic.meta.HasFinalizer(api::kTopicFinalizer));
 
   fixture_.Apply("orders", 4, {{"retention.ms", "2000"}, {"cleanup.policy", "compact"}});
   ASSERT_TRUE(AwaitReady("orders", absl::Seconds(2)));
@@ -113,7 +115,7 @@ TEST_F(ReconcilerTest, RetainPolicyKeepsTopic) {
   fixture_.StartOperator();
   fixture_.Apply("orders", 1, {}, "Retain");
   ASSERT_TRUE(AwaitReady("orders"));
-  EXPECT_FALSE(fixture_.Find("orders")->meta.HasFinalizer(reconcile::kTopicFinalizer));
+  EXPECT_FALSE(fixture_.Find("orders")->meta.HasFinalizer(api::kTopicFinalizer));
   fixture_.Remove("orders");
   ASSERT_TRUE(AwaitGone("orders", absl::Seconds(1)));
   fixture_.RunFor(absl::Seconds(60));
@@ -214,7 +216,8 @@ TEST_F(ReconcilerTest, UninstallingReleasesAllTopicsAndDeletesNoData) {
   fixture_.StopOperator();
   fixture_.Remove("stuck");
   fixture_.SetFaults(50);
-  const StatusOr<int64_t> removed = fixture_.Do(reconcile::RemoveTopicFinalizers(fixture_.api.get(), ""));
+  const StatusOr<int64_t> removed =
+      fixture_.Do(reconcile::RemoveFinalizers(fixture_.api.get(), k8s::kTopics, api::kTopicFinalizer, ""));
   ASSERT_TRUE(removed.ok()) << removed.status();
   fixture_.SetFaults(0);
   EXPECT_TRUE(AwaitGone("stuck"));

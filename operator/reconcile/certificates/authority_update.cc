@@ -60,7 +60,7 @@ StatusOr<Authority> FirstAuthority(const ClusterResource& cluster, const Invento
 }
 
 void DescribeAuthorityStep(const AuthorityStep& step, std::string_view title,
-                           std::vector<CertificateEvent>* events) {
+                           std::vector<ResourceEvent>* events) {
   if (step.action == AuthorityStep::Action::kBegin) {
     events->push_back({false, "ReplacingAuthority",
                        fmt::format("Starting to replace the {}, because {}.", title, step.reason)});
@@ -80,7 +80,7 @@ void DescribeAuthorityStep(const AuthorityStep& step, std::string_view title,
 }
 
 void DescribeRepair(const ClusterResource& cluster, Inventory::Source source,
-                    std::vector<CertificateEvent>* events) {
+                    std::vector<ResourceEvent>* events) {
   const std::string secret = resources::AuthoritiesSecretName(cluster.meta.name.name);
   const bool had_authorities = std::ranges::any_of(cluster.status.certificates, [](const auto& entry) {
     return entry.name == kAuthorityNames[kClusterCa];

@@ -9,20 +9,14 @@
 
 #include "operator/reconcile/certificates/authority_plan.h"
 #include "operator/reconcile/certificates/inventory.h"
+#include "operator/reconcile/common/event_sink.h"
 
 namespace dohle::reconcile {
-
-// An event that is recorded once the change that it describes has been written.
-struct CertificateEvent {
-  bool warning = false;
-  std::string_view reason;
-  std::string note;
-};
 
 struct AuthorityUpdate {
   Authorities authorities;
   PerAuthority<AuthorityStep> waits;  // The plan for `authorities`. Both actions are kNone.
-  std::vector<CertificateEvent> events;
+  std::vector<ResourceEvent> events;
 };
 
 // Takes all steps that are possible now. `obstacle` is AuthorityFacts::obstacle for the authorities in

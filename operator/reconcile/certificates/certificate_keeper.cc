@@ -134,7 +134,7 @@ env::Task<Status> CertificateKeeper::UpdateSecrets(std::shared_ptr<const Cluster
   inventory.source = Inventory::Source::kSecret;
   inventory.authorities = std::move(update.authorities);
   pass->waits = std::move(update.waits);
-  for (const CertificateEvent& event : update.events) Record(*cluster, event);
+  for (const ResourceEvent& event : update.events) Record(*cluster, event);
   Publish(*cluster);
 
   DOHLE_CO_ASSIGN_OR_RETURN(
@@ -167,12 +167,9 @@ void CertificateKeeper::Publish(const ClusterResource& cluster) {
   publisher_.Publish(cluster, *inventory_, secrets_.stored(), dependencies_.clock.WallTimeMs());
 }
 
-void CertificateKeeper::Record(const ClusterResource& cluster, const CertificateEvent& event) {
-  constexpr std::string_view kAction = "UpdateCertificates";
+void CertificateKeeper::Record(const ClusterResource& cluster, const ResourceEvent& event) {
   log::Info("operator", "Cluster {}: {}: {}", ToString(cluster.meta.name), event.reason, event.note);
-  if (event.warning)
-    return dependencies_.events.Warning(k8s::kClusters, cluster.meta, event.reason, kAction, event.note);
-  dependencies_.events.Normal(k8s::kClusters, cluster.meta, event.reason, kAction, event.note);
+  dependencies_.events.Record(k8s::kClusters, cluster.meta, "UpdateCertificates", event);
 }
 
 }  // namespace dohle::reconcile

@@ -61,7 +61,7 @@ class CertificateKeeper {
   // Returns AuthorityFacts::obstacle.
   std::string FindObstacle(const ClusterResource& cluster, CertificatePass* pass) const;
   void Publish(const ClusterResource& cluster);
-  void Record(const ClusterResource& cluster, const CertificateEvent& event);
+  void Record(const ClusterResource& cluster, const ResourceEvent& event);
 
   const Dependencies dependencies_;
   ClusterSecrets secrets_;

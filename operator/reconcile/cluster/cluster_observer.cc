@@ -99,8 +99,6 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     histories_[name].had_routes = observation.routes_condition.has_value();
   }
   observation.node_states = observed.nodes.by_name;
-  observation.upgrade = cluster->status.upgrade;
-  observation.quorum_recovery = cluster->status.quorum_recovery;
   co_return observed;
 }
 

@@ -71,15 +71,15 @@ PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
 // Applies the rules that hold for the steps of all concerns: no Pod takes a volume with it, and the revision
 // of the Pods is recorded before any of them restarts.
 void ProtectNodes(const DesiredState& desired, const ProvenRevision& revision, const Expectations& expected,
-                  ClusterSnapshot* observed) {
-  ClusterObservation& observation = observed->observation;
-  KeepPods(*observation.cluster, UnprotectedNodes(StorageInputOf(*observed, 0)), &observation.steps);
+                  const ClusterSnapshot& observed, ClusterPlan* plan) {
+  const ClusterObservation& observation = observed.observation;
+  KeepPods(*observation.cluster, UnprotectedNodes(StorageInputOf(observed, 0)), &plan->steps);
   revision.Record(observation.observed_topology() != nullptr,
-                  expected.Pending(k8s::kConfigMaps, revision.key().name), &observation.steps);
+                  expected.Pending(k8s::kConfigMaps, revision.key().name), &plan->steps);
   // These causes are certain, so they are reported at once and ahead of their symptoms.
   for (const PlannedStep& step : desired.storage) {
     if (step.degraded_reason == kReasonClaimDeleted || step.degraded_reason == kReasonClassNotFound)
-      observation.node_problems.push_back(
+      plan->node_problems.push_back(
           {std::string(step.degraded_reason), AsSentence(step.description.blocked_by)});
   }
 }
@@ -107,18 +107,13 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
   return desired;
 }
 
-// Returns the maintenance windows, which are always open for a Cluster that has none.
-api::MaintenanceStatus WindowsOf(const ClusterObservation& observation) {
-  return observation.deferred.windows.value_or(api::MaintenanceStatus{});
-}
-
 struct NeededRestarts {
   std::vector<PendingRestart> pending;  // The rolling restart may carry these out now.
   PlannedSteps deferred;                // These wait for a maintenance window.
 };
 
 NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeStates& volumes,
-                                  const ObjectSteps& objects) {
+                                  const ObjectSteps& objects, const api::MaintenanceStatus& windows) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
   NeededRestarts needed{objects.restarts};
@@ -132,8 +127,8 @@ NeededRestarts FindNeededRestarts(const ClusterSnapshot& observed, const VolumeS
   });
   // A volume that grows only when it is remounted could be full before the window opens.
   const std::vector<PendingRestart> urgent = PlanRemounts(cluster, volumes, observed.live, {});
-  needed.deferred = DeferRestarts(WindowBlocker(cluster, WindowsOf(observation).restarts), observation.pods,
-                                  urgent, &needed.pending);
+  needed.deferred =
+      DeferRestarts(WindowBlocker(cluster, windows.restarts), observation.pods, urgent, &needed.pending);
   return needed;
 }
 
@@ -149,37 +144,39 @@ OrderContext OrderContextOf(const ClusterObservation& observation, const Desired
           }};
 }
 
-// Copies the results of balancing that the status reports.
-void PublishMoves(const BalanceSteps& moves, ClusterObservation* observation) {
-  observation->balance = moves.status;
-  observation->deferred.rebalancing = moves.waits_for_window;
-  observation->throttle_bytes_per_second = moves.throttle;
-  observation->moves = moves.remaining;
+// Returns status.quorumRecovery, which is absent from a Cluster that has never lost its quorum.
+std::optional<api::QuorumRecoveryStatus> ReportedRecovery(const api::QuorumRecoveryStatus& status,
+                                                          const Membership& membership) {
+  const bool relevant =
+      status.generation > 0 || !status.phase.empty() || (membership.quorum.formed && !status.message.empty());
+  return relevant ? std::optional(status) : std::nullopt;
 }
 
 }  // namespace
 
-void ClusterPlanner::Plan(ClusterSnapshot* observed) {
-  ClusterObservation& observation = observed->observation;
+ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const RecoveryState& recovery) {
+  const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
   const Membership& membership = observation.membership;
-  const LiveObjects& live = observed->live;
+  const LiveObjects& live = observed.live;
   const Topology* topology = observation.observed_topology();
   const resources::Options& options = dependencies_.options;
   const int64_t now_ms = dependencies_.clock.WallTimeMs();
   DOHLE_CHECK(cluster.errors.empty());
-  observation.deferred.windows = WindowsAt(cluster, now_ms);
-  const RecoveryState recovery = PlanRecovery(observed);
+  ClusterPlan plan;
+  plan.deferred.windows = WindowsAt(cluster, now_ms);
+  // A Cluster without maintenance windows may change at any time.
+  const api::MaintenanceStatus windows = plan.deferred.windows.value_or(api::MaintenanceStatus{});
 
   // Decide which nodes join, vote and stop, and where the replicas go.
   const PlannedSteps scaling = PlanScale(cluster, membership, observation.pods, topology, options.addressing);
   const PlannedSteps stops = PlanStops(cluster, membership, live, topology, now_ms);
-  const BalanceSteps moves = PlanMoves(*observed);
+  const BalanceSteps moves = PlanMoves(observed, windows);
 
   // Compare the desired objects with the existing ones.
   const VolumeStates volumes = FindVolumes(cluster, membership.members, live, topology, now_ms);
   ProvenRevision revision(cluster, membership, live, options);
-  DesiredState desired = BuildDesiredState(*observed, volumes, moves.throttle, options, now_ms, &revision);
+  DesiredState desired = BuildDesiredState(observed, volumes, moves.throttle, options, now_ms, &revision);
   AddRecoveryRequests(recovery, &desired.objects);
   ProtectExistingData(cluster, membership, live, now_ms, &desired.objects);
   const ObjectSteps objects = PlanObjects(cluster, desired.objects, live, RemovalReasons(membership));
@@ -190,7 +187,7 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
   const PlannedSteps claim_removals = PlanClaimRemoval(cluster, membership, live);
 
   // Decide which of the nodes that need a restart get it now.
-  NeededRestarts needed = FindNeededRestarts(*observed, volumes, objects);
+  NeededRestarts needed = FindNeededRestarts(observed, volumes, objects, windows);
   const ReplicationDefaultSteps defaults = PlanReplicationDefaults(
       {cluster, live, observation.brokers(), topology, static_cast<int32_t>(membership.brokers().size()),
        !RequestedCopies(cluster).empty(), now_ms},
@@ -199,71 +196,72 @@ void ClusterPlanner::Plan(ClusterSnapshot* observed) {
       PlanRollingRestart(observation, defaults.due_restarts, scaling, revision.KeptNodes(now_ms));
 
   // Repair failed nodes, and raise the feature levels once no restart is left.
-  const Repairs repairs = PlanRepairs(*observed);
+  const Repairs repairs = PlanRepairs(observed);
   const bool restarting =
       HasRestart(roll.restarts) || HasRestart(stops) || HasRestart(repairs.steps) || !needed.deferred.empty();
   const UpgradeSteps upgrade = PlanUpgradeSteps(
       cluster, options, {observation.pods, observation.versions, observation.features, restarting, now_ms});
 
   // Combine the steps into one plan, and publish the other results for the status.
-  observation.steps = OrderSteps({.quorum_recovery = RecoverySteps(recovery, cluster, live),
-                                  .refused_scaling = RefusedScaling(cluster, membership),
-                                  .storage = desired.storage,
-                                  .healing = repairs.steps,
-                                  .elections = roll.elections,
-                                  .updates = objects.updates,
-                                  .restarts = Concatenate(roll.restarts, defaults.delayed_restarts),
-                                  .stops = Concatenate(stops, roll.requested),
-                                  .prunes = objects.prunes,
-                                  .replication_defaults = defaults.change,
-                                  .settings = desired.settings,
-                                  .scaling = Concatenate(scaling, claim_removals),
-                                  .moves = moves.steps,
-                                  .volume_replacements = replacements,
-                                  .upgrade = upgrade.steps,
-                                  .growth = growth,
-                                  .refused_controllers = RefusedControllers(cluster, membership),
-                                  .certificates = AwaitCertificates(observation.certificates),
-                                  .deferred_restarts = needed.deferred},
-                                 OrderContextOf(observation, desired, dependencies_.expected));
-  KeepForeignVolumes(live, &observation.steps);
-  PublishMoves(moves, &observation);
-  observation.deferred.restarts = std::ssize(needed.deferred);
-  observation.roll_halted = roll.halted;
-  observation.node_problems = repairs.problems;
-  observation.upgrade = upgrade.status;
-  ProtectNodes(desired, revision, dependencies_.expected, observed);
+  plan.steps = OrderSteps({.quorum_recovery = RecoverySteps(recovery, cluster, live),
+                           .refused_scaling = RefusedScaling(cluster, membership),
+                           .storage = desired.storage,
+                           .healing = repairs.steps,
+                           .elections = roll.elections,
+                           .updates = objects.updates,
+                           .restarts = Concatenate(roll.restarts, defaults.delayed_restarts),
+                           .stops = Concatenate(stops, roll.requested),
+                           .prunes = objects.prunes,
+                           .replication_defaults = defaults.change,
+                           .settings = desired.settings,
+                           .scaling = Concatenate(scaling, claim_removals),
+                           .moves = moves.steps,
+                           .volume_replacements = replacements,
+                           .upgrade = upgrade.steps,
+                           .growth = growth,
+                           .refused_controllers = RefusedControllers(cluster, membership),
+                           .certificates = AwaitCertificates(observation.certificates),
+                           .deferred_restarts = needed.deferred},
+                          OrderContextOf(observation, desired, dependencies_.expected));
+  KeepForeignVolumes(live, &plan.steps);
+  plan.balance = moves.status;
+  plan.moves = moves.remaining;
+  plan.throttle_bytes_per_second = moves.throttle;
+  plan.deferred.rebalancing = moves.waits_for_window;
+  plan.deferred.restarts = std::ssize(needed.deferred);
+  plan.roll_halted = roll.halted;
+  plan.node_problems = repairs.problems;
+  plan.upgrade = upgrade.status;
+  plan.quorum_recovery = ReportedRecovery(recovery.status, membership);
+  ProtectNodes(desired, revision, dependencies_.expected, observed, &plan);
+  return plan;
 }
 
-RecoveryState ClusterPlanner::PlanRecovery(ClusterSnapshot* observed) {
-  ClusterObservation& observation = observed->observation;
+RecoveryState ClusterPlanner::PlanRecovery(const ClusterSnapshot& observed) {
+  const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
-  Membership& membership = observation.membership;
+  const Membership& membership = observation.membership;
   RecoveryInput input{.cluster_uid = cluster.meta.uid,
                       .stored = cluster.status.quorum_recovery.value_or(api::QuorumRecoveryStatus{}),
                       .approved = std::string(cluster.meta.Annotation(resources::kApproveAnnotation)),
                       .now_ms = MonotonicMs()};
   for (const resources::Member& member : membership.members) input.members.insert(member.id);
-  for (const recovery::Report& report : observed->quorum_reports) {
+  for (const recovery::Report& report : observed.quorum_reports) {
     if (membership.quorum.dynamic() && report.cluster_id == membership.quorum.cluster_id)
       input.reports.push_back(report);
   }
-  RecoveryState state = recovery_.Update(input);
-  LetSurvivorVote(state, &membership);
-  const bool relevant = state.status.generation > 0 || !state.status.phase.empty() ||
-                        (membership.quorum.formed && !state.status.message.empty());
-  observation.quorum_recovery = relevant ? std::optional(state.status) : std::nullopt;
-  return state;
+  return recovery_.Update(input);
 }
 
-BalanceSteps ClusterPlanner::PlanMoves(const ClusterSnapshot& observed) {
+BalanceSteps ClusterPlanner::PlanMoves(const ClusterSnapshot& observed,
+                                       const api::MaintenanceStatus& windows) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
   BalanceSteps moves =
       balancer_.Plan({cluster, observation.membership, observation.brokers(), observation.observed_topology(),
                       RememberedLiveConfig(cluster, observed.live), RequestedCopies(cluster),
                       dependencies_.rolls.IsRolling(cluster.meta.name), MonotonicMs(),
-                      WindowBlocker(cluster, WindowsOf(observation).rebalancing)});
+                      WindowBlocker(cluster, windows.rebalancing)});
   if (dependencies_.copies != nullptr)
     dependencies_.copies->Permit(ToString(cluster.meta.name), moves.permitted);
   return moves;

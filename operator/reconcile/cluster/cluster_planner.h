@@ -37,10 +37,13 @@ class ClusterPlanner {
   };
   explicit ClusterPlanner(Dependencies dependencies) : dependencies_(dependencies) {}
 
-  // Sets the steps of `observed->observation`, and the other results of planning that appear in the status.
-  // The Cluster's spec must be valid. It also updates the permits in Dependencies::copies, which take effect
-  // before any step is executed.
-  void Plan(ClusterSnapshot* observed);
+  // Advances the recovery of a lost quorum. Call it before Plan(), and pass the result to LetSurvivorVote(),
+  // because a recovery can change the membership.
+  RecoveryState PlanRecovery(const ClusterSnapshot& observed);
+
+  // Returns the plan for a Cluster whose spec is valid. It also updates the permits in Dependencies::copies,
+  // which take effect before any step is executed.
+  ClusterPlan Plan(const ClusterSnapshot& observed, const RecoveryState& recovery);
 
  private:
   struct Repairs {
@@ -50,15 +53,13 @@ class ClusterPlanner {
 
   // Plans the moves, and lets the Topics copy their replicas once the throttle covers them. It must precede
   // PlanRollingRestart(), because it uses the state of the rolling restart from the previous pass.
-  BalanceSteps PlanMoves(const ClusterSnapshot& observed);
+  BalanceSteps PlanMoves(const ClusterSnapshot& observed, const api::MaintenanceStatus& windows);
   // Decides which of the `pending` restarts run now. `scaling` is the result of PlanScale(). For `kept`, see
   // RestartInput.
   RestartSteps PlanRollingRestart(const ClusterObservation& observation,
                                   const std::vector<PendingRestart>& pending, const PlannedSteps& scaling,
                                   std::set<int32_t> kept);
   Repairs PlanRepairs(const ClusterSnapshot& observed);
-  // Advances the recovery of a lost quorum. It must come first, because it can change the membership.
-  RecoveryState PlanRecovery(ClusterSnapshot* observed);
 
   // Returns the topics that wait for a throttle before they copy replicas.
   std::set<std::string> RequestedCopies(const ClusterResource& cluster) const;

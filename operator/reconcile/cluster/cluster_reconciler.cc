@@ -15,6 +15,7 @@
 #include "lib/env/with_timeout.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/api/encode.h"
+#include "operator/k8s/requests.h"
 #include "operator/reconcile/cluster/broker_count_writer.h"
 #include "operator/reconcile/common/api_delay.h"
 #include "operator/reconcile/common/message_text.h"
@@ -22,6 +23,7 @@
 #include "operator/reconcile/config/existing_settings.h"
 #include "operator/reconcile/maintenance/window_schedule.h"
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/recovery/recovery_steps.h"
 #include "operator/reconcile/restore/adoption.h"
 #include "operator/reconcile/restore/cluster_deletion.h"
 #include "operator/reconcile/restore/restore_record.h"
@@ -52,8 +54,8 @@ absl::Duration UntilNextChange(const api::ClusterStatus& status, const Certifica
 // Returns true if a step has failed because of the Lease, or because of the API server while all nodes serve.
 bool IsOnlyDelayed(const ClusterObservation& observation) {
   if (absl::IsCancelled(observation.step_failure)) return true;
-  const auto failed = std::ranges::find_if(observation.steps, &PlannedStep::runnable);
-  return IsApiDelay(observation.step_failure) && failed != observation.steps.end() &&
+  const auto failed = std::ranges::find_if(observation.plan.steps, &PlannedStep::runnable);
+  return IsApiDelay(observation.step_failure) && failed != observation.plan.steps.end() &&
          failed->object() != nullptr && std::ranges::all_of(observation.pods, &PodState::ready);
 }
 
@@ -116,11 +118,8 @@ env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObje
   if (incomplete.value_or(false)) co_return false;
   Status result = incomplete.status();
   k8s::Json patch = RestoreRecordPatch(*cluster, *live);
-  if (result.ok() && !awaited->has_value() && !patch.is_null()) {
-    const StatusOr<k8s::Json> patched = co_await client->MergePatch(
-        k8s::kClusters, cluster->meta.name, std::move(patch), k8s::Subresource::kNone);
-    result = patched.status();
-  }
+  if (result.ok() && !awaited->has_value() && !patch.is_null())
+    result = co_await k8s::Patch(client, k8s::kClusters, cluster->meta.name, std::move(patch));
   // The next pass tries again. A failure must not keep this pass from repairing the Cluster.
   if (!result.ok() && !IsApiDelay(result) && !absl::IsAborted(result)) {
     log::LimitedWarning("operator", "Cluster {}: Cannot adopt its objects or update its restore record: {}",
@@ -143,9 +142,9 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
   if (const Status unread = state.certificates.first_read_failure(); IsApiDelay(unread)) co_return unread;
   // Keep reporting a failed step until it succeeds, so that the status does not flap with each attempt.
   // An empty plan means that the step is no longer needed.
-  if (observation.steps.empty()) state.step_failure = OkStatus();
+  if (observation.plan.steps.empty()) state.step_failure = OkStatus();
   observation.step_failure = state.step_failure;
-  state.due_steps = CountDue(observation.steps);
+  state.due_steps = CountDue(observation.plan.steps);
   api::ClusterStatus status = reporter_.Report(observed_at, &observation);
   const Status written = co_await WriteStatus(cluster, status);
   if (absl::IsCancelled(written)) {
@@ -155,21 +154,23 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
   }
   if (!written.ok()) co_return written;
   const int64_t* lagging = status.under_replicated_partitions.get();
-  const bool catches_up = status.phase == "Updating" && lagging != nullptr && *lagging > 0;
+  const bool catches_up = status.phase == api::ClusterPhase::kUpdating && lagging != nullptr && *lagging > 0;
   absl::Duration resync = catches_up ? RollPollInterval(observation.topology) : Resync(observation.topology);
   resync =
       std::min(resync, UntilNextChange(status, observation.certificates, dependencies_.clock.WallTimeMs()));
   // Poll, because no notification announces that the last copy has ended and the throttle can be removed.
-  if (observation.throttle_bytes_per_second > 0 || observation.operation)
+  if (observation.plan.throttle_bytes_per_second > 0 || observation.operation)
     resync = std::min(resync, kClusterPoll);
-  if (observation.steps.empty() || cluster->spec.paused) {
-    const bool idle = status.phase == "Ready" || status.phase == "Paused" || status.phase == "Invalid" ||
-                      status.phase == "Hibernated";
+  if (observation.plan.steps.empty() || cluster->spec.paused) {
+    const bool idle =
+        status.phase == api::ClusterPhase::kReady || status.phase == api::ClusterPhase::kPaused ||
+        status.phase == api::ClusterPhase::kInvalid || status.phase == api::ClusterPhase::kHibernated;
     co_return std::optional(idle || catches_up ? resync : Poll(observation));
   }
-  const bool long_wait = std::all_of(observation.steps.begin(), observation.steps.end(),
+  const bool long_wait = std::all_of(observation.plan.steps.begin(), observation.plan.steps.end(),
                                      [](const PlannedStep& step) { return step.long_wait; });
-  observation.step_failure = co_await executor_.Execute(cluster, observation.bootstrap, &observation.steps);
+  observation.step_failure =
+      co_await executor_.Execute(cluster, observation.bootstrap, &observation.plan.steps);
   if (IsOnlyDelayed(observation)) co_return observation.step_failure;
   state.step_failure = observation.step_failure;
   if (!observation.step_failure.ok()) {
@@ -199,18 +200,23 @@ env::Task<ClusterSnapshot> ClusterReconciler::ObserveAndPlan(Ref cluster, State*
   // Nothing may be awaited from here on, because the plan must be based on the latest objects.
   state->certificates.Review(*cluster, observed.observation.membership, observed.live, &certificates);
   observed.observation.certificates = std::move(certificates);
+  ClusterPlan& plan = observed.observation.plan;
+  // These parts of the status hold state, which must survive a pass that plans nothing.
+  plan = {.upgrade = cluster->status.upgrade, .quorum_recovery = cluster->status.quorum_recovery};
   if (state->awaited) {
-    observed.observation.steps.push_back(*state->awaited);
-    observed.observation.node_problems.push_back(
+    plan.steps.push_back(*state->awaited);
+    plan.node_problems.push_back(
         {std::string(kReasonAwaitingRestore), AsSentence(state->awaited->description.blocked_by)});
   } else if (cluster->errors.empty()) {
-    state->planner.Plan(&observed);
+    const RecoveryState recovery = state->planner.PlanRecovery(observed);
+    LetSurvivorVote(recovery, &observed.observation.membership);
+    plan = state->planner.Plan(observed, recovery);
   }
   co_return observed;
 }
 
 absl::Duration ClusterReconciler::Poll(const ClusterObservation& observation) const {
-  return rolls_.IsRolling(observation.cluster->meta.name) && observation.roll_halted.empty()
+  return rolls_.IsRolling(observation.cluster->meta.name) && observation.plan.roll_halted.empty()
              ? RollPollInterval(observation.topology)
              : kClusterPoll;
 }
@@ -234,25 +240,20 @@ env::Task<Status> ClusterReconciler::WriteStatus(Ref cluster, api::ClusterStatus
   const bool recent = std::abs(now_ms - status.heartbeat_ms) < api::kHeartbeatIntervalMs;
   if (recent && api::EncodeStatus(status) == api::EncodeStatus(cluster->status)) co_return OkStatus();
   status.heartbeat_ms = now_ms;
-  k8s::Json object = k8s::NewObject(k8s::kClusters, cluster->meta.name);
-  object["metadata"]["uid"] = cluster->meta.uid;
-  object["status"] = api::EncodeStatus(std::move(status));
-  k8s::ApplyOptions options;
-  options.field_manager = kFieldManager;
-  options.subresource = k8s::Subresource::kStatus;
-  const StatusOr<k8s::Json> written = co_await dependencies_.client.Apply(k8s::kClusters, object, options);
+  const Status written = co_await k8s::ApplyStatus(&dependencies_.client, k8s::kClusters, cluster->meta,
+                                                   api::EncodeStatus(std::move(status)));
   // The Cluster was deleted in the meantime.
-  if (absl::IsNotFound(written.status())) co_return OkStatus();
+  if (absl::IsNotFound(written)) co_return OkStatus();
   // The CRDs of another version reject the status. The reconciler must not act then, because the status holds
   // state that it depends on.
-  if (absl::IsInvalidArgument(written.status())) {
+  if (absl::IsInvalidArgument(written)) {
     dependencies_.events.Warning(
         k8s::kClusters, cluster->meta, kReasonStatusRefused, "WriteStatus",
         fmt::format("The operator cannot manage this Cluster, because the API server rejects its status. "
                     "Install the CRDs that match the operator's version. The error was: {}",
-                    Message(written.status())));
+                    Message(written)));
   }
-  co_return written.status();
+  co_return written;
 }
 
 }  // namespace dohle::reconcile

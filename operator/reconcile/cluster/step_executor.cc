@@ -4,14 +4,16 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/base/status.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/k8s/object.h"
-#include "operator/reconcile/cluster/pod_dry_run.h"
+#include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/ownership.h"
+#include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/restore/adoption.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/resources/names.h"
@@ -29,9 +31,7 @@ bool IsRefusedPermit(const PlannedStep& step, const Status& result) {
 // exist. The check precedes the deletion of the old Pod, so that a misspelled name costs no broker. A Secret
 // that cannot be read counts as existing, because the kubelet may still be able to mount it.
 env::Task<Status> CheckPodSecrets(k8s::Client* client, std::shared_ptr<const k8s::Json> pod) {
-  const k8s::Json* volumes = k8s::Find(*pod, "spec.volumes");
-  if (volumes == nullptr) co_return OkStatus();
-  for (const k8s::Json& volume : *volumes) {
+  for (const k8s::Json& volume : k8s::FindList(*pod, "spec.volumes")) {
     if (!k8s::FindString(volume, "name").starts_with(resources::kSecretVolumePrefix)) continue;
     const k8s::ObjectName name{k8s::FindString(*pod, "metadata.namespace"),
                                k8s::FindString(volume, "secret.secretName")};
@@ -45,6 +45,64 @@ env::Task<Status> CheckPodSecrets(k8s::Client* client, std::shared_ptr<const k8s
         name.name);
   }
   co_return OkStatus();
+}
+
+// The dry run needs another name, because the old Pod still exists and most of its fields are immutable.
+constexpr const char* kSuffix = "-next";
+
+bool IsInconclusive(const Status& refusal) {
+  const std::string_view message = Message(refusal);
+  return message.find("exceeded quota") != std::string_view::npos ||
+         message.find("does not support dry run") != std::string_view::npos;
+}
+
+// Returns true if the API server has rejected a request, so that retrying it would not help.
+bool IsRejection(const Status& status) {
+  return absl::IsInvalidArgument(status) || absl::IsPermissionDenied(status);
+}
+
+// Returns OK if Kubernetes would accept `pod`. It also returns OK if the dry run is inconclusive, because a
+// quota still counts the old Pod or a webhook does not support dry runs. A rejection is kInvalidArgument or
+// kPermissionDenied and quotes the server. Any other error is unrelated to the Pod. `client` must outlive the
+// returned task.
+env::Task<Status> DryRunPod(k8s::Client* client, std::shared_ptr<const k8s::Json> pod) {
+  const std::string name = k8s::FindString(*pod, "metadata.name");
+  const std::string next = name + kSuffix;
+  k8s::Json trial = *pod;
+  trial["metadata"]["name"] = next;
+  trial["metadata"].erase("uid");  // The UID belongs to the existing Pod.
+  k8s::ApplyOptions options;
+  options.field_manager = k8s::kFieldManager;
+  options.dry_run = true;
+  const StatusOr<k8s::Json> dry_run_result = co_await client->Apply(k8s::kPods, trial, options);
+  const Status status = dry_run_result.status();
+  if (!IsRejection(status)) co_return status;
+  if (IsInconclusive(status)) co_return OkStatus();
+  std::string server_message(Message(status));
+  for (size_t at = server_message.find(next); at != std::string::npos;
+       at = server_message.find(next, at + name.size()))
+    server_message.replace(at, next.size(), name);
+  co_return MakeStatus(status.code(),
+                       "the running Pod is kept, because Kubernetes rejects its replacement: {}",
+                       server_message);
+}
+
+// One rejected object must not block everything else. For example, a node port that is already taken must not
+// keep brokers from starting. The same holds for a rejected Pod and for an invalid broker setting.
+// Returns true if the remaining steps of the plan should still run after `step` has failed with `failure`.
+// That is the case for a rejected Pod, claim or Service, for an invalid Kafka configuration, and for any
+// failure to change a PersistentVolume, a PodDisruptionBudget or a route.
+bool CanContinueAfter(const PlannedStep& step, const Status& failure) {
+  const bool refused = IsRejection(failure) || absl::IsFailedPrecondition(failure);
+  if (step.restart() != nullptr) return step.restart()->replacement != nullptr && IsRejection(failure);
+  if (step.request<AlterConfigs>() != nullptr)
+    return kafka::client::KafkaError(failure) == kafka::ErrorCode::kInvalidConfig;
+  if (step.apply() == nullptr) return false;
+  const k8s::Resource& resource = step.apply()->key.resource;
+  if (resource == k8s::kPods || resource == k8s::kPersistentVolumeClaims) return IsRejection(failure);
+  if (resource == k8s::kPersistentVolumes) return true;
+  if (resource.group == k8s::kTcpRoutes.group || resource == k8s::kNetworkPolicies) return true;
+  return resource == k8s::kPodDisruptionBudgets || (refused && resource == k8s::kServices);
 }
 
 }  // namespace
@@ -99,11 +157,6 @@ env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, cons
 }
 
 env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const ApplyObject& apply) {
-  if (apply.patches) {
-    const StatusOr<k8s::Json> patched = co_await dependencies_.client.MergePatch(
-        apply.key.resource, apply.key.name, *apply.body, k8s::Subresource::kNone);
-    co_return patched.status();
-  }
   if (apply.creates) {
     const Status free = co_await CheckNameIsFree(cluster, apply);
     if (absl::IsAlreadyExists(free)) co_return OkStatus();
@@ -111,10 +164,14 @@ env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const Appl
     const Status mountable = co_await CheckPodSecrets(&dependencies_.client, apply.body);
     DOHLE_CO_RETURN_IF_ERROR(mountable);
   }
-  k8s::ApplyOptions options;
-  options.field_manager = apply.field_manager.empty() ? kFieldManager : apply.field_manager;
-  const StatusOr<k8s::Json> applied =
-      co_await dependencies_.client.Apply(apply.key.resource, *apply.body, options);
+  k8s::Client& client = dependencies_.client;
+  env::Task<StatusOr<k8s::Json>> request =
+      apply.patches
+          ? client.MergePatch(apply.key.resource, apply.key.name, *apply.body, k8s::Subresource::kNone)
+          : client.Apply(apply.key.resource, *apply.body, {std::string(k8s::kFieldManager)});
+  const StatusOr<k8s::Json> applied = co_await std::move(request);
+  // No informer watches PersistentVolumes, so none would meet an expectation.
+  if (apply.key.resource == k8s::kPersistentVolumes) co_return applied.status();
   if (!applied.ok()) co_return ExplainRejection(apply, applied.status());
   // Expectations does not track the versions of an object that is being deleted.
   if (k8s::Find(*applied, "metadata.deletionTimestamp") != nullptr) co_return OkStatus();
@@ -157,8 +214,7 @@ env::Task<Status> StepExecutor::PrepareRestart(const ClusterResource& cluster, c
   const RestartNode& restart = *step.restart();
   // Validate the new Pod before requesting the permit, because a permit blocks the restart of other nodes.
   if (restart.replacement != nullptr) {
-    const std::string field_manager(kFieldManager);
-    const Status tried = co_await DryRunPod(&dependencies_.client, restart.replacement, field_manager);
+    const Status tried = co_await DryRunPod(&dependencies_.client, restart.replacement);
     DOHLE_CO_RETURN_IF_ERROR(tried);
     const Status mountable = co_await CheckPodSecrets(&dependencies_.client, restart.replacement);
     DOHLE_CO_RETURN_IF_ERROR(mountable);

@@ -19,8 +19,6 @@
 
 namespace dohle::reconcile {
 
-inline constexpr std::string_view kFieldManager = "dohle-operator";
-
 class StepExecutor {
  public:
   // The referenced objects must outlive the executor.

@@ -10,6 +10,14 @@
 
 namespace dohle::reconcile {
 
+// An event that a pure function has decided on, and that its driver records.
+struct ResourceEvent {
+  bool warning = false;
+  std::string reason;  // One word in CamelCase.
+  std::string note;    // One or more sentences.
+  bool operator==(const ResourceEvent&) const = default;
+};
+
 class EventSink {
  public:
   virtual ~EventSink() = default;
@@ -21,6 +29,13 @@ class EventSink {
                       std::string_view reason, std::string_view action, std::string note) = 0;
   virtual void Warning(const k8s::Resource& resource, const k8s::ObjectMeta& regarding,
                        std::string_view reason, std::string_view action, std::string note) = 0;
+
+  // Calls Normal() or Warning().
+  void Record(const k8s::Resource& resource, const k8s::ObjectMeta& regarding, std::string_view action,
+              const ResourceEvent& event) {
+    if (event.warning) return Warning(resource, regarding, event.reason, action, event.note);
+    Normal(resource, regarding, event.reason, action, event.note);
+  }
 };
 
 }  // namespace dohle::reconcile

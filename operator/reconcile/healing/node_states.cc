@@ -19,19 +19,8 @@ using k8s::Json;
 constexpr std::string_view kOutOfServiceTaint = "node.kubernetes.io/out-of-service";
 
 bool HasTaint(const Json& node, std::string_view key) {
-  const Json* taints = k8s::Find(node, "spec.taints");
-  if (taints == nullptr || !taints->is_array()) return false;
-  for (const Json& taint : *taints) {
+  for (const Json& taint : k8s::FindList(node, "spec.taints")) {
     if (k8s::FindString(taint, "key") == key) return true;
-  }
-  return false;
-}
-
-bool IsReady(const Json& node) {
-  const Json* conditions = k8s::Find(node, "status.conditions");
-  if (conditions == nullptr || !conditions->is_array()) return false;
-  for (const Json& condition : *conditions) {
-    if (k8s::FindString(condition, "type") == "Ready") return k8s::FindString(condition, "status") == "True";
   }
   return false;
 }
@@ -86,7 +75,7 @@ NodeState ReadNodeState(const StatusOr<Json>& node) {
   if (absl::IsNotFound(node.status())) return NodeState::kGone;
   if (!node.ok()) return NodeState::kUnknown;
   if (HasTaint(*node, kOutOfServiceTaint)) return NodeState::kOutOfService;
-  return IsReady(*node) ? NodeState::kReady : NodeState::kNotReady;
+  return k8s::ReadyStatus(*node) == "True" ? NodeState::kReady : NodeState::kNotReady;
 }
 
 NodeState NodeStates::StateOf(const std::string& node) const {

@@ -20,12 +20,8 @@ using k8s::Json;
 // Returns the Gateway controller's condition `type` for the present spec of `route`, or null if it has
 // reported none.
 const Json* FindRouteCondition(const OwnedObject& route, std::string_view type) {
-  const Json* parents = k8s::Find(*route.body, "status.parents");
-  if (parents == nullptr || !parents->is_array()) return nullptr;
-  for (const Json& parent : *parents) {
-    const Json* conditions = k8s::Find(parent, "conditions");
-    if (conditions == nullptr || !conditions->is_array()) continue;
-    for (const Json& condition : *conditions) {
+  for (const Json& parent : k8s::FindList(*route.body, "status.parents")) {
+    for (const Json& condition : k8s::FindList(parent, "conditions")) {
       const int64_t generation = k8s::FindInt(condition, "observedGeneration", route.meta.generation);
       if (k8s::FindString(condition, "type") == type && generation == route.meta.generation)
         return &condition;

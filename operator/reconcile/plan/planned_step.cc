@@ -21,9 +21,7 @@ constexpr int64_t kMaxPermitDurationMs = 15 * 60'000;  // The controller grants 
 }  // namespace
 
 ObjectKey KeyOf(const resources::DesiredObject& object) {
-  return {
-      object.resource,
-      {k8s::FindString(object.body, "metadata.namespace"), k8s::FindString(object.body, "metadata.name")}};
+  return {object.resource, k8s::NameOf(object.body)};
 }
 
 const DeleteObject* PlannedStep::deletion() const {

@@ -35,9 +35,7 @@ struct ApplyObject {
   // True if the object does not exist yet. The executor then checks first that no foreign object has its
   // name. Without that check, the apply would take over such an object.
   bool creates = false;
-  // If it is set, `body` has only some fields, and this manager owns them instead of the usual one.
-  std::string_view field_manager;
-  // True if `body` is a JSON merge patch for an object that the operator neither owns nor watches.
+  // True if `body` is a JSON merge patch instead, which leaves all other fields of the object alone.
   bool patches = false;
   // The object to create instead if Kubernetes rejects `body`, or null.
   std::shared_ptr<const k8s::Json> alternative;

@@ -46,13 +46,13 @@ PlannedStep RecoveryStatusStep(const RecoveryState& state, const ClusterResource
   return step;
 }
 
-// The ordinary update of a Pod waits while that Pod needs a restart, so this step applies only the annotation.
+// The ordinary update of a Pod waits while that Pod needs a restart, so this step patches only the annotation.
 PlannedStep DeliveryStep(const k8s::ObjectMeta& meta, const std::string& request) {
   DesiredObject pod{k8s::kPods, k8s::NewObject(k8s::kPods, meta.name), ""};
   pod.body["metadata"]["uid"] = meta.uid;
   SetRequest(request, &pod);
   PlannedStep step = ApplyStep(pod, "the node must learn of the recovery of the metadata quorum");
-  std::get<ApplyObject>(step.action).field_manager = "dohle-quorum-recovery";
+  std::get<ApplyObject>(step.action).patches = true;
   return step;
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "operator/api/kinds.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/restore/volume_identity.h"
@@ -50,7 +51,7 @@ env::Task<Status> DeleteIfOwned(k8s::Client* client, const ClusterResource* clus
 
 env::Task<Status> FinalizeCluster(k8s::Client* client, const ClusterResource* cluster,
                                   const LiveObjects* live) {
-  if (!cluster->meta.HasFinalizer(kStorageFinalizer)) co_return OkStatus();
+  if (!cluster->meta.HasFinalizer(api::kStorageFinalizer)) co_return OkStatus();
   const StatusOr<bool> keep = co_await KeepsStorage(client, cluster);
   if (!keep.ok()) co_return keep.status();
   // If the cached Cluster was deleted, its CRD may be back, and the claims may belong to a successor.
@@ -71,7 +72,7 @@ env::Task<Status> FinalizeCluster(k8s::Client* client, const ClusterResource* cl
       DOHLE_CO_RETURN_IF_ERROR(deleted);
     }
   }
-  k8s::Json patch = FinalizerPatch(*current, kStorageFinalizer, false);
+  k8s::Json patch = FinalizerPatch(*current, api::kStorageFinalizer, false);
   const StatusOr<k8s::Json> patched =
       co_await client->MergePatch(k8s::kClusters, name, std::move(patch), k8s::Subresource::kNone);
   if (!patched.ok() && !absl::IsNotFound(patched.status())) co_return patched.status();

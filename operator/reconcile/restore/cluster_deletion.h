@@ -10,8 +10,6 @@
 
 namespace dohle::reconcile {
 
-inline constexpr std::string_view kStorageFinalizer = "dohle.dev/storage";
-
 // Deletes the claims and the Secrets of `cluster`, which is being deleted, and removes its finalizer. It
 // keeps them if the policy is not Delete, if the CRD or the namespace is being deleted, or after
 // `--cascade=orphan`. It always keeps foreign volumes. The arguments must outlive the task, which runs on the

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "lib/base/text_list.h"
+#include "operator/api/kinds.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/restore/cluster_deletion.h"
 #include "operator/reconcile/state/internal_tls.h"
@@ -33,8 +34,8 @@ PlannedStep AwaitRestoreStep(const ClusterResource& cluster, const std::vector<s
 k8s::Json RestoreRecordPatch(const ClusterResource& cluster, const LiveObjects& live) {
   const bool deletes = cluster.spec.storage.deletion_policy == api::DeletionPolicy::kDelete;
   k8s::Json patch;
-  if (deletes != cluster.meta.HasFinalizer(kStorageFinalizer))
-    patch = FinalizerPatch(cluster.meta, kStorageFinalizer, deletes);
+  if (deletes != cluster.meta.HasFinalizer(api::kStorageFinalizer))
+    patch = FinalizerPatch(cluster.meta, api::kStorageFinalizer, deletes);
   std::vector<std::string> claims;
   for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
     if (NodeOf(claim->meta) >= 0 && !claim->meta.deleting() &&

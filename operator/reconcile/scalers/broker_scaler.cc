@@ -10,6 +10,7 @@
 #include "lib/base/log.h"
 #include "lib/http/http_client.h"
 #include "operator/api/time_text.h"
+#include "operator/k8s/requests.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/scalers/broker_inputs.h"
@@ -72,7 +73,8 @@ std::string ScaleInBlocker(const ClusterResource& cluster) {
   if (*lagging > 0) {
     return fmt::format("the cluster has {}", CountText(*lagging, "under-replicated partition"));
   }
-  if (status.phase != "Ready") return fmt::format("the Cluster's phase is {}", status.phase);
+  if (status.phase != api::ClusterPhase::kReady)
+    return fmt::format("the Cluster's phase is {}", api::PhaseName(status.phase));
   return "";
 }
 
@@ -259,18 +261,13 @@ env::Task<void> BrokerScaler::Scale(Ref resource, Cluster* cluster, BrokerDecisi
 
 // Writes status.autoscaling, or removes it if `status` is nullopt.
 env::Task<void> BrokerScaler::WriteStatus(Ref resource, std::optional<api::AutoscalingStatus> status) {
-  k8s::Json object = k8s::NewObject(k8s::kClusters, resource->meta.name);
-  object["metadata"]["uid"] = resource->meta.uid;
-  object["status"] = k8s::Json::object();
-  if (status) object["status"]["autoscaling"] = EncodeScaling(*status);
-  k8s::ApplyOptions options;
-  options.field_manager = kAutoscalerFieldManager;
-  options.subresource = k8s::Subresource::kStatus;
-  const StatusOr<k8s::Json> written =
-      co_await dependencies_.client.Apply(k8s::kClusters, std::move(object), std::move(options));
-  if (!written.ok() && !absl::IsNotFound(written.status())) {
+  k8s::Json fields = k8s::Json::object();
+  if (status) fields["autoscaling"] = EncodeScaling(*status);
+  const Status written = co_await k8s::ApplyStatus(&dependencies_.client, k8s::kClusters, resource->meta,
+                                                   std::move(fields), kAutoscalerFieldManager);
+  if (!written.ok() && !absl::IsNotFound(written)) {
     log::Warning("operator", "Cluster {}: Cannot write status.autoscaling: {}", ToString(resource->meta.name),
-                 Message(written.status()));
+                 Message(written));
   }
 }
 

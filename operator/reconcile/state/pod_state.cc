@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_settings.h"
@@ -23,12 +24,6 @@ using k8s::FindBool;
 using k8s::FindInt;
 using k8s::FindString;
 using k8s::Json;
-
-const Json& ListAt(const Json& object, std::string_view path) {
-  static const Json* const kNone = new Json(Json::array());
-  const Json* found = Find(object, path);
-  return found != nullptr && found->is_array() ? *found : *kNone;
-}
 
 // Returns true for the scheduler's message about a volume that is bound to unavailable Nodes. The wording
 // differs between Kubernetes versions (pkg/scheduler/framework/plugins/volumebinding).
@@ -88,13 +83,13 @@ void ReadMemoryKill(const Json& container, const std::string& limit, PodState& s
 // When a Node stops reporting, Kubernetes clears the condition Ready of its Pods but not ContainersReady.
 bool IsKubeletSilent(const Json& pod) {
   const auto has = [&](std::string_view type, std::string_view status) {
-    const Json& conditions = ListAt(pod, "status.conditions");
+    const Json& conditions = k8s::FindList(pod, "status.conditions");
     return std::any_of(conditions.begin(), conditions.end(), [&](const Json& condition) {
       return FindString(condition, "type") == type && FindString(condition, "status") == status;
     });
   };
   return has("Ready", "False") && has("ContainersReady", "True") &&
-         ListAt(pod, "spec.readinessGates").empty();
+         k8s::FindList(pod, "spec.readinessGates").empty();
 }
 
 // A single restart may be an accident, so a crash is reported only once the container is in CrashLoopBackOff.
@@ -144,7 +139,7 @@ void ReadPodSecurity(const OwnedObject& pod, PodState& state) {
   state.internal_tls = security.internal_tls;
   state.plaintext_listener = security.plaintext_listener;
   const std::string secret = resources::NodeSecretName(pod.meta.Label(resources::kClusterLabel));
-  for (const Json& volume : ListAt(*pod.body, "spec.volumes"))
+  for (const Json& volume : k8s::FindList(*pod.body, "spec.volumes"))
     state.has_certificates = state.has_certificates || FindString(volume, "secret.secretName") == secret;
 }
 
@@ -165,11 +160,11 @@ PodState Read(const OwnedObject& pod) {
   state.host_ip = FindString(body, "status.hostIP");
   state.kubelet_silent = IsKubeletSilent(body);
   std::string memory_limit;
-  for (const Json& container : ListAt(body, "spec.containers")) {
+  for (const Json& container : k8s::FindList(body, "spec.containers")) {
     if (FindString(container, "name") != resources::kBrokerContainer) continue;
     state.image = RequestedImage(pod.meta, FindString(container, "image"));
     memory_limit = FindString(container, "resources.limits.memory");
-    const Json& ports = ListAt(container, "ports");
+    const Json& ports = k8s::FindList(container, "ports");
     state.controller = std::any_of(ports.begin(), ports.end(),
                                    [](const Json& port) { return FindString(port, "name") == "controller"; });
   }
@@ -177,7 +172,7 @@ PodState Read(const OwnedObject& pod) {
   state.started_ms = pod.meta.creation_time_ms;
   state.deleting = pod.meta.deleting();
   state.deletion_time_ms = pod.meta.deletion_time_ms.value_or(0);
-  for (const Json& condition : ListAt(body, "status.conditions")) {
+  for (const Json& condition : k8s::FindList(body, "status.conditions")) {
     const std::string type = FindString(condition, "type");
     const std::string status = FindString(condition, "status");
     if (type == "Ready") {
@@ -192,7 +187,7 @@ PodState Read(const OwnedObject& pod) {
     }
   }
   state.started = state.ready;
-  for (const Json& container : ListAt(body, "status.containerStatuses")) {
+  for (const Json& container : k8s::FindList(body, "status.containerStatuses")) {
     if (FindString(container, "name") != resources::kBrokerContainer) continue;  // Skip sidecars.
     state.started = state.started || FindBool(container, "started", false);
     ReadMemoryKill(container, memory_limit, state);
@@ -203,7 +198,7 @@ PodState Read(const OwnedObject& pod) {
       state.started_ms = std::max(state.started_ms, *started_ms);
   }
   for (const char* containers : {"status.initContainerStatuses", "status.containerStatuses"}) {
-    for (const Json& container : ListAt(body, containers)) ReadContainer(container, state);
+    for (const Json& container : k8s::FindList(body, containers)) ReadContainer(container, state);
   }
   return state;
 }

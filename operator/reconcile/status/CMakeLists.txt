@@ -1,11 +1,11 @@
 # Computes the status and the events of a Cluster.
 dohle_library(reconcile_status
   SRCS cluster_events.cc cluster_status.cc cluster_summary.cc config_warnings.cc diagnosis.cc
-       fault_tolerance.cc maintenance_report.cc operation.cc platform_conditions.cc progress.cc
-       security_status.cc status_reporter.cc work_tracker.cc
+       fault_tolerance.cc maintenance_report.cc platform_conditions.cc progress.cc
+       security_status.cc status_reporter.cc
   DEPS reconcile_balancer reconcile_healing reconcile_maintenance reconcile_networking)
 
 dohle_test(reconcile_status_test
   SRCS cluster_status_test.cc config_warnings_test.cc fault_tolerance_test.cc progress_test.cc
-       status_reporter_test.cc work_tracker_test.cc
+       status_reporter_test.cc
   DEPS reconcile_status)

@@ -19,10 +19,10 @@ constexpr std::string_view kRoutineActions[] = {
 
 }  // namespace
 
-std::vector<ClusterEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus& status,
-                                                       const std::optional<Operation>& operation,
-                                                       int64_t now_ms) {
-  std::vector<ClusterEvent> events;
+std::vector<ResourceEvent> ClusterEventFilter::OnStatus(const api::ClusterStatus& status,
+                                                        const std::optional<Operation>& operation,
+                                                        int64_t now_ms) {
+  std::vector<ResourceEvent> events;
   if (operation) {
     if (stages_.empty()) started_ms_ = now_ms;
     if (stages_.insert(operation->reason).second) {

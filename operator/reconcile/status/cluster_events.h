@@ -11,24 +11,19 @@
 #include <vector>
 
 #include "operator/api/cluster.h"
+#include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/plan/object_steps.h"
-#include "operator/reconcile/status/operation.h"
+#include "operator/reconcile/status/progress.h"
 
 namespace dohle::reconcile {
-
-struct ClusterEvent {
-  bool warning = false;
-  std::string reason;  // In CamelCase.
-  std::string note;
-};
 
 // Remembers what has been reported about one Cluster. Not thread-safe.
 class ClusterEventFilter {
  public:
   // Returns the events for the Cluster's new `status`, which must have the conditions Ready, Progressing and
   // Degraded. `operation` is the operation in progress, and `now_ms` is a monotonic time.
-  std::vector<ClusterEvent> OnStatus(const api::ClusterStatus& status,
-                                     const std::optional<Operation>& operation, int64_t now_ms);
+  std::vector<ResourceEvent> OnStatus(const api::ClusterStatus& status,
+                                      const std::optional<Operation>& operation, int64_t now_ms);
 
   // Returns true if `step`, which has just been carried out, deserves an event of its own. Routine steps get
   // one only outside an operation, where they repair a change that was made outside the operator.

@@ -22,29 +22,36 @@
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/maintenance_report.h"
-#include "operator/reconcile/status/operation.h"
+#include "operator/reconcile/status/progress.h"
 
 namespace dohle::reconcile {
 
-// Everything that one reconcile pass has observed and planned for a Cluster.
-struct ClusterObservation {
-  const ClusterResource* cluster = nullptr;
-  Membership membership;
-  std::vector<PodState> pods;      // The result of NodePods().
+// The steps of one reconcile pass, and the other results of planning that appear in the status.
+struct ClusterPlan {
   std::vector<PlannedStep> steps;  // The steps that have not been executed yet.
-  // The result of observing the Kafka cluster. `topology` is valid only if it is OK. It is
-  // kFailedPrecondition if no broker was ready.
-  Status observe_status;
-  Topology topology;
-  std::map<NodeId, std::string> versions;  // The version of each node, or "" if unknown.
-  KafkaAddress bootstrap;   // The address of the broker that responded. Actions are sent to it.
-  std::string roll_halted;  // The reason why the rolling restart has halted, or "" if it has not.
+  std::string roll_halted;         // The reason why the rolling restart has halted, or "" if it has not.
   std::vector<NodeProblem> node_problems;  // The failures that healing has detected.
   api::BalanceStatus balance;
   DeferredWork deferred;  // The work that waits for a maintenance window.
   RemainingMoves moves;
   int64_t throttle_bytes_per_second = 0;  // The replication throttle that the operator wants, or 0.
-  std::optional<Operation> operation;     // The long operation that is in progress.
+  api::UpgradeStatus upgrade;
+  std::optional<api::QuorumRecoveryStatus> quorum_recovery;
+};
+
+// Everything that one reconcile pass has observed and planned for a Cluster.
+struct ClusterObservation {
+  const ClusterResource* cluster = nullptr;
+  ClusterPlan plan;
+  Membership membership;
+  std::vector<PodState> pods;  // The result of NodePods().
+  // The result of observing the Kafka cluster. `topology` is valid only if it is OK. It is
+  // kFailedPrecondition if no broker was ready.
+  Status observe_status;
+  Topology topology;
+  std::map<NodeId, std::string> versions;  // The version of each node, or "" if unknown.
+  KafkaAddress bootstrap;              // The address of the broker that responded. Actions are sent to it.
+  std::optional<Operation> operation;  // The long operation that is in progress.
   // True while a new or resumed cluster is starting. IsStarting() derives it from the previous status.
   bool starting = false;
   bool was_ready = false;  // The previous value of the Ready condition.
@@ -53,10 +60,8 @@ struct ClusterObservation {
   std::vector<NodeId> overdue;                   // The nodes that have not been ready for kMaxStartMs.
   std::map<std::string, NodeState> node_states;  // The Kubernetes Nodes that were read, by name.
   Features features;                             // Empty if unknown.
-  api::UpgradeStatus upgrade;
-  std::optional<api::QuorumRecoveryStatus> quorum_recovery;
-  Status step_failure;  // The error of a failed step, or OK.
-  RackFindings racks;   // The racks of `pods`.
+  Status step_failure;                           // The error of a failed step, or OK.
+  RackFindings racks;                            // The racks of `pods`.
   std::vector<api::ListenerStatus> listeners;
   CertificateReport certificates;
   std::optional<RoutesCondition> routes_condition;  // Set if the Cluster needs or has routes.

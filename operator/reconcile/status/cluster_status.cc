@@ -16,8 +16,8 @@
 #include "operator/reconcile/status/config_warnings.h"
 #include "operator/reconcile/status/diagnosis.h"
 #include "operator/reconcile/status/fault_tolerance.h"
-#include "operator/reconcile/status/operation.h"
 #include "operator/reconcile/status/platform_conditions.h"
+#include "operator/reconcile/status/progress.h"
 #include "operator/reconcile/status/security_status.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
@@ -87,11 +87,11 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
     // Earlier progress does not predict when a stuck rolling restart will continue.
     const bool failing =
         std::ranges::any_of(s.pods, [](const PodState& pod) { return !pod.problem_reason.empty(); });
-    if (operation.reason == "RollingRestart" && (!s.roll_halted.empty() || failing))
+    if (operation.reason == "RollingRestart" && (!s.plan.roll_halted.empty() || failing))
       operation.estimate_ms.reset();
     return {true, operation.reason, ProgressMessage(operation)};
   }
-  for (const PlannedStep& step : s.steps) {
+  for (const PlannedStep& step : s.plan.steps) {
     if (step.blocked() && (!step.waiting || step.background)) continue;
     if (step.apply() != nullptr && !step.blocked())
       return {true, kReasonPending, fmt::format("The operator is updating {}.", step.description.object)};
@@ -116,10 +116,10 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
   const auto transient = std::ranges::find(diagnosis.problems, true, &ClusterProblem::transient);
   if (transient != diagnosis.problems.end() && s.in_grace_period)
     return {true, transient->reason, transient->message};
-  if (std::ranges::any_of(s.steps, NeedsAttention))
+  if (std::ranges::any_of(s.plan.steps, NeedsAttention))
     return {false, kReasonBlocked,
             "The operator cannot apply the spec. The condition Degraded explains why."};
-  if (s.deferred.restarts > 0)
+  if (s.plan.deferred.restarts > 0)
     return {false, kReasonWaitingForWindow, "A rolling restart waits for a maintenance window."};
   if (summary == nullptr) return NotObserved(s);
   return {false, kReasonUpToDate, "The cluster matches its spec."};
@@ -127,7 +127,8 @@ ConditionValue Progressing(const ClusterObservation& s, const Diagnosis& diagnos
 
 // Returns true if all brokers serve, and only background work such as balancing is left.
 bool Converged(const ClusterObservation& s) {
-  const bool pending = std::ranges::any_of(s.steps, [](const PlannedStep& step) { return !step.background; });
+  const bool pending =
+      std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) { return !step.background; });
   return s.cluster->errors.empty() && s.all_ready() && s.observe_status.ok() &&
          (!pending || s.cluster->spec.paused);
 }
@@ -157,7 +158,7 @@ ConditionValue Ready(const ClusterObservation& s, const Diagnosis& diagnosis, co
     return not_ready(kReasonUnreachable, NotObserved(s).message);
   std::string message = ReadyCountText(s) + " are serving.";
   if (s.operation) message += " " + progressing.message;
-  const bool up_to_date = Converged(s) && s.deferred.restarts == 0 && !s.membership.internal_tls.held;
+  const bool up_to_date = Converged(s) && s.plan.deferred.restarts == 0 && !s.membership.internal_tls.held;
   return {true, up_to_date ? kReasonReady : kReasonServing, std::move(message)};
 }
 
@@ -173,19 +174,20 @@ ConditionValue FaultTolerant(const ClusterObservation& s, const api::FaultTolera
               first.name, others, first.message)};
 }
 
-std::string PhaseOf(const ClusterObservation& s, const ConditionValue& ready,
-                    const ConditionValue& progressing, const ConditionValue& degraded, bool recovering) {
-  if (s.cluster->meta.deleting()) return "Deleting";
-  if (!s.cluster->errors.empty()) return "Invalid";
+api::ClusterPhase PhaseOf(const ClusterObservation& s, const ConditionValue& ready,
+                          const ConditionValue& progressing, const ConditionValue& degraded,
+                          bool recovering) {
+  using enum api::ClusterPhase;
+  if (s.cluster->meta.deleting()) return kDeleting;
+  if (!s.cluster->errors.empty()) return kInvalid;
   // A pause must not hide an outage, but a Cluster that was paused from the start has none.
   const bool has_run = !s.cluster->status.cluster_id.empty() || s.ready_brokers() > 0;
-  if (s.cluster->spec.paused)
-    return has_run && degraded.is_true() && !ready.is_true() ? "Degraded" : "Paused";
-  if (Stopped(s) && s.cluster->spec.hibernated) return "Hibernated";
-  if (degraded.is_true()) return "Degraded";
-  if (ready.is_true() && Converged(s) && !recovering) return "Ready";
-  if (progressing.is_true()) return s.cluster->status.cluster_id.empty() ? "Creating" : "Updating";
-  return "Pending";
+  if (s.cluster->spec.paused) return has_run && degraded.is_true() && !ready.is_true() ? kDegraded : kPaused;
+  if (Stopped(s) && s.cluster->spec.hibernated) return kHibernated;
+  if (degraded.is_true()) return kDegraded;
+  if (ready.is_true() && Converged(s) && !recovering) return kReady;
+  if (progressing.is_true()) return s.cluster->status.cluster_id.empty() ? kCreating : kUpdating;
+  return kPending;
 }
 
 std::vector<api::BrokerStatus> BrokersOf(const ClusterObservation& s, const ClusterSummary* summary) {
@@ -312,15 +314,15 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.brokers = BrokersOf(s, diagnosis.summary.get());
   status.controllers = ControllersOf(s);
   status.listeners = s.listeners;
-  status.balance = s.balance;
-  status.upgrade = s.upgrade;
-  status.quorum_recovery = s.quorum_recovery;
+  status.balance = s.plan.balance;
+  status.upgrade = s.plan.upgrade;
+  status.quorum_recovery = s.plan.quorum_recovery;
   status.effective = EffectiveSettings(*s.cluster);
   SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
-  SetMaintenanceStatus(*s.cluster, s.deferred, now_ms, &status);
+  SetMaintenanceStatus(*s.cluster, s.plan.deferred, now_ms, &status);
   SetSecurityStatus(s, now_ms, &status);
   SetPlatformConditions(s, now_ms, &status.conditions);
-  for (const PlannedStep& step : s.steps) {
+  for (const PlannedStep& step : s.plan.steps) {
     if (status.plan.size() == api::kMaxPlanSteps) break;
     status.plan.push_back(step.description);
   }

@@ -11,7 +11,7 @@ namespace {
 // Returns the phase and one line for each condition, except for FaultTolerant, which has its own tests.
 std::string Conditions(const ClusterObservation& observation) {
   const api::ClusterStatus status = StatusOf(observation, 1000);
-  std::string text = status.phase + "\n";
+  std::string text = api::PhaseName(status.phase) + "\n";
   for (const api::Condition& c : status.conditions) {
     if (c.type != "FaultTolerant") text += c.type + "=" + c.status + " " + c.reason + "\n";
   }
@@ -52,7 +52,7 @@ TEST_F(ClusterStatusTest, ScaleSubresourceCountsOnlyBrokers) {
 }
 
 TEST_F(ClusterStatusTest, PendingStepsAreShownAndDelayReady) {
-  observation_.steps = PlanCluster(TestCluster(), DesiredObjects(cluster_, {}, {}), {});
+  observation_.plan.steps = PlanCluster(TestCluster(), DesiredObjects(cluster_, {}, {}), {});
   observation_.pods.assign(1, PodState{});
   observation_.starting = true;
   observation_.observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
@@ -111,7 +111,7 @@ TEST_F(ClusterStatusTest, NamesTheMemoryLimitWhileAKilledContainerRunsAgain) {
   const api::ClusterStatus status = StatusOf(observation_, 60'000);
   EXPECT_EQ(DegradedReason(status), "OutOfMemory");
   EXPECT_THAT(api::FindCondition(status.conditions, "Degraded")->message, testing::HasSubstr("256Mi"));
-  EXPECT_EQ(StatusOf(observation_, 700'000).phase, "Ready");
+  EXPECT_EQ(StatusOf(observation_, 700'000).phase, api::ClusterPhase::kReady);
 }
 
 TEST_F(ClusterStatusTest, BlockedBackgroundStepDoesNotDegrade) {
@@ -119,11 +119,11 @@ TEST_F(ClusterStatusTest, BlockedBackgroundStepDoesNotDegrade) {
   step.background = true;
   step.description = {"ReassignPartitions", "Cluster/quickstart", "disks are to be relieved",
                       "no other has room"};
-  observation_.steps = {step};
+  observation_.plan.steps = {step};
   EXPECT_EQ(Conditions(observation_),
             "Ready\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=False Healthy\n");
   EXPECT_EQ(StatusOf(observation_, 1000).plan.size(), 1U) << "the step is still shown in the plan";
-  observation_.steps[0].background = false;
+  observation_.plan.steps[0].background = false;
   EXPECT_EQ(Conditions(observation_),
             "Degraded\nReady=True Serving\nProgressing=False StepBlocked\nDegraded=True StepBlocked\n");
 }

@@ -26,9 +26,10 @@ constexpr int64_t kRecentKillMs = 600'000;
 
 // Returns true if the operator is in the middle of a change that may take replicas out of sync.
 bool IsChangeInProgress(const ClusterObservation& s) {
-  return !s.cluster->spec.paused && std::any_of(s.steps.begin(), s.steps.end(), [](const PlannedStep& step) {
-    return !step.long_wait && !step.background && (!step.blocked() || step.waiting);
-  });
+  return !s.cluster->spec.paused &&
+         std::any_of(s.plan.steps.begin(), s.plan.steps.end(), [](const PlannedStep& step) {
+           return !step.long_wait && !step.background && (!step.blocked() || step.waiting);
+         });
 }
 
 // Returns true if all lagging replicas are on recently started brokers, which are expected to catch up.
@@ -91,7 +92,7 @@ class ProblemFinder {
   void AddAll() {
     const CertificateReport& certificates = s_.certificates;
     const bool retriable = IsRetriable(s_.step_failure);
-    const NodeProblem* failure = s_.node_problems.empty() ? nullptr : &MostSevere(s_.node_problems);
+    const NodeProblem* failure = s_.plan.node_problems.empty() ? nullptr : &MostSevere(s_.plan.node_problems);
     const bool hung = failure != nullptr && failure->reason == "BrokerHung";
 
     // These are causes that the user has to remove.
@@ -111,8 +112,9 @@ class ProblemFinder {
     AddMissingQuorum();
     if (retriable) AddStepFailure();
     AddMemoryKills(/*recovered=*/true);
-    if (!s_.roll_halted.empty())
-      Add({kReasonRollHalted, AsSentence(fmt::format("The rolling restart has halted: {}", s_.roll_halted))});
+    if (!s_.plan.roll_halted.empty())
+      Add({kReasonRollHalted,
+           AsSentence(fmt::format("The rolling restart has halted: {}", s_.plan.roll_halted))});
     AddBlockedSteps();
     AddSilentBrokers();
     AddPartitions();
@@ -153,7 +155,7 @@ class ProblemFinder {
 
   void AddRootCauseSteps() {
     for (const std::string_view reason : kRootCauseSteps) {
-      for (const PlannedStep& step : s_.steps) {
+      for (const PlannedStep& step : s_.plan.steps) {
         if (step.degraded_reason == reason && NeedsAttention(step))
           Add({.reason = reason, .message = BlockedText(step), .self_contained = true});
       }
@@ -164,10 +166,10 @@ class ProblemFinder {
     // Many steps are blocked for a moment while the controller changes or replicas catch up.
     const bool transient = summary_ == nullptr || s_.operation.has_value() || diagnosis_.catches_up;
     for (const bool named : {true, false}) {
-      const auto step = std::ranges::find_if(s_.steps, [named](const PlannedStep& candidate) {
+      const auto step = std::ranges::find_if(s_.plan.steps, [named](const PlannedStep& candidate) {
         return NeedsAttention(candidate) && candidate.degraded_reason.empty() != named;
       });
-      if (step != s_.steps.end())
+      if (step != s_.plan.steps.end())
         Add({named ? step->degraded_reason : kReasonBlocked, BlockedText(*step), transient});
     }
   }

@@ -3,6 +3,8 @@
 #include <fmt/core.h>
 #include <gtest/gtest.h>
 
+#include "operator/reconcile/status/cluster_observation.h"
+
 namespace dohle::reconcile {
 namespace {
 
@@ -15,8 +17,8 @@ class ProgressTest : public ::testing::Test {
 
   // Plans restarts of the nodes `ids`.
   void PlanRestarts(const std::vector<int32_t>& ids) {
-    observed_.steps.clear();
-    for (const int32_t id : ids) observed_.steps.emplace_back().action = RestartNode{.node = NodeId(id)};
+    observed_.plan.steps.clear();
+    for (const int32_t id : ids) observed_.plan.steps.emplace_back().action = RestartNode{.node = NodeId(id)};
     observed_.operation = CurrentOperation(observed_);
   }
 
@@ -51,9 +53,9 @@ TEST_F(ProgressTest, ARestartIsFinishedWhenItsNodeIsReady) {
 
 TEST_F(ProgressTest, BlockedBrokersAreNotReportedAsRestarting) {
   PlanRestarts({1, 2});
-  observed_.steps[1].description.blocked_by = "another broker restarts first";
+  observed_.plan.steps[1].description.blocked_by = "another broker restarts first";
   EXPECT_EQ(CurrentOperation(observed_)->summary, "Restarting broker 1");
-  observed_.steps[0].description.blocked_by = "a replica is not in sync";
+  observed_.plan.steps[0].description.blocked_by = "a replica is not in sync";
   EXPECT_EQ(CurrentOperation(observed_)->summary, "Waiting to restart brokers 1 and 2");
   observed_.pods[0].ready = false;
   EXPECT_EQ(CurrentOperation(observed_)->summary,
@@ -69,6 +71,57 @@ TEST_F(ProgressTest, TheTotalsBelongToOneOperation) {
   EXPECT_EQ(Next(), "2 of 2, 100 of 100 bytes");
   observed_.operation.reset();
   EXPECT_EQ(Next(), "none");
+}
+
+class WorkTrackerTest : public ::testing::Test {
+ protected:
+  static constexpr int64_t kMib = 1 << 20;
+
+  const WorkProgress& Observe(int64_t seconds, int64_t steps, int64_t partitions, int64_t mib) {
+    tracker_.Observe({.time_ms = seconds * 1000,
+                      .due_steps = steps,
+                      .moves = RemainingMoves{partitions, partitions, mib * kMib}});
+    return tracker_.progress();
+  }
+  WorkTracker tracker_;
+};
+
+TEST_F(WorkTrackerTest, ALongCopyMakesProgressUntilItStopsGaining) {
+  EXPECT_EQ(Observe(0, 0, 0, 0).progressed_ms, std::nullopt);
+  EXPECT_EQ(Observe(10, 1, 1, 100).progressed_ms, 10'000);
+  EXPECT_EQ(Observe(20, 1, 1, 90).progressed_ms, 20'000);
+  EXPECT_EQ(tracker_.progress().reassignment_estimate_ms, 90'000);
+  Observe(30, 1, 1, 95);
+  EXPECT_EQ(Observe(40, 1, 1, 91).progressed_ms, 20'000);
+  EXPECT_EQ(Observe(50, 0, 0, 0).progressed_ms, std::nullopt);
+  EXPECT_EQ(tracker_.progress().planned_bytes, 0);
+  EXPECT_EQ(tracker_.progress().reassignment_estimate_ms, std::nullopt);
+}
+
+TEST_F(WorkTrackerTest, AStepThatComesAndGoesIsNotProgress) {
+  Observe(1, 2, 0, 0);
+  Observe(2, 1, 0, 0);
+  Observe(3, 2, 0, 0);
+  EXPECT_EQ(Observe(4, 1, 0, 0).progressed_ms, 2000);
+}
+
+TEST_F(WorkTrackerTest, EachRestartIsProgress) {
+  for (const int64_t left : {3, 2}) {
+    tracker_.Observe(
+        {.time_ms = 10 - left, .due_steps = 1, .operation = Operation{"RollingRestart", "", left}});
+    EXPECT_EQ(tracker_.progress().progressed_ms, 10 - left);
+  }
+}
+
+TEST_F(WorkTrackerTest, TheTotalKeepsCompletedWorkAndSurvivesAFailedObservation) {
+  Observe(1, 1, 4, 400);
+  Observe(2, 1, 1, 100);
+  tracker_.Observe({.time_ms = 3000, .due_steps = 1});
+  EXPECT_EQ(tracker_.progress().progressed_ms, 2000);
+  const WorkProgress& progress = Observe(4, 1, 3, 300);
+  EXPECT_EQ(progress.planned_partitions, 6);
+  EXPECT_EQ(progress.planned_bytes, 600 * kMib);
+  EXPECT_EQ(Observe(5, 1, 3, 290).progressed_ms, 5000) << "the new moves have their own minimum";
 }
 
 }  // namespace

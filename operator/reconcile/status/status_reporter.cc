@@ -42,8 +42,8 @@ void SetKstatusConditions(int64_t now_ms, api::ClusterStatus* status) {
   };
   // Rebalancing can take hours and leaves the phase Ready, so it does not hold up a deployment.
   const bool progressing = api::FindCondition(status->conditions, "Progressing")->status == "True";
-  set("Reconciling", progressing && status->phase != "Ready", "Progressing");
-  set("Stalled", status->phase == "Invalid", "Degraded");
+  set("Reconciling", progressing && status->phase != api::ClusterPhase::kReady, "Progressing");
+  set("Stalled", status->phase == api::ClusterPhase::kInvalid, "Degraded");
 }
 
 }  // namespace
@@ -67,13 +67,13 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   observed->operation = CurrentOperation(*observed);
   if (std::optional<Operation>& operation = observed->operation) {
     operation->estimate_ms =
-        history.estimator.Estimate(*operation, observed->throttle_bytes_per_second, now_ms);
+        history.estimator.Estimate(*operation, observed->plan.throttle_bytes_per_second, now_ms);
   } else {
     history.estimator.Reset();
   }
-  history.work.Observe({now_ms, CountDue(observed->steps), observed->operation,
-                        observed->observe_status.ok() ? std::optional(observed->moves) : std::nullopt,
-                        observed->throttle_bytes_per_second});
+  history.work.Observe({now_ms, CountDue(observed->plan.steps), observed->operation,
+                        observed->observe_status.ok() ? std::optional(observed->plan.moves) : std::nullopt,
+                        observed->plan.throttle_bytes_per_second});
 
   std::optional<env::MonotonicTime>& since = history.transient_problem_since;
   if (!HasTransientProblem(*observed, clock_.WallTimeMs())) {
@@ -92,14 +92,10 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   EmitConfigWarnings(cluster, previous.conditions, status.conditions, &events_);
   EmitMaintenanceEvents(cluster, previous, status, &events_);
   if (status.phase != previous.phase)
-    log::Info("operator", "Cluster {} is in phase {}.", ToString(name), status.phase);
-  for (const ClusterEvent& event : history.event_filter.OnStatus(status, observed->operation, now_ms)) {
+    log::Info("operator", "Cluster {} is in phase {}.", ToString(name), api::PhaseName(status.phase));
+  for (const ResourceEvent& event : history.event_filter.OnStatus(status, observed->operation, now_ms)) {
     log::Info("operator", "Cluster {}: {}: {}", ToString(name), event.reason, event.note);
-    if (event.warning) {
-      events_.Warning(k8s::kClusters, cluster.meta, event.reason, "Reconcile", event.note);
-    } else {
-      events_.Normal(k8s::kClusters, cluster.meta, event.reason, "Reconcile", event.note);
-    }
+    events_.Record(k8s::kClusters, cluster.meta, "Reconcile", event);
   }
   return status;
 }

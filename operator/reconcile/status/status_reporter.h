@@ -9,8 +9,7 @@
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/status/cluster_events.h"
 #include "operator/reconcile/status/cluster_status.h"
-#include "operator/reconcile/status/operation.h"
-#include "operator/reconcile/status/work_tracker.h"
+#include "operator/reconcile/status/progress.h"
 
 namespace dohle::reconcile {
 

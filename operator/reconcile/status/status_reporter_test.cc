@@ -36,7 +36,7 @@ class StatusReporterTest : public ::testing::Test, public EventSink, public env:
     now_ms_ += seconds * 1000;
     observed_.topology = *topology_;
     status_ = reporter_.Report(Now(), &observed_);
-    return fmt::format("{} Ready={} Degraded={}", status_.phase, Condition("Ready").status,
+    return fmt::format("{} Ready={} Degraded={}", api::PhaseName(status_.phase), Condition("Ready").status,
                        Condition("Degraded").status);
   }
   const api::Condition& Condition(std::string_view type) const {
@@ -71,7 +71,7 @@ TEST_F(StatusReporterTest, ANewClusterWaitsForAllBrokersButARunningOneDoesNot) {
 }
 
 TEST_F(StatusReporterTest, ALongWaitDoesNotCountAsAStalledPlan) {
-  PlannedStep& step = observed_.steps.emplace_back();
+  PlannedStep& step = observed_.plan.steps.emplace_back();
   step.description = {"AlterConfig", "Cluster/main", "a setting has changed", "the window is closed"};
   step.waiting = step.long_wait = true;
   ReportAfter(1);
@@ -85,13 +85,13 @@ TEST_F(StatusReporterTest, ALongWaitDoesNotCountAsAStalledPlan) {
 TEST_F(StatusReporterTest, DrainingShowsProgressAndEmitsTwoEvents) {
   ReportAfter(1);
   observed_.membership.leaving = {3, 4};
-  observed_.moves.bytes = int64_t{1600} << 20;
-  observed_.throttle_bytes_per_second = 100 << 20;
+  observed_.plan.moves.bytes = int64_t{1600} << 20;
+  observed_.plan.throttle_bytes_per_second = 100 << 20;
   ReportAfter(1);
   EXPECT_EQ(Condition("Progressing").message,
             "Draining brokers 3 and 4: 3 replicas and 1.6 GiB left, about 20 s");
   // The measured rate of 40 MiB/s replaces the throttle as the basis of the estimate.
-  observed_.moves.bytes = int64_t{1200} << 20;
+  observed_.plan.moves.bytes = int64_t{1200} << 20;
   ReportAfter(10);
   EXPECT_EQ(Condition("Progressing").message,
             "Draining brokers 3 and 4: 3 replicas and 1.2 GiB left, about 30 s");
@@ -142,14 +142,15 @@ TEST_F(StatusReporterTest, CausesOutrankTheirSymptoms) {
   observed_.pods[0].problem_reason = "Unschedulable";
   observed_.pods[1].node = "n2";
   observed_.pods[1].kubelet_silent = true;
-  observed_.steps.emplace_back().description = {"RestartBroker", "Pod/p", "a change", "no broker answers"};
+  observed_.plan.steps.emplace_back().description = {"RestartBroker", "Pod/p", "a change",
+                                                     "no broker answers"};
   ReportAfter(1);
   ReportAfter(10);
   EXPECT_EQ(Condition("Degraded").reason, "NodeDown");
   EXPECT_THAT(Condition("Degraded").message,
               ::testing::ContainsRegex("Node n2 is down.*quorum has no leader"));
   for (const char* reason : {"StorageClassNotFound", "QuorumLost", "ForeignVolume"}) {
-    observed_.steps.push_back({.description = {"A", "B", "c", "d"}, .degraded_reason = reason});
+    observed_.plan.steps.push_back({.description = {"A", "B", "c", "d"}, .degraded_reason = reason});
     ReportAfter(1);
     EXPECT_EQ(Condition("Ready").reason, reason);
     // The following reasons are reported for a Cluster that is being created.
@@ -215,7 +216,7 @@ TEST_F(StatusReporterTest, AClusterWithAnInvalidSpecStillServes) {
 
 TEST_F(StatusReporterTest, ReportsTheMostSevereAilment) {
   ReportAfter(1);
-  observed_.node_problems = {
+  observed_.plan.node_problems = {
       {"BrokerHung", "broker 0"}, {"DiskFailed", "broker 2"}, {"DiskFailed", "broker 3"}};
   ReportAfter(1);
   EXPECT_EQ(Condition("Degraded").reason, "DiskFailed");

@@ -4,6 +4,7 @@
 
 #include "lib/base/log.h"
 #include "lib/env/sleep.h"
+#include "operator/k8s/requests.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -71,7 +72,7 @@ env::Task<StatusOr<k8s::Json>> DeletionStore::Patch(k8s::ObjectName name, const 
   if (absl::IsNotFound(stored.status())) {
     // Unlike a plain create request, server-side apply works with a permission for this one name.
     k8s::ApplyOptions options;
-    options.field_manager = "dohle-operator";
+    options.field_manager = k8s::kFieldManager;
     stored = co_await client_.Apply(k8s::kConfigMaps, empty, options);
     if (stored.ok())
       stored = co_await client_.MergePatch(k8s::kConfigMaps, name, patch, k8s::Subresource::kNone);

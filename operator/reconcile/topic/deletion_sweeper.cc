@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/topic/deletion_checks.h"
 
@@ -66,20 +67,20 @@ env::Task<Status> DeletionSweeper::Confirm(DeletionStore* store, Deletions* due)
     co_return OkStatus();
   }
   // The informer's cache may lack a Topic that has just been applied again.
-  k8s::ListOptions options;
-  options.ns = store->watched_ns();
-  do {
-    DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ListPage page, co_await api_.List(k8s::kTopics, options));
-    for (const k8s::Json& object : page.items) {
-      DOHLE_CO_ASSIGN_OR_RETURN(const TopicResource topic, ReadTopicResource(object));
-      std::erase_if(*due, [&](const PendingDeletionRef& deletion) {
-        if (!MayHaveReturned(topic, *deletion)) return false;
-        Postpone(*deletion, fmt::format("the Topic {} may refer to it.", ToString(topic.meta.name)));
-        return true;
-      });
-    }
-    options.continue_token = page.continue_token;
-  } while (!options.continue_token.empty());
+  const k8s::ListOptions options{.ns = store->watched_ns()};
+  Status unreadable;
+  const auto spare = [&](const k8s::Json& object) {
+    const StatusOr<TopicResource> topic = ReadTopicResource(object);
+    if (!topic.ok()) return unreadable.Update(topic.status());
+    std::erase_if(*due, [&](const PendingDeletionRef& deletion) {
+      if (!MayHaveReturned(*topic, *deletion)) return false;
+      Postpone(*deletion, fmt::format("the Topic {} may refer to it.", ToString(topic->meta.name)));
+      return true;
+    });
+  };
+  const auto listed = co_await k8s::ListEach(&api_, k8s::kTopics, options, spare);
+  DOHLE_CO_RETURN_IF_ERROR(listed.status());
+  DOHLE_CO_RETURN_IF_ERROR(unreadable);
   // An administrator may have removed a record, or a second deletion may have renewed it.
   store->Invalidate();
   DOHLE_CO_RETURN_IF_ERROR(co_await store->Load());

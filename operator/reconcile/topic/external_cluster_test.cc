@@ -5,9 +5,9 @@
 #include <nlohmann/json.hpp>
 
 #include "absl/strings/escaping.h"
+#include "operator/api/kinds.h"
 #include "operator/reconcile/topic/testing/pass_fixture.h"
 #include "operator/reconcile/topic/testing/write_log.h"
-#include "operator/reconcile/topic/topic_finalizer.h"
 #include "operator/reconcile/topic/topic_plan.h"
 #include "operator/reconcile/topic/topic_status.h"
 

@@ -80,7 +80,7 @@ std::vector<int32_t> PartitionsWithoutOffset(const PartitionGrowth& growth,
   return missing;
 }
 
-std::optional<TopicEvent> DescribeRisk(const PartitionGrowth& growth, const GroupsAtRisk& risk) {
+std::optional<ResourceEvent> DescribeRisk(const PartitionGrowth& growth, const GroupsAtRisk& risk) {
   if (risk.groups.empty() && risk.lookup.ok()) return std::nullopt;
   std::string note = fmt::format(
       "Topic {} grew from {} to {} partitions, and consumers with auto.offset.reset=latest may skip the "
@@ -96,7 +96,7 @@ std::optional<TopicEvent> DescribeRisk(const PartitionGrowth& growth, const Grou
   if (!risk.lookup.ok()) {
     note += fmt::format(" Some groups could not be examined: {}", Message(risk.lookup));
   }
-  return TopicEvent{.warning = true, .reason = "ConsumerGroupsAtRisk", .note = std::move(note)};
+  return ResourceEvent{.warning = true, .reason = "ConsumerGroupsAtRisk", .note = std::move(note)};
 }
 
 }  // namespace dohle::reconcile

@@ -44,6 +44,6 @@ struct GroupsAtRisk {
 };
 
 // Returns the warning event for the Topic, or nothing if no group is at risk.
-std::optional<TopicEvent> DescribeRisk(const PartitionGrowth& growth, const GroupsAtRisk& risk);
+std::optional<ResourceEvent> DescribeRisk(const PartitionGrowth& growth, const GroupsAtRisk& risk);
 
 }  // namespace dohle::reconcile

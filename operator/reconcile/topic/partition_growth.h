@@ -21,7 +21,7 @@ struct GrowthOutcome {
   // that case. Otherwise it is the result of CreatePartitions. The caller can safely retry after any error.
   Status status;
   // This warning names the groups that could not be protected.
-  std::optional<TopicEvent> warning;
+  std::optional<ResourceEvent> warning;
 };
 
 // Grows the topics and returns one outcome for each, in the same order. `is_leader` is called before the

@@ -7,6 +7,7 @@
 
 #include "lib/base/log.h"
 #include "lib/env/sleep.h"
+#include "operator/api/kinds.h"
 #include "operator/reconcile/topic/deletion_checks.h"
 
 namespace dohle::reconcile {
@@ -176,7 +177,7 @@ TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorke
   if (const auto pending = pending_.find(key); pending != pending_.end()) inputs.pending = pending->second;
   inputs.deletion_waiting = [this, key] {
     return std::ranges::any_of(topics_.Under(key), [](const auto& entry) {
-      return entry.second->meta.deleting() && entry.second->meta.HasFinalizer(kTopicFinalizer);
+      return entry.second->meta.deleting() && entry.second->meta.HasFinalizer(api::kTopicFinalizer);
     });
   };
   inputs.check_quota = [this, key] { return CheckQuota(key.substr(0, key.find('/'))); };

@@ -12,9 +12,10 @@
 #include "absl/time/time.h"
 #include "lib/base/string_map.h"
 #include "lib/kafka/client/admin.h"
+#include "operator/api/kinds.h"
+#include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_address.h"
 #include "operator/reconcile/topic/topic_config.h"
-#include "operator/reconcile/topic/topic_finalizer.h"
 #include "operator/reconcile/topic/topic_owners.h"
 #include "operator/reconcile/topic/topic_replication.h"
 #include "operator/reconcile/topic/topic_resource.h"
@@ -120,13 +121,6 @@ struct TopicInput {
   std::optional<TopicScaling> scaling;                   // Unset if autoscaling is off or has no data yet.
 };
 
-struct TopicEvent {
-  bool warning = false;
-  std::string reason;  // One word in CamelCase.
-  std::string note;    // One or more sentences.
-  bool operator==(const TopicEvent&) const = default;
-};
-
 struct TopicDecision {
   enum class Finalizer { kKeep, kAdd, kRemove };
   // The finalizer is added before any action in Kafka, and removed after all of them.
@@ -145,7 +139,7 @@ struct TopicDecision {
   // If true, the Topic declines to manage the topic, and the reconciler calls TopicOwners::Release().
   bool release_claim = false;
   // The events to record and the status to store after the actions have succeeded.
-  std::vector<TopicEvent> events;
+  std::vector<ResourceEvent> events;
   api::TopicStatus status;
   // If set, the Topic is reconciled again after this time even if nothing changes.
   std::optional<absl::Duration> requeue_after;

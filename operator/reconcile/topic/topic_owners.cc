@@ -4,7 +4,7 @@
 #include <tuple>
 
 #include "lib/base/check.h"
-#include "operator/reconcile/topic/topic_finalizer.h"
+#include "operator/api/kinds.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -43,7 +43,8 @@ std::optional<TopicOwnership> TopicOwners::Claim(const TopicResource& resource, 
   for (const auto& [name, entry] : by_topic_name_[resource.KafkaName()]) {
     const TopicResource& other = *entry.resource;
     // A deleted Topic keeps its claim for as long as it may still delete the topic.
-    if (&entry == claimant || (other.meta.deleting() && !other.meta.HasFinalizer(kTopicFinalizer))) continue;
+    if (&entry == claimant || (other.meta.deleting() && !other.meta.HasFinalizer(api::kTopicFinalizer)))
+      continue;
     const Evidence evidence = EvidenceOf(entry, resource, cluster_id, topic_id);
     const bool same_cluster = evidence != Evidence::kNone || HaveSameAddress(other, resource) ||
                               entry.cluster_id == cluster_id || other.status.cluster_id == cluster_id;

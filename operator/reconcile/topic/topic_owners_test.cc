@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "operator/reconcile/topic/topic_finalizer.h"
+#include "operator/api/kinds.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -71,7 +71,7 @@ TEST_F(TopicOwnersTest, TransfersOwnershipOnceDeletedOwnerIsGone) {
   const auto owner = Add("owner", "one", "T"), waiting = Add("waiting", "one");
   Add("elsewhere", "two");
   owner->meta.deletion_time_ms = added_ + 1;
-  owner->meta.finalizers.emplace_back(kTopicFinalizer);
+  owner->meta.finalizers.emplace_back(api::kTopicFinalizer);
   EXPECT_EQ(owners_.Claim(*owner, "one", "T")->successor, waiting->meta.name);
   EXPECT_EQ(Owner(waiting, "one", "T"), "owner");
   owners_.Update(owner, nullptr);

@@ -27,6 +27,7 @@
 
 #include "lib/base/check.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "operator/api/kinds.h"
 #include "operator/reconcile/common/testing/test_plan_cases.h"
 
 namespace dohle::reconcile {
@@ -91,7 +92,7 @@ struct Scenario {
     resource.meta.generation = Number(words, "generation", 1);
     if (Word(words, "policy") != "omitted") resource.spec.deletion_policy = Policy(Word(words, "policy"));
     if (Word(words, "adoption") == "Refuse") resource.spec.adoption_policy = api::AdoptionPolicy::kRefuse;
-    if (words.contains("finalizer")) resource.meta.finalizers.emplace_back(kTopicFinalizer);
+    if (words.contains("finalizer")) resource.meta.finalizers.emplace_back(api::kTopicFinalizer);
     if (words.contains("fault")) resource.errors = "spec." + Word(words, "fault") + " is wrong";
     if (words.contains("deleted_ago_ms")) {
       resource.meta.deletion_time_ms = kNowMs - Number(words, "deleted_ago_ms", 0);
@@ -199,7 +200,7 @@ struct Scenario {
     TopicInput input;
     input.resource = &resource;
     input.status = &resource.status;
-    input.finalizer = resource.meta.HasFinalizer(kTopicFinalizer);
+    input.finalizer = resource.meta.HasFinalizer(api::kTopicFinalizer);
     input.deletion_seen_ms = deletion_seen_ms;
     input.ownership = ownership;
     input.topic = seen ? &topic : nullptr;
@@ -234,7 +235,7 @@ std::string ToText(const TopicDecision& decision, const api::TopicStatus& before
   if (decision.schedule) line("schedule the deletion of " + decision.schedule->topic_id());
   if (decision.remove) line(fmt::format("delete {}", ToString(*decision.remove)));
   if (decision.finalizer == TopicDecision::Finalizer::kRemove) line("finalizer removed");
-  for (const TopicEvent& event : decision.events) {
+  for (const ResourceEvent& event : decision.events) {
     line(fmt::format("{} {}: {}", event.warning ? "warning" : "event", event.reason, event.note));
   }
   if (decision.requeue_after)

@@ -3,6 +3,7 @@
 
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
+#include "operator/api/kinds.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/topic/deletion_checks.h"
 #include "operator/reconcile/topic/testing/pass_fixture.h"
@@ -63,7 +64,7 @@ TEST_F(TopicReconcilerTest, KeepsTheFinalizerIfItMayNotDeleteTheTopic) {
   kafka_topics_["orders"] = TopicId{0, 1};
   topic_.spec.deletion_policy = api::DeletionPolicy::kDelete;
   topic_.spec.deletion_grace_period_seconds = 0;
-  topic_.meta.finalizers.emplace_back(kTopicFinalizer);
+  topic_.meta.finalizers.emplace_back(api::kTopicFinalizer);
   topic_.meta.deletion_time_ms = executor_.clock().WallTimeMs();
   inputs_.topics = {std::make_shared<TopicResource>(topic_)};
   owners_.Update(nullptr, inputs_.topics[0]);

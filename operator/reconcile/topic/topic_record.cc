@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "operator/api/kinds.h"
 #include "operator/reconcile/topic/topic_plan.h"
 
 namespace dohle::reconcile {
@@ -42,7 +43,7 @@ void TopicRecord::CatchUp(const TopicResource& resource) {
     status_.reset();
     status_write_failed_ = false;
   }
-  if (finalizer_ && (resource.meta.HasFinalizer(kTopicFinalizer) == *finalizer_ || overdue)) {
+  if (finalizer_ && (resource.meta.HasFinalizer(api::kTopicFinalizer) == *finalizer_ || overdue)) {
     finalizer_.reset();
     finished_ = false;
   }
@@ -70,7 +71,7 @@ TopicInput TopicRecord::InputOf(const TopicResource& resource) const {
   TopicInput input;
   input.resource = &resource;
   input.status = &StatusOf(resource);
-  input.finalizer = finalizer_.value_or(resource.meta.HasFinalizer(kTopicFinalizer));
+  input.finalizer = finalizer_.value_or(resource.meta.HasFinalizer(api::kTopicFinalizer));
   input.deletion_seen_ms = deletion_seen_ms_;
   input.creation_unconfirmed = creation_unconfirmed_;
   return input;

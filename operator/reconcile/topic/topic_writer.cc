@@ -5,12 +5,14 @@
 
 #include "lib/env/for_each_bounded.h"
 #include "operator/api/encode.h"
+#include "operator/api/kinds.h"
+#include "operator/k8s/requests.h"
+#include "operator/reconcile/ownership/finalizers.h"
 
 namespace dohle::reconcile {
 namespace {
 
 constexpr size_t kTopicWritesInFlight = 16;
-constexpr const char* kTopicFieldManager = "dohle-operator";
 
 }  // namespace
 
@@ -33,13 +35,8 @@ void TopicWriter::EmitEvents(const TopicChange& change) {
   const k8s::ObjectMeta& meta = change.input.resource->meta;
   const bool ends = meta.deleting() && change.decision.finalizer == TopicDecision::Finalizer::kRemove;
   if (ends && !change.record->TakeDeletionReport()) return;
-  for (const TopicEvent& event : change.decision.events) {
-    if (event.warning) {
-      events_.Warning(k8s::kTopics, meta, event.reason, "Reconcile", event.note);
-    } else {
-      events_.Normal(k8s::kTopics, meta, event.reason, "Reconcile", event.note);
-    }
-  }
+  for (const ResourceEvent& event : change.decision.events)
+    events_.Record(k8s::kTopics, meta, "Reconcile", event);
 }
 
 env::Task<void> TopicWriter::AddFinalizer(TopicChange* change) {
@@ -54,46 +51,32 @@ env::Task<void> TopicWriter::WriteResult(TopicChange* change) {
     change->failure = co_await SetFinalizer(change, false);
     if (change->failure.ok() && deleting) co_return;  // A deleted Topic has no status to write.
   }
-  if (change->decision.annotate && change->failure.ok()) co_await Annotate(change);
+  if (change->decision.annotate && change->failure.ok()) {
+    change->failure = co_await k8s::SetAnnotation(&api_, k8s::kTopics, resource.meta, kTopicIdAnnotation,
+                                                  change->decision.status.topic_id);
+  }
   if (change->record->BeginStatusWrite(resource, change->decision.status)) co_await WriteStatus(change);
 }
 
 env::Task<Status> TopicWriter::SetFinalizer(TopicChange* change, bool present) {
   const k8s::ObjectMeta& meta = change->input.resource->meta;
-  k8s::Json patch = TopicFinalizerPatch(meta, present);
-  k8s::ObjectName name = meta.name;
-  StatusOr<k8s::Json> patched =
-      co_await api_.MergePatch(k8s::kTopics, std::move(name), std::move(patch), k8s::Subresource::kNone);
-  const bool gone = absl::IsNotFound(patched.status());
+  const Status patched = co_await k8s::Patch(&api_, k8s::kTopics, meta.name,
+                                             FinalizerPatch(meta, api::kTopicFinalizer, present));
+  const bool gone = absl::IsNotFound(patched);
   if (gone) change->record->OnNotFound();
-  if (!patched.ok() && !(gone && !present)) co_return patched.status();
+  if (!patched.ok() && !(gone && !present)) co_return patched;
   change->record->OnFinalizerWritten(*change->input.resource, present);
   co_return OkStatus();
 }
 
-env::Task<void> TopicWriter::Annotate(TopicChange* change) {
-  const k8s::ObjectMeta& meta = change->input.resource->meta;
-  k8s::Json patch = k8s::Json::object();
-  patch["metadata"]["uid"] = meta.uid;
-  patch["metadata"]["annotations"][std::string(kTopicIdAnnotation)] = change->decision.status.topic_id;
-  const StatusOr<k8s::Json> patched =
-      co_await api_.MergePatch(k8s::kTopics, meta.name, patch, k8s::Subresource::kNone);
-  change->failure = patched.status();
-}
-
 env::Task<void> TopicWriter::WriteStatus(TopicChange* change) {
   const k8s::ObjectMeta& meta = change->input.resource->meta;
-  k8s::Json object = k8s::NewObject(k8s::kTopics, meta.name);
-  object["metadata"]["uid"] = meta.uid;
-  object["status"] = api::EncodeStatus(change->decision.status);
-  k8s::ApplyOptions options;
-  options.field_manager = kTopicFieldManager;
-  options.subresource = k8s::Subresource::kStatus;
-  StatusOr<k8s::Json> applied = co_await api_.Apply(k8s::kTopics, std::move(object), std::move(options));
-  const bool gone = absl::IsNotFound(applied.status());
+  const Status applied =
+      co_await k8s::ApplyStatus(&api_, k8s::kTopics, meta, api::EncodeStatus(change->decision.status));
+  const bool gone = absl::IsNotFound(applied);
   const bool failed = !applied.ok() && !gone;
   if (gone) change->record->OnNotFound();
-  if (failed) change->failure = applied.status();
+  if (failed) change->failure = applied;
   change->record->OnStatusWrite(std::move(change->decision.status), failed);
 }
 

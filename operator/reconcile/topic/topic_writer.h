@@ -28,7 +28,6 @@ class TopicWriter {
   env::Task<void> AddFinalizer(TopicChange* change);
   env::Task<void> WriteResult(TopicChange* change);
   env::Task<Status> SetFinalizer(TopicChange* change, bool present);
-  env::Task<void> Annotate(TopicChange* change);
   env::Task<void> WriteStatus(TopicChange* change);
 
   k8s::Client& api_;

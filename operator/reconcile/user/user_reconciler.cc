@@ -10,6 +10,7 @@
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 #include "operator/api/encode.h"
+#include "operator/k8s/requests.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -150,16 +151,6 @@ env::Task<Status> UserReconciler::Suspend(SecurityAdmin* admin, const UserCluste
   co_return OkStatus();
 }
 
-env::Task<Status> UserReconciler::MarkUser(UserRef user, CredentialMark mark) {
-  if (user->mark == mark) co_return OkStatus();
-  k8s::Json patch;
-  patch["metadata"]["uid"] = user->meta.uid;
-  patch["metadata"]["annotations"][kCredentialAnnotation] = mark.Text();
-  const StatusOr<k8s::Json> patched =
-      co_await api_.MergePatch(k8s::kUsers, user->meta.name, std::move(patch), k8s::Subresource::kNone);
-  co_return patched.status();
-}
-
 env::Task<runtime::Reconciled> UserReconciler::Converge(SecurityAdmin* admin, const UserCluster* cluster,
                                                         const std::vector<UserRef>* users,
                                                         const UserSnapshot* snapshot) {
@@ -246,7 +237,11 @@ env::Task<void> UserReconciler::SyncSecret(PrincipalChange* owner, const UserClu
   const bool unconfirmed =
       !snapshot->records.contains(owner->username) && mark.owner != owner->user->meta.uid;
   if (unconfirmed) co_return;
-  const Status marked = co_await MarkUser(owner->user, mark);
+  Status marked;
+  if (owner->user->mark != mark) {
+    marked = co_await k8s::SetAnnotation(&api_, k8s::kUsers, owner->user->meta, kCredentialAnnotation,
+                                         mark.Text());
+  }
   StatusOr<UserSecretState> state = UserSecretState();
   if (marked.ok()) {
     state = co_await secrets_.Sync(owner->user, mark, cluster->issuer);
@@ -300,13 +295,10 @@ env::Task<Status> UserReconciler::WriteStatuses(StatusWrites writes) {
 }
 
 env::Task<void> UserReconciler::WriteStatus(UserRef user, api::UserStatus status, Status* error) {
-  k8s::Json object = k8s::NewObject(k8s::kUsers, user->meta.name);
-  object["status"] = api::EncodeStatus(status);
-  object["metadata"]["uid"] = user->meta.uid;
-  k8s::ApplyOptions options{.field_manager = "dohle-operator", .subresource = k8s::Subresource::kStatus};
-  const StatusOr<k8s::Json> applied = co_await api_.Apply(k8s::kUsers, std::move(object), std::move(options));
+  const Status applied =
+      co_await k8s::ApplyStatus(&api_, k8s::kUsers, user->meta, api::EncodeStatus(api::FieldsOf(status)));
   if (!applied.ok()) {
-    if (!absl::IsNotFound(applied.status())) error->Update(applied.status());
+    if (!absl::IsNotFound(applied)) error->Update(applied);
     co_return;
   }
   const api::Condition& ready = *api::FindCondition(status.conditions, "Ready");

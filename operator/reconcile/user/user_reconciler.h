@@ -62,8 +62,6 @@ class UserReconciler {
   // Calls PlanUsers(), and calls it again after it has looked up the facts that were missing.
   env::Task<UserPlan> Plan(const UserCluster* cluster, const std::vector<UserRef>* users,
                            const UserSnapshot* snapshot);
-  // Writes the CredentialMark of a User, unless the User already has it.
-  env::Task<Status> MarkUser(UserRef user, CredentialMark mark);
   env::Task<Status> Suspend(kafka::client::SecurityAdmin* admin, const UserCluster* cluster,
                             std::vector<PrincipalChange>* suspensions);
   env::Task<runtime::Reconciled> Converge(kafka::client::SecurityAdmin* admin, const UserCluster* cluster,

@@ -56,17 +56,17 @@ StatusOr<UserResource> ReadUserResource(const k8s::Json& object) {
   user.meta.labels = {};
   user.meta.annotations = {};
   user.meta.owners = {};
-  api::Decoded<api::UserSpec> spec = api::DecodeUserSpec(object);
-  user.spec = std::move(spec.value);
+  std::vector<api::FieldError> errors = api::DecodeFields(object, api::FieldsOf(user.spec));
+  api::Validate(user.meta.name.name, user.spec, errors);
   if (resources::IsInternalPrincipal(user.Username()))
-    spec.errors.push_back({"spec.authentication.username", "is reserved for the nodes and the operator"});
+    errors.push_back({"spec.authentication.username", "is reserved for the nodes and the operator"});
   if (user.needs_secret() && IsReservedForClusters(user.SecretName().name)) {
-    spec.errors.push_back({"spec.secretName", "must be set to another name, because " +
-                                                  user.SecretName().name +
-                                                  " is reserved for the certificates of a Cluster"});
+    errors.push_back({"spec.secretName", "must be set to another name, because " + user.SecretName().name +
+                                             " is reserved for the certificates of a Cluster"});
   }
-  user.errors = api::ToString(spec.errors);
-  user.status = api::DecodeUserStatus(object);
+  user.errors = api::ToString(errors);
+  // The operator wrote the status itself, so an invalid field counts as absent.
+  api::DecodeFields(object, api::FieldsOf(user.status));
   return user;
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "operator/api/quantity.h"
+#include "operator/k8s/requests.h"
 #include "operator/k8s/storage_class.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/resources/cluster_context.h"
@@ -23,19 +24,13 @@ env::Task<Listing> ListStorage(k8s::Client* client, k8s::Resource resource, std:
   std::vector<OwnedObject> objects;
   k8s::ListOptions options;
   options.selector.labels = std::move(labels);
-  do {
-    const StatusOr<k8s::ListPage> page = co_await client->List(resource, options);
-    if (!page.ok()) {
-      if (!absl::IsPermissionDenied(page.status())) *observed = false;
-      co_return std::nullopt;
-    }
-    for (const k8s::Json& item : page->items) {
-      if (StatusOr<OwnedObject> object = ReadOwnedObject(item); object.ok())
-        objects.push_back(*std::move(object));
-    }
-    options.continue_token = page->continue_token;
-  } while (!options.continue_token.empty());
-  co_return objects;
+  const auto keep = [&](const k8s::Json& item) {
+    if (auto object = ReadOwnedObject(item); object.ok()) objects.push_back(*std::move(object));
+  };
+  const auto listed = co_await k8s::ListEach(client, resource, options, keep);
+  if (listed.ok()) co_return objects;
+  if (!absl::IsPermissionDenied(listed.status())) *observed = false;
+  co_return std::nullopt;
 }
 
 void ReadClasses(const std::vector<OwnedObject>& classes, const LiveObjects& live, StorageState* state) {

@@ -1,0 +1,86 @@
+#include "operator/api/kinds.h"
+
+#include "operator/api/cluster.h"
+#include "operator/api/topic.h"
+#include "operator/api/user.h"
+
+namespace dohle::api {
+namespace {
+
+constexpr Column kReadyColumn = {"Ready", "string", ".status.conditions[?(@.type==\"Ready\")].status"};
+constexpr Column kMessageColumn = {"Message", "string", ".status.conditions[?(@.type==\"Ready\")].message",
+                                   true};
+constexpr Column kAgeColumn = {"Age", "date", ".metadata.creationTimestamp"};
+constexpr Column kClusterColumns[] = {kReadyColumn,
+                                      {"Phase", "string", ".status.phase"},
+                                      {"Brokers", "string", ".status.summary.brokers"},
+                                      {"Version", "string", ".status.brokers[0].version"},
+                                      {"Bootstrap", "string", ".status.listeners[0].bootstrap"},
+                                      kAgeColumn,
+                                      kMessageColumn};
+constexpr Column kTopicColumns[] = {{"Cluster", "string", ".spec.cluster"},
+                                    {"Partitions", "integer", ".status.partitions"},
+                                    {"Replicas", "integer", ".status.replicas"},
+                                    kReadyColumn,
+                                    {"In", "string", ".status.summary.in"},
+                                    {"Out", "string", ".status.summary.out"},
+                                    {"Lag", "string", ".status.summary.lag"},
+                                    kAgeColumn,
+                                    {"Lag-Records", "integer", ".status.largestLag.records", true},
+                                    {"Lag-Group", "string", ".status.largestLag.group", true},
+                                    {"Topic", "string", ".status.topicName", true},
+                                    kMessageColumn};
+constexpr Column kUserColumns[] = {{"Cluster", "string", ".spec.cluster"},
+                                   {"Authentication", "string", ".spec.authentication.type"},
+                                   {"Username", "string", ".status.username"},
+                                   {"Secret", "string", ".status.secret"},
+                                   kReadyColumn,
+                                   kAgeColumn,
+                                   kMessageColumn};
+
+template <typename T>
+void DescribeDefaults(FieldVisitor& visitor) {
+  T value;
+  Describe(visitor, value);
+}
+
+}  // namespace
+
+std::span<const Kind> Kinds() {
+  static const Kind kKinds[] = {
+      {.resource = k8s::kClusters,
+       .short_name = "dohle",
+       .doc = "A Kafka-compatible cluster of Dohle brokers.",
+       .columns = kClusterColumns,
+       .describe_spec = DescribeDefaults<ClusterSpec>,
+       .describe_status = DescribeDefaults<ClusterStatus>,
+       .rules = ClusterRules(),
+       .scale_field = "brokers",
+       .finalizer = kStorageFinalizer},
+      {.resource = k8s::kTopics,
+       .short_name = "dt",
+       .doc = "A topic of a Cluster or of any Kafka cluster.",
+       .columns = kTopicColumns,
+       .describe_spec = DescribeDefaults<TopicSpec>,
+       .describe_status = DescribeDefaults<TopicStatus>,
+       .rules = TopicRules(),
+       .finalizer = kTopicFinalizer},
+      {.resource = k8s::kUsers,
+       .short_name = "du",
+       .doc = "A client of a Cluster, with its credentials, ACLs and quotas.",
+       .columns = kUserColumns,
+       .describe_spec = DescribeDefaults<UserSpec>,
+       .describe_status = DescribeDefaults<UserStatus>,
+       .rules = UserRules()},
+  };
+  return kKinds;
+}
+
+const Kind* FindKind(const k8s::Resource& resource) {
+  for (const Kind& kind : Kinds()) {
+    if (kind.resource == resource) return &kind;
+  }
+  return nullptr;
+}
+
+}  // namespace dohle::api
