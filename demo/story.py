@@ -20,7 +20,7 @@ def _topic(name, partitions, retention_minutes, **spec):
 def resources(port):
     """Returns the Cluster, followed by its Topics. The short retention keeps the data below 1 GB."""
     cluster = _resource("Cluster", "demo", {
-        "listeners": [{"name": "internal", "port": port, "type": "internal"}],
+        "listeners": [{"name": "internal", "port": port, "type": "Internal"}],
         "config": {"log.retention.check.interval.ms": "10000"},
         # The spec omits `brokers`, so the cluster starts with minBrokers and the autoscaler owns the number.
         "autoscaling": {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": BROKER_TARGET},

@@ -22,7 +22,8 @@ add_test(NAME charts COMMAND ${CMAKE_SOURCE_DIR}/charts/charts_test.py)
 set_tests_properties(charts PROPERTIES LABELS unit)
 
 add_test(NAME crd_coverage COMMAND ${CMAKE_SOURCE_DIR}/tests/crd_coverage/crd_coverage_test.py)
-set_tests_properties(crd_coverage PROPERTIES LABELS unit)
+add_test(NAME crd_compatibility COMMAND ${CMAKE_SOURCE_DIR}/tests/crd_coverage/crd_compatibility_test.py)
+set_tests_properties(crd_coverage crd_compatibility PROPERTIES LABELS unit)
 
 # The `fuzzers` target builds every fuzz target. fuzzers.txt lists them for tests/fuzz/run.
 if(DOHLE_FUZZ)

@@ -15,9 +15,9 @@ spec:
     #   - {name: data, size: 10Gi}
     deletionPolicy: Retain
   listeners:
-    - {name: internal, port: 9092, type: internal}
+    - {name: internal, port: 9092, type: Internal}
     # docs/how-to/secure-cluster.md explains the security settings. For example:
-    # - {name: secure, port: 9094, type: internal, tls: {}, authentication: {type: scram}}
+    # - {name: secure, port: 9094, type: Internal, tls: {}, authentication: {type: SCRAM}}
   # authorization: {superUsers: [admin]}
 
 # The Topics of the Cluster. Each key is the name of a Topic, and its value is the spec without `cluster`. If a

@@ -7,7 +7,8 @@ metadata:
   name: dedicated
 spec:
   brokers: 3
-  dedicatedControllers:
+  controllers:
+    mode: Dedicated
     replicas: 3
     storage: {size: 10Gi}
     resources:
@@ -16,7 +17,7 @@ spec:
     volumes:
       - {name: data, size: 10Gi}
   listeners:
-    - {name: internal, port: 9092, type: internal}
+    - {name: internal, port: 9092, type: Internal}
 ---
 apiVersion: dohle.dev/v1alpha1
 kind: Topic

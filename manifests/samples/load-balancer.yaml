@@ -7,8 +7,8 @@ metadata:
 spec:
   brokers: 1
   listeners:
-    - {name: internal, port: 9092, type: internal}
+    - {name: internal, port: 9092, type: Internal}
     - name: external
       port: 9094
-      type: loadBalancer
+      type: LoadBalancer
       advertisedHost: broker-{id}.kafka.example.com

@@ -10,8 +10,8 @@ spec:
     volumes:
       - {name: data, size: 1Gi}
   listeners:
-    - {name: internal, port: 9092, type: internal}
-    - {name: external, port: 9094, type: nodePort}
+    - {name: internal, port: 9092, type: Internal}
+    - {name: external, port: 9094, type: NodePort}
 ---
 apiVersion: dohle.dev/v1alpha1
 kind: Topic

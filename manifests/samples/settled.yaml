@@ -12,7 +12,7 @@ spec:
       - {name: more, size: 100Gi}
     deletionPolicy: Retain
   listeners:
-    - {name: internal, port: 9092, type: internal}
+    - {name: internal, port: 9092, type: Internal}
   config:
     auto.create.topics.enable: false
     log.retention.hours: "72"
@@ -20,11 +20,13 @@ spec:
   resources:
     requests: {cpu: "1", memory: 1Gi}
     limits: {memory: 2Gi}
-  tolerations:
-    - {key: dedicated, operator: Equal, value: kafka, effect: NoSchedule}
-  podMetadata:
-    labels: {team: payments}
-  terminationGracePeriodSeconds: 120
+  podTemplate:
+    metadata:
+      labels: {team: payments}
+    spec:
+      tolerations:
+        - {key: dedicated, operator: Equal, value: kafka, effect: NoSchedule}
+      terminationGracePeriodSeconds: 120
 ---
 apiVersion: dohle.dev/v1alpha1
 kind: Topic

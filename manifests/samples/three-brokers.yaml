@@ -11,7 +11,7 @@ spec:
     volumes:
       - {name: data, size: 10Gi}
   listeners:
-    - {name: internal, port: 9092, type: internal}
+    - {name: internal, port: 9092, type: Internal}
 ---
 apiVersion: dohle.dev/v1alpha1
 kind: Topic

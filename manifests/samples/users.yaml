@@ -13,14 +13,14 @@ spec:
   listeners:
     - name: tls
       port: 9094
-      type: internal
+      type: Internal
       tls: {}
-      authentication: {type: tls}
+      authentication: {type: TLS}
     - name: scram
       port: 9095
-      type: internal
+      type: Internal
       tls: {}
-      authentication: {type: scram}
+      authentication: {type: SCRAM}
   authorization: {}
 ---
 apiVersion: dohle.dev/v1alpha1
@@ -37,10 +37,10 @@ metadata:
   name: shop
 spec:
   cluster: main
-  authentication: {type: tls}
+  authentication: {type: TLS}
   authorization:
     acls:
-      - resource: {type: topic, name: orders}
+      - resource: {type: Topic, name: orders}
         operations: [Write]
   quotas:
     producerByteRate: 10Mi
@@ -51,10 +51,10 @@ metadata:
   name: billing
 spec:
   cluster: main
-  authentication: {type: scram}
+  authentication: {type: SCRAM}
   authorization:
     acls:
-      - resource: {type: topic, name: orders}
+      - resource: {type: Topic, name: orders}
         operations: [Read]
-      - resource: {type: group, name: billing}
+      - resource: {type: Group, name: billing}
         operations: [Read]

@@ -72,13 +72,6 @@ struct Listener {
   RawJson network_policy_peers;
 };
 
-// The timing of a liveness or readiness probe.
-struct Probe {
-  int32_t period_seconds = 5;
-  int32_t timeout_seconds = 3;
-  int32_t failure_threshold = 6;
-};
-
 // The latest decision of the autoscaler of a Cluster or a Topic.
 struct AutoscalingStatus {
   int32_t wanted = 0;     // The number of brokers or partitions that the load needs.
@@ -95,7 +88,7 @@ inline constexpr int32_t kMaxControllers = 9;
 inline constexpr int32_t kMetricsPort = 9404;     // Serves /metrics, /healthz and /readyz on every broker.
 inline constexpr int32_t kControllerPort = 9093;  // Carries the traffic of the metadata quorum.
 
-enum class BalanceMode { kAuto, kApprove, kOff };
+enum class BalanceMode { kAuto, kApprove, kDisabled };
 
 inline constexpr const char* kAutoThrottle = "Auto";  // Uses the spare capacity of the network.
 inline constexpr const char* kNoThrottle = "Disabled";
@@ -153,21 +146,36 @@ struct Healing {
   int32_t replace_after_seconds = 300;
 };
 
-// Configures nodes that have only the controller role. If a cluster has them, no broker is a voter.
-struct DedicatedControllers {
-  int32_t replicas = 3;       // An odd number. All of them are voters.
+// The core/v1 ResourceRequirements of a node for which the spec has none.
+inline constexpr const char* kDefaultResources = R"({"requests":{"cpu":"100m","memory":"128Mi"}})";
+
+enum class ControllerMode {
+  kCombined,   // Some of the brokers are the voters.
+  kDedicated,  // Nodes that have only the controller role are the voters.
+};
+
+// Configures the voters of the metadata quorum.
+struct Controllers {
+  ControllerMode mode = ControllerMode::kCombined;
+  std::optional<int32_t> replicas;  // The number of voters, which is odd.
+  // The remaining fields apply only to dedicated controllers.
   std::string size = "10Gi";  // The size of each controller's volume, as a Kubernetes quantity.
   std::optional<std::string> storage_class_name;  // If unset, a new claim uses the default StorageClass.
-  // The core/v1 ResourceRequirements of each controller.
-  RawJson resources = R"({"requests":{"cpu":"100m","memory":"128Mi"}})";
-  std::optional<PodTemplate> pod_template;  // If unset, the controllers use ClusterSpec::pod_template.
+  RawJson resources;                              // If unset, kDefaultResources applies.
+  std::optional<PodTemplate> pod_template;        // If unset, the controllers use ClusterSpec::pod_template.
+
+  bool dedicated() const { return mode == ControllerMode::kDedicated; }
+  // Returns the number of dedicated controllers, which is 0 in the combined mode.
+  int32_t dedicated_replicas() const { return dedicated() ? replicas.value_or(3) : 0; }
+  // Returns the number of brokers that vote, if the spec states it.
+  std::optional<int32_t> combined_replicas() const { return dedicated() ? std::nullopt : replicas; }
 };
 
 // Selects whether a Cluster without `image` keeps its image or follows the default of an upgraded operator.
 enum class DefaultImage { kKeep, kFollow };
 
 // Selects whether feature levels are raised automatically or on approval after an upgrade of the brokers.
-enum class FeatureMode { kAuto, kManual };
+enum class FeatureMode { kAuto, kApprove };
 
 struct Upgrade {
   // The time for which all brokers must run a new version before the operator raises the feature levels.
@@ -178,9 +186,7 @@ struct Upgrade {
 
 struct ClusterSpec {
   int32_t brokers = 1;
-  // The number of brokers that are also voters. If unset, it depends on the number of brokers.
-  std::optional<int32_t> controllers;
-  std::optional<DedicatedControllers> dedicated_controllers;
+  Controllers controllers;
   // If empty, the brokers keep their image, and a new cluster uses the operator's default (--broker-image).
   std::string image;
   std::string image_pull_policy = "IfNotPresent";
@@ -188,23 +194,16 @@ struct ClusterSpec {
   std::vector<Listener> listeners = {Listener{}};
   std::optional<Authorization> authorization;  // If unset, every client may do everything.
   // If unset, a new cluster uses internal TLS, and an existing cluster keeps what it has.
-  std::optional<InternalTls> internal_tls;
+  std::optional<bool> internal_tls;
   Certificates certificates;
   NetworkPolicy network_policy;
   StringPairs config;  // Kafka's broker properties.
   // The core/v1 ResourceRequirements of each broker.
-  RawJson resources = R"({"requests":{"cpu":"100m","memory":"128Mi"}})";
-  Probe liveness;
-  Probe readiness;
+  RawJson resources = kDefaultResources;
   std::optional<std::string> rack_topology_key;  // The node label whose value becomes broker.rack.
   RawJson image_pull_secrets;                    // A list of core/v1 LocalObjectReference.
-  // The core/v1 fields of the same names. If `affinity` is unset, the brokers prefer different nodes.
-  RawJson affinity, tolerations, topology_spread_constraints;
-  std::string priority_class_name;
-  StringPairs node_selector;
-  StringPairs pod_labels, pod_annotations, service_labels, service_annotations;
-  std::optional<PodTemplate> pod_template;
-  int32_t termination_grace_period_seconds = 60;
+  PodTemplate pod_template;
+  Metadata service_metadata;
   Balance balance;
   std::optional<ClusterAutoscaling> autoscaling;
   Roll roll;
@@ -272,7 +271,7 @@ struct UpgradeStatus {
   StringPairs levels;  // The level that is in force for each feature.
   // The most recent broker version for which no feature level remained to be raised. It holds the image
   // instead if the version is unknown. While it matches the running brokers, the operator plans no raise.
-  std::string levels_of;
+  std::string finalized_version;
   // The id of a pending raise of the feature levels, which waits for the end of the soak or for approval.
   std::string plan;
   // The most recent kMaxImageRecords images. The current image comes last.
@@ -364,7 +363,7 @@ struct ClusterStatus {
   std::optional<MaintenanceStatus> maintenance;
   std::optional<AutoscalingStatus> autoscaling;
   // Records the settings in effect, in the shape of a spec, so that omitting a field from the spec later does
-  // not shrink the cluster. It covers brokers, controllers, dedicatedControllers, storage.volumes,
+  // not shrink the cluster. It covers brokers, controllers, storage.volumes,
   // autoscaling.minBrokers, and the keys of config that control retention or replication. See
   // reconcile/state/omitted_fields.h.
   RawJson effective;

@@ -2,12 +2,10 @@
 
 #include <array>
 
-#include "operator/api/controller_fields.h"
 #include "operator/api/fields.h"
 #include "operator/api/maintenance_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/security_fields.h"
-#include "operator/api/storage_fields.h"
 #include "operator/api/string_formats.h"
 
 namespace dohle::api {
@@ -15,16 +13,26 @@ namespace {
 
 constexpr std::array<std::string_view, 3> kPullPolicies = {"Always", "IfNotPresent", "Never"};
 constexpr std::array<std::string_view, 3> kBalanceModes = {"Auto", "Approve", kDisabled};
-constexpr std::array<std::string_view, 2> kFeatureModes = {"Auto", "Manual"};
+constexpr std::array<std::string_view, 2> kFeatureModes = {"Auto", "Approve"};
 constexpr std::array<std::string_view, 2> kDefaultImages = {"Keep", "Follow"};
+// The last name is another spelling of the first.
+constexpr std::array<std::string_view, 5> kListenerTypes = {"Internal", "NodePort", "LoadBalancer", "Gateway",
+                                                            "internal"};
 
 std::span<const CelRule> ListenersRules() {
-  static const CelRule kRules[] = {{"self.all(l, self.exists_one(m, m.name == l.name))",
-                                    "Two listeners have the same name. Give each listener a unique name."},
-                                   {"self.all(l, self.exists_one(m, m.port == l.port))",
+  static const CelRule kRules[] = {{"self.all(l, self.exists_one(m, m.port == l.port))",
                                     "Two listeners have the same port. Give each listener a unique port."},
-                                   {"self.exists(l, l.type == 'internal')",
-                                    "Add a listener of type internal, because every Cluster needs one."}};
+                                   {"self.exists(l, l.type in ['Internal', 'internal'])",
+                                    "Add a listener of type Internal, because every Cluster needs one."}};
+  return kRules;
+}
+
+std::span<const CelRule> ControllersRules() {
+  static const CelRule kRules[] = {
+      {"(has(self.mode) && self.mode == 'Dedicated') || "
+       "(!has(self.storage) && !has(self.resources) && !has(self.podTemplate))",
+       "storage, resources and podTemplate apply only to dedicated controllers. Remove them, or set mode to "
+       "Dedicated."}};
   return kRules;
 }
 
@@ -45,10 +53,10 @@ std::span<const CelRule> ListenerNameRules() {
 
 std::span<const CelRule> ListenerRules() {
   static const CelRule kRules[] = {
-      {"!has(self.nodePort) || self.type == 'nodePort'",
-       "nodePort applies only to listeners of type nodePort. Remove it, or set type to nodePort."},
-      {"has(self.tls) || !has(self.authentication) || self.authentication.type != 'tls'",
-       "Authentication of type tls needs an encrypted listener. Add `tls: {}` to the listener."}};
+      {"!has(self.nodePort) || self.type == 'NodePort'",
+       "nodePort applies only to listeners of type NodePort. Remove it, or set type to NodePort."},
+      {"has(self.tls) || !has(self.authentication) || self.authentication.type != 'TLS'",
+       "Authentication of type TLS needs an encrypted listener. Add `tls: {}` to the listener."}};
   return kRules;
 }
 
@@ -65,17 +73,10 @@ std::span<const ForbiddenKey> ForbiddenConfigKeys() {
   return kKeys;
 }
 
-std::span<const CelRule> LabelsRules() {
-  static const CelRule kRules[] = {
-      {"self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))",
-       "The label prefixes dohle.dev/ and app.kubernetes.io/ are reserved for the operator. Choose another "
-       "prefix."}};
-  return kRules;
-}
-
 void DescribeListener(FieldVisitor& v, Listener& listener) {
   v.PlainText({.name = "name",
                .doc = "The name of the listener. Kafka's clients and tools see it in upper case.",
+               .restart = Restart::kRolling,
                .required = true,
                .max_length = 12,
                .form = &kListenerNameFormat,
@@ -84,56 +85,47 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
   v.Integer32(
       {.name = "port",
        .doc = "The port on each broker and on the bootstrap Service. Internal TLS reserves port 9091.",
+       .restart = Restart::kRolling,
        .minimum = 1,
        .maximum = 65535,
        .rules = PortRules()},
       listener.port);
-  v.EnumChoice(
+  auto type = static_cast<size_t>(listener.type);
+  v.Choice(
       {.name = "type",
-       .doc = "Selects which clients can connect. `internal` serves clients in the Kubernetes "
-              "cluster. `nodePort` also serves clients that can reach its nodes. `loadBalancer` "
-              "serves clients through load balancers, and `gateway` through a Gateway (Gateway API)."},
-      ListenerTypeNames(), listener.type);
+       .doc = "Selects which clients can connect. `Internal`, which may also be spelled `internal`, serves "
+              "clients in the Kubernetes cluster. `NodePort` also serves clients that can reach its nodes. "
+              "`LoadBalancer` serves clients through load balancers, and `Gateway` through a Gateway.",
+       .restart = Restart::kRolling},
+      kListenerTypes, type);
+  listener.type =
+      kListenerTypes[type] == "internal" ? ListenerType::kInternal : static_cast<ListenerType>(type);
   v.OptionalText(
       {.name = "advertisedHost",
        .doc = "The host that brokers advertise to clients. It may contain the placeholders `{id}`, `{pod}`, "
               "`{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the Pod's "
               "DNS name, the node's address, the load balancer's address or `gateway.host`, depending on "
               "`type`.",
+       .restart = Restart::kRolling,
        .min_length = 1,
        .max_length = 253},
       listener.advertised_host);
   v.OptionalText({.name = "advertisedPort",
                   .doc = "The port that brokers advertise to clients. If omitted, brokers advertise their "
-                         "node port for the type `nodePort`, their port on the Gateway for the type "
-                         "`gateway`, and `port` for the other types.",
+                         "node port for the type `NodePort`, their port on the Gateway for the type "
+                         "`Gateway`, and `port` for the other types.",
+                  .restart = Restart::kRolling,
                   .max_length = 32,
                   .form = &kAdvertisedPortFormat},
                  listener.advertised_port);
   v.OptionalInteger32({.name = "nodePort",
-                       .doc = "The node port of the bootstrap Service of a listener of type `nodePort`. If "
+                       .doc = "The node port of the bootstrap Service of a listener of type `NodePort`. If "
                               "omitted, Kubernetes chooses a port.",
                        .minimum = 1,
                        .maximum = 65535},
                       listener.node_port);
   DescribeExternalAccess(v, listener.external);
   DescribeListenerSecurity(v, listener);
-}
-
-void DescribeProbe(FieldVisitor& v, Probe& probe) {
-  v.Integer32(
-      {.name = "periodSeconds", .doc = "The interval between two probes.", .minimum = 1, .maximum = 3600},
-      probe.period_seconds);
-  v.Integer32({.name = "timeoutSeconds",
-               .doc = "The time after which a probe without a response fails.",
-               .minimum = 1,
-               .maximum = 3600},
-              probe.timeout_seconds);
-  v.Integer32({.name = "failureThreshold",
-               .doc = "The number of consecutive failures after which Kubernetes acts.",
-               .minimum = 1,
-               .maximum = 1000},
-              probe.failure_threshold);
 }
 
 std::span<const CelRule> BrokerAutoscalingRules() {
@@ -208,74 +200,32 @@ void DescribeSpecAutoscaling(FieldVisitor& v, ClusterAutoscaling& a) {
             a.dry_run);
 }
 
-void DescribeAnnotationsAndLabels(FieldVisitor& v, StringPairs& labels, StringPairs& annotations) {
-  v.Pairs({.name = "labels",
-           .doc = "Additional labels. If omitted, there are none.",
-           .max_items = 64,
-           .accepts_any_scalar = true,
-           .rules = LabelsRules()},
-          labels);
-  v.Pairs({.name = "annotations",
-           .doc = "Additional annotations. If omitted, there are none.",
-           .max_items = 64,
-           .accepts_any_scalar = true},
-          annotations);
-}
-
-void DescribeScheduling(FieldVisitor& v, ClusterSpec& s) {
+void DescribePodsAndServices(FieldVisitor& v, ClusterSpec& s) {
   v.Group({.name = "rack", .doc = "Configures rack awareness."}, [&](FieldVisitor& w) {
     w.OptionalText({.name = "topologyKey",
                     .doc = "The node label whose value becomes a broker's `broker.rack`, such as "
                            "`topology.kubernetes.io/zone`. If omitted, brokers have no rack.",
+                    .restart = Restart::kRolling,
                     .min_length = 1,
                     .max_length = 317},
                    s.rack_topology_key);
   });
-  v.Raw({.name = "affinity",
-         .doc = "The affinity of the Pods (core/v1 Affinity). If omitted, brokers prefer nodes that run no "
-                "other broker of the cluster."},
-        s.affinity);
-  v.Raw({.name = "tolerations",
-         .doc = "The tolerations of the Pods (core/v1 Toleration). If omitted, the operator adds none.",
-         .max_items = 64,
-         .raw_list = true},
-        s.tolerations);
-  v.Raw({.name = "topologySpreadConstraints",
-         .doc = "The topology spread constraints of the Pods (core/v1 TopologySpreadConstraint). If omitted, "
-                "the operator uses its own constraints.",
-         .max_items = 16,
-         .raw_list = true},
-        s.topology_spread_constraints);
-  v.Pairs({.name = "nodeSelector",
-           .doc = "The labels that the node of a Pod must have. If omitted, any node qualifies.",
-           .max_items = 64,
-           .accepts_any_scalar = true},
-          s.node_selector);
-  v.PlainText({.name = "priorityClassName",
-               .doc = "The PriorityClass of the Pods. If omitted, they have the default priority.",
-               .max_length = 253},
-              s.priority_class_name);
-  v.Group({.name = "podMetadata", .doc = "Labels and annotations that the operator adds to the Pods."},
-          [&](FieldVisitor& w) { DescribeAnnotationsAndLabels(w, s.pod_labels, s.pod_annotations); });
+  v.Group({.name = "podTemplate", .doc = "Configures the Pods of the brokers."}, s.pod_template,
+          DescribePodTemplate);
   v.Group(
       {.name = "serviceMetadata", .doc = "Labels and annotations that the operator adds to the Services."},
-      [&](FieldVisitor& w) { DescribeAnnotationsAndLabels(w, s.service_labels, s.service_annotations); });
-  v.OptionalObject(
-      {.name = "podTemplate",
-       .doc = "Adds security settings, environment variables, volumes, init containers and "
-              "sidecars to the Pods. A change restarts one node first, and the others after its trial."},
-      s.pod_template, DescribePodTemplate);
+      s.service_metadata, DescribeMetadata);
 }
 
 void DescribeBalance(FieldVisitor& v, Balance& b) {
-  v.EnumChoice({.name = "mode",
-                .doc = "Selects what the operator does when the load of the brokers is uneven. `Auto` moves "
-                       "replicas. `Approve` shows a plan in `status.plan` and carries it out when the "
-                       "annotation `dohle.dev/approve` contains its id. `Disabled` does nothing; its former "
-                       "name `Off` still works. In every mode, the operator moves replicas to drain a "
-                       "broker, to change a replication factor, to satisfy racks and to relieve a full disk.",
-                .accepts_off = true},
-               kBalanceModes, b.mode);
+  v.EnumChoice(
+      {.name = "mode",
+       .doc = "Selects what the operator does when the load of the brokers is uneven. `Auto` moves "
+              "replicas. `Approve` shows a plan in `status.plan` and carries it out when the "
+              "annotation `dohle.dev/approve` contains its id. `Disabled` does nothing. "
+              "In every mode, the operator moves replicas to drain a "
+              "broker, to change a replication factor, to satisfy racks and to relieve a full disk."},
+      kBalanceModes, b.mode);
   v.Integer32({.name = "tolerancePercent",
                .doc = "Sets how far a broker's replicas, bytes, traffic and leaders may differ from the mean "
                       "of all brokers.",
@@ -287,17 +237,16 @@ void DescribeBalance(FieldVisitor& v, Balance& b) {
                .minimum = 1,
                .maximum = 10000},
               b.max_moves_in_flight);
-  v.PlainText(
-      {.name = "throttle",
-       .doc = "Limits the bytes per second that each broker sends and receives for replicas that are "
-              "being copied. `Auto` uses 80% of the part of `networkBytesPerSecond` that the busiest "
-              "broker leaves free, but at least 20% of that broker's traffic and 1 MiB. `Disabled` or `Off` "
-              "sets no limit. The operator sets the throttle before it moves replicas and removes it "
-              "afterwards. It does not change a cluster-wide throttle that an administrator has set.",
-       .accepts_off = true,
-       .max_length = 32,
-       .form = &kThrottleFormat},
-      b.throttle);
+  v.PlainText({.name = "throttle",
+               .doc = "Limits the bytes per second that each broker sends and receives for replicas that are "
+                      "being copied. `Auto` uses 80% of the part of `networkBytesPerSecond` that the busiest "
+                      "broker leaves free, but at least 20% of that broker's traffic and 1 MiB. `Disabled` "
+                      "sets no limit. The operator sets the throttle before it moves replicas and removes it "
+                      "afterwards. It does not change a cluster-wide throttle that an administrator has set.",
+
+               .max_length = 32,
+               .form = &kThrottleFormat},
+              b.throttle);
   v.PlainText({.name = "networkBytesPerSecond",
                .doc = "The capacity of a broker's network in each direction. Only `throttle: Auto` uses it.",
                .max_length = 32,
@@ -342,7 +291,7 @@ void DescribeUpgrade(FieldVisitor& v, Upgrade& upgrade) {
   v.EnumChoice(
       {.name = "features",
        .doc =
-           "Selects when the feature levels are raised. `Auto` raises them after `soakSeconds`. `Manual` "
+           "Selects when the feature levels are raised. `Auto` raises them after `soakSeconds`. `Approve` "
            "raises them when the annotation `dohle.dev/approve` contains the id in `status.upgrade.plan`."},
       kFeatureModes, upgrade.features);
 }
@@ -369,7 +318,7 @@ void DescribeHealing(FieldVisitor& v, Healing& healing) {
 // Describes the fields that control what the operator does to a running cluster.
 void DescribeAutomation(FieldVisitor& v, ClusterSpec& s) {
   v.Group({.name = "balance", .doc = "Configures how the operator moves replicas between brokers."},
-          [&](FieldVisitor& w) { DescribeBalance(w, s.balance); });
+          s.balance, DescribeBalance);
   v.OptionalObject(
       {.name = "autoscaling",
        .doc = "Lets the operator change `brokers` to match the load. Leave `brokers` out of your manifest, "
@@ -378,12 +327,12 @@ void DescribeAutomation(FieldVisitor& v, ClusterSpec& s) {
       s.autoscaling, DescribeSpecAutoscaling);
   v.Group({.name = "roll",
            .doc = "Configures the rolling restart that follows a change to the brokers' settings."},
-          [&](FieldVisitor& w) { DescribeRoll(w, s.roll); });
+          s.roll, DescribeRoll);
   v.Group({.name = "healing",
            .doc = "Configures how the operator repairs brokers that do not recover on their own."},
-          [&](FieldVisitor& w) { DescribeHealing(w, s.healing); });
+          s.healing, DescribeHealing);
   v.Group({.name = "upgrade", .doc = "Configures how the brokers are upgraded to another version."},
-          [&](FieldVisitor& w) { DescribeUpgrade(w, s.upgrade); });
+          s.upgrade, DescribeUpgrade);
   DescribeMaintenance(v, s.maintenance);
   v.Boolean(
       {.name = "paused",
@@ -396,7 +345,9 @@ void DescribeAutomation(FieldVisitor& v, ClusterSpec& s) {
             s.hibernated);
 }
 
-void DescribeSpec(FieldVisitor& v, ClusterSpec& s) {
+}  // namespace
+
+void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
   v.Integer32(
       {.name = "brokers",
        .doc = "The number of brokers. New brokers receive their share of the replicas. When you lower the "
@@ -409,28 +360,35 @@ void DescribeSpec(FieldVisitor& v, ClusterSpec& s) {
        .minimum = 1,
        .maximum = kMaxBrokers},
       s.brokers);
-  DescribeControllers(v, s);
+  v.Group({.name = "controllers",
+           .doc = "Configures the voters of the metadata quorum.",
+           .rules = ControllersRules()},
+          s.controllers, DescribeControllers);
   v.PlainText({.name = "image",
                .doc = "The container image of the brokers. If omitted, the brokers keep the image in "
                       "`status.upgrade.image`, and a new cluster uses the operator's default.",
+               .restart = Restart::kRolling,
                .max_length = 512},
               s.image);
-  v.TextChoice({.name = "imagePullPolicy", .doc = "The pull policy for the image."}, kPullPolicies,
-               s.image_pull_policy);
+  v.TextChoice(
+      {.name = "imagePullPolicy", .doc = "The pull policy for the image.", .restart = Restart::kRolling},
+      kPullPolicies, s.image_pull_policy);
   v.Raw({.name = "imagePullSecrets",
          .doc = "The Secrets in this namespace that are used to pull the image (core/v1 "
                 "LocalObjectReference). If omitted, the operator adds none.",
+         .restart = Restart::kRolling,
          .max_items = 16,
-         .raw_list = true},
+         .type = "[]LocalObjectReference"},
         s.image_pull_secrets);
   v.Group({.name = "storage",
            .doc = "Configures the volumes of the brokers. If omitted, the brokers keep their volumes."},
-          [&](FieldVisitor& w) { DescribeStorage(w, s.storage); });
-  // The list has no key, because server-side apply would then add to the default listener, not replace it.
+          s.storage, DescribeStorage);
   v.ListOf({.name = "listeners",
-            .doc = "The listeners that clients connect to. At least one must have the type `internal`.",
+            .doc = "The listeners that clients connect to. At least one must have the type `Internal`. If "
+                   "omitted, there is one such listener with the name `internal` and the port 9092.",
             .min_items = 1,
             .max_items = 8,
+            .list_key = "name",
             .rules = ListenersRules(),
             .item_rules = ListenerRules()},
            s.listeners, DescribeListener);
@@ -439,33 +397,25 @@ void DescribeSpec(FieldVisitor& v, ClusterSpec& s) {
            .doc = "Kafka's broker properties, as in `server.properties`. An unknown key causes the condition "
                   "`UnknownConfig` and no restart. A key that you remove returns to its default, unless the "
                   "default would reduce retention or replication. In that case the previous value stays in "
-                  "effect until you set another one, and the condition `ConfigKept` reports it.",
+                  "effect until you set another one, and the condition `ConfigKept` reports it. A change "
+                  "causes a rolling restart, unless the brokers can apply it while they run.",
            .max_items = 256,
            .accepts_any_scalar = true,
            .forbidden_keys = ForbiddenConfigKeys()},
           s.config);
   v.Raw({.name = "resources",
-         .doc = "The resource requests and limits of each broker (core/v1 ResourceRequirements)."},
+         .doc = "The resource requests and limits of each broker (core/v1 ResourceRequirements).",
+         .restart = Restart::kRolling,
+         .type = "ResourceRequirements"},
         s.resources);
-  v.Group(
-      {.name = "livenessProbe", .doc = "Configures when Kubernetes restarts a broker that does not respond."},
-      [&](FieldVisitor& w) { DescribeProbe(w, s.liveness); });
-  v.Group({.name = "readinessProbe", .doc = "Configures when Kubernetes removes a broker from the Services."},
-          [&](FieldVisitor& w) { DescribeProbe(w, s.readiness); });
-  DescribeScheduling(v, s);
-  v.Integer32({.name = "terminationGracePeriodSeconds",
-               .doc = "Sets how long a broker may take to shut down before it is killed.",
-               .minimum = 1,
-               .maximum = 3600},
-              s.termination_grace_period_seconds);
+  DescribePodsAndServices(v, s);
   DescribeAutomation(v, s);
 }
 
-}  // namespace
+std::string_view Name(ListenerType type) { return kListenerTypes[static_cast<size_t>(type)]; }
 
 void Describe(FieldVisitor& visitor, ClusterSpec& spec) {
-  visitor.Group({.name = "spec", .doc = "The desired state of the cluster.", .rules = VotersRules()},
-                [&](FieldVisitor& v) { DescribeSpec(v, spec); });
+  visitor.Group({.name = "spec", .doc = "The desired state of the cluster."}, spec, DescribeSpecFields);
 }
 
 std::span<const CelRule> ClusterRules() {

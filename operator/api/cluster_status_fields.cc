@@ -1,7 +1,6 @@
 // Describes the fields of a Cluster's status. cluster_fields.cc describes its spec.
 #include <array>
 
-#include "operator/api/controller_fields.h"
 #include "operator/api/fields.h"
 #include "operator/api/maintenance_fields.h"
 #include "operator/api/security_fields.h"
@@ -11,6 +10,21 @@ namespace {
 
 constexpr std::array<std::string_view, 9> kPhases = {
     "Pending", "Creating", "Ready", "Updating", "Degraded", "Paused", "Hibernated", "Deleting", "Invalid"};
+
+void DescribeController(FieldVisitor& v, ControllerStatus& c) {
+  v.Integer32({.name = "id", .doc = "The controller's id (`node.id`).", .required = true}, c.id);
+  v.PlainText({.name = "pod", .doc = "The name of the controller's Pod."}, c.pod);
+  v.PlainText({.name = "node", .doc = "The Node on which the controller runs."}, c.node);
+  v.PlainText({.name = "version", .doc = "The version of the controller."}, c.version);
+  v.Boolean({.name = "ready", .doc = "True if the controller is ready."}, c.ready);
+  v.ObservedBoolean(
+      {.name = "votes",
+       .doc = "True if the controller votes in the metadata quorum. It is absent while it is unknown."},
+      c.votes);
+  v.ObservedBoolean(
+      {.name = "active", .doc = "True if this is the active controller. It is absent while it is unknown."},
+      c.active);
+}
 
 void DescribeBroker(FieldVisitor& v, BrokerStatus& b) {
   v.Integer32({.name = "id", .doc = "The broker's id (`node.id`).", .required = true}, b.id);
@@ -69,10 +83,10 @@ void DescribeUpgradeStatus(FieldVisitor& v, UpgradeStatus& u) {
                       "`spec.image` is not set."},
               u.available);
   v.Pairs({.name = "levels", .doc = "The feature levels that are in effect."}, u.levels);
-  v.PlainText({.name = "levelsOf",
+  v.PlainText({.name = "finalizedVersion",
                .doc = "The version to which the feature levels were last raised. Brokers cannot return to an "
                       "older version."},
-              u.levels_of);
+              u.finalized_version);
   v.PlainText(
       {.name = "plan", .doc = "The id with which a pending raise of the feature levels can be approved."},
       u.plan);
@@ -159,7 +173,8 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
       s.selector);
   v.PlainText({.name = "clusterId", .doc = "Kafka's id of the cluster."}, s.cluster_id);
   v.ListOf({.name = "brokers", .doc = "Describes each broker.", .list_key = "id"}, s.brokers, DescribeBroker);
-  DescribeControllerStatuses(v, s.controllers);
+  v.ListOf({.name = "controllers", .doc = "Describes each dedicated controller.", .list_key = "id"},
+           s.controllers, DescribeController);
   v.ListOf({.name = "listeners", .doc = "The addresses to which clients connect.", .list_key = "name"},
            s.listeners, DescribeListenerStatus);
   DescribeSecurityStatus(v, s);
@@ -175,7 +190,7 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   v.ListOf({.name = "lastKnownVoters", .doc = "The voters of the metadata quorum when it last had a leader."},
            s.last_known_voters, DescribeLastKnownVoter);
   v.Group({.name = "faultTolerance", .doc = "Reports which topics depend on a single broker."},
-          [&](FieldVisitor& w) { DescribeFaultTolerance(w, s.fault_tolerance); });
+          s.fault_tolerance, DescribeFaultTolerance);
   v.ListOf({.name = "plan", .doc = "The operator's next steps, in order."}, s.plan, DescribePlanStep);
   v.Group({.name = "balance", .doc = "The ids of balancing plans, for `balance.mode: Approve`."},
           [&](FieldVisitor& w) {
@@ -184,8 +199,8 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
             w.PlainText({.name = "finished", .doc = "The last plan that was approved and carried out."},
                         s.balance.finished);
           });
-  v.Group({.name = "upgrade", .doc = "Describes the image and the feature levels of the brokers."},
-          [&](FieldVisitor& w) { DescribeUpgradeStatus(w, s.upgrade); });
+  v.Group({.name = "upgrade", .doc = "Describes the image and the feature levels of the brokers."}, s.upgrade,
+          DescribeUpgradeStatus);
   v.OptionalObject(
       {.name = "quorumRecovery", .doc = "The recovery of a metadata quorum that has lost its majority."},
       s.quorum_recovery, DescribeQuorumRecovery);
@@ -204,7 +219,7 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
 
 void Describe(FieldVisitor& visitor, ClusterStatus& status) {
   visitor.Group({.name = "status", .doc = "The observed state of the Cluster. The operator writes it."},
-                [&](FieldVisitor& v) { DescribeStatus(v, status); });
+                status, DescribeStatus);
 }
 
 std::string PhaseName(ClusterPhase phase) {

@@ -8,9 +8,9 @@
 
 namespace dohle::api {
 
-// The limit for the combined size of all CRDs as YAML. A client-side `kubectl apply` stores each CRD in an
-// annotation of at most 256 KiB, and a Helm release, which contains them twice, must fit into 1 MiB.
-inline constexpr size_t kMaxCrdBytes = 160'000;
+// The limit for the size of each CRD as JSON. A client-side `kubectl apply` stores that text in an annotation,
+// and all annotations of an object must fit into 256 KiB.
+inline constexpr size_t kMaxCrdBytes = 200'000;
 
 // `resource` must be in the table of kinds.h.
 nlohmann::json CrdOf(const k8s::Resource& resource);

@@ -9,7 +9,6 @@
 #include "operator/api/encode.h"
 #include "operator/api/kinds.h"
 #include "operator/api/owned_config.h"
-#include "operator/api/yaml.h"
 
 namespace dohle::api {
 namespace {
@@ -36,16 +35,18 @@ TEST(CrdTest, SchemaDefaultsMatchDecodingDefaults) {
   const Json cluster_crd = CrdOf(k8s::kClusters);
   for (const char* text :
        {"{}", R"({"spec":{"storage":{"volumes":[{"name":"a"}]},"listeners":[{"name":"x"}]}})",
-        R"({"spec":{"livenessProbe":{"periodSeconds":9}}})"}) {
+        R"({"spec":{"podTemplate":{"livenessProbe":{"periodSeconds":9}}}})"}) {
     Json object = Json::parse(text);
     const Json decoded = EncodeSpec(DecodeClusterSpec(object).value);
     FillDefaults(Schema(cluster_crd), object);
     object["spec"].erase("config");
     EXPECT_EQ(EncodeSpec(DecodeClusterSpec(object).value), decoded) << text;
-    // The schema fills in the same values as decoding, except in the fields that are kept if omitted.
-    for (const auto& [key, value] : decoded.items()) {
-      if (value.empty() || key == "brokers" || key == "storage") continue;
-      EXPECT_EQ(object["spec"].value(key, Json()), value) << key;
+    // The schema fills in the same values as decoding, except in lists and in fields that are kept if omitted.
+    const Json filled = object["spec"].flatten(), leaves = decoded.flatten();
+    for (const auto& [path, value] : leaves.items()) {
+      if (path == "/brokers" || path.starts_with("/controllers") || path.find("/0/") != std::string::npos)
+        continue;
+      EXPECT_EQ(filled.value(path, Json()), value) << path;
     }
   }
   Json topic = Json::parse(R"({"spec":{"cluster":"c"}})");
@@ -80,9 +81,8 @@ void CheckStructural(const Json& schema, const std::string& path) {
   }
   const Json properties = schema.value("properties", Json::object());
   for (const auto& [name, property] : properties.items()) {
-    if (path.starts_with(".spec") || path.starts_with(".status")) {
-      EXPECT_FALSE(property.value("description", "").empty()) << path << "." << name;
-    }
+    // The fields of Kubernetes' own types have no description at all.
+    EXPECT_NE(property.value("description", "none"), "") << path << "." << name;
     CheckStructural(property, path + "." + name);
   }
   if (schema.contains("items")) CheckStructural(schema["items"], path + "[]");
@@ -94,18 +94,14 @@ TEST(CrdTest, TheSchemasAreStructural) {
 }
 
 TEST(CrdTest, CrdsStayWithinSizeLimit) {
-  size_t bytes = 0;
-  for (const Kind& kind : Kinds()) bytes += ToYaml(CrdOf(kind.resource)).size();
-  RecordProperty("bytes", static_cast<int>(bytes));
-  EXPECT_LE(bytes, kMaxCrdBytes);
-  EXPECT_GE(bytes, 10'000u);
+  for (const Kind& kind : Kinds()) EXPECT_LE(CrdOf(kind.resource).dump().size(), kMaxCrdBytes);
 }
 
 TEST(CrdTest, NoDefaultCanReduceACluster) {
-  Json object = Json::parse(R"({"spec":{"dedicatedControllers":{"storage":{}},"autoscaling":{}}})");
+  Json object = Json::parse(R"({"spec":{"controllers":{"storage":{}},"autoscaling":{}}})");
   FillDefaults(Schema(CrdOf(k8s::kClusters)), object);
-  for (const char* path : {"/brokers", "/controllers", "/storage/volumes", "/autoscaling/minBrokers",
-                           "/dedicatedControllers/replicas", "/dedicatedControllers/storage/size"}) {
+  for (const char* path : {"/brokers", "/controllers/mode", "/storage/volumes", "/autoscaling/minBrokers",
+                           "/controllers/replicas", "/controllers/storage/size"}) {
     EXPECT_FALSE(object["spec"].contains(Json::json_pointer(path))) << path;
   }
   object = Json::parse(R"({"spec":{"storage":{"volumes":[{"name":"a"}]}}})");

@@ -31,6 +31,12 @@ std::vector<std::string> TopicFaults(std::string_view spec) {
   return ErrorTexts(DecodeTopicSpec(object).errors);
 }
 
+TEST(DecodeTest, AnInternalListenerMayBeSpelledInLowerCase) {
+  const auto decoded = DecodeClusterSpec(
+      Json::parse(R"({"spec":{"listeners":[{"name":"a","port":9092,"type":"internal"}]}})"));
+  EXPECT_EQ(decoded.value.listeners.at(0).type, ListenerType::kInternal);
+}
+
 TEST(DecodeTest, AnEmptyClusterHasDefaults) {
   for (const char* text : {R"({})", R"({"spec":null})", R"({"spec":{}})", R"({"spec":{"storage":{}}})"}) {
     const auto decoded = DecodeClusterSpec(Json::parse(text));
@@ -53,17 +59,19 @@ TEST(DecodeTest, ReadsEveryFieldOfACluster) {
                           {"name":"b"}],
                "deletionPolicy":"Delete"},
     "listeners":[{"name":"internal"},
-                 {"name":"outside","port":9094,"type":"nodePort","advertisedHost":"b{id}.example",
+                 {"name":"outside","port":9094,"type":"NodePort","advertisedHost":"b{id}.example",
                   "advertisedPort":"{nodePort}","nodePort":31000}],
     "config":{"num.partitions":3,"auto.create.topics.enable":false,"log.cleaner.io.buffer.load.factor":0.5,
               "compression.type":"zstd"},
     "resources":{"limits":{"cpu":"1"}},
-    "livenessProbe":{"periodSeconds":7},"readinessProbe":{"failureThreshold":9,"timeoutSeconds":1},
-    "rack":{"topologyKey":"zone"},"affinity":{"nodeAffinity":{}},"tolerations":[{"operator":"Exists"}],
-    "topologySpreadConstraints":[{"maxSkew":1}],"nodeSelector":{"disk":"ssd"},"priorityClassName":"high",
-    "podMetadata":{"labels":{"team":"x"},"annotations":{"a/b":"c"}},
-    "serviceMetadata":{"labels":{"l":"m"},"annotations":{"n":"o"}},
-    "terminationGracePeriodSeconds":30,"paused":true}})");
+    "rack":{"topologyKey":"zone"},
+    "podTemplate":{
+      "livenessProbe":{"periodSeconds":7},"readinessProbe":{"failureThreshold":9,"timeoutSeconds":1},
+      "metadata":{"labels":{"team":"x"},"annotations":{"a/b":"c"}},
+      "spec":{"affinity":{"nodeAffinity":{}},"tolerations":[{"operator":"Exists"}],
+              "topologySpreadConstraints":[{"maxSkew":1}],"nodeSelector":{"disk":"ssd"},
+              "priorityClassName":"high","terminationGracePeriodSeconds":30}},
+    "serviceMetadata":{"labels":{"l":"m"},"annotations":{"n":"o"}},"paused":true}})");
   const auto decoded = DecodeClusterSpec(object, UnknownFields::kRejected);
   EXPECT_THAT(ErrorTexts(decoded.errors), IsEmpty());
   const ClusterSpec& spec = decoded.value;
@@ -83,13 +91,13 @@ TEST(DecodeTest, ReadsEveryFieldOfACluster) {
               ElementsAre(Pair("auto.create.topics.enable", "false"), Pair("compression.type", "zstd"),
                           Pair("log.cleaner.io.buffer.load.factor", "0.5"), Pair("num.partitions", "3")));
   EXPECT_EQ(spec.resources, R"({"limits":{"cpu":"1"}})");
-  EXPECT_EQ(spec.liveness.period_seconds, 7);
-  EXPECT_EQ(spec.readiness.failure_threshold, 9);
+  EXPECT_EQ(spec.pod_template.liveness.period_seconds, 7);
+  EXPECT_EQ(spec.pod_template.readiness.failure_threshold, 9);
   EXPECT_EQ(spec.rack_topology_key, "zone");
-  EXPECT_EQ(spec.tolerations, R"([{"operator":"Exists"}])");
-  EXPECT_THAT(spec.pod_labels, ElementsAre(Pair("team", "x")));
-  EXPECT_THAT(spec.service_annotations, ElementsAre(Pair("n", "o")));
-  EXPECT_EQ(spec.termination_grace_period_seconds, 30);
+  EXPECT_EQ(spec.pod_template.tolerations, R"([{"operator":"Exists"}])");
+  EXPECT_THAT(spec.pod_template.metadata.labels, ElementsAre(Pair("team", "x")));
+  EXPECT_THAT(spec.service_metadata.annotations, ElementsAre(Pair("n", "o")));
+  EXPECT_EQ(spec.pod_template.termination_grace_period_seconds, 30);
   EXPECT_TRUE(spec.paused);
 
   // The spec survives a round trip through encoding and decoding.
@@ -100,12 +108,13 @@ TEST(DecodeTest, ReadsEveryFieldOfACluster) {
 TEST(DecodeTest, ReportsTypeAndFormatErrorsWithPaths) {
   EXPECT_THAT(
       ClusterFaults(R"({"brokers":"three","image":7,"paused":"yes","storage":[],
-                                "imagePullPolicy":"Sometimes","terminationGracePeriodSeconds":0})"),
+                                "imagePullPolicy":"Sometimes",
+                                "podTemplate":{"spec":{"terminationGracePeriodSeconds":0}}})"),
       ElementsAre("spec.brokers: must be an integer, not a string",
                   "spec.image: must be a string, not an integer",
                   "spec.imagePullPolicy: must be one of Always, IfNotPresent, Never, not \"Sometimes\"",
                   "spec.storage: must be an object, not a list",
-                  "spec.terminationGracePeriodSeconds: must be at least 1, not 0",
+                  "spec.podTemplate.spec.terminationGracePeriodSeconds: must be at least 1, not 0",
                   "spec.paused: must be true or false, not a string"));
   EXPECT_THAT(
       ClusterFaults(R"({"storage":{"volumes":[{"name":"A"},{"size":"big","name":"b"},{"name":"b"},{}, 7]}})"),
@@ -117,12 +126,13 @@ TEST(DecodeTest, ReportsTypeAndFormatErrorsWithPaths) {
   EXPECT_THAT(ClusterFaults(R"({"storage":{"volumes":[]}})"),
               ElementsAre("spec.storage.volumes: must have at least 1 items"));
   EXPECT_THAT(
-      ClusterFaults(R"({"config":{"a":{},"b":"c"},"podMetadata":{"labels":{"x":[]}}})"),
-      ElementsAre("spec.config[\"a\"]: must be a string, a number or a boolean, not an object",
-                  "spec.podMetadata.labels[\"x\"]: must be a string, a number or a boolean, not a list"));
-  EXPECT_THAT(ClusterFaults(R"({"terminationGracePeriodSeconds":99999999999999999999})"),
+      ClusterFaults(R"({"config":{"a":{},"b":"c"},"podTemplate":{"metadata":{"labels":{"x":[]}}}})"),
+      ElementsAre(
+          "spec.config[\"a\"]: must be a string, a number or a boolean, not an object",
+          "spec.podTemplate.metadata.labels[\"x\"]: must be a string, a number or a boolean, not a list"));
+  EXPECT_THAT(ClusterFaults(R"({"brokers":99999999999999999999})"),
               ElementsAre(HasSubstr("must be an integer, not a number")));
-  EXPECT_THAT(ClusterFaults(R"({"terminationGracePeriodSeconds":18446744073709551615})"),
+  EXPECT_THAT(ClusterFaults(R"({"brokers":18446744073709551615})"),
               ElementsAre(HasSubstr("must be an integer")));
 }
 
@@ -133,16 +143,16 @@ TEST(DecodeTest, ReportsValidationErrors) {
       ClusterFaults(R"({"config":{"log.dirs":"/x","node.id":1,"controller.quorum.election.timeout.ms":1}})"),
       ElementsAre("spec.config[\"log.dirs\"]: must not be set. Use spec.storage.volumes instead.",
                   HasSubstr("spec.config[\"node.id\"]: must not be set. The operator assigns")));
-  EXPECT_THAT(ClusterFaults(R"({"listeners":[{"name":"a","type":"nodePort","port":9404},
-                                     {"name":"controller","type":"nodePort","port":9404,"nodePort":1}]})"),
+  EXPECT_THAT(ClusterFaults(R"({"listeners":[{"name":"a","type":"NodePort","port":9404},
+                                     {"name":"controller","type":"NodePort","port":9404,"nodePort":1}]})"),
               ElementsAre(HasSubstr("spec.listeners[0].port: must not be 9404"),
                           HasSubstr("spec.listeners[1].name: must not be controller"),
                           HasSubstr("spec.listeners[1].port: must not be 9404"),
-                          HasSubstr("spec.listeners: must include a listener of type internal")));
+                          HasSubstr("spec.listeners: must include a listener of type Internal")));
   EXPECT_THAT(ClusterFaults(R"({"listeners":[{"name":"a"},{"name":"a","port":2}]})"),
-              ElementsAre(HasSubstr("spec.listeners[1].name: is already used by another listener")));
+              ElementsAre(HasSubstr("spec.listeners[1].name: is already used by another item")));
   EXPECT_THAT(ClusterFaults(R"({"listeners":[{"name":"a"},{"name":"b","nodePort":4}]})"),
-              ElementsAre(HasSubstr("spec.listeners[1].nodePort: applies only to listeners of type nodePort"),
+              ElementsAre(HasSubstr("spec.listeners[1].nodePort: applies only to listeners of type NodePort"),
                           HasSubstr("spec.listeners[1].port: is already used by another listener")));
   EXPECT_THAT(
       ClusterFaults(R"({"listeners":[{"name":"a","advertisedHost":"{pod}.{nope}"}]})"),
@@ -163,8 +173,8 @@ TEST(DecodeTest, ReportsValidationErrors) {
       ClusterFaults(
           R"({"storage":{"volumes":[{"name":"a","autoGrow":{"maxSize":"1Gi"}}],"autoGrow":{"maxSize":"1Ti"}}})"),
       ElementsAre(HasSubstr("spec.storage.volumes[0].autoGrow.maxSize: is 1Gi, which is less than")));
-  EXPECT_THAT(ClusterFaults(R"({"podMetadata":{"labels":{"dohle.dev/cluster":"x"}}})"),
-              ElementsAre(HasSubstr("spec.podMetadata.labels: must not contain dohle.dev/cluster")));
+  EXPECT_THAT(ClusterFaults(R"({"podTemplate":{"metadata":{"labels":{"dohle.dev/cluster":"x"}}}})"),
+              ElementsAre(HasSubstr("spec.podTemplate.metadata.labels: must not contain dohle.dev/cluster")));
   const Json long_name = {{"metadata", {{"name", std::string(41, 'a')}}}, {"spec", Json::object()}};
   EXPECT_THAT(ErrorTexts(DecodeClusterSpec(long_name).errors),
               ElementsAre(HasSubstr("metadata.name: must be at most 40")));
@@ -184,7 +194,7 @@ TEST(DecodeTest, ReadsUnquotedYamlScalars) {
     "config":{"a":false,"b":0.1,"c":6.048e8,"d":9223372036854775808,"e":null,"f":9223372036854775806},
     "roll":{"maxUnavailable":1},"listeners":[{"name":"a","advertisedPort":443}],
     "balance":{"throttle":50000000},"storage":{"volumes":[{"name":"a","size":1e9}]},
-    "podMetadata":{"annotations":{"scrape":true}}}})"));
+    "podTemplate":{"metadata":{"annotations":{"scrape":true}}}}})"));
   EXPECT_THAT(ErrorTexts(decoded.errors), IsEmpty());
   const ClusterSpec& spec = decoded.value;
   EXPECT_THAT(spec.config, ElementsAre(Pair("a", "false"), Pair("b", "0.1"), Pair("c", "604800000"),
@@ -193,18 +203,11 @@ TEST(DecodeTest, ReadsUnquotedYamlScalars) {
   EXPECT_EQ(spec.listeners[0].advertised_port, "443");
   EXPECT_EQ(spec.balance.throttle, "50000000");
   EXPECT_EQ(spec.storage.volumes[0].size, "1000000000");
-  EXPECT_THAT(spec.pod_annotations, ElementsAre(Pair("scrape", "true")));
+  EXPECT_THAT(spec.pod_template.metadata.annotations, ElementsAre(Pair("scrape", "true")));
 }
 
-TEST(DecodeTest, OffMeansDisabled) {
-  for (const Json& value : {Json("Disabled"), Json("Off"), Json(false)}) {
-    Json object;
-    object["spec"]["balance"] = {{"mode", value}, {"throttle", value}};
-    const auto decoded = DecodeClusterSpec(object);
-    EXPECT_THAT(ErrorTexts(decoded.errors), IsEmpty()) << value;
-    EXPECT_EQ(EncodeSpec(decoded.value)["balance"]["mode"], "Disabled");
-    EXPECT_EQ(decoded.value.balance.throttle, kNoThrottle);
-  }
+TEST(DecodeTest, OnlyDisabledTurnsBalancingOff) {
+  EXPECT_THAT(ClusterFaults(R"({"balance":{"mode":"Disabled","throttle":"Disabled"}})"), IsEmpty());
   EXPECT_EQ(
       ClusterFaults(R"({"balance":{"mode":true,"throttle":true},"roll":{"maxUnavailable":0.5}})").size(), 3u);
 }
@@ -292,28 +295,26 @@ TEST(DecodeTest, TopicStatusRoundTrips) {
   EXPECT_EQ(EncodeStatus(DecodeTopicStatus({{"status", json}})), json);
 }
 
-TEST(DecodeTest, DedicatedControllersMustBeOddAndExcludeVotingBrokers) {
-  const Json object = Json::parse(R"({"spec":{"dedicatedControllers":{
+TEST(DecodeTest, DedicatedControllersMustBeOdd) {
+  const Json object = Json::parse(R"({"spec":{"controllers":{"mode":"Dedicated",
     "replicas":5,"storage":{"size":"2Gi","storageClassName":"fast"},"resources":{"limits":{"cpu":"1"}}}}})");
   const auto decoded = DecodeClusterSpec(object, UnknownFields::kRejected);
   EXPECT_THAT(ErrorTexts(decoded.errors), IsEmpty());
-  const DedicatedControllers& controllers = decoded.value.dedicated_controllers.value();
+  const Controllers& controllers = decoded.value.controllers;
   EXPECT_EQ(controllers.replicas, 5);
   EXPECT_EQ(controllers.size, "2Gi");
   EXPECT_EQ(controllers.storage_class_name, "fast");
   EXPECT_EQ(controllers.resources, R"({"limits":{"cpu":"1"}})");
   EXPECT_EQ(EncodeSpec(DecodeClusterSpec({{"spec", EncodeSpec(decoded.value)}}).value),
             EncodeSpec(decoded.value));
-  const auto plain = DecodeClusterSpec(Json::parse(R"({"spec":{"dedicatedControllers":{}}})"));
-  EXPECT_EQ(plain.value.dedicated_controllers.value().replicas, 3);
-  EXPECT_FALSE(DecodeClusterSpec(Json::parse(R"({"spec":{}})")).value.dedicated_controllers);
-  EXPECT_THAT(ClusterFaults(R"({"dedicatedControllers":{"replicas":2}})"),
-              ElementsAre(HasSubstr("spec.dedicatedControllers.replicas: must be odd")));
-  EXPECT_THAT(ClusterFaults(R"({"dedicatedControllers":{"replicas":11,"storage":{"size":"big"}}})"),
-              ElementsAre("spec.dedicatedControllers.replicas: must be at most 9, not 11",
-                          HasSubstr("spec.dedicatedControllers.storage.size: must be a size")));
-  EXPECT_THAT(ClusterFaults(R"({"controllers":3,"dedicatedControllers":{}})"),
-              ElementsAre(HasSubstr("spec.controllers: must not be set together with")));
+  const auto plain = DecodeClusterSpec(Json::parse(R"({"spec":{"controllers":{"mode":"Dedicated"}}})"));
+  EXPECT_EQ(plain.value.controllers.dedicated_replicas(), 3);
+  EXPECT_FALSE(DecodeClusterSpec(Json::parse(R"({"spec":{}})")).value.controllers.dedicated());
+  EXPECT_THAT(ClusterFaults(R"({"controllers":{"mode":"Dedicated","replicas":2}})"),
+              ElementsAre(HasSubstr("spec.controllers.replicas: must be odd")));
+  EXPECT_THAT(ClusterFaults(R"({"controllers":{"mode":"Dedicated","replicas":11,"storage":{"size":"big"}}})"),
+              ElementsAre("spec.controllers.replicas: must be at most 9, not 11",
+                          HasSubstr("spec.controllers.storage.size: must be a size")));
 }
 
 TEST(DecodeTest, ValidatesAutoscalingLikeTheCrd) {

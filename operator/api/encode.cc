@@ -39,4 +39,18 @@ Json EncodeStatus(const BoundFields& status) { return WithoutEmptyObjects(Encode
 Json EncodeSpec(ClusterSpec spec) { return Encode("spec", FieldsOf(spec)); }
 Json EncodeSpec(TopicSpec spec) { return Encode("spec", FieldsOf(spec)); }
 
+Json EncodeRestartFields(ClusterSpec spec) {
+  Json all, marked;
+  Writer writer(all, &marked);
+  DescribeSpecFields(writer, spec);
+  return marked;
+}
+
+Json EncodeTrialFields(PodTemplate pod_template) {
+  Json all, marked;
+  Writer writer(all, &marked);
+  DescribePodTemplate(writer, pod_template);
+  return std::move(marked[kTrialFieldsKey]);
+}
+
 }  // namespace dohle::api

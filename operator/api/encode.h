@@ -20,4 +20,15 @@ nlohmann::json EncodeStatus(const BoundFields& status);  // This overload works 
 nlohmann::json EncodeSpec(ClusterSpec spec);
 nlohmann::json EncodeSpec(TopicSpec spec);
 
+inline constexpr const char* kTrialFieldsKey = "podTemplate";
+
+// Returns the fields that their description marks with Restart::kRolling (fields.h). The keys are paths below
+// `spec`, such as "rack.topologyKey", and an unset field is null. A list whose items have such fields becomes a
+// list of objects of the same form. The key kTrialFieldsKey holds the result of EncodeTrialFields(), if any.
+nlohmann::json EncodeRestartFields(ClusterSpec spec);
+
+// Returns the fields with Restart::kAfterTrial that are not empty, by their names, or null if there are none.
+// These are the user ids and everything that the template adds to the operator's containers and volumes.
+nlohmann::json EncodeTrialFields(PodTemplate pod_template);
+
 }  // namespace dohle::api

@@ -17,22 +17,8 @@ constexpr std::array<std::string_view, 2> kTrafficPolicyNames = {"Cluster", "Loc
 // The highest first port that leaves room for the largest cluster.
 constexpr int32_t kMaxFirstBrokerPort = 65535 - kMaxBrokers;
 
-bool HasMetadata(const ServiceMetadata& metadata) {
+bool HasMetadata(const Metadata& metadata) {
   return !metadata.labels.empty() || !metadata.annotations.empty();
-}
-
-void DescribeServiceMetadata(FieldVisitor& v, const Field& field, ServiceMetadata& metadata) {
-  // Empty metadata counts as absent, so that it does not appear in the CRD's default listener.
-  bool present = HasMetadata(metadata);
-  v.Object(field, present, [&](FieldVisitor& w) {
-    w.Pairs({.name = "labels", .doc = "Additional labels.", .max_items = 64, .accepts_any_scalar = true},
-            metadata.labels);
-    w.Pairs({.name = "annotations",
-             .doc = "Additional annotations.",
-             .max_items = 64,
-             .accepts_any_scalar = true},
-            metadata.annotations);
-  });
 }
 
 void DescribeTcpRoutes(FieldVisitor& v, TcpRoutes& routes) {
@@ -62,7 +48,8 @@ void DescribeGatewayAccess(FieldVisitor& v, GatewayAccess& gateway) {
                .max_length = 63},
               gateway.ns);
   v.PlainText({.name = "host",
-               .doc = "The DNS name or IP address at which clients reach the Gateway. Brokers advertise it.",
+               .doc = "The DNS name or IP address at which clients reach the Gateway. Brokers advertise it, "
+                      "so a change restarts them.",
                .required = true,
                .min_length = 1,
                .max_length = 253},
@@ -121,38 +108,33 @@ std::vector<std::string> ExternalAccess::StatedFields() const {
 void DescribeExternalAccess(FieldVisitor& v, ExternalAccess& access) {
   v.OptionalInteger32(
       {.name = "firstBrokerNodePort",
-       .doc = "The node port of broker 0 in a listener of type `nodePort`. Broker N uses this "
+       .doc = "The node port of broker 0 in a listener of type `NodePort`. Broker N uses this "
               "port plus N. If omitted, Kubernetes chooses the ports.",
        .minimum = 1,
        .maximum = kMaxFirstBrokerPort},
       access.first_broker_node_port);
   v.OptionalEnumChoice({.name = "externalTrafficPolicy",
-                        .doc = "The policy of all Services of a listener of type `nodePort` or "
-                               "`loadBalancer`. If omitted, the bootstrap Service has `Cluster`, and the "
+                        .doc = "The policy of all Services of a listener of type `NodePort` or "
+                               "`LoadBalancer`. If omitted, the bootstrap Service has `Cluster`, and the "
                                "Services of the brokers have `Local`."},
                        kTrafficPolicyNames, access.traffic_policy);
   v.Raw({.name = "loadBalancerSourceRanges",
          .doc = "The networks, such as `192.0.2.0/24`, that may connect to a listener of type "
-                "`loadBalancer`. If omitted, all networks may connect.",
+                "`LoadBalancer`. If omitted, all networks may connect.",
          .max_items = 64,
-         .raw_list = true,
-         .raw_item_type = "string"},
+         .type = "[]string"},
         access.source_ranges);
-  DescribeServiceMetadata(
-      v,
-      {.name = "bootstrapService",
-       .doc = "Metadata for the bootstrap Service of an external listener. It takes precedence over "
-              "`serviceMetadata`. The values may contain `{cluster}` and `{namespace}`."},
-      access.bootstrap_service);
-  DescribeServiceMetadata(
-      v,
-      {.name = "brokerServices",
-       .doc = "Metadata for each broker's Service of an external listener. It takes precedence over "
-              "`serviceMetadata`. The values may contain `{id}`, `{cluster}` and `{namespace}`."},
-      access.broker_services);
+  v.Group({.name = "bootstrapService",
+           .doc = "Metadata for the bootstrap Service of an external listener. It takes precedence over "
+                  "`serviceMetadata`. The values may contain `{cluster}` and `{namespace}`."},
+          access.bootstrap_service, DescribeMetadata);
+  v.Group({.name = "brokerServices",
+           .doc = "Metadata for each broker's Service of an external listener. It takes precedence over "
+                  "`serviceMetadata`. The values may contain `{id}`, `{cluster}` and `{namespace}`."},
+          access.broker_services, DescribeMetadata);
   v.OptionalObject({.name = "gateway",
                     .doc = "The Gateway (Gateway API) through which clients reach the brokers. A listener of "
-                           "type `gateway` requires it."},
+                           "type `Gateway` requires it."},
                    access.gateway, DescribeGatewayAccess);
 }
 
@@ -166,7 +148,7 @@ std::vector<FieldError> CheckExternalAccess(const std::string& path, const Liste
                                   Name(listener.type))});
   }
   if (listener.type == ListenerType::kGateway && !access.gateway)
-    errors.push_back({path + ".gateway", "is required for a listener of type gateway"});
+    errors.push_back({path + ".gateway", "is required for a listener of type Gateway"});
   if (access.gateway) CheckGatewayAccess(path + ".gateway", *access.gateway, errors);
   if (listener.node_port && access.first_broker_node_port)
     CheckBootstrapPort(path + ".nodePort", *listener.node_port, *access.first_broker_node_port, errors);

@@ -15,12 +15,6 @@ namespace dohle::api {
 class FieldVisitor;
 struct Listener;
 
-// Additional metadata of a Service. The values may contain {cluster} and {namespace}. For the Service of a
-// broker, they may also contain {id}.
-struct ServiceMetadata {
-  StringPairs labels, annotations;
-};
-
 enum class TrafficPolicy { kCluster, kLocal };
 
 // The ports of a Gateway to which the TCPRoutes of a listener attach. Plain TCP carries no host name, so
@@ -39,15 +33,16 @@ struct GatewayAccess {
   TcpRoutes tcp_routes;
 };
 
-// All of these fields are unset for a listener of type internal.
+// All of these fields are unset for a listener of type Internal.
 struct ExternalAccess {
-  ServiceMetadata bootstrap_service, broker_services;
+  // The values may contain {cluster} and {namespace}, and those for the brokers may also contain {id}.
+  Metadata bootstrap_service, broker_services;
   // The Service of broker N has this node port plus N. If unset, Kubernetes chooses the ports.
   std::optional<int32_t> first_broker_node_port;
   // If unset, the bootstrap Service has the policy Cluster, and the Services of the brokers have Local.
   std::optional<TrafficPolicy> traffic_policy;
   RawJson source_ranges;                 // A list of CIDRs that may connect to the load balancers.
-  std::optional<GatewayAccess> gateway;  // In a valid spec, it is set exactly for the type gateway.
+  std::optional<GatewayAccess> gateway;  // In a valid spec, it is set exactly for the type Gateway.
 
   // Returns the names of the fields that are set, as a manifest spells them.
   std::vector<std::string> StatedFields() const;

@@ -20,9 +20,9 @@ std::string ExternalListenerErrors(const std::string& members) {
 TEST(ExternalAccessTest, AcceptsTheFieldsOfEachType) {
   for (
       const char* members :
-      {R"("type":"nodePort","nodePort":30099,"firstBrokerNodePort":30100,"externalTrafficPolicy":"Cluster")",
-       R"("type":"loadBalancer","loadBalancerSourceRanges":["10.0.0.0/8"],"brokerServices":{"labels":{"a":"{id}"}})",
-       R"("type":"gateway","gateway":{"name":"g","host":"::1","tcpRoutes":{"bootstrapPort":1,"firstBrokerPort":2}})"}) {
+      {R"("type":"NodePort","nodePort":30099,"firstBrokerNodePort":30100,"externalTrafficPolicy":"Cluster")",
+       R"("type":"LoadBalancer","loadBalancerSourceRanges":["10.0.0.0/8"],"brokerServices":{"labels":{"a":"{id}"}})",
+       R"("type":"Gateway","gateway":{"name":"g","host":"::1","tcpRoutes":{"bootstrapPort":1,"firstBrokerPort":2}})"}) {
     EXPECT_EQ(ExternalListenerErrors(members), "");
   }
 }
@@ -30,15 +30,15 @@ TEST(ExternalAccessTest, AcceptsTheFieldsOfEachType) {
 TEST(ExternalAccessTest, ExplainsMistakes) {
   const std::pair<const char*, const char*> cases[] = {
       {R"("brokerServices":{"labels":{"a":"b"}})",
-       "brokerServices does not apply to a listener of type internal"},
-      {R"("type":"nodePort","loadBalancerSourceRanges":[])", "loadBalancerSourceRanges does not apply"},
-      {R"("type":"nodePort","nodePort":30105,"firstBrokerNodePort":30100)", "between 30100 and 30199"},
-      {R"("type":"nodePort","bootstrapService":{"annotations":{"a":"{id}"}})", "Use brokerServices instead"},
-      {R"("type":"nodePort","brokerServices":{"labels":{"dohle.dev/a":"b"}})", "reserved for the operator"},
-      {R"("type":"gateway")", "spec.listeners[1].gateway is required"},
-      {R"("type":"gateway","advertisedPort":"{nodePort}")", "type gateway has no node port"},
-      {R"("type":"gateway","gateway":{"name":"g","host":"h:1"})", "without a port"},
-      {R"("type":"gateway","gateway":{"name":"g","host":"h","tcpRoutes":{"bootstrapPort":5,"firstBrokerPort":5}})",
+       "brokerServices does not apply to a listener of type Internal"},
+      {R"("type":"NodePort","loadBalancerSourceRanges":[])", "loadBalancerSourceRanges does not apply"},
+      {R"("type":"NodePort","nodePort":30105,"firstBrokerNodePort":30100)", "between 30100 and 30199"},
+      {R"("type":"NodePort","bootstrapService":{"annotations":{"a":"{id}"}})", "Use brokerServices instead"},
+      {R"("type":"NodePort","brokerServices":{"labels":{"dohle.dev/a":"b"}})", "reserved for the operator"},
+      {R"("type":"Gateway")", "spec.listeners[1].gateway is required"},
+      {R"("type":"Gateway","advertisedPort":"{nodePort}")", "type Gateway has no node port"},
+      {R"("type":"Gateway","gateway":{"name":"g","host":"h:1"})", "without a port"},
+      {R"("type":"Gateway","gateway":{"name":"g","host":"h","tcpRoutes":{"bootstrapPort":5,"firstBrokerPort":5}})",
        "bootstrapPort must not be between 5 and 104"}};
   for (const auto& [members, error] : cases)
     EXPECT_THAT(ExternalListenerErrors(members), testing::HasSubstr(error)) << members;

@@ -7,10 +7,6 @@ namespace dohle::api {
 namespace {
 
 constexpr std::array<std::string_view, 2> kDeletionPolicies = {"Delete", "Retain"};
-constexpr std::array<std::string_view, 2> kAdoptionPolicies = {"Adopt", "Refuse"};
-constexpr std::array<std::string_view, 2> kKeyOrders = {"Strict", "Relaxed"};
-constexpr std::array<std::string_view, 4> kListenerTypes = {"internal", "nodePort", "loadBalancer",
-                                                            "gateway"};
 constexpr std::array<std::string_view, 3> kConditionStatuses = {"True", "False", "Unknown"};
 
 void DescribeCondition(FieldVisitor& v, Condition& c) {
@@ -29,6 +25,14 @@ void DescribeCondition(FieldVisitor& v, Condition& c) {
 }
 
 }  // namespace
+
+std::string DescriptionOf(const Field& field) {
+  std::string text(field.doc);
+  if (field.restart == Restart::kRolling) text += " A change causes a rolling restart.";
+  if (field.restart == Restart::kAfterTrial)
+    text += " A change restarts one node first, and the others after its trial.";
+  return text;
+}
 
 void FieldVisitor::Integer32(const Field& field, int32_t& value) {
   std::optional<int32_t> optional = value;
@@ -51,14 +55,35 @@ void FieldVisitor::Integer64(const Field& field, int64_t& value) {
   Integer(field, value, present);
 }
 
-void FieldVisitor::ObservedBoolean(const Field& field, Observed<bool>&) {
-  bool example = false;
-  Boolean(field, example);
+void FieldVisitor::Boolean(const Field& field, bool& value) {
+  bool present = true;
+  Flag(field, value, present);
 }
 
-void FieldVisitor::ObservedNumber(const Field& field, Observed<double>&) {
-  double example = 0;
-  Number(field, example);
+void FieldVisitor::OptionalBoolean(const Field& field, std::optional<bool>& value) {
+  bool present = value.has_value();
+  bool plain = value.value_or(false);
+  Flag(field, plain, present);
+  if (present) value = plain;
+}
+
+void FieldVisitor::ObservedBoolean(const Field& field, Observed<bool>& value) {
+  bool present = value.known();
+  bool plain = present && *value.get();
+  Flag(field, plain, present);
+  if (present) value = Observed(plain);
+}
+
+void FieldVisitor::Number(const Field& field, double& value) {
+  bool present = true;
+  Real(field, value, present);
+}
+
+void FieldVisitor::ObservedNumber(const Field& field, Observed<double>& value) {
+  bool present = value.known();
+  double plain = present ? *value.get() : 0;
+  Real(field, plain, present);
+  if (present) value = Observed(plain);
 }
 
 void FieldVisitor::ObservedInteger(const Field& field, Observed<int64_t>& value) {
@@ -100,6 +125,22 @@ void FieldVisitor::Group(const Field& field, absl::FunctionRef<void(FieldVisitor
   Object(field, present, describe);
 }
 
+void DescribeMetadata(FieldVisitor& v, Metadata& metadata) {
+  static const CelRule kLabelRules[] = {
+      {"self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))",
+       "The label prefixes dohle.dev/ and app.kubernetes.io/ are reserved for the operator. Choose another "
+       "prefix."}};
+  v.Pairs({.name = "labels",
+           .doc = "Additional labels.",
+           .max_items = 64,
+           .accepts_any_scalar = true,
+           .rules = kLabelRules},
+          metadata.labels);
+  v.Pairs(
+      {.name = "annotations", .doc = "Additional annotations.", .max_items = 64, .accepts_any_scalar = true},
+      metadata.annotations);
+}
+
 void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& conditions) {
   visitor.ListOf({.name = "conditions",
                   .doc = "The conditions of the resource, such as `Ready` and `Progressing`.",
@@ -111,7 +152,7 @@ void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>
   visitor.OptionalObject<AutoscalingStatus>(
       {.name = "autoscaling", .doc = "The latest decision of the autoscaler."}, status,
       [](FieldVisitor& v, AutoscalingStatus& s) {
-        v.Integer32({.name = "wanted", .doc = "The number of brokers or partitions that the load needs."},
+        v.Integer32({.name = "desired", .doc = "The number of brokers or partitions that the load needs."},
                     s.wanted);
         v.PlainText({.name = "reason", .doc = "The reason as one CamelCase word, for use by programs."},
                     s.reason);
@@ -126,9 +167,5 @@ void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>
 }
 
 std::span<const std::string_view> DeletionPolicyNames() { return kDeletionPolicies; }
-std::span<const std::string_view> AdoptionPolicyNames() { return kAdoptionPolicies; }
-std::span<const std::string_view> ListenerTypeNames() { return kListenerTypes; }
-std::span<const std::string_view> KeyOrderNames() { return kKeyOrders; }
-std::string_view Name(ListenerType type) { return kListenerTypes[static_cast<size_t>(type)]; }
 
 }  // namespace dohle::api

@@ -43,7 +43,7 @@ struct StringFormat {
   std::string_view hint_rule = {};
 };
 
-// The value that turns a feature off. Fields with Field::accepts_off decode `Off` to this value.
+// The value that turns a feature off.
 inline constexpr std::string_view kDisabled = "Disabled";
 
 // A key that a map must not contain, and the reason as a sentence.
@@ -52,17 +52,24 @@ struct ForbiddenKey {
   std::string reason;
 };
 
+// States what a change to a field of a Cluster does to the running nodes. The mark covers everything within the
+// field. It decides what Pods record (resources/pod_settings.h), and it appears in the field's description.
+enum class Restart {
+  kNone,
+  kRolling,     // The nodes to which the field applies restart.
+  kAfterTrial,  // One of these nodes restarts first, and the others follow if it stays ready.
+};
+
 // The description of one field. A maximum length or item count of 0 means that the CRD has no limit. Decoding
 // still rejects such a list or map if it has more than 10,000 items.
 struct Field {
   std::string_view name;
   std::string_view doc;  // Complete sentences in Markdown.
+  Restart restart = Restart::kNone;
   bool required = false;
   // If true, an omitted field keeps the value that is in effect. The CRD then has no default, and the value
   // in the struct applies only to a new resource.
   bool kept_if_omitted = false;
-  // If true, `Off` means kDisabled. That includes the boolean false, to which YAML turns an unquoted `Off`.
-  bool accepts_off = false;
   std::optional<int64_t> minimum, maximum;  // The bounds of an integer.
   size_t min_length = 0, max_length = 0;    // The bounds of a string, in bytes.
   const StringFormat* form = nullptr;       // The format of a string.
@@ -73,12 +80,12 @@ struct Field {
   // values, so the CRD accepts only strings and integers if the map has `rules`.
   bool accepts_any_scalar = false;
   std::span<const ForbiddenKey> forbidden_keys;  // Applies only to a map of untyped values.
-  bool raw_list = false;                         // If true, a Raw field is a list, not an object.
-  std::string_view raw_item_type = "object";     // The JSON type of the items of such a list.
+  std::string_view type = "object";              // The type of a Raw field. See kubernetes_types.h.
   std::span<const CelRule> rules, item_rules;    // The rules for the value, and for each item of a list.
 };
 
-class FieldVisitor;
+// Returns `field.doc`, followed by a sentence about restarts if a change causes any.
+std::string DescriptionOf(const Field& field);
 
 struct ListAccess;
 
@@ -88,12 +95,9 @@ class FieldVisitor {
  public:
   virtual ~FieldVisitor() = default;
 
-  virtual void Boolean(const Field& field, bool& value) = 0;
+  virtual void Flag(const Field& field, bool& value, bool& present) = 0;
   virtual void Integer(const Field& field, int64_t& value, bool& present) = 0;
-  virtual void Number(const Field& field, double& value) = 0;
-  // These two visit a value that may be unknown. By default, they only describe the type of the field.
-  virtual void ObservedBoolean(const Field& field, Observed<bool>& value);
-  virtual void ObservedNumber(const Field& field, Observed<double>& value);
+  virtual void Real(const Field& field, double& value, bool& present) = 0;
   virtual void Text(const Field& field, std::string& value, bool& present) = 0;
   // Visits a time in milliseconds since the Unix epoch, whose JSON form is RFC 3339. 0 means unknown.
   virtual void Time(const Field& field, int64_t& ms) = 0;
@@ -104,6 +108,11 @@ class FieldVisitor {
   virtual void List(const Field& field, const ListAccess& list) = 0;
 
   // The following methods adapt common C++ types to the virtual methods above.
+  void Boolean(const Field& field, bool& value);
+  void OptionalBoolean(const Field& field, std::optional<bool>& value);
+  void ObservedBoolean(const Field& field, Observed<bool>& value);
+  void Number(const Field& field, double& value);
+  void ObservedNumber(const Field& field, Observed<double>& value);
   void Integer32(const Field& field, int32_t& value);
   void OptionalInteger32(const Field& field, std::optional<int32_t>& value);
   void Integer64(const Field& field, int64_t& value);
@@ -128,6 +137,10 @@ class FieldVisitor {
   }
   // Visits a nested object that is always present.
   void Group(const Field& field, absl::FunctionRef<void(FieldVisitor&)> describe);
+  template <typename T>
+  void Group(const Field& field, T& value, void (*describe)(FieldVisitor&, T&)) {
+    Group(field, [&](FieldVisitor& visitor) { describe(visitor, value); });
+  }
   template <typename T>
   void ListOf(const Field& field, std::vector<T>& items, void (*describe)(FieldVisitor&, T&));
   // Visits a nested object that may be absent. The defaults of its fields apply only if it is present.
@@ -177,6 +190,13 @@ void Describe(FieldVisitor& visitor, ClusterSpec& spec);
 void Describe(FieldVisitor& visitor, ClusterStatus& status);
 void Describe(FieldVisitor& visitor, TopicSpec& spec);
 void Describe(FieldVisitor& visitor, TopicStatus& status);
+// Describes the fields within a Cluster's `spec`.
+void DescribeSpecFields(FieldVisitor& v, ClusterSpec& spec);
+// These describe the fields within spec.storage and spec.controllers.
+void DescribeStorage(FieldVisitor& v, Storage& storage);
+void DescribeControllers(FieldVisitor& v, Controllers& controllers);
+// Describes the fields `labels` and `annotations`, which the operator adds to objects that it creates.
+void DescribeMetadata(FieldVisitor& v, Metadata& metadata);
 // Describes status.conditions, which is the same for all kinds.
 void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& conditions);
 // Describes a list of strings. An item of another type becomes an empty string, which validation must report.
@@ -188,11 +208,9 @@ void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>
 std::span<const CelRule> ClusterRules();
 std::span<const CelRule> TopicRules();
 
-// Return the names that the enumerators have in a manifest, in the order of their declaration.
+// Returns the names that the enumerators have in a manifest, in the order of their declaration.
 std::span<const std::string_view> DeletionPolicyNames();
-std::span<const std::string_view> AdoptionPolicyNames();
-std::span<const std::string_view> ListenerTypeNames();
-std::span<const std::string_view> KeyOrderNames();
+// Returns the spelling in a manifest or a status.
 std::string_view Name(ListenerType type);
 
 }  // namespace dohle::api

@@ -73,9 +73,9 @@ void DescribeWindowStatus(FieldVisitor& v, WindowStatus& status) {
 
 void DescribeWindowStatuses(FieldVisitor& v, MaintenanceStatus& status) {
   v.Group({.name = "restarts", .doc = "The window for rolling restarts, which includes upgrades."},
-          [&](FieldVisitor& w) { DescribeWindowStatus(w, status.restarts); });
-  v.Group({.name = "rebalancing", .doc = "The window for moves that even out the load."},
-          [&](FieldVisitor& w) { DescribeWindowStatus(w, status.rebalancing); });
+          status.restarts, DescribeWindowStatus);
+  v.Group({.name = "rebalancing", .doc = "The window for moves that even out the load."}, status.rebalancing,
+          DescribeWindowStatus);
 }
 
 }  // namespace

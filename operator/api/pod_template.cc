@@ -13,6 +13,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "operator/api/encode.h"
 #include "operator/api/fields.h"
 #include "operator/api/owned_config.h"
 
@@ -31,17 +32,8 @@ constexpr std::string_view kReservedVariables[] = {"BROKER_ID", "BROKER_RACK", "
 constexpr std::string_view kReservedPaths[] = {"/dohle-broker/", "/etc/dohle/", "/etc/dohle-pod/",
                                                "/var/lib/dohle/"};
 
-constexpr std::string_view kSupportedPodFields[] = {"containers", "initContainers", "securityContext",
-                                                    "volumes"};
 constexpr std::string_view kSupportedNodeFields[] = {"name", "env", "envFrom", "securityContext",
                                                      "volumeMounts"};
-// The fields of a Pod or container that a Cluster's spec has under the same name.
-constexpr std::string_view kFieldsOfClusterSpec[] = {"affinity",          "image",
-                                                     "imagePullPolicy",   "imagePullSecrets",
-                                                     "livenessProbe",     "nodeSelector",
-                                                     "priorityClassName", "readinessProbe",
-                                                     "resources",         "terminationGracePeriodSeconds",
-                                                     "tolerations",       "topologySpreadConstraints"};
 
 bool IsOneOf(std::span<const std::string_view> names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();
@@ -78,8 +70,6 @@ class PodTemplateChecker {
   explicit PodTemplateChecker(const std::vector<std::pair<std::string, int32_t>>& ports) : ports_(ports) {}
 
   std::vector<FieldError> Check(const std::string& path, const Json& spec) {
-    CheckFields(path, spec, kSupportedPodFields);
-    CheckSecurityContext(path, spec);
     for (const auto& [at, volume] : Items(path, spec, "volumes", "name")) CheckVolume(at, *volume);
     for (const auto& [at, container] : Items(path, spec, "containers", "name")) {
       CheckContainerName(at, *container);
@@ -128,22 +118,19 @@ class PodTemplateChecker {
     return items;
   }
 
-  void CheckFields(const std::string& path, const Json& object, std::span<const std::string_view> supported) {
+  void CheckNodeFields(const std::string& path, const Json& object) {
     for (const auto& [key, value] : object.items()) {
-      if (value.is_null() || IsOneOf(supported, key)) continue;
-      std::string advice = fmt::format("The supported fields are {}", fmt::join(supported, ", "));
-      if (IsOneOf(kFieldsOfClusterSpec, key)) advice = fmt::format("Use the Cluster's field {} instead", key);
+      if (value.is_null() || IsOneOf(kSupportedNodeFields, key)) continue;
+      std::string advice = fmt::format("The supported fields are {}", fmt::join(kSupportedNodeFields, ", "));
+      if (key == "livenessProbe" || key == "readinessProbe")
+        advice = fmt::format("Use podTemplate.{} instead", key);
+      if (key == "image" || key == "imagePullPolicy" || key == "resources")
+        advice = fmt::format("Use the Cluster's field {} instead", key);
       if (key == "ports") advice = "Use spec.listeners instead";
       if (key == "command" || key == "args")
         advice = "The operator starts the node. Set its properties in spec.config";
       Report(fmt::format("{}.{}", path, key), "cannot be set in the template. " + advice);
     }
-  }
-
-  void CheckSecurityContext(const std::string& path, const Json& owner) {
-    const auto context = owner.find("securityContext");
-    if (context != owner.end() && !context->is_null() && !context->is_object())
-      Report(path + ".securityContext", "must be an object");
   }
 
   void CheckVolume(const std::string& path, const Json& volume) {
@@ -163,8 +150,7 @@ class PodTemplateChecker {
   }
 
   void CheckNodeContainer(const std::string& path, const Json& container) {
-    CheckFields(path, container, kSupportedNodeFields);
-    CheckSecurityContext(path, container);
+    CheckNodeFields(path, container);
     Items(path, container, "envFrom", nullptr);
     for (const auto& [at, variable] : Items(path, container, "env", "name")) {
       const std::string name = StringField(*variable, "name");
@@ -185,7 +171,6 @@ class PodTemplateChecker {
   }
 
   void CheckAddedContainer(const std::string& path, const Json& container) {
-    CheckSecurityContext(path, container);
     if (StringField(container, "image").empty()) {
       Report(path + ".image",
              "is required for an additional container. To change the node's own container, list it in "
@@ -209,13 +194,87 @@ class PodTemplateChecker {
   std::vector<FieldError> errors_;
 };
 
+void DescribeProbe(FieldVisitor& v, Probe& probe) {
+  v.Integer32(
+      {.name = "periodSeconds", .doc = "The interval between two probes.", .minimum = 1, .maximum = 3600},
+      probe.period_seconds);
+  v.Integer32({.name = "timeoutSeconds",
+               .doc = "The time after which a probe without a response fails.",
+               .minimum = 1,
+               .maximum = 3600},
+              probe.timeout_seconds);
+  v.Integer32({.name = "failureThreshold",
+               .doc = "The number of consecutive failures after which Kubernetes acts.",
+               .minimum = 1,
+               .maximum = 1000},
+              probe.failure_threshold);
+}
+
+void DescribePodSpec(FieldVisitor& v, PodTemplate& pod) {
+  v.Raw(
+      {.name = "affinity",
+       .doc = "The affinity of the Pods. If omitted, they prefer Nodes that run no other Pod of their role.",
+       .restart = Restart::kRolling,
+       .type = "Affinity"},
+      pod.affinity);
+  v.Raw({.name = "tolerations",
+         .doc = "The taints that the Pods tolerate.",
+         .restart = Restart::kRolling,
+         .max_items = 64,
+         .type = "[]Toleration"},
+        pod.tolerations);
+  v.Raw({.name = "topologySpreadConstraints",
+         .doc = "Spreads the Pods. If omitted, they prefer different racks, or else different zones.",
+         .restart = Restart::kRolling,
+         .max_items = 16,
+         .type = "[]TopologySpreadConstraint"},
+        pod.topology_spread_constraints);
+  v.Pairs({.name = "nodeSelector",
+           .doc = "The labels that the Node of a Pod must have. If omitted, any Node qualifies.",
+           .restart = Restart::kRolling,
+           .max_items = 64,
+           .accepts_any_scalar = true},
+          pod.node_selector);
+  v.PlainText({.name = "priorityClassName",
+               .doc = "The PriorityClass of the Pods. If omitted, they have the default priority.",
+               .restart = Restart::kRolling,
+               .max_length = 253},
+              pod.priority_class_name);
+  v.Integer32({.name = "terminationGracePeriodSeconds",
+               .doc = "Sets how long a node may take to shut down before it is killed.",
+               .restart = Restart::kRolling,
+               .minimum = 1,
+               .maximum = 3600},
+              pod.termination_grace_period_seconds);
+  v.Raw({.name = "securityContext",
+         .doc = "The operator merges these settings into its own.",
+         .restart = Restart::kAfterTrial,
+         .type = "PodSecurityContext"},
+        pod.security_context);
+  v.Raw(
+      {.name = "volumes", .doc = "Additional volumes.", .restart = Restart::kAfterTrial, .type = "[]Volume"},
+      pod.volumes);
+  v.Raw({.name = "initContainers",
+         .doc = "Additional init containers.",
+         .restart = Restart::kAfterTrial,
+         .type = "[]Container"},
+        pod.init_containers);
+  v.Raw({.name = "containers",
+         .doc = "The container named `broker` adds `env`, `envFrom`, `volumeMounts` and `securityContext` to "
+                "the node's own container. All other containers are sidecars.",
+         .restart = Restart::kAfterTrial,
+         .type = "[]Container"},
+        pod.containers);
+}
+
 }  // namespace
 
 void DescribePodTemplate(FieldVisitor& v, PodTemplate& pod_template) {
   v.OptionalEnumChoice({.name = "userIds",
                         .doc = "With `Fixed`, the Pods run as user and group 65532 unless `spec` names other "
                                "ids. With `Platform`, the operator sets no ids, as OpenShift requires. If "
-                               "omitted, the operator's default applies."},
+                               "omitted, the operator's default applies.",
+                        .restart = Restart::kAfterTrial},
                        kUserIdsNames, pod_template.user_ids);
   v.Integer32({.name = "trialSeconds",
                .doc = "Sets how long the first Pod with a changed template must stay ready before the "
@@ -223,18 +282,23 @@ void DescribePodTemplate(FieldVisitor& v, PodTemplate& pod_template) {
                .minimum = 0,
                .maximum = 3600},
               pod_template.trial_seconds);
-  v.Raw({.name = "spec",
-         .doc = "The `securityContext`, `volumes`, `initContainers` and `containers` of a core/v1 PodSpec. "
-                "The container named `broker` adds `env`, `envFrom`, `volumeMounts` and `securityContext` to "
-                "the node's own container. All other containers are sidecars."},
-        pod_template.spec);
+  v.Group({.name = "livenessProbe",
+           .doc = "Configures when Kubernetes restarts a node that does not respond.",
+           .restart = Restart::kRolling},
+          pod_template.liveness, DescribeProbe);
+  v.Group({.name = "readinessProbe",
+           .doc = "Configures when Kubernetes removes a node from the Services.",
+           .restart = Restart::kRolling},
+          pod_template.readiness, DescribeProbe);
+  v.Group({.name = "metadata", .doc = "Labels and annotations that the operator adds to the Pods."},
+          pod_template.metadata, DescribeMetadata);
+  v.Group({.name = "spec", .doc = "The fields of a core/v1 PodSpec that you can set."}, pod_template,
+          DescribePodSpec);
 }
 
 std::vector<FieldError> CheckPodTemplate(const std::string& path, const PodTemplate& pod_template,
                                          const std::vector<std::pair<std::string, int32_t>>& ports) {
-  const Json spec = Json::parse(pod_template.spec, nullptr, false);
-  if (!spec.is_object()) return {};
-  return PodTemplateChecker(ports).Check(path + ".spec", spec);
+  return PodTemplateChecker(ports).Check(path + ".spec", EncodeTrialFields(pod_template));
 }
 
 }  // namespace dohle::api

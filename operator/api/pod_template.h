@@ -1,5 +1,5 @@
-// The user's additions to the Pods of a Cluster (spec.podTemplate). The functions are pure and may be called
-// on any thread. resources/pod_overrides.h applies a template to a Pod.
+// The user's settings for the Pods of one role of a Cluster. The functions are pure and may be called on any
+// thread. resources/pod_overrides.h applies a template to a Pod.
 #pragma once
 
 #include <cstdint>
@@ -21,12 +21,26 @@ enum class UserIds {
   kPlatform,  // The operator omits the ids, so that an admission plugin such as OpenShift's can assign them.
 };
 
+// The timing of a liveness or readiness probe.
+struct Probe {
+  int32_t period_seconds = 5;
+  int32_t timeout_seconds = 3;
+  int32_t failure_threshold = 6;
+};
+
 struct PodTemplate {
+  Metadata metadata;
   std::optional<UserIds> user_ids;  // If unset, the operator's default applies (--user-ids).
   // The time for which the first Pod with a changed template must stay ready before other Pods restart.
   int32_t trial_seconds = 30;
-  // A core/v1 PodSpec that has only securityContext, containers, initContainers and volumes.
-  RawJson spec;
+  Probe liveness, readiness;  // The probes of the node's own container.
+
+  // The remaining members are the fields of the same names in a core/v1 PodSpec.
+  RawJson affinity, tolerations, topology_spread_constraints;
+  StringPairs node_selector;
+  std::string priority_class_name;
+  int32_t termination_grace_period_seconds = 60;
+  RawJson security_context, volumes, init_containers, containers;
 };
 
 // Describes the fields of a template. See fields.h for how descriptions work.

@@ -23,25 +23,12 @@ constexpr size_t kMaxListItems = 10'000;  // Applies to fields that declare no m
 constexpr size_t kMaxShownBytes = 60;
 
 std::string_view KindOf(const Json& value) {
-  switch (value.type()) {
-    case Json::value_t::null:
-      return "null";
-    case Json::value_t::object:
-      return "an object";
-    case Json::value_t::array:
-      return "a list";
-    case Json::value_t::string:
-      return "a string";
-    case Json::value_t::boolean:
-      return "a boolean";
-    case Json::value_t::number_integer:
-    case Json::value_t::number_unsigned:
-      return "an integer";
-    case Json::value_t::number_float:
-      return "a number";
-    default:
-      return "something else";
-  }
+  if (value.is_object()) return "an object";
+  if (value.is_array()) return "a list";
+  if (value.is_string()) return "a string";
+  if (value.is_boolean()) return "a boolean";
+  if (value.is_number()) return value.is_number_integer() ? "an integer" : "a number";
+  return "null";
 }
 
 std::string Abbreviate(std::string_view text) {
@@ -76,10 +63,6 @@ bool ScalarText(const Json& value, std::string& text) {
   return true;
 }
 
-bool IsOff(const Field& field, const Json& value) {
-  return field.accepts_off && (value == Json(false) || value == Json("Off"));
-}
-
 }  // namespace
 
 Reader::Reader(const Json& object, std::string path, UnknownFields unknown, std::vector<FieldError>& errors)
@@ -109,11 +92,12 @@ const Json* Reader::FindField(const Field& field) {
   return nullptr;
 }
 
-void Reader::Boolean(const Field& field, bool& value) {
+void Reader::Flag(const Field& field, bool& value, bool& present) {
   const Json* json = FindField(field);
   if (json == nullptr) return;
   if (!json->is_boolean()) return ReportWrongType(field, "true or false", *json);
   value = json->get<bool>();
+  present = true;
 }
 
 void Reader::Integer(const Field& field, int64_t& value, bool& present) {
@@ -131,25 +115,12 @@ void Reader::Integer(const Field& field, int64_t& value, bool& present) {
   present = true;
 }
 
-void Reader::Number(const Field& field, double& value) {
+void Reader::Real(const Field& field, double& value, bool& present) {
   const Json* json = FindField(field);
   if (json == nullptr) return;
   if (!json->is_number()) return ReportWrongType(field, "a number", *json);
   value = json->get<double>();
-}
-
-void Reader::ObservedBoolean(const Field& field, Observed<bool>& value) {
-  const Json* json = FindField(field);
-  if (json == nullptr) return;
-  if (!json->is_boolean()) return ReportWrongType(field, "a boolean", *json);
-  value = Observed(json->get<bool>());
-}
-
-void Reader::ObservedNumber(const Field& field, Observed<double>& value) {
-  const Json* json = FindField(field);
-  if (json == nullptr) return;
-  if (!json->is_number()) return ReportWrongType(field, "a number", *json);
-  value = Observed(json->get<double>());
+  present = true;
 }
 
 void Reader::Text(const Field& field, std::string& value, bool& present) {
@@ -157,13 +128,9 @@ void Reader::Text(const Field& field, std::string& value, bool& present) {
   if (json == nullptr) return;
   const bool accepts_integers = field.form != nullptr && field.form->max_integer > 0;
   std::string text;
-  if (IsOff(field, *json)) {
-    text = kDisabled;
-  } else if (json->is_string() || (accepts_integers && json->is_number())) {
-    ScalarText(*json, text);
-  } else {
+  if (!json->is_string() && !(accepts_integers && json->is_number()))
     return ReportWrongType(field, accepts_integers ? "a string or an integer" : "a string", *json);
-  }
+  ScalarText(*json, text);
   if (text.size() < field.min_length) return ReportError(field, "must not be empty");
   if (field.max_length != 0 && text.size() > field.max_length) {
     return ReportError(field,
@@ -188,9 +155,8 @@ void Reader::Time(const Field& field, int64_t& ms) {
 void Reader::Choice(const Field& field, std::span<const std::string_view> names, size_t& index) {
   const Json* json = FindField(field);
   if (json == nullptr) return;
-  const bool off = IsOff(field, *json);
-  if (!off && !json->is_string()) return ReportWrongType(field, "a string", *json);
-  const std::string_view text = off ? kDisabled : std::string_view(json->get_ref<const std::string&>());
+  if (!json->is_string()) return ReportWrongType(field, "a string", *json);
+  const std::string_view text = json->get_ref<const std::string&>();
   const auto found = std::find(names.begin(), names.end(), text);
   if (found == names.end()) {
     return ReportError(
@@ -245,10 +211,11 @@ void Reader::Pairs(const Field& field, StringPairs& value) {
 void Reader::Raw(const Field& field, RawJson& value) {
   const Json* json = FindField(field);
   if (json == nullptr) return;
-  if (field.raw_list ? !json->is_array() : !json->is_object()) {
-    return ReportWrongType(field, field.raw_list ? "a list" : "an object", *json);
+  const bool list = field.type.starts_with("[]");
+  if (list ? !json->is_array() : !json->is_object()) {
+    return ReportWrongType(field, list ? "a list" : "an object", *json);
   }
-  if (field.raw_list && !WithinItems(field, json->size(), "items")) return;
+  if (list && !WithinItems(field, json->size(), "items")) return;
   if (!DepthAtMost(*json, kMaxRawDepth)) return ReportError(field, "is nested too deeply");
   std::string text = json->dump(-1, ' ', false, Json::error_handler_t::replace);
   if (text.size() > kMaxRawBytes) {

@@ -20,11 +20,9 @@ class Reader : public FieldVisitor {
   Reader(const nlohmann::json& object, std::string path, UnknownFields unknown,
          std::vector<FieldError>& errors);
 
-  void Boolean(const Field& field, bool& value) override;
+  void Flag(const Field& field, bool& value, bool& present) override;
   void Integer(const Field& field, int64_t& value, bool& present) override;
-  void Number(const Field& field, double& value) override;
-  void ObservedBoolean(const Field& field, Observed<bool>& value) override;
-  void ObservedNumber(const Field& field, Observed<double>& value) override;
+  void Real(const Field& field, double& value, bool& present) override;
   void Text(const Field& field, std::string& value, bool& present) override;
   void Time(const Field& field, int64_t& ms) override;
   void Choice(const Field& field, std::span<const std::string_view> names, size_t& index) override;

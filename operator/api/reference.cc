@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
@@ -26,11 +27,13 @@ class ReferenceWriter : public FieldVisitor {
   ReferenceWriter(std::string prefix, bool with_defaults, Reference& out)
       : prefix_(std::move(prefix)), with_defaults_(with_defaults), out_(out) {}
 
-  void Boolean(const Field& field, bool& value) override { Row(field, "boolean", value ? "true" : "false"); }
+  void Flag(const Field& field, bool& value, bool& present) override {
+    Row(field, "boolean", present ? fmt::format("{}", value) : "");
+  }
   void Integer(const Field& field, int64_t& value, bool& present) override {
     Row(field, Bounds(field), present ? fmt::format("{}", value) : "");
   }
-  void Number(const Field& field, double&) override { Row(field, "number", ""); }
+  void Real(const Field& field, double&, bool&) override { Row(field, "number", ""); }
   void Text(const Field& field, std::string& value, bool&) override {
     Row(field, field.form != nullptr && field.form->max_integer > 0 ? "string or integer" : "string", value);
   }
@@ -46,7 +49,10 @@ class ReferenceWriter : public FieldVisitor {
     for (const ForbiddenKey& key : field.forbidden_keys) out_.rule_messages.push_back(key.reason);
   }
   void Raw(const Field& field, RawJson& value) override {
-    Row(field, field.raw_list ? fmt::format("list of {}s", field.raw_item_type) : "object", value);
+    Row(field,
+        field.type.starts_with("[]") ? fmt::format("list of {}s", field.type.substr(2))
+                                     : std::string(field.type),
+        value);
   }
   void Object(const Field& field, bool&, absl::FunctionRef<void(FieldVisitor&)> describe) override {
     if (!prefix_.empty()) Row(field, "object", "");
@@ -73,7 +79,7 @@ class ReferenceWriter : public FieldVisitor {
   }
 
   void Row(const Field& field, std::string_view type, std::string value) {
-    std::string doc(field.doc);
+    std::string doc = DescriptionOf(field);
     if (field.form != nullptr) doc += fmt::format(" It {}.", field.form->message);
     std::string if_omitted = with_defaults_ && !value.empty() ? "`" + value + "`" : "";
     if (field.kept_if_omitted)
@@ -89,7 +95,10 @@ class ReferenceWriter : public FieldVisitor {
   }
   void AddRuleMessages(std::span<const CelRule> rules) {
     if (!with_defaults_) return;
-    for (const CelRule& rule : rules) out_.rule_messages.push_back(rule.message);
+    for (const CelRule& rule : rules) {
+      if (std::ranges::count(out_.rule_messages, rule.message) == 0)
+        out_.rule_messages.push_back(rule.message);
+    }
   }
 
   const std::string prefix_;

@@ -6,8 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_replace.h"
-#include "operator/api/string_formats.h"
-#include "operator/api/writer.h"
+#include "operator/api/kubernetes_types.h"
 
 namespace dohle::api {
 namespace {
@@ -31,17 +30,10 @@ bool HasDefault(const Json& schema) {
   return false;
 }
 
-// Returns the schema of a string field that also accepts integers and, with Field::accepts_off, `false`. Each
-// keyword applies only to values of its own type.
-Json StringOrInteger(const Field& field) {
-  Json property = {{"pattern", field.form->pattern}, {"minimum", 1}, {"maximum", field.form->max_integer}};
-  if (field.accepts_off) {
-    property[kPreserve] = true;
-    property["not"]["enum"] = Json::array({true});
-  } else {
-    property[kIntOrString] = true;
-  }
-  return property;
+// Returns the schema of a string field that also accepts integers. Each keyword applies only to values of its
+// own type.
+Json StringOrInteger(const StringFormat& form) {
+  return {{kIntOrString, true}, {"pattern", form.pattern}, {"minimum", 1}, {"maximum", form.max_integer}};
 }
 
 // Returns the schema of a map whose values have any type. CEL cannot read such a map, so each forbidden key
@@ -72,24 +64,23 @@ void AddRules(std::span<const CelRule> rules, Json& schema) {
   }
 }
 
-void SchemaWriter::Add(const Field& field, Json property, const Json* default_value) {
-  property["description"] = field.doc;
+void SchemaWriter::Add(const Field& field, Json property, const Json& default_value) {
+  property["description"] = DescriptionOf(field);
   if (part_ == SchemaPart::kSpec) {
     if (field.form != nullptr) {
       const CelRule rule = RuleOf(*field.form);
       if (!rule.rule.empty()) AddRules({&rule, 1}, property);
     }
     AddRules(field.rules, property);
-    if (default_value != nullptr && !field.required && !field.kept_if_omitted)
-      property["default"] = *default_value;
+    if (!default_value.is_null() && !field.required && !field.kept_if_omitted)
+      property["default"] = default_value;
   }
   if (field.required) schema_["required"].push_back(field.name);
   schema_["properties"][std::string(field.name)] = std::move(property);
 }
 
-void SchemaWriter::Boolean(const Field& field, bool& value) {
-  const Json default_value = value;
-  Add(field, {{"type", "boolean"}}, &default_value);
+void SchemaWriter::Flag(const Field& field, bool& value, bool& present) {
+  Add(field, {{"type", "boolean"}}, present ? Json(value) : Json());
 }
 
 void SchemaWriter::Integer(const Field& field, int64_t& value, bool& present) {
@@ -100,21 +91,19 @@ void SchemaWriter::Integer(const Field& field, int64_t& value, bool& present) {
     if (field.minimum && *field.minimum != INT32_MIN) property["minimum"] = *field.minimum;
     if (field.maximum && *field.maximum != INT32_MAX) property["maximum"] = *field.maximum;
   }
-  const Json default_value = value;
-  Add(field, std::move(property), present ? &default_value : nullptr);
+  Add(field, std::move(property), present ? Json(value) : Json());
 }
 
-void SchemaWriter::Number(const Field& field, double&) { Add(field, {{"type", "number"}}, nullptr); }
+void SchemaWriter::Real(const Field& field, double&, bool&) { Add(field, {{"type", "number"}}, nullptr); }
 
 void SchemaWriter::Text(const Field& field, std::string& value, bool& present) {
   Json property = {{"type", "string"}};
   if (part_ == SchemaPart::kSpec) {
-    if (field.form != nullptr && field.form->max_integer > 0) property = StringOrInteger(field);
+    if (field.form != nullptr && field.form->max_integer > 0) property = StringOrInteger(*field.form);
     if (field.min_length != 0) property["minLength"] = field.min_length;
     if (field.max_length != 0) property["maxLength"] = field.max_length;
   }
-  const Json default_value = value;
-  Add(field, std::move(property), present ? &default_value : nullptr);
+  Add(field, std::move(property), present ? Json(value) : Json());
 }
 
 void SchemaWriter::Time(const Field& field, int64_t&) {
@@ -123,14 +112,8 @@ void SchemaWriter::Time(const Field& field, int64_t&) {
 
 void SchemaWriter::Choice(const Field& field, std::span<const std::string_view> names, size_t& index) {
   Json property = {{"type", "string"}};
-  if (field.accepts_off) property = {{kPreserve, true}};
-  if (part_ == SchemaPart::kSpec) {
-    property["enum"] = names;
-    if (field.accepts_off) property["enum"].insert(property["enum"].end(), {Json("Off"), Json(false)});
-  }
-  const bool present = index < names.size();
-  const Json default_value = present ? Json(names[index]) : Json();
-  Add(field, std::move(property), present ? &default_value : nullptr);
+  if (part_ == SchemaPart::kSpec) property["enum"] = names;
+  Add(field, std::move(property), index < names.size() ? Json(names[index]) : Json());
 }
 
 void SchemaWriter::Pairs(const Field& field, StringPairs&) {
@@ -142,14 +125,9 @@ void SchemaWriter::Pairs(const Field& field, StringPairs&) {
 }
 
 void SchemaWriter::Raw(const Field& field, RawJson& value) {
-  Json property = {{"type", "object"}, {kPreserve, true}};
-  if (field.raw_list) {
-    if (field.raw_item_type != "object") property = {{"type", field.raw_item_type}};
-    property = {{"type", "array"}, {"items", std::move(property)}, {"x-kubernetes-list-type", "atomic"}};
-    if (field.max_items != 0) property["maxItems"] = field.max_items;
-  }
-  const Json default_value = value.empty() ? Json() : Json::parse(value, nullptr, false);
-  Add(field, std::move(property), value.empty() ? nullptr : &default_value);
+  Json property = SchemaOfType(field.type);
+  if (field.max_items != 0) property["maxItems"] = field.max_items;
+  Add(field, std::move(property), value.empty() ? Json() : Json::parse(value, nullptr, false));
 }
 
 void SchemaWriter::Object(const Field& field, bool& present,
@@ -159,9 +137,8 @@ void SchemaWriter::Object(const Field& field, bool& present,
   describe(writer);
   // The API server applies the defaults of nested fields only if their parent exists, so the parent defaults
   // to an empty object. An optional object has no default and stays absent.
-  const Json empty = Json::object();
   const bool defaulted = present && HasDefault(property);
-  Add(field, std::move(property), defaulted ? &empty : nullptr);
+  Add(field, std::move(property), defaulted ? Json::object() : Json());
 }
 
 void SchemaWriter::List(const Field& field, const ListAccess& list) {
@@ -178,11 +155,9 @@ void SchemaWriter::List(const Field& field, const ListAccess& list) {
     if (field.min_items != 0) property["minItems"] = field.min_items;
     if (field.max_items != 0) property["maxItems"] = field.max_items;
   }
-  Json holder = Json::object();
-  Writer default_writer(holder);
-  default_writer.List(field, list);
-  const Json default_value = holder.value(std::string(field.name), Json());
-  Add(field, std::move(property), default_value.is_null() ? nullptr : &default_value);
+  // Server-side apply would add a user's items to the default of a keyed list instead of replacing it. The
+  // default of a list therefore applies only when the operator decodes the spec.
+  Add(field, std::move(property), nullptr);
 }
 
 }  // namespace dohle::api

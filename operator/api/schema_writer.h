@@ -19,9 +19,9 @@ class SchemaWriter : public FieldVisitor {
   // Adds the visited fields to `schema`, which is the schema of an object and must outlive the writer.
   SchemaWriter(nlohmann::json& schema, SchemaPart part) : schema_(schema), part_(part) {}
 
-  void Boolean(const Field& field, bool& value) override;
+  void Flag(const Field& field, bool& value, bool& present) override;
   void Integer(const Field& field, int64_t& value, bool& present) override;
-  void Number(const Field& field, double& value) override;
+  void Real(const Field& field, double& value, bool& present) override;
   void Text(const Field& field, std::string& value, bool& present) override;
   void Time(const Field& field, int64_t& ms) override;
   void Choice(const Field& field, std::span<const std::string_view> names, size_t& index) override;
@@ -31,7 +31,8 @@ class SchemaWriter : public FieldVisitor {
   void List(const Field& field, const ListAccess& list) override;
 
  private:
-  void Add(const Field& field, nlohmann::json property, const nlohmann::json* default_value);
+  // `default_value` is null if the field has no default.
+  void Add(const Field& field, nlohmann::json property, const nlohmann::json& default_value);
 
   nlohmann::json& schema_;
   const SchemaPart part_;

@@ -60,9 +60,6 @@ struct Authorization {
   std::vector<std::string> super_users;
 };
 
-// The value of spec.internalTls.
-enum class InternalTls { kEnabled, kDisabled };
-
 // The stages through which a running Cluster passes when it enables internal TLS. It passes through them in
 // reverse to disable it. Nodes in adjacent stages can talk to each other, so each step is one rolling restart.
 enum class InternalTlsStage {

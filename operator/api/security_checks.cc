@@ -58,7 +58,7 @@ void CheckListenerAuthentication(const std::string& path, const Listener& listen
   const ListenerAuthentication& authentication = *listener.authentication;
   const auto check_settings = [&](AuthenticationType type, bool present) {
     if (present == (authentication.type == type)) return;
-    errors.push_back({fmt::format("{}.{}", path, Name(type)),
+    errors.push_back({fmt::format("{}.{}", path, absl::AsciiStrToLower(std::string(Name(type)))),
                       present ? fmt::format("applies only to the type {}. Remove it", Name(type))
                               : fmt::format("is required for the type {}", Name(type))});
   };
@@ -66,7 +66,7 @@ void CheckListenerAuthentication(const std::string& path, const Listener& listen
   check_settings(AuthenticationType::kCustom, authentication.custom.has_value());
   if (authentication.type == AuthenticationType::kTls && !listener.tls)
     errors.push_back(
-        {path + ".type", "is tls, which needs an encrypted listener. Add `tls: {}` to the listener"});
+        {path + ".type", "is TLS, which needs an encrypted listener. Add `tls: {}` to the listener"});
   if (!authentication.custom) return;
   if (!authentication.custom->sasl && !listener.tls) {
     errors.push_back({path + ".custom",
@@ -126,8 +126,7 @@ const Listener* FirstPlaintextListener(const ClusterSpec& spec) {
 std::vector<FieldError> CheckSecurity(const ClusterSpec& spec) {
   std::vector<FieldError> errors;
   if (spec.internal_tls)
-    errors = spec.internal_tls == InternalTls::kEnabled ? CheckWithInternalTls(spec)
-                                                        : CheckWithoutInternalTls(spec);
+    errors = *spec.internal_tls ? CheckWithInternalTls(spec) : CheckWithoutInternalTls(spec);
   for (size_t i = 0; i < spec.listeners.size(); ++i) {
     if (!spec.listeners[i].authentication) continue;
     CheckListenerAuthentication(fmt::format("spec.listeners[{}].authentication", i), spec.listeners[i],
@@ -146,9 +145,8 @@ std::vector<FieldError> CheckWithInternalTls(const ClusterSpec& spec) {
          fmt::format("must not be {}, which internal TLS uses. Choose another port", kReplicationPort)});
   }
   CheckInternalTlsProperties(spec.config, errors);
-  if (!spec.pod_template) return errors;
   for (FieldError& error :
-       CheckPodTemplate("spec.podTemplate", *spec.pod_template, {{"inter-broker", kReplicationPort}}))
+       CheckPodTemplate("spec.podTemplate", spec.pod_template, {{"inter-broker", kReplicationPort}}))
     errors.push_back(std::move(error));
   return errors;
 }
@@ -158,16 +156,14 @@ std::vector<FieldError> CheckWithoutInternalTls(const ClusterSpec& spec) {
   if (spec.authorization) {
     errors.push_back(
         {"spec.authorization",
-         "requires internal TLS, because the nodes must prove who they are. Set spec.internalTls to "
-         "Enabled"});
+         "requires internal TLS, because the nodes must prove who they are. Set spec.internalTls to true"});
   }
   // The absence of any internal listener is a separate error.
   const bool any_internal = std::ranges::count(spec.listeners, ListenerType::kInternal, &Listener::type) > 0;
   if (any_internal && FirstPlaintextListener(spec) == nullptr) {
-    errors.push_back(
-        {"spec.listeners",
-         "must include a listener of type internal without tls and authentication, because the "
-         "brokers connect through it. To secure all listeners, set spec.internalTls to Enabled"});
+    errors.push_back({"spec.listeners",
+                      "must include a listener of type Internal without tls and authentication, because the "
+                      "brokers connect through it. To secure all listeners, set spec.internalTls to true"});
   }
   return errors;
 }

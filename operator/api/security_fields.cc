@@ -8,8 +8,7 @@
 namespace dohle::api {
 namespace {
 
-constexpr std::array<std::string_view, 4> kListenerAuthenticationTypes = {"tls", "scram", "oauth", "custom"};
-constexpr std::array<std::string_view, 2> kInternalTlsValues = {"Enabled", kDisabled};
+constexpr std::array<std::string_view, 4> kListenerAuthenticationTypes = {"TLS", "SCRAM", "OAuth", "Custom"};
 constexpr std::array<std::string_view, 4> kInternalTlsStages = {kDisabled, "Allowed", "Preferred",
                                                                 "Required"};
 constexpr int64_t kMinCertificateSeconds = 10;
@@ -21,10 +20,13 @@ void DescribeSecretReference(FieldVisitor& v, std::string_view name, std::string
 }
 
 void DescribeListenerTls(FieldVisitor& v, ListenerTls& tls) {
-  DescribeSecretReference(v, "secretName",
-                          "A Secret of type `kubernetes.io/tls` with the certificate and the key of the "
-                          "listener. If omitted, the cluster CA issues the certificate.",
-                          tls.secret_name);
+  v.OptionalText({.name = "secretName",
+                  .doc = "A Secret of type `kubernetes.io/tls` with the certificate and the key of the "
+                         "listener. If omitted, the cluster CA issues the certificate.",
+                  .restart = Restart::kRolling,
+                  .max_length = 253,
+                  .form = &kSecretReferenceFormat},
+                 tls.secret_name);
   DescribeNameList(
       v,
       {.name = "alternativeNames",
@@ -85,22 +87,22 @@ void DescribeListenerCustom(FieldVisitor& v, CustomAuthentication& custom) {
 void DescribeListenerAuthentication(FieldVisitor& v, ListenerAuthentication& authentication) {
   v.EnumChoice(
       {.name = "type",
-       .doc = "`tls` requires a certificate from the clients CA, `scram` a password (SCRAM-SHA-512), "
-              "and `oauth` a token. With `custom`, you supply Kafka's properties.",
+       .doc = "`TLS` requires a certificate from the clients CA, `SCRAM` a password (SCRAM-SHA-512), "
+              "and `OAuth` a token. With `Custom`, you supply Kafka's properties.",
        .required = true},
       kListenerAuthenticationTypes, authentication.type);
-  v.OptionalObject({.name = "oauth", .doc = "The settings that the type `oauth` requires."},
+  v.OptionalObject({.name = "oauth", .doc = "The settings that the type `OAuth` requires."},
                    authentication.oauth, DescribeListenerOAuth);
-  v.OptionalObject({.name = "custom", .doc = "The settings that the type `custom` requires."},
+  v.OptionalObject({.name = "custom", .doc = "The settings that the type `Custom` requires."},
                    authentication.custom, DescribeListenerCustom);
 }
 
 std::span<const CelRule> ListenerAuthenticationRules() {
   static const CelRule kRules[] = {
-      {"has(self.oauth) == (self.type == 'oauth')",
-       "The type oauth requires the field oauth, and no other type accepts it."},
-      {"has(self.custom) == (self.type == 'custom')",
-       "The type custom requires the field custom, and no other type accepts it."}};
+      {"has(self.oauth) == (self.type == 'OAuth')",
+       "The type OAuth requires the field oauth, and no other type accepts it."},
+      {"has(self.custom) == (self.type == 'Custom')",
+       "The type Custom requires the field custom, and no other type accepts it."}};
   return kRules;
 }
 
@@ -146,9 +148,9 @@ void DescribeCertificateSettings(FieldVisitor& v, Certificates& certificates) {
        .maximum = kMaxCertificateSeconds},
       certificates.client_grace_seconds);
   v.Group({.name = "clusterCa", .doc = "The authority of the nodes, the listeners and the operator."},
-          [&](FieldVisitor& w) { DescribeCertificateAuthority(w, certificates.cluster_ca); });
+          certificates.cluster_ca, DescribeCertificateAuthority);
   v.Group({.name = "clientsCa", .doc = "The authority that signs the certificates of Users."},
-          [&](FieldVisitor& w) { DescribeCertificateAuthority(w, certificates.clients_ca); });
+          certificates.clients_ca, DescribeCertificateAuthority);
 }
 
 void DescribeNetworkPolicySettings(FieldVisitor& v, NetworkPolicy& policy) {
@@ -159,7 +161,7 @@ void DescribeNetworkPolicySettings(FieldVisitor& v, NetworkPolicy& policy) {
        .doc = "The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all "
               "peers may.",
        .max_items = 32,
-       .raw_list = true},
+       .type = "[]NetworkPolicyPeer"},
       policy.metrics_peers);
 }
 
@@ -177,8 +179,7 @@ void DescribeCertificateStatus(FieldVisitor& v, CertificateStatus& status) {
 }  // namespace
 
 void DescribeNameList(FieldVisitor& v, Field field, std::vector<std::string>& names) {
-  field.raw_list = true;
-  field.raw_item_type = "string";
+  field.type = "[]string";
   RawJson raw = names.empty() ? "" : nlohmann::json(names).dump();
   v.Raw(field, raw);
   if (raw.empty()) return;
@@ -190,17 +191,19 @@ void DescribeNameList(FieldVisitor& v, Field field, std::vector<std::string>& na
 void DescribeListenerSecurity(FieldVisitor& v, Listener& listener) {
   v.OptionalObject(
       {.name = "tls",
-       .doc = "Encrypts the listener. `tls: {}` is sufficient. If omitted, it does not encrypt."},
+       .doc = "Encrypts the listener. `tls: {}` is sufficient. If omitted, it does not encrypt. Adding or "
+              "removing it causes a rolling restart."},
       listener.tls, DescribeListenerTls);
   v.OptionalObject({.name = "authentication",
                     .doc = "Requires clients to prove who they are. If omitted, every client is `ANONYMOUS`.",
+                    .restart = Restart::kRolling,
                     .rules = ListenerAuthenticationRules()},
                    listener.authentication, DescribeListenerAuthentication);
   v.Raw({.name = "networkPolicyPeers",
          .doc = "The peers that may connect to the listener (networking.k8s.io/v1 NetworkPolicyPeer). If "
                 "omitted, all peers may.",
          .max_items = 32,
-         .raw_list = true},
+         .type = "[]NetworkPolicyPeer"},
         listener.network_policy_peers);
 }
 
@@ -208,18 +211,18 @@ void DescribeSecurity(FieldVisitor& v, ClusterSpec& spec) {
   v.OptionalObject(
       {.name = "authorization",
        .doc = "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It requires "
-              "internal TLS. If omitted, every client may do everything."},
+              "internal TLS. If omitted, every client may do everything.",
+       .restart = Restart::kRolling},
       spec.authorization, DescribeClusterAuthorization);
-  v.OptionalEnumChoice(
-      {.name = "internalTls",
-       .doc = "Selects whether the nodes and the operator connect to each other with mutual TLS. "
-              "A change takes up to three rolling restarts. If omitted, a new cluster gets "
-              "`Enabled`, and an existing cluster keeps what it has."},
-      kInternalTlsValues, spec.internal_tls);
+  v.OptionalBoolean({.name = "internalTls",
+                     .doc = "If true, the nodes and the operator connect to each other with mutual TLS. "
+                            "A change takes up to three rolling restarts. If omitted, a new cluster gets "
+                            "`true`, and an existing cluster keeps what it has."},
+                    spec.internal_tls);
   v.Group({.name = "certificates", .doc = "Configures the certificates that the operator issues."},
-          [&](FieldVisitor& w) { DescribeCertificateSettings(w, spec.certificates); });
+          spec.certificates, DescribeCertificateSettings);
   v.Group({.name = "networkPolicy", .doc = "Configures the NetworkPolicy that protects the nodes."},
-          [&](FieldVisitor& w) { DescribeNetworkPolicySettings(w, spec.network_policy); });
+          spec.network_policy, DescribeNetworkPolicySettings);
 }
 
 void DescribeSecurityStatus(FieldVisitor& v, ClusterStatus& status) {

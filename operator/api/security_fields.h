@@ -24,7 +24,7 @@ std::vector<FieldError> CheckWithoutInternalTls(const ClusterSpec& spec);
 
 // Returns true if the listener has neither TLS nor authentication.
 inline bool IsPlaintext(const Listener& listener) { return !listener.tls && !listener.authentication; }
-// Returns the first plaintext listener of type internal, or null. Brokers without internal TLS connect to each
+// Returns the first plaintext listener of type Internal, or null. Brokers without internal TLS connect to each
 // other through it.
 const Listener* FirstPlaintextListener(const ClusterSpec& spec);
 

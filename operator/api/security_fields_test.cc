@@ -21,7 +21,7 @@ std::string WithSecuredListener(const std::string& fields) {
 }
 
 std::string WithCustomListener(const std::string& custom) {
-  return WithSecuredListener(R"("tls":{},"authentication":{"type":"custom","custom":)" + custom + "}");
+  return WithSecuredListener(R"("tls":{},"authentication":{"type":"Custom","custom":)" + custom + "}");
 }
 
 TEST(SecurityFieldsTest, EmptyObjectsEnableTheirFeatureAndSurviveEncoding) {
@@ -44,11 +44,11 @@ TEST(SecurityFieldsTest, AcceptsSecretsThatAreReferences) {
 
 TEST(SecurityFieldsTest, ExplainsMistakes) {
   const std::pair<std::string, const char*> mistakes[] = {
-      {R"({"internalTls":"Disabled","authorization":{}})", "spec.authorization requires internal TLS"},
-      {R"({"internalTls":"Disabled","listeners":[{"name":"a","tls":{}}]})", "without tls and authentication"},
-      {R"({"internalTls":"Enabled","listeners":[{"name":"a","port":9091}]})", "must not be 9091"},
-      {R"({"internalTls":"Enabled","config":{"dohle.ssl.mode":"prefer"}})", "Use spec.internalTls"},
-      {R"({"internalTls":"Enabled","config":{"listener.name.controller.ssl.keystore.key":"hunter2"}})",
+      {R"({"internalTls":false,"authorization":{}})", "spec.authorization requires internal TLS"},
+      {R"({"internalTls":false,"listeners":[{"name":"a","tls":{}}]})", "without tls and authentication"},
+      {R"({"internalTls":true,"listeners":[{"name":"a","port":9091}]})", "must not be 9091"},
+      {R"({"internalTls":true,"config":{"dohle.ssl.mode":"prefer"}})", "Use spec.internalTls"},
+      {R"({"internalTls":true,"config":{"listener.name.controller.ssl.keystore.key":"hunter2"}})",
        "provides the certificates"},
       {WithCustomListener(R"({"config":{"plain.sasl.jaas.config":"M required user_a=\"$hunter2\";"}})"),
        "must not contain a secret"},
@@ -56,10 +56,10 @@ TEST(SecurityFieldsTest, ExplainsMistakes) {
       {R"({"authorization":{"superUsers":[7]}})", "must be a user name"},
       {R"({"authorization":{"superUsers":["User:a"]}})", "without the prefix"},
       {R"({"authorization":{},"config":{"super.users":"User:a"}})", "Use spec.authorization.superUsers"},
-      {WithSecuredListener(R"("authentication":{"type":"tls"})"), "needs an encrypted listener"},
-      {WithSecuredListener(R"("authentication":{"type":"oauth"})"), "is required for the type oauth"},
-      {WithSecuredListener(R"("tls":{},"authentication":{"type":"scram","custom":{}})"), "applies only to"},
-      {WithSecuredListener(R"("authentication":{"type":"custom","custom":{}})"), "without SASL or TLS"},
+      {WithSecuredListener(R"("authentication":{"type":"TLS"})"), "needs an encrypted listener"},
+      {WithSecuredListener(R"("authentication":{"type":"OAuth"})"), "is required for the type OAuth"},
+      {WithSecuredListener(R"("tls":{},"authentication":{"type":"SCRAM","custom":{}})"), "applies only to"},
+      {WithSecuredListener(R"("authentication":{"type":"Custom","custom":{}})"), "without SASL or TLS"},
       {WithSecuredListener(R"("tls":{"secretName":"../x"})"), "must be the name of a Secret"},
       {WithCustomListener(R"({"sasl":true})"), "must set sasl.enabled.mechanisms"},
       {WithCustomListener(R"({"secretNames":["a,/"]})"), "must be the name of a Secret"},

@@ -1,8 +1,6 @@
-#include "operator/api/storage_fields.h"
-
-#include <array>
 #include <span>
 
+#include "operator/api/fields.h"
 #include "operator/api/string_formats.h"
 
 namespace dohle::api {
@@ -38,6 +36,7 @@ void DescribeAutoGrow(FieldVisitor& v, AutoGrow& grow) {
 void DescribeVolume(FieldVisitor& v, StorageVolume& volume) {
   v.PlainText({.name = "name",
                .doc = "The name of the volume. The claim of broker N is called `NAME-CLUSTER-N`.",
+               .restart = Restart::kRolling,
                .required = true,
                .max_length = 20,
                .form = &kNameFormat},

@@ -28,7 +28,7 @@ const StringFormat kSizeFormat = {"^[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[K
                                   "must be a size such as 10Gi or 500M", MatchesFormat<kSizeFormat>,
                                   kMaxPlainSize, "type(self) in [type(0)] || isQuantity(self)"};
 const StringFormat kThrottleFormat = {
-    "^(Auto|Disabled|Off|[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?)$",
+    "^(Auto|Disabled|[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?)$",
     "must be Auto, Disabled or a rate in bytes per second such as 50M", MatchesFormat<kThrottleFormat>,
     kMaxPlainSize};
 const StringFormat kIntOrPercentFormat = {"^[1-9][0-9]{0,2}%?$",

@@ -8,7 +8,7 @@ namespace dohle::api {
 extern const StringFormat kNameFormat;          // A DNS label that begins with a letter (RFC 1035).
 extern const StringFormat kListenerNameFormat;  // A DNS label without dashes.
 extern const StringFormat kSizeFormat;          // A positive Kubernetes quantity of bytes.
-extern const StringFormat kThrottleFormat;      // A size, "Auto", "Disabled" or its alias "Off".
+extern const StringFormat kThrottleFormat;      // A size, "Auto" or "Disabled".
 extern const StringFormat kIntOrPercentFormat;  // A number such as "3", or a percentage such as "33%".
 // Digits and the placeholders {id} and {nodePort}.
 extern const StringFormat kAdvertisedPortFormat;

@@ -13,8 +13,10 @@ namespace dohle::api {
 namespace {
 
 constexpr std::array<std::string_view, 2> kTopicOrigins = {"Created", "Adopted"};
-constexpr std::array<std::string_view, 4> kTopicAuthenticationTypes = {"tls", "plain", "scram-sha-256",
-                                                                       "scram-sha-512"};
+constexpr std::array<std::string_view, 2> kAdoptionPolicies = {"Adopt", "Refuse"};
+constexpr std::array<std::string_view, 2> kKeyOrders = {"Strict", "Relaxed"};
+constexpr std::array<std::string_view, 4> kTopicAuthenticationTypes = {"TLS", "Plain", "SCRAMSHA256",
+                                                                       "SCRAMSHA512"};
 
 // Returns a rule that forbids adding, changing or removing an optional text field.
 CelRule Immutable(std::string_view field, std::string message) {
@@ -38,8 +40,8 @@ std::span<const CelRule> SpecRules() {
       {"has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))",
        "tls and authentication apply only to bootstrapServers. Remove them, because the operator has its own "
        "credentials for a Cluster."},
-      {"has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['tls', 'plain'])",
-       "The authentication types tls and plain require encryption. Add tls: {}."},
+      {"has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])",
+       "The authentication types TLS and Plain require encryption. Add tls: {}."},
       {"!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions",
        "autoscaling.maxPartitions is less than partitions. Raise maxPartitions."}};
   return kRules;
@@ -98,7 +100,7 @@ void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
               "status shows how many the load would need. With `Relaxed`, new records of a key may go to "
               "another partition than its older records. A compacted topic never grows automatically. If "
               "omitted, it is `Strict`."},
-      KeyOrderNames(), a.key_order);
+      kKeyOrders, a.key_order);
 }
 
 void DescribeTopicTls(FieldVisitor& v, TopicTls& tls) {
@@ -114,7 +116,7 @@ void DescribeTopicTls(FieldVisitor& v, TopicTls& tls) {
 void DescribeTopicAuthentication(FieldVisitor& v, TopicAuthentication& a) {
   v.EnumChoice(
       {.name = "type",
-       .doc = "A client certificate (`tls`), or a SASL mechanism. `tls` and `plain` require `spec.tls`.",
+       .doc = "A client certificate (`TLS`), or a SASL mechanism. `TLS` and `Plain` require `spec.tls`.",
        .required = true},
       kTopicAuthenticationTypes, a.type);
   v.PlainText({.name = "secretName",
@@ -204,7 +206,7 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
        .doc = "Selects what happens if the topic already exists. `Adopt` manages it from now on, and "
               "`Refuse` leaves it unchanged and reports `AdoptionRefused`. If omitted, it is "
               "`Adopt`. A topic that another Topic manages is never adopted."},
-      AdoptionPolicyNames(), s.adoption_policy);
+      kAdoptionPolicies, s.adoption_policy);
   v.OptionalObject({.name = "autoscaling",
                     .doc = "Lets the operator add partitions when the load needs them. The operator never "
                            "removes partitions. If omitted, the topic keeps the partitions that it has.",
@@ -291,12 +293,12 @@ void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
 void Describe(FieldVisitor& visitor, TopicSpec& spec) {
   visitor.Group(
       {.name = "spec", .doc = "The desired state of the topic.", .required = true, .rules = SpecRules()},
-      [&](FieldVisitor& v) { DescribeSpec(v, spec); });
+      spec, DescribeSpec);
 }
 
 void Describe(FieldVisitor& visitor, TopicStatus& status) {
-  visitor.Group({.name = "status", .doc = "The observed state of the topic. The operator writes it."},
-                [&](FieldVisitor& v) { DescribeStatus(v, status); });
+  visitor.Group({.name = "status", .doc = "The observed state of the topic. The operator writes it."}, status,
+                DescribeStatus);
 }
 
 std::span<const CelRule> TopicRules() {

@@ -12,12 +12,11 @@ namespace dohle::api {
 namespace {
 
 constexpr size_t kMaxCommonNameBytes = 64;
-constexpr std::array<std::string_view, 4> kUserAuthenticationTypes = {"tls", "tls-external", "scram",
-                                                                      "oauth"};
-constexpr std::array<std::string_view, 2> kUserAclTypes = {"allow", "deny"};
-constexpr std::array<std::string_view, 4> kUserAclResourceTypes = {"topic", "group", "cluster",
-                                                                   "transactionalId"};
-constexpr std::array<std::string_view, 2> kUserAclPatternTypes = {"literal", "prefix"};
+constexpr std::array<std::string_view, 4> kUserAuthenticationTypes = {"TLS", "TLSExternal", "SCRAM", "OAuth"};
+constexpr std::array<std::string_view, 2> kUserAclTypes = {"Allow", "Deny"};
+constexpr std::array<std::string_view, 4> kUserAclResourceTypes = {"Topic", "Group", "Cluster",
+                                                                   "TransactionalID"};
+constexpr std::array<std::string_view, 2> kUserAclPatternTypes = {"Literal", "Prefix"};
 constexpr std::array<std::string_view, 11> kUserAclOperations = {
     "All",      "Read",          "Write",           "Create",       "Delete",         "Alter",
     "Describe", "ClusterAction", "DescribeConfigs", "AlterConfigs", "IdempotentWrite"};
@@ -37,20 +36,20 @@ void DescribePasswordSecret(FieldVisitor& v, PasswordSecret& s) {
 void DescribeUserAuthentication(FieldVisitor& v, UserAuthentication& a) {
   v.EnumChoice(
       {.name = "type",
-       .doc = "With `tls`, the operator issues a certificate. With `scram`, it stores a password for "
-              "SCRAM-SHA-512. With `tls-external`, the client brings its own certificate. With "
-              "`oauth`, the client brings a token, or logs in on a `custom` listener.",
+       .doc = "With `TLS`, the operator issues a certificate. With `SCRAM`, it stores a password for "
+              "SCRAM-SHA-512. With `TLSExternal`, the client brings its own certificate. With "
+              "`OAuth`, the client brings a token, or logs in on a `Custom` listener.",
        .required = true},
       kUserAuthenticationTypes, a.type);
   v.OptionalText(
       {.name = "username",
-       .doc = "The name in the token for `oauth`, or the certificate's subject for `tls-external`. "
+       .doc = "The name in the token for `OAuth`, or the certificate's subject for `TLSExternal`. "
               "If omitted, it is the name of this resource, with the prefix `CN=` for a certificate.",
        .min_length = 1,
        .max_length = 512},
       a.username);
   v.OptionalObject({.name = "passwordSecret",
-                    .doc = "The source of the password for `scram`. If omitted, the operator generates one."},
+                    .doc = "The source of the password for `SCRAM`. If omitted, the operator generates one."},
                    a.password_secret, DescribePasswordSecret);
 }
 
@@ -59,7 +58,7 @@ void DescribeUserAclResource(FieldVisitor& v, UserAcl& acl) {
                acl.resource_type);
   v.OptionalText({.name = "name",
                   .doc = "The name or the prefix. The literal name `*` matches all resources of the type. "
-                         "Omit it for the type `cluster`.",
+                         "Omit it for the type `Cluster`.",
                   .min_length = 1,
                   .max_length = 255},
                  acl.resource_name);
@@ -82,8 +81,8 @@ void DescribeUserAclOperations(FieldVisitor& v, std::vector<std::string>& operat
 
 void DescribeUserAcl(FieldVisitor& v, UserAcl& acl) {
   static const CelRule kResourceRules[] = {
-      {"has(self.name) != (self.type in ['cluster'])",
-       "An ACL's resource needs a name, unless its type is cluster, which must not have one."}};
+      {"has(self.name) != (self.type in ['Cluster'])",
+       "An ACL's resource needs a name, unless its type is Cluster, which must not have one."}};
   v.EnumChoice(
       {.name = "type", .doc = "Whether the ACL allows or denies the operations. A denial always wins."},
       kUserAclTypes, acl.type);
@@ -91,7 +90,7 @@ void DescribeUserAcl(FieldVisitor& v, UserAcl& acl) {
            .doc = "The resources to which the ACL applies.",
            .required = true,
            .rules = kResourceRules},
-          [&](FieldVisitor& w) { DescribeUserAclResource(w, acl); });
+          acl, DescribeUserAclResource);
   DescribeUserAclOperations(v, acl.operations);
   v.PlainText({.name = "host",
                .doc = "The client's IP address, or `*` for all addresses.",
@@ -123,7 +122,7 @@ void DescribeUserQuotas(FieldVisitor& v, UserQuotaSpec& q) {
 void DescribeUserSecret(FieldVisitor& v, UserSpec& s) {
   v.OptionalText(
       {.name = "secretName",
-       .doc = "The name of the Secret that the operator writes for `tls` and `scram`. If omitted, it "
+       .doc = "The name of the Secret that the operator writes for `TLS` and `SCRAM`. If omitted, it "
               "is the name of this resource. It cannot be changed.",
        .min_length = 1,
        .max_length = 253},
@@ -139,10 +138,10 @@ void DescribeUserSpec(FieldVisitor& v, UserSpec& s) {
   static const CelRule kClusterRules[] = {
       {"self == oldSelf", "The cluster of a User cannot be changed. Create another User."}};
   static const CelRule kAuthenticationRules[] = {
-      {"!has(self.username) || self.type in ['tls-external', 'oauth']",
-       "username applies only to the types tls-external and oauth. Remove it."},
-      {"!has(self.passwordSecret) || self.type in ['scram']",
-       "passwordSecret applies only to the type scram. Remove it."}};
+      {"!has(self.username) || self.type in ['TLSExternal', 'OAuth']",
+       "username applies only to the types TLSExternal and OAuth. Remove it."},
+      {"!has(self.passwordSecret) || self.type in ['SCRAM']",
+       "passwordSecret applies only to the type SCRAM. Remove it."}};
   v.PlainText({.name = "cluster",
                .doc = "The name of the Cluster in the same namespace. It cannot be changed.",
                .required = true,
@@ -156,7 +155,7 @@ void DescribeUserSpec(FieldVisitor& v, UserSpec& s) {
            "Selects the login method. Changing the type or the user name revokes the previous credentials.",
        .required = true,
        .rules = kAuthenticationRules},
-      [&](FieldVisitor& w) { DescribeUserAuthentication(w, s.authentication); });
+      s.authentication, DescribeUserAuthentication);
   v.Group({.name = "authorization", .doc = "The permissions. The Cluster must have `spec.authorization`."},
           [&](FieldVisitor& w) {
             w.ListOf({.name = "acls",
@@ -165,7 +164,7 @@ void DescribeUserSpec(FieldVisitor& v, UserSpec& s) {
                      s.acls, DescribeUserAcl);
           });
   v.Group({.name = "quotas", .doc = "The quotas. For an omitted one, the default for all users applies."},
-          [&](FieldVisitor& w) { DescribeUserQuotas(w, s.quotas); });
+          s.quotas, DescribeUserQuotas);
   DescribeUserSecret(v, s);
 }
 
@@ -186,7 +185,7 @@ void ValidateUserAcl(const UserAcl& acl, const std::string& path, std::vector<Fi
     errors.push_back(
         {path + ".resource.name", of_cluster ? "must be omitted for the cluster" : "is required"});
   if (acl.pattern_type == UserAcl::PatternType::kPrefix && (of_cluster || acl.resource_name == "*"))
-    errors.push_back({path + ".resource.patternType", "must be literal for the cluster and for the name *"});
+    errors.push_back({path + ".resource.patternType", "must be Literal for the cluster and for the name *"});
   const auto known = [](const std::string& operation) {
     return std::ranges::find(kUserAclOperations, operation) != kUserAclOperations.end();
   };
@@ -206,7 +205,7 @@ void ValidateUserAuthentication(std::string_view name, const UserAuthentication&
                                 std::vector<FieldError>& errors) {
   using enum UserAuthenticationType;
   if (a.username && a.type != kTlsExternal && a.type != kOAuth)
-    errors.push_back({"spec.authentication.username", "applies only to the types tls-external and oauth"});
+    errors.push_back({"spec.authentication.username", "applies only to the types TLSExternal and OAuth"});
   if (a.username && (a.username == "*" || a.username == "ANONYMOUS" || a.username->starts_with("User:") ||
                      std::ranges::any_of(*a.username, absl::ascii_iscntrl))) {
     errors.push_back(
@@ -214,7 +213,7 @@ void ValidateUserAuthentication(std::string_view name, const UserAuthentication&
          "must be the name of one user, without the prefix User: and without control characters"});
   }
   if (a.password_secret && a.type != kScram)
-    errors.push_back({"spec.authentication.passwordSecret", "applies only to the type scram"});
+    errors.push_back({"spec.authentication.passwordSecret", "applies only to the type SCRAM"});
   if (a.type == kTls && name.size() > kMaxCommonNameBytes)
     errors.push_back({"metadata.name", "must have at most 64 characters to fit into a certificate"});
 }
@@ -227,18 +226,18 @@ void Describe(FieldVisitor& visitor, UserSpec& spec) {
        "!has(oldSelf.secretName)",
        "secretName cannot be changed. Restore the previous value, or create another User."}};
   visitor.Group({.name = "spec", .doc = "The desired state of the user.", .required = true, .rules = kRules},
-                [&](FieldVisitor& v) { DescribeUserSpec(v, spec); });
+                spec, DescribeUserSpec);
 }
 
 void Describe(FieldVisitor& visitor, UserStatus& status) {
-  visitor.Group({.name = "status", .doc = "The observed state of the user. The operator writes it."},
-                [&](FieldVisitor& v) { DescribeUserStatus(v, status); });
+  visitor.Group({.name = "status", .doc = "The observed state of the user. The operator writes it."}, status,
+                DescribeUserStatus);
 }
 
 std::span<const CelRule> UserRules() {
   static const CelRule kRules[] = {
-      {"!(self.spec.authentication.type in ['tls']) || size(self.metadata.name) <= 64",
-       "The name of a User of the type tls must have at most 64 characters. Choose a shorter name."}};
+      {"!(self.spec.authentication.type in ['TLS']) || size(self.metadata.name) <= 64",
+       "The name of a User of the type TLS must have at most 64 characters. Choose a shorter name."}};
   return kRules;
 }
 

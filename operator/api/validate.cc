@@ -83,7 +83,7 @@ void ValidateListener(const std::string& path, const Listener& listener, FieldEr
   }
   if (listener.node_port && listener.type != ListenerType::kNodePort) {
     errors.ReportError(path + ".nodePort",
-                       "applies only to listeners of type nodePort. Remove it, or set type to nodePort");
+                       "applies only to listeners of type NodePort. Remove it, or set type to NodePort");
   }
   if (const auto& host = listener.advertised_host) {
     if (const std::string_view unknown = UnknownPlaceholder(*host); !unknown.empty()) {
@@ -118,9 +118,6 @@ void ValidateListeners(const std::vector<Listener>& listeners, FieldErrors& erro
     const std::string path = fmt::format("spec.listeners[{}]", i);
     ValidateListener(path, listeners[i], errors);
     for (size_t j = 0; j < i; ++j) {
-      if (listeners[j].name == listeners[i].name) {
-        errors.ReportError(path + ".name", "is already used by another listener, but must be unique");
-      }
       if (listeners[j].port == listeners[i].port) {
         errors.ReportError(path + ".port", "is already used by another listener, but must be unique");
       }
@@ -129,7 +126,7 @@ void ValidateListeners(const std::vector<Listener>& listeners, FieldErrors& erro
   if (std::none_of(listeners.begin(), listeners.end(),
                    [](const Listener& listener) { return listener.type == ListenerType::kInternal; })) {
     errors.ReportError("spec.listeners",
-                       "must include a listener of type internal, because every Cluster needs one");
+                       "must include a listener of type Internal, because every Cluster needs one");
   }
 }
 
@@ -156,19 +153,11 @@ void ValidateAutoscaling(const TopicSpec& spec, FieldErrors& errors) {
   }
 }
 
-void ValidateControllers(const ClusterSpec& spec, FieldErrors& errors) {
-  constexpr const char* kOdd =
-      "must be odd, because an additional voter that makes the number even tolerates no additional failure";
-  if (spec.controllers && *spec.controllers % 2 == 0) errors.ReportError("spec.controllers", kOdd);
-  if (!spec.dedicated_controllers) return;
-  if (spec.dedicated_controllers->replicas % 2 == 0)
-    errors.ReportError("spec.dedicatedControllers.replicas", kOdd);
-  if (spec.controllers) {
-    errors.ReportError(
-        "spec.controllers",
-        "must not be set together with dedicatedControllers, because no broker votes in a cluster "
-        "with dedicated controllers. Remove one of the two fields");
-  }
+void ValidateControllers(const Controllers& controllers, FieldErrors& errors) {
+  if (controllers.replicas.value_or(1) % 2 == 1) return;
+  errors.ReportError(
+      "spec.controllers.replicas",
+      "must be odd, because an additional voter that makes the number even tolerates no additional failure");
 }
 
 bool PortsInRange(std::string_view addresses) {
@@ -202,12 +191,13 @@ void ValidateStorage(const Storage& storage, FieldErrors& errors) {
 void ValidatePodTemplates(const ClusterSpec& spec, FieldErrors& errors) {
   std::vector<std::pair<std::string, int32_t>> ports = {{"controller", kControllerPort},
                                                         {"metrics", kMetricsPort}};
-  const auto& dedicated = spec.dedicated_controllers;
-  if (dedicated && dedicated->pod_template)
-    errors.ReportErrors(
-        CheckPodTemplate("spec.dedicatedControllers.podTemplate", *dedicated->pod_template, ports));
+  const auto validate = [&](const std::string& path, const PodTemplate& pod_template) {
+    errors.ReportErrors(CheckPodTemplate(path, pod_template, ports));
+    ValidateLabels(path + ".metadata.labels", pod_template.metadata.labels, errors);
+  };
+  if (spec.controllers.pod_template) validate("spec.controllers.podTemplate", *spec.controllers.pod_template);
   for (const Listener& listener : spec.listeners) ports.emplace_back(listener.name, listener.port);
-  if (spec.pod_template) errors.ReportErrors(CheckPodTemplate("spec.podTemplate", *spec.pod_template, ports));
+  validate("spec.podTemplate", spec.pod_template);
 }
 
 }  // namespace
@@ -221,7 +211,7 @@ void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldE
                     "letter, because Services are named after it. Choose another name",
                     kMaxClusterNameBytes));
   }
-  ValidateControllers(spec, errors);
+  ValidateControllers(spec.controllers, errors);
   ValidateListeners(spec.listeners, errors);
   errors.ReportErrors(CheckSecurity(spec));
   for (const auto& [key, value] : spec.config) {
@@ -235,8 +225,7 @@ void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldE
   if (const auto error = spec.maintenance ? ValidateMaintenance(*spec.maintenance) : std::nullopt)
     errors.ReportError(error->path, error->message);
   ValidatePodTemplates(spec, errors);
-  ValidateLabels("spec.podMetadata.labels", spec.pod_labels, errors);
-  ValidateLabels("spec.serviceMetadata.labels", spec.service_labels, errors);
+  ValidateLabels("spec.serviceMetadata.labels", spec.service_metadata.labels, errors);
 }
 
 void Validate(std::string_view name, const TopicSpec& spec, std::vector<FieldError>& found) {

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/api/encode.h"
 #include "operator/api/time_text.h"
 
 namespace dohle::api {
@@ -12,65 +13,64 @@ using Json = nlohmann::json;
 
 }  // namespace
 
-void Writer::Set(const Field& field, Json value) { object_[std::string(field.name)] = std::move(value); }
+void Writer::Set(const Field& field, Json value) {
+  const std::string name(field.name);
+  if (marked_ != nullptr && field.restart == Restart::kRolling) (*marked_)[prefix_ + name] = value;
+  if (marked_ != nullptr && field.restart == Restart::kAfterTrial && !value.empty())
+    (*marked_)[kTrialFieldsKey][name] = value;
+  if (!value.is_null()) object_[name] = std::move(value);
+}
 
-void Writer::Boolean(const Field& field, bool& value) { Set(field, value); }
+void Writer::Flag(const Field& field, bool& value, bool& present) {
+  Set(field, present ? Json(value) : Json());
+}
 
 void Writer::Integer(const Field& field, int64_t& value, bool& present) {
-  if (present) Set(field, value);
+  Set(field, present ? Json(value) : Json());
 }
 
-void Writer::Number(const Field& field, double& value) { Set(field, value); }
+void Writer::Real(const Field& field, double& value, bool& present) {
+  Set(field, present ? Json(value) : Json());
+}
+
 void Writer::Text(const Field& field, std::string& value, bool& present) {
-  if (present) Set(field, value);
-}
-
-void Writer::ObservedBoolean(const Field& field, Observed<bool>& value) {
-  if (value.known()) Set(field, *value.get());
-}
-
-void Writer::ObservedNumber(const Field& field, Observed<double>& value) {
-  if (value.known()) Set(field, *value.get());
+  Set(field, present ? Json(value) : Json());
 }
 
 void Writer::Time(const Field& field, int64_t& ms) {
-  if (ms != 0) Set(field, FormatTimestamp(ms));
+  Set(field, ms != 0 ? Json(FormatTimestamp(ms)) : Json());
 }
 
 void Writer::Choice(const Field& field, std::span<const std::string_view> names, size_t& index) {
-  if (index < names.size()) Set(field, std::string(names[index]));
+  Set(field, index < names.size() ? Json(names[index]) : Json());
 }
 
 void Writer::Pairs(const Field& field, StringPairs& value) {
-  if (value.empty()) return;
-  Json map = Json::object();
+  Json map;
   for (const auto& [key, text] : value) map[key] = text;
   Set(field, std::move(map));
 }
 
 void Writer::Raw(const Field& field, RawJson& value) {
-  if (value.empty()) return;
-  Json raw = Json::parse(value, nullptr, false);
-  if (!raw.is_discarded()) Set(field, std::move(raw));
+  Json raw = value.empty() ? Json() : Json::parse(value, nullptr, false);
+  Set(field, raw.is_discarded() ? Json() : std::move(raw));
 }
 
 void Writer::Object(const Field& field, bool& present, absl::FunctionRef<void(FieldVisitor&)> describe) {
-  if (!present) return;
+  if (!present) return Set(field, nullptr);
   Json value = Json::object();
-  Writer writer(value);
+  Writer writer(value, marked_, prefix_ + std::string(field.name) + ".");
   describe(writer);
   Set(field, std::move(value));
 }
 
 void Writer::List(const Field& field, const ListAccess& list) {
-  const size_t size = list.size();
-  if (size == 0) return;
-  Json items = Json::array();
-  for (size_t i = 0; i < size; ++i) {
-    Json item = Json::object();
-    Writer writer(item);
+  Json items;
+  for (size_t i = 0; i < list.size(); ++i) {
+    Json marked;
+    Writer writer(items.emplace_back(Json::object()), marked_ == nullptr ? nullptr : &marked);
     list.describe(i, writer);
-    items.push_back(std::move(item));
+    if (!marked.is_null()) (*marked_)[prefix_ + std::string(field.name)].push_back(std::move(marked));
   }
   Set(field, std::move(items));
 }

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <nlohmann/json_fwd.hpp>
+#include <string>
+#include <utility>
 
 #include "operator/api/fields.h"
 
@@ -14,13 +16,14 @@ namespace dohle::api {
 // The writer never changes the visited values, and it never removes a key that `object` already has.
 class Writer : public FieldVisitor {
  public:
-  explicit Writer(nlohmann::json& object) : object_(object) {}
+  // If `marked` is not null, the writer also stores the fields that have a Field::restart there, in the form
+  // that EncodeRestartFields() in encode.h describes. It puts `prefix` before their paths.
+  explicit Writer(nlohmann::json& object, nlohmann::json* marked = nullptr, std::string prefix = "")
+      : object_(object), marked_(marked), prefix_(std::move(prefix)) {}
 
-  void Boolean(const Field& field, bool& value) override;
+  void Flag(const Field& field, bool& value, bool& present) override;
   void Integer(const Field& field, int64_t& value, bool& present) override;
-  void Number(const Field& field, double& value) override;
-  void ObservedBoolean(const Field& field, Observed<bool>& value) override;
-  void ObservedNumber(const Field& field, Observed<double>& value) override;
+  void Real(const Field& field, double& value, bool& present) override;
   void Text(const Field& field, std::string& value, bool& present) override;
   void Time(const Field& field, int64_t& ms) override;
   void Choice(const Field& field, std::span<const std::string_view> names, size_t& index) override;
@@ -30,9 +33,12 @@ class Writer : public FieldVisitor {
   void List(const Field& field, const ListAccess& list) override;
 
  private:
+  // `value` is null if the field is unset.
   void Set(const Field& field, nlohmann::json value);
 
   nlohmann::json& object_;
+  nlohmann::json* const marked_;
+  const std::string prefix_;
 };
 
 }  // namespace dohle::api

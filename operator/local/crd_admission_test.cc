@@ -44,9 +44,16 @@ TEST_F(CrdAdmissionTest, EnforcesClusterRules) {
   const std::pair<const char*, const char*> cases[] = {
       {R"({"borkers": 1})", "spec.borkers: unknown field, did you mean brokers?"},
       {R"({"brokers": "1"})", "spec.brokers: Invalid value: \"1\": must be of type integer"},
-      {R"({"listeners": [{"name": "a", "type": "nodePort"}]})", "Add a listener of type internal"},
+      {R"({"listeners": [{"name": "a", "type": "NodePort"}]})", "Add a listener of type Internal"},
       {R"({"config": {"log.dirs": "/x"}})", "Use spec.storage.volumes instead."},
-      {R"({"balance": {"mode": true}})", "spec.balance.mode: Unsupported value: true"},
+      {R"({"balance": {"mode": "Off"}})", "spec.balance.mode: Unsupported value"},
+      {R"({"resources": {"limts": {}}})", "spec.resources.limts: unknown field, did you mean limits?"},
+      {R"({"resources": {"limits": {"memory": "lots"}}})", "spec.resources.limits.memory: Invalid value"},
+      {R"({"podTemplate": {"spec": {"tolerations": [{"effect": "NoSchedul"}]}}})", "Unsupported value"},
+      {R"({"podTemplate": {"spec": {"affinity": {"nodeAfinity": {}}}}})", "did you mean nodeAffinity?"},
+      {R"({"podTemplate": {"spec": {"containers": [{"name": "a", "env": [{}]}]}}})", "env[0].name: Required"},
+      {R"({"listeners": [{"name": "a"}, {"name": "a", "port": 1}]})", "spec.listeners[1]: Duplicate value"},
+      {R"({"controllers": {"resources": {}}})", "set mode to Dedicated"},
       {R"({"balance": {"throttle": true}})", "spec.balance.throttle: Invalid value: true"},
       {R"({"roll": {"maxUnavailable": 0}})", "spec.roll.maxUnavailable: Invalid value: 0"},
       {R"({"storage": {"volumes": [{"name": "a", "size": "10GB"}]}})", "must be a size such as 10Gi"},
@@ -73,7 +80,7 @@ TEST_F(CrdAdmissionTest, UnquotedScalarsAreAccepted) {
   Json cluster = Object(k8s::kClusters, "c", R"({
     "config": {"auto.create.topics.enable": false, "log.cleaner.min.cleanable.ratio": 0.1},
     "roll": {"maxUnavailable": 1}, "listeners": [{"name": "a", "advertisedPort": 443}],
-    "balance": {"mode": false, "throttle": false, "networkBytesPerSecond": 125000000},
+    "resources": {"limits": {"cpu": 0.5}}, "balance": {"throttle": 1000, "networkBytesPerSecond": 125000000},
     "storage": {"volumes": [{"name": "a", "size": 1000000000}]}})");
   EXPECT_EQ(Refusal(clusters_, cluster), "");
   Json topic = Object(k8s::kTopics, "t", R"({

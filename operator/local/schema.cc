@@ -77,7 +77,6 @@ StatusOr<Schema> ReadSchema(const json& definition, const std::string& path, int
                             k8s::FindBool(definition, "x-kubernetes-embedded-resource", false);
   ReadBounds(definition, schema);
   schema.choices = k8s::FindList(definition, "enum").get_ref<const json::array_t&>();
-  schema.excluded = k8s::FindList(definition, "not.enum").get_ref<const json::array_t&>();
   if (const auto found = definition.find("default"); found != definition.end()) schema.default_value = *found;
   schema.pattern = k8s::FindString(definition, "pattern");
   if (!schema.pattern.empty()) {

@@ -27,8 +27,7 @@ struct Schema {
   std::unique_ptr<Schema> additional;  // The schema of the values of a map.
   std::unique_ptr<Schema> items;
   std::vector<std::string> required;
-  std::vector<nlohmann::json> choices;   // The values that `enum` lists.
-  std::vector<nlohmann::json> excluded;  // The values that `not.enum` lists.
+  std::vector<nlohmann::json> choices;  // The values that `enum` lists.
   std::optional<double> minimum, maximum;
   bool exclusive_minimum = false, exclusive_maximum = false;
   std::optional<int64_t> min_length, max_length, min_items, max_items, min_properties, max_properties;

@@ -142,8 +142,6 @@ class Validation {
   }
 
   void CheckChoices(const Schema& schema, const Json& value, const std::string& path) {
-    if (std::find(schema.excluded.begin(), schema.excluded.end(), value) != schema.excluded.end())
-      Invalid(path, value, "must not have this value");
     if (schema.choices.empty()) return;
     if (std::find(schema.choices.begin(), schema.choices.end(), value) != schema.choices.end()) return;
     std::string supported;

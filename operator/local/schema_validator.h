@@ -2,7 +2,7 @@
 // the openAPIV3Schema, and then evaluates the x-kubernetes-validations (see cel.h). An instance is immutable
 // and may be used on any thread.
 //
-// The supported keywords are type, properties, additionalProperties, items, required, enum, not.enum,
+// The supported keywords are type, properties, additionalProperties, items, required, enum,
 // minimum, maximum, exclusiveMinimum, exclusiveMaximum, minLength, maxLength, pattern, minItems, maxItems,
 // minProperties, maxProperties, format (int32 and int64), nullable and default. The supported x-kubernetes
 // extensions are int-or-string, preserve-unknown-fields, embedded-resource, list-type, list-map-keys and

@@ -78,8 +78,8 @@ class ConfigPlanner {
       settings.ForKcat("ssl.ca.location", PathOf(bundle, "ca.crt"));
     }
     const std::string type = FindString(listener, "authentication.type");
-    if (type == "oauth") AddOAuth(settings);
-    const bool for_users = type == "tls" || type == "scram";
+    if (type == "OAuth") AddOAuth(settings);
+    const bool for_users = type == "TLS" || type == "SCRAM";
     const std::string stem = for_users ? AddUsers(name, type, settings) : AddFiles(name, settings);
     std::string hint = fmt::format("Listener {} of Cluster {}", name, local::CommandLineName(name_));
     if (stem.empty()) {
@@ -130,7 +130,7 @@ class ConfigPlanner {
     const auto found = secrets_.find({name_.ns, secret});
     if (found == secrets_.end()) return std::nullopt;
     std::map<std::string, std::string> data = k8s::DecodedSecretData(*found->second);
-    if (type == "tls") {
+    if (type == "TLS") {
       settings.ForJava("ssl.keystore.type", "PKCS12");
       settings.ForJava("ssl.keystore.location", PathOf(secret, "user.p12"));
       settings.ForJava("ssl.keystore.password", data["user.password"]);

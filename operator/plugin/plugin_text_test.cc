@@ -137,7 +137,7 @@ TEST(PluginTextTest, RedactsDigestsThatCoverSecrets) {
   Json pod = k8s::ReadJson(R"({"spec":{"volumes":[{"configMap":{"name":"main-config-0123456789abcdef"}}]}})");
   Json& annotations = pod["metadata"]["annotations"];
   annotations["dohle.dev/revision"] = "0123456789abcdef";
-  annotations["dohle.dev/made-of"] = R"({"config":{"ssl.key.password":"0123456789abcdef"}})";
+  annotations["dohle.dev/pod-settings"] = R"({"config":{"ssl.key.password":"0123456789abcdef"}})";
   const std::string report = ReportText({pod});
   EXPECT_THAT(report, Not(HasSubstr("0123456789abcdef")));
   EXPECT_THAT(report, HasSubstr("main-config-(redacted)"));

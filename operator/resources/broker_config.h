@@ -16,7 +16,7 @@ namespace dohle::resources {
 // Returns the name by which Kafka knows the listener, such as "INTERNAL".
 std::string KafkaListenerName(const api::Listener& listener);
 // Returns the listener through which the brokers and the operator connect without internal TLS. That is the
-// first plaintext listener of type internal. If there is none, the result is the first internal listener.
+// first plaintext listener of type Internal. If there is none, the result is the first internal listener.
 const api::Listener& InterBrokerListener(const api::ClusterSpec& spec);
 
 // The name of the controller listener.

@@ -9,13 +9,13 @@
 
 namespace dohle::resources {
 
-// Returns the canonical form of `value`, which is the field `field` of a Pod's settings record
+// Returns the canonical form of `value`, which has the key `path` in a Pod's settings record
 // (pod_settings.h). Two values have the same form if they differ only in the spelling of numbers and
 // quantities, in the order of unordered lists, in empty collections, or in values that the API server fills
 // in by default.
 //
 // An empty `affinity` or `topologySpreadConstraints` differs from an absent one, because it turns off the
 // operator's default.
-k8s::Json CanonicalSpecField(std::string_view field, k8s::Json value);
+k8s::Json CanonicalSpecField(std::string_view path, k8s::Json value);
 
 }  // namespace dohle::resources

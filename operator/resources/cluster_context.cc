@@ -18,9 +18,9 @@ std::vector<Member> MembersOf(const ClusterContext& subject, Role role) {
     const std::span<const Member> members = WithRole(subject.members, role);
     return {members.begin(), members.end()};
   }
-  const auto& dedicated = subject.spec.dedicated_controllers;
   const int32_t first = role == Role::kBroker ? 0 : api::kFirstControllerId;
-  const int32_t count = role == Role::kBroker ? subject.spec.brokers : dedicated ? dedicated->replicas : 0;
+  const int32_t count =
+      role == Role::kBroker ? subject.spec.brokers : subject.spec.controllers.dedicated_replicas();
   std::vector<Member> members;
   for (int32_t id = first; id < first + count; ++id)
     members.push_back({.id = id, .initial_voter = subject.quorum.IsInitialVoter(id)});
@@ -29,10 +29,9 @@ std::vector<Member> MembersOf(const ClusterContext& subject, Role role) {
 
 std::vector<api::StorageVolume> VolumesOf(const api::ClusterSpec& spec, Role role) {
   if (role == Role::kController) {
-    const auto dedicated = spec.dedicated_controllers.value_or(api::DedicatedControllers{});
     return {api::StorageVolume{.name = std::string(kControllerVolume),
-                               .size = dedicated.size,
-                               .storage_class_name = dedicated.storage_class_name}};
+                               .size = spec.controllers.size,
+                               .storage_class_name = spec.controllers.storage_class_name}};
   }
   std::vector<api::StorageVolume> volumes = spec.storage.volumes;
   for (api::StorageVolume& volume : volumes) {
@@ -43,7 +42,12 @@ std::vector<api::StorageVolume> VolumesOf(const api::ClusterSpec& spec, Role rol
 
 api::RawJson ResourcesOf(const api::ClusterSpec& spec, Role role) {
   if (role == Role::kBroker) return spec.resources;
-  return spec.dedicated_controllers.value_or(api::DedicatedControllers{}).resources;
+  return spec.controllers.resources.empty() ? api::kDefaultResources : spec.controllers.resources;
+}
+
+const api::PodTemplate& PodTemplateOf(const api::ClusterSpec& spec, Role role) {
+  const auto& own = spec.controllers.pod_template;
+  return role == Role::kController && own ? *own : spec.pod_template;
 }
 
 int32_t CountNotRemoved(const std::vector<Member>& members) {

@@ -50,12 +50,16 @@ struct ClusterContext {
 std::vector<Member> MembersOf(const ClusterContext& subject, Role role);
 
 // Returns the volumes that each node with `role` has. The first one holds the metadata log. In the result,
-// `auto_grow` is the setting that applies to the volume. If spec.dedicatedControllers has been removed, the
-// departing controllers use its defaults.
+// `auto_grow` is the setting that applies to the volume. Dedicated controllers that are leaving, because the
+// mode is Combined again, use the defaults of spec.controllers.
 std::vector<api::StorageVolume> VolumesOf(const api::ClusterSpec& spec, Role role);
 
 // Returns the resource requests and limits of each node with `role`.
 api::RawJson ResourcesOf(const api::ClusterSpec& spec, Role role);
+
+// Returns the template for the nodes with `role`. Dedicated controllers use the brokers' template unless they
+// have their own. The result refers to `spec`.
+const api::PodTemplate& PodTemplateOf(const api::ClusterSpec& spec, Role role);
 
 // Counts the members that have not been removed, for a PodDisruptionBudget. Members that are temporarily
 // stopped count too, so that fewer others can be evicted meanwhile. The budgets need an absolute number,

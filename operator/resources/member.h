@@ -27,7 +27,7 @@ enum class Removal {
 enum class Role {
   // The node serves clients. It may also have the controller role (see Quorum::IsController).
   kBroker,
-  // The node is a dedicated controller (spec.dedicatedControllers), which only keeps the metadata.
+  // The node is a dedicated controller (spec.controllers), which only keeps the metadata.
   kController,
 };
 

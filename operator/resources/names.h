@@ -23,7 +23,7 @@ inline constexpr std::string_view kManagedBy = "dohle-operator";
 // On Pods: a digest of the Pod's generated spec and of server.properties (see pod.h).
 inline constexpr std::string_view kRevisionAnnotation = "dohle.dev/revision";
 // On Pods: the settings that the Pod was created with (see pod_settings.h).
-inline constexpr std::string_view kPodSettingsAnnotation = "dohle.dev/made-of";
+inline constexpr std::string_view kPodSettingsAnnotation = "dohle.dev/pod-settings";
 
 // The next four annotations are on claims. They describe the metadata quorum that the data belongs to (see
 // quorum.h).
@@ -33,14 +33,14 @@ inline constexpr std::string_view kControllersAnnotation = "dohle.dev/controller
 // Kafka's cluster id.
 inline constexpr std::string_view kClusterIdAnnotation = "dohle.dev/cluster-id";
 // The node ids of the initial voters of a dynamic quorum, such as "0,1,2".
-inline constexpr std::string_view kInitialVotersAnnotation = "dohle.dev/founders";
+inline constexpr std::string_view kInitialVotersAnnotation = "dohle.dev/initial-voters";
 // The value is "true" once a dynamic quorum has responded to the operator for the first time. A node whose
 // claims are created after that never formats its storage as an initial voter.
 inline constexpr std::string_view kFormedAnnotation = "dohle.dev/formed";
 // On claims: "true" if the brokers lack the controller role, because the Cluster has dedicated controllers.
 inline constexpr std::string_view kDedicatedAnnotation = "dohle.dev/dedicated-controllers";
 // On claims: "true" if the claim's node formats its storage as an initial voter.
-inline constexpr std::string_view kIsInitialVoterAnnotation = "dohle.dev/founder";
+inline constexpr std::string_view kIsInitialVoterAnnotation = "dohle.dev/initial-voter";
 // On claims: "true" if the nodes have or are getting internal TLS. It is absent if they never had it.
 inline constexpr std::string_view kInternalTlsAnnotation = "dohle.dev/internal-tls";
 // On claims: the progress of the node's removal (see member.h).

@@ -38,16 +38,16 @@ const std::vector<Case>& Cases() {
   static const std::vector<Case> kCases = {
       {.name = "defaults", .spec = "{}"},
       {.name = "without_kubernetes",
-       .spec = R"({"listeners":[{"name":"internal"},{"name":"outside","port":9095,"type":"nodePort"}]})",
+       .spec = R"({"listeners":[{"name":"internal"},{"name":"outside","port":9095,"type":"NodePort"}]})",
        .addressing = Addressing::kPodIp},
       {.name = "node_port",
        .spec = R"({"listeners":[{"name":"internal"},
-                    {"name":"outside","port":9094,"type":"nodePort","nodePort":31000}],
+                    {"name":"outside","port":9094,"type":"NodePort","nodePort":31000}],
                    "storage":{"deletionPolicy":"Delete"}})",
        .services = {{"demo-outside-0", {.node_port = 31234}}}},
       {.name = "load_balancer",
-       .spec = R"({"listeners":[{"name":"internal"},{"name":"public","port":9094,"type":"loadBalancer"},
-                    {"name":"named","port":9095,"type":"loadBalancer","advertisedHost":"b{id}.{cluster}.example",
+       .spec = R"({"listeners":[{"name":"internal"},{"name":"public","port":9094,"type":"LoadBalancer"},
+                    {"name":"named","port":9095,"type":"LoadBalancer","advertisedHost":"b{id}.{cluster}.example",
                      "advertisedPort":"443"}]})",
        .services = {{"demo-public-0", {.node_port = 30001, .load_balancer = "198.51.100.7"}}}},
       {.name = "everything", .spec = R"({"image":"registry.example/dohle:1","imagePullPolicy":"Always",
@@ -56,18 +56,18 @@ const std::vector<Case>& Cases() {
                    "config":{"num.partitions":3,"log.retention.hours":"24","group.initial.rebalance.delay.ms":0,
                              "default.replication.factor":1},
                    "resources":{"limits":{"memory":"1Gi"}},
-                   "livenessProbe":{"periodSeconds":11},"readinessProbe":{"failureThreshold":2},
                    "rack":{"topologyKey":"example.com/rack"},
+                   "serviceMetadata":{"labels":{"l":"m"},"annotations":{"n":"o"}},
+                   "podTemplate":{"metadata":{"labels":{"team":"x"},"annotations":{"a/b":"c"}},
+                   "livenessProbe":{"periodSeconds":11},"readinessProbe":{"failureThreshold":2},"spec":{
                    "affinity":{"nodeAffinity":{"requiredDuringSchedulingIgnoredDuringExecution":{"nodeSelectorTerms":[
                       {"matchExpressions":[{"key":"disk","operator":"Exists"}]}]}}},"tolerations":[{"operator":"Exists"}],
                    "nodeSelector":{"disk":"ssd"},"priorityClassName":"high",
-                   "podMetadata":{"labels":{"team":"x"},"annotations":{"a/b":"c"}},
-                   "serviceMetadata":{"labels":{"l":"m"},"annotations":{"n":"o"}},
-                   "terminationGracePeriodSeconds":30})"},
+                   "terminationGracePeriodSeconds":30}}})"},
       // A static quorum. The last broker was added later and has no controller role.
       {.name = "four_brokers",
        .spec =
-           R"({"brokers":4,"listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"nodePort"}]})",
+           R"({"brokers":4,"listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"NodePort"}]})",
        .services = {{"demo-outside-0", {.node_port = 30000}},
                     {"demo-outside-1", {.node_port = 30001}},
                     {"demo-outside-2", {.node_port = 30002}}},
@@ -85,9 +85,10 @@ const std::vector<Case>& Cases() {
                    {.id = 5, .runs = false, .marked = true}}},
       // Dedicated controllers: an initial voter, one that was added later, and one that has been removed.
       {.name = "dedicated_controllers",
-       .spec = R"({"dedicatedControllers":{"replicas":3,"storage":{"size":"2Gi","storageClassName":"fast"},
-                   "resources":{"limits":{"memory":"256Mi"}}},"podMetadata":{"labels":{"team":"x"}},
-                   "serviceMetadata":{"annotations":{"n":"o"}},"tolerations":[{"operator":"Exists"}]})",
+       .spec =
+           R"({"controllers":{"mode":"Dedicated","replicas":3,"storage":{"size":"2Gi","storageClassName":"fast"},
+                   "resources":{"limits":{"memory":"256Mi"}}},"serviceMetadata":{"annotations":{"n":"o"}},
+                   "podTemplate":{"metadata":{"labels":{"team":"x"}},"spec":{"tolerations":[{"operator":"Exists"}]}}})",
        .quorum = {0, "AAAAAAAAQACAAAAAAAAAAQ", {1000, 1001, 1002}, true, true, true},
        .members = {{.id = 0},
                    {.id = 1000, .initial_voter = true},
@@ -95,7 +96,7 @@ const std::vector<Case>& Cases() {
                    {.id = 1003, .runs = false, .removal = Removal::kDone}}},
       // A migration to dedicated controllers, during which the brokers are still voters.
       {.name = "dedicated_without_kubernetes",
-       .spec = R"({"dedicatedControllers":{"replicas":1}})",
+       .spec = R"({"controllers":{"mode":"Dedicated","replicas":1}})",
        .addressing = Addressing::kPodIp,
        .quorum = {0, "AAAAAAAAQACAAAAAAAAAAQ", {0}, true}},
       {.name = "dynamic_without_kubernetes",
@@ -173,13 +174,13 @@ TEST(PodTest, RevisionChangesOnlyIfRestartIsNeeded) {
   EXPECT_EQ(base.Revision(), "eca8cb22e4aaecd7");
   const auto with = [](const std::string& spec) { return Built({.name = "", .spec = spec}).Revision(); };
   EXPECT_EQ(with("{}"), base.Revision());
-  for (const char* spec :
-       {R"({"image":"x"})", R"({"config":{"num.partitions":2}})", R"({"resources":{}})",
-        R"({"nodeSelector":{"a":"b"}})", R"({"listeners":[{"name":"internal","port":9099}]})"}) {
+  for (const char* spec : {R"({"image":"x"})", R"({"config":{"num.partitions":2}})", R"({"resources":{}})",
+                           R"({"podTemplate":{"spec":{"nodeSelector":{"a":"b"}}}})",
+                           R"({"listeners":[{"name":"internal","port":9099}]})"}) {
     EXPECT_NE(with(spec), base.Revision()) << spec;
   }
   for (const char* spec :
-       {R"({"podMetadata":{"labels":{"a":"b"},"annotations":{"c":"d"}}})",
+       {R"({"podTemplate":{"metadata":{"labels":{"a":"b"},"annotations":{"c":"d"}}}})",
         R"({"serviceMetadata":{"labels":{"a":"b"}}})", R"({"paused":true})",
         R"({"storage":{"volumes":[{"name":"data","size":"20Gi"}],"deletionPolicy":"Delete"}})"}) {
     EXPECT_EQ(with(spec), base.Revision()) << spec;
@@ -191,8 +192,8 @@ TEST(PodTest, RevisionChangesOnlyIfRestartIsNeeded) {
 
 TEST(PodTest, UserCannotOverrideOperatorLabels) {
   Built built(Cases()[0]);
-  built.spec.pod_labels = {{std::string(kClusterLabel), "other"}};
-  built.spec.pod_annotations = {{std::string(kRevisionAnnotation), "mine"}};
+  built.spec.pod_template.metadata.labels = {{std::string(kClusterLabel), "other"}};
+  built.spec.pod_template.metadata.annotations = {{std::string(kRevisionAnnotation), "mine"}};
   const Json pod = BuildPod(built.subject(), {.id = 0}, {}).body;
   EXPECT_EQ(pod["metadata"]["labels"][std::string(kClusterLabel)], "demo");
   EXPECT_EQ(pod["metadata"]["annotations"][std::string(kRevisionAnnotation)], built.Revision());

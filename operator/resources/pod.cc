@@ -194,7 +194,7 @@ Json Container(const ClusterContext& subject, const Member& member, const std::s
                     {"resources", ParsedOr(ResourcesOf(spec, member.role()), Json::object())},
                     {"volumeMounts", Mounts(subject, member.role())},
                     {"securityContext", ContainerSecurity()}};
-  AddProbes(spec, container);
+  AddProbes(PodTemplateOf(spec, member.role()), container);
   return container;
 }
 
@@ -212,7 +212,7 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   spec["containers"] = Json::array({Container(subject, member, advertised)});
   spec["volumes"] = Volumes(subject, member);
   if (HasRack(subject, member)) spec["initContainers"] = Json::array({RackContainer(subject)});
-  AddScheduling(subject, ComponentOf(id), spec);
+  AddScheduling(subject, member, spec);
   ApplyPodTemplate(subject, member.role(), spec);
 
   pod.body["metadata"]["labels"][IdLabelOf(id)] = fmt::format("{}", id);
@@ -220,7 +220,7 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
     pod.body["metadata"]["annotations"][std::string(kInitialControllersAnnotation)] =
         MayFoundQuorum(subject) ? InitialControllers(subject) : "";
   }
-  CompletePod(subject, std::move(spec), PodSettings(subject, member, services), &pod.body);
+  CompletePod(subject, member.role(), std::move(spec), PodSettings(subject, member, services), &pod.body);
   return pod;
 }
 

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "operator/api/encode.h"
 #include "operator/api/user.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_parts.h"
@@ -46,15 +47,9 @@ Json WithRestrictedDefaults(const Json& stated) {
 
 }  // namespace
 
-api::PodTemplate PodTemplateOf(const api::ClusterSpec& spec, Role role) {
-  const auto& dedicated = spec.dedicated_controllers;
-  if (role == Role::kController && dedicated && dedicated->pod_template) return *dedicated->pod_template;
-  return spec.pod_template.value_or(api::PodTemplate{});
-}
-
 void ApplyPodTemplate(const ClusterContext& subject, Role role, Json& pod_spec) {
   const api::PodTemplate pod_template = EffectiveTemplate(subject, role);
-  const Json stated = ParsedOr(pod_template.spec, Json::object());
+  const Json stated = api::EncodeTrialFields(pod_template);
   if (pod_template.user_ids.value_or(subject.options.user_ids) == api::UserIds::kFixed) {
     // The groups follow the user. The kubelet gives a new user access to existing files only if fsGroup
     // changes too.
@@ -80,15 +75,8 @@ void ApplyPodTemplate(const ClusterContext& subject, Role role, Json& pod_spec) 
 }
 
 std::string PodTemplateDigest(const ClusterContext& subject, Role role) {
-  const api::PodTemplate pod_template = EffectiveTemplate(subject, role);
-  const Json stated = ParsedOr(pod_template.spec, Json::object());
-  Json parts = Json::object();
-  for (const auto& [key, value] : stated.items()) {
-    if (!value.empty()) parts[key] = value;
-  }
-  if (pod_template.user_ids)
-    parts["userIds"] = *pod_template.user_ids == api::UserIds::kFixed ? "Fixed" : "Platform";
-  return parts.empty() ? "" : Digest(k8s::WriteJson(parts));
+  const Json stated = api::EncodeTrialFields(EffectiveTemplate(subject, role));
+  return stated.empty() ? "" : Digest(k8s::WriteJson(stated));
 }
 
 }  // namespace dohle::resources

@@ -1,5 +1,5 @@
-// Applies the user's Pod template (api/pod_template.h) to the Pod of a node. The functions are pure and may
-// be called on any thread.
+// Applies the user ids, security contexts, volumes and containers of a Pod template (api/pod_template.h) to
+// the Pod of a node. The functions are pure and may be called on any thread.
 //
 // The template's security contexts are merged into the operator's, and its lists are appended to the
 // operator's. By default, an added container drops all capabilities and cannot escalate its privileges. A
@@ -15,15 +15,11 @@
 
 namespace dohle::resources {
 
-// Returns the template for the nodes with `role`, which is empty if the spec has none. Dedicated controllers
-// use the brokers' template unless they have their own.
-api::PodTemplate PodTemplateOf(const api::ClusterSpec& spec, Role role);
-
-// Adds the user ids and the template to `pod_spec`, whose containers must all be the operator's own. The
-// node's container must be the first. Local mode ignores the template, because it runs no container images.
+// Adds these parts of the template to `pod_spec`, whose containers must all be the operator's own. The
+// node's container must be the first. Local mode ignores them, because it runs no container images.
 void ApplyPodTemplate(const ClusterContext& subject, Role role, k8s::Json& pod_spec);
 
-// Returns a digest of the parts of the template that change the Pod, or an empty string if there are none.
+// Returns a digest of these parts of the template, or an empty string if there are none.
 // Pods record the digest, so the result for a template must never change between versions of the operator.
 // For the same reason, it does not depend on the operator's default for the user ids.
 std::string PodTemplateDigest(const ClusterContext& subject, Role role);

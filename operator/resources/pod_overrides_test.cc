@@ -60,13 +60,25 @@ TEST(PodOverridesTest, TheClusterOrTheOperatorCanOmitTheUserIds) {
 
 TEST(PodOverridesTest, ControllersInheritTheTemplateUnlessTheyHaveTheirOwn) {
   const auto user = [](const std::string& controllers) {
-    const std::string spec =
-        R"({"podTemplate":{"spec":{"securityContext":{"runAsUser":7}}},"dedicatedControllers":)";
+    const std::string spec = R"({"podTemplate":{"spec":{"securityContext":{"runAsUser":7}}},"controllers":)";
     return k8s::FindInt(PodWithOverrides(spec + controllers + "}", 1000), "spec.securityContext.runAsUser",
                         0);
   };
-  EXPECT_EQ(user("{}"), 7);
-  EXPECT_EQ(user(R"({"podTemplate":{}})"), 65532);
+  EXPECT_EQ(user(R"({"mode":"Dedicated"})"), 7);
+  EXPECT_EQ(user(R"({"mode":"Dedicated","podTemplate":{}})"), 65532);
+}
+
+TEST(PodOverridesTest, EachRoleHasItsOwnScheduling) {
+  const auto pod = [](const std::string& pool, int32_t id) {
+    Json spec = k8s::ReadJson(R"({"podTemplate":{"spec":{"nodeSelector":{"pool":"large"}}}})");
+    spec["controllers"]["mode"] = "Dedicated";
+    spec["controllers"]["podTemplate"]["spec"]["nodeSelector"]["pool"] = pool;
+    return PodWithOverrides(k8s::WriteJson(spec), id);
+  };
+  EXPECT_EQ(k8s::FindString(pod("small", 0), "spec.nodeSelector.pool"), "large");
+  EXPECT_EQ(k8s::FindString(pod("small", 1000), "spec.nodeSelector.pool"), "small");
+  EXPECT_EQ(RestartReasonBetween(pod("small", 0), pod("tiny", 0)), "");
+  EXPECT_EQ(RestartReasonBetween(pod("small", 1000), pod("tiny", 1000)), "podTemplate.spec.nodeSelector");
 }
 
 TEST(PodOverridesTest, OnlyAChangedTemplateRestartsPods) {
@@ -101,7 +113,8 @@ TEST(PodOverridesTest, ValidationProtectsEverythingThatTheOperatorDefines) {
   const Json sidecar = {{"name", "agent"}, {"image", "i"}};
   ASSERT_FALSE(is_rejected(with("containers", node)) || is_rejected(with("containers", sidecar)));
   for (const int32_t id : {0, 1000}) {
-    Json spec = PodWithOverrides(R"({"rack":{"topologyKey":"zone"},"dedicatedControllers":{}})", id)["spec"];
+    Json spec =
+        PodWithOverrides(R"({"rack":{"topologyKey":"zone"},"controllers":{"mode":"Dedicated"}})", id)["spec"];
     for (const Json& volume : spec["volumes"]) EXPECT_TRUE(is_rejected(with("volumes", volume))) << volume;
     for (const Json& init : spec["initContainers"]) EXPECT_TRUE(is_rejected(with("initContainers", init)));
     const Json& own = spec["containers"][0];

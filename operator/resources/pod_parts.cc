@@ -59,12 +59,12 @@ std::string ImageOf(const ClusterContext& subject) {
   return subject.spec.image.empty() ? subject.options.broker_image : subject.spec.image;
 }
 
-void AddProbes(const api::ClusterSpec& spec, Json& container) {
-  container["livenessProbe"] = ProbeOf(spec.liveness, "/healthz");
-  container["readinessProbe"] = ProbeOf(spec.readiness, "/readyz");
+void AddProbes(const api::PodTemplate& pod_template, Json& container) {
+  container["livenessProbe"] = ProbeOf(pod_template.liveness, "/healthz");
+  container["readinessProbe"] = ProbeOf(pod_template.readiness, "/readyz");
   container["startupProbe"] = {{"httpGet", HttpGet("/readyz")},
                                {"periodSeconds", kStartupPeriodSeconds},
-                               {"timeoutSeconds", spec.readiness.timeout_seconds},
+                               {"timeoutSeconds", pod_template.readiness.timeout_seconds},
                                {"failureThreshold", kStartupFailures}};
 }
 
@@ -82,26 +82,24 @@ Json BasePodSpec(const ClusterContext& subject, const std::string& name, const s
           {"automountServiceAccountToken", false},
           {"enableServiceLinks", false},
           {"restartPolicy", "Always"},
-          {"terminationGracePeriodSeconds", subject.spec.termination_grace_period_seconds},
           {"securityContext",
            {{"runAsNonRoot", true},
             {"fsGroupChangePolicy", "OnRootMismatch"},
             {"seccompProfile", {{"type", "RuntimeDefault"}}}}}};
 }
 
-void AddScheduling(const ClusterContext& subject, std::string_view component, Json& pod) {
-  const api::ClusterSpec& spec = subject.spec;
+void AddScheduling(const ClusterContext& subject, const Member& member, Json& pod) {
+  const api::PodTemplate& spec = PodTemplateOf(subject.spec, member.role());
+  const std::string_view component = ComponentOf(member.id);
+  pod["terminationGracePeriodSeconds"] = spec.termination_grace_period_seconds;
   pod["affinity"] = ParsedOr(spec.affinity, DefaultAffinity(subject, component));
   pod["topologySpreadConstraints"] =
       ParsedOr(spec.topology_spread_constraints, DefaultSpread(subject, component));
-  if (!spec.image_pull_secrets.empty())
-    pod["imagePullSecrets"] = ParsedOr(spec.image_pull_secrets, Json::array());
+  if (!subject.spec.image_pull_secrets.empty())
+    pod["imagePullSecrets"] = ParsedOr(subject.spec.image_pull_secrets, Json::array());
   if (!spec.tolerations.empty()) pod["tolerations"] = ParsedOr(spec.tolerations, Json::array());
   if (!spec.priority_class_name.empty()) pod["priorityClassName"] = spec.priority_class_name;
-  if (!spec.node_selector.empty()) {
-    pod["nodeSelector"] = Json::object();
-    AddPairs(spec.node_selector, pod["nodeSelector"]);
-  }
+  if (!spec.node_selector.empty()) AddPairs(spec.node_selector, pod["nodeSelector"]);
 }
 
 std::string PropertiesMapName(const ClusterContext& subject) {
@@ -121,12 +119,12 @@ std::string PropertiesMapOf(const Json& pod) {
   return "";
 }
 
-void CompletePod(const ClusterContext& subject, Json spec, const Json& pod_settings, Json* pod) {
+void CompletePod(const ClusterContext& subject, Role role, Json spec, const Json& pod_settings, Json* pod) {
   Json& metadata = (*pod)["metadata"];
   Json& annotations = metadata["annotations"];
   if (annotations.is_null()) annotations = Json::object();
-  AddPairs(subject.spec.pod_labels, metadata["labels"]);
-  AddPairs(subject.spec.pod_annotations, annotations);
+  AddPairs(PodTemplateOf(subject.spec, role).metadata.labels, metadata["labels"]);
+  AddPairs(PodTemplateOf(subject.spec, role).metadata.annotations, annotations);
   // The digest covers only the metadata, because any other change requires a restart.
   AddDesiredStateDigest(pod);
   annotations[std::string(kRevisionAnnotation)] = RevisionOf(subject, spec);
@@ -142,7 +140,7 @@ void CompletePod(const ClusterContext& subject, Json spec, const Json& pod_setti
 
 void AddDesiredStateDigest(Json* object) {
   std::string digest = Digest(k8s::WriteJson(*object));
-  (*object)["metadata"]["annotations"]["dohle.dev/asked"] = std::move(digest);
+  (*object)["metadata"]["annotations"]["dohle.dev/desired-state"] = std::move(digest);
 }
 
 std::string Digest(std::string_view text) {

@@ -15,7 +15,7 @@ k8s::Json FromField(std::string_view name, std::string_view path);
 // Returns spec.image, or the operator's default image if that is empty.
 std::string ImageOf(const ClusterContext& subject);
 // Adds the liveness, readiness and startup probes to `container`. They use its port "metrics".
-void AddProbes(const api::ClusterSpec& spec, k8s::Json& container);
+void AddProbes(const api::PodTemplate& pod_template, k8s::Json& container);
 // Returns the securityContext of a container. It drops all capabilities, forbids privilege escalation, and
 // makes the root file system read-only.
 k8s::Json ContainerSecurity();
@@ -23,9 +23,9 @@ k8s::Json ContainerSecurity();
 // Service `service`.
 k8s::Json BasePodSpec(const ClusterContext& subject, const std::string& name, const std::string& service);
 // Adds the affinity, the tolerations and the other scheduling fields to the Pod spec `pod`. By default, a Pod
-// prefers nodes that run no other Pod of the same `component`, and those Pods are spread over the racks or
-// zones. The function also adds imagePullSecrets.
-void AddScheduling(const ClusterContext& subject, std::string_view component, k8s::Json& pod);
+// prefers nodes that run no other Pod of the same role, and those Pods are spread over the racks or
+// zones. The function also adds imagePullSecrets and the grace period.
+void AddScheduling(const ClusterContext& subject, const Member& member, k8s::Json& pod);
 // Returns the name of the ConfigMap with the server.properties for new Pods. Each version of the file has its
 // own ConfigMap, for three reasons. A restarted container sees the file that its Pod was created with. A bad
 // setting affects only the Pods that were recreated with it. And the kubelet's cache of ConfigMaps cannot
@@ -38,7 +38,7 @@ std::string PropertiesMapOf(const k8s::Json& pod);
 // Sets the spec of `pod`. Also adds the user's labels and annotations, the revision, and the settings record
 // `pod_settings`. The revision is a digest of `spec`, server.properties and the annotation that requests a
 // rolling restart. Any annotations that `pod` already has take precedence over the user's.
-void CompletePod(const ClusterContext& subject, k8s::Json spec, const k8s::Json& pod_settings,
+void CompletePod(const ClusterContext& subject, Role role, k8s::Json spec, const k8s::Json& pod_settings,
                  k8s::Json* pod);
 
 // Returns the 64-bit FNV-1a hash as 16 hexadecimal digits. It is the same in every build and on every

@@ -10,6 +10,7 @@
 
 #include "operator/api/config_keys.h"
 #include "operator/api/config_value.h"
+#include "operator/api/encode.h"
 #include "operator/api/fields.h"
 #include "operator/api/security_fields.h"
 #include "operator/resources/broker_config.h"
@@ -20,7 +21,6 @@
 #include "operator/resources/pod_overrides.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/quorum.h"
-#include "operator/resources/security_config.h"
 
 namespace dohle::resources {
 namespace {
@@ -28,47 +28,47 @@ namespace {
 using k8s::Json;
 
 constexpr const char* kConfig = "config";
-// The digests of the canonical spellings of those values in kConfig that are spelled in another way.
-constexpr const char* kCanonicalConfig = "canonicalConfig";
-// A record has the next three keys only if their feature is in use.
-constexpr const char* kPodTemplate = "podTemplate";
 constexpr const char* kInternalTls = "internalTls";
-constexpr const char* kAuthorization = "authorization";
-constexpr const char* kListenerSecurity = "security";  // Only the record of a secured listener has this key.
 constexpr std::string_view kNodePort = "{nodePort}";
 
 Json ConfigPart(const api::ClusterSpec& spec) {
   Json part = Json::object();
   for (const auto& [key, value] : spec.config) {
-    if (!IsDynamicConfigKey(key)) part[key] = Digest(value);
+    if (IsDynamicConfigKey(key)) continue;
+    part[key] = Digest(api::IsSecretConfigKey(key) ? value : api::CanonicalConfigValue(value));
   }
   return part;
 }
 
-Json CanonicalConfigPart(const api::ClusterSpec& spec) {
-  Json part = Json::object();
-  for (const auto& [key, value] : spec.config) {
-    const std::string canonical = api::CanonicalConfigValue(value);
-    if (!IsDynamicConfigKey(key) && !api::IsSecretConfigKey(key) && canonical != value)
-      part[key] = Digest(canonical);
+void SortAndDeduplicate(std::vector<std::string>& names) {
+  std::ranges::sort(names);
+  names.erase(std::unique(names.begin(), names.end()), names.end());
+}
+
+// Returns the fields whose description says that they need a restart, with the values that apply to `role`.
+Json RestartFieldsOf(const ClusterContext& subject, Role role) {
+  api::ClusterSpec spec = subject.spec;
+  spec.image = ImageOf(subject);
+  spec.resources = ResourcesOf(subject.spec, role);
+  spec.pod_template = PodTemplateOf(subject.spec, role);
+  spec.controllers = {};
+  if (spec.authorization) SortAndDeduplicate(spec.authorization->super_users);
+  for (api::Listener& listener : spec.listeners) {
+    if (listener.authentication && listener.authentication->custom)
+      SortAndDeduplicate(listener.authentication->custom->secret_names);
   }
-  return part;
+  return api::EncodeRestartFields(std::move(spec));
 }
 
-Json ProbePart(const api::Probe& probe) {
-  return {{"period", probe.period_seconds},
-          {"timeout", probe.timeout_seconds},
-          {"failures", probe.failure_threshold}};
-}
-
-// Returns the record of one listener. It includes the node port or the load balancer's address if the broker
-// advertises them.
-Json ListenerPart(const ClusterContext& subject, const api::Listener& listener, int32_t id,
-                  const ServiceAddressesByName& services) {
-  Json part = {{"name", listener.name}, {"port", listener.port}, {"type", Name(listener.type)}};
-  if (!api::IsPlaintext(listener)) part[kListenerSecurity] = ListenerSecurityDigest(listener);
-  if (listener.advertised_host) part["host"] = *listener.advertised_host;
-  if (listener.advertised_port) part["advertisedPort"] = *listener.advertised_port;
+// Returns the record of one listener, whose marked fields are `fields`. It includes the node port or the address
+// of the load balancer or the Gateway if the broker advertises them.
+Json ListenerPart(const ClusterContext& subject, const api::Listener& listener, const Json& fields,
+                  int32_t id, const ServiceAddressesByName& services) {
+  // Merging drops the unset fields, so that a field that a later version adds does not change the record.
+  Json part;
+  part.merge_patch(fields);
+  if (listener.tls) part["tls"] = true;
+  if (listener.authentication) part["authentication"] = Digest(k8s::WriteJson(part["authentication"]));
   if (const auto& gateway = listener.external.gateway;
       gateway && subject.options.addressing == Addressing::kDns) {
     if (!listener.advertised_host) part["gatewayHost"] = gateway->host;
@@ -95,16 +95,6 @@ Json QuorumPart(const Quorum& quorum, const Member& member) {
   return part;
 }
 
-Json SchedulingPart(const api::ClusterSpec& spec) {
-  Json selector = Json::object();
-  AddPairs(spec.node_selector, selector);
-  return {{"affinity", ParsedOr(spec.affinity, nullptr)},
-          {"tolerations", ParsedOr(spec.tolerations, nullptr)},
-          {"topologySpreadConstraints", ParsedOr(spec.topology_spread_constraints, nullptr)},
-          {"priorityClassName", spec.priority_class_name},
-          {"nodeSelector", std::move(selector)}};
-}
-
 // Returns the record of a default spec, which provides the values for keys that an older record lacks.
 const Json& DefaultRecord() {
   static const Json* const kDefaultRecord = [] {
@@ -123,16 +113,11 @@ const Json& Part(const Json& record, const std::string& key) {
   return default_record == DefaultRecord().end() ? *kNone : *default_record;
 }
 
-// Returns the digest of `key` in the given part of a record, or an empty string if there is none.
-std::string DigestIn(const Json& record, const char* part, const std::string& key) {
-  const Json& digests = Part(record, part);
+// Returns the digest of `key` in a record, or an empty string if there is none.
+std::string DigestIn(const Json& record, const std::string& key) {
+  const Json& digests = Part(record, kConfig);
   const auto found = digests.find(key);
   return found != digests.end() && found->is_string() ? found->get<std::string>() : "";
-}
-
-std::string CanonicalDigestIn(const Json& record, const std::string& key) {
-  const std::string canonical = DigestIn(record, kCanonicalConfig, key);
-  return canonical.empty() ? DigestIn(record, kConfig, key) : canonical;
 }
 
 std::vector<std::string> ListenerNamesIn(const Json& record) {
@@ -154,14 +139,15 @@ RecordedSecurity SecurityIn(const Json& record) {
   if (!listeners.is_array()) return security;  // This is a dedicated controller.
   const auto plaintext = std::find_if(listeners.begin(), listeners.end(), [](const Json& listener) {
     return k8s::FindString(listener, "type") == Name(api::ListenerType::kInternal) &&
-           !listener.contains(kListenerSecurity);
+           !listener.contains("tls") && !listener.contains("authentication");
   });
   if (plaintext != listeners.end()) security.plaintext_listener = k8s::FindString(*plaintext, "name");
   return security;
 }
 
 Json WithoutSecurity(Json listener) {
-  if (listener.is_object()) listener.erase(kListenerSecurity);
+  if (!listener.is_object()) return listener;
+  for (const char* key : {"tls", "tls.secretName", "authentication"}) listener.erase(key);
   return listener;
 }
 
@@ -176,10 +162,8 @@ void CompareConfig(const Json& before, const Json& wanted, std::vector<std::stri
   const std::vector<std::string> listeners = ListenerNamesIn(wanted);
   for (const std::string& key : keys) {
     if (IsDynamicConfigKey(key) || !api::IsKnownBrokerKey(key, listeners)) continue;
-    // The record of an older operator has no canonical digests, so the plain ones are compared as well.
-    const bool same = DigestIn(before, kConfig, key) == DigestIn(wanted, kConfig, key) ||
-                      CanonicalDigestIn(before, key) == CanonicalDigestIn(wanted, key);
-    if (!same) changes->push_back(fmt::format("{} {}", kConfig, key));
+    if (DigestIn(before, key) != DigestIn(wanted, key))
+      changes->push_back(fmt::format("{} {}", kConfig, key));
   }
 }
 
@@ -188,39 +172,23 @@ void CompareConfig(const Json& before, const Json& wanted, std::vector<std::stri
 Json PodSettings(const ClusterContext& subject, const Member& member,
                  const ServiceAddressesByName& services) {
   const api::ClusterSpec& spec = subject.spec;
-  Json listeners = Json::array();
-  for (const api::Listener& listener : spec.listeners)
-    listeners.push_back(ListenerPart(subject, listener, member.id, services));
-  Json volumes = Json::array();
-  for (const api::StorageVolume& volume : spec.storage.volumes) volumes.push_back(volume.name);
-  Json made = {{"image", ImageOf(subject)},
-               {"imagePullPolicy", spec.image_pull_policy},
-               {"imagePullSecrets", ParsedOr(spec.image_pull_secrets, nullptr)},
-               {"defaultReplicas", DefaultReplicas(spec)},
-               {kConfig, ConfigPart(spec)},
-               {"listeners", std::move(listeners)},
-               {"volumes", std::move(volumes)},
-               {"resources", ParsedOr(ResourcesOf(spec, member.role()), nullptr)},
-               {"livenessProbe", ProbePart(spec.liveness)},
-               {"readinessProbe", ProbePart(spec.readiness)},
-               {"rack", spec.rack_topology_key.value_or("")},
-               {"terminationGracePeriodSeconds", spec.termination_grace_period_seconds},
-               {"quorum", QuorumPart(subject.quorum, member)},
-               {"roll", subject.meta.Annotation(kRollAnnotation)}};
-  made.update(SchedulingPart(spec));
-  if (std::string digest = PodTemplateDigest(subject, member.role()); !digest.empty())
-    made[kPodTemplate] = std::move(digest);
-  if (Json canonical = CanonicalConfigPart(spec); !canonical.empty())
-    made[kCanonicalConfig] = std::move(canonical);
-  if (subject.has_inter_broker_port()) made[kInternalTls] = api::Name(subject.internal_tls.stage);
-  if (spec.authorization) made[kAuthorization] = AuthorizationDigest(spec);
+  Json record = RestartFieldsOf(subject, member.role());
+  record[api::kTrialFieldsKey] = PodTemplateDigest(subject, member.role());
+  record[kConfig] = ConfigPart(spec);
+  record[kInternalTls] = api::Name(subject.internal_tls.stage);
+  record["defaultReplicas"] = DefaultReplicas(spec);
+  record["quorum"] = QuorumPart(subject.quorum, member);
+  record["roll"] = subject.meta.Annotation(kRollAnnotation);
+  Json& listeners = record["listeners"];
+  for (size_t i = 0; i < spec.listeners.size(); ++i)
+    listeners[i] = ListenerPart(subject, spec.listeners[i], listeners[i], member.id, services);
   if (member.role() == Role::kController) {
     // The controller reaches the brokers through this listener.
-    made["listeners"] = subject.connects_with_tls() ? "inter_broker" : InterBrokerListener(spec).name;
-    made.erase("volumes");
-    made.erase("rack");
+    listeners = subject.connects_with_tls() ? "inter_broker" : InterBrokerListener(spec).name;
+    record.erase("storage.volumes");
+    record.erase("rack.topologyKey");
   }
-  return made;
+  return record;
 }
 
 std::optional<std::string> ChangesSince(std::string_view recorded, const Json& wanted) {
@@ -228,7 +196,6 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
   if (!before.is_object()) return std::nullopt;
   std::vector<std::string> changes;
   for (const auto& [key, value] : wanted.items()) {
-    if (key == kCanonicalConfig) continue;
     const Json& was = Part(before, key);
     if (key == kConfig) {
       CompareConfig(before, wanted, &changes);
@@ -237,9 +204,6 @@ std::optional<std::string> ChangesSince(std::string_view recorded, const Json& w
     } else if (was != value && CanonicalSpecField(key, was) != CanonicalSpecField(key, value)) {
       changes.push_back(key == "defaultReplicas" ? "the default replication factor" : key);
     }
-  }
-  for (const char* key : {kPodTemplate, kInternalTls, kAuthorization}) {
-    if (before.contains(key) && !wanted.contains(key)) changes.emplace_back(key);
   }
   return fmt::format("{}", fmt::join(changes, ", "));
 }
@@ -273,7 +237,7 @@ std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded) {
 }
 
 std::string RecordedPodTemplate(std::string_view recorded) {
-  return k8s::FindString(k8s::ReadJson(recorded), kPodTemplate);
+  return k8s::FindString(k8s::ReadJson(recorded), api::kTrialFieldsKey);
 }
 
 }  // namespace dohle::resources

@@ -25,8 +25,8 @@
 
 namespace dohle::resources {
 
-// Returns the record for a node's Pod. Most of its keys are fields of the spec. The others record the
-// metadata quorum, the default replication factor and the Cluster's kRollAnnotation.
+// Returns the record for a node's Pod. Most of its keys are the fields that their description marks with
+// api::Field::restart. The others record the metadata quorum, the default replication factor and the Cluster's kRollAnnotation.
 //
 // The record contains only digests of the values in `config`, because they may be secret. It omits the
 // dynamic properties, which change without a restart. For a dedicated controller, it omits the settings that

@@ -14,11 +14,12 @@ using k8s::Json;
 constexpr char kRich[] = R"({"brokers":5,"image":"registry.example/dohle:1","imagePullPolicy":"Always",
   "storage":{"volumes":[{"name":"data"},{"name":"more"}]},
   "config":{"num.partitions":"3","log.retention.ms":"5"},
-  "listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"nodePort"},
-               {"name":"public","port":9095,"type":"loadBalancer","advertisedPort":"443"}],
-  "resources":{"limits":{"memory":"1Gi"}},"livenessProbe":{"periodSeconds":11},
-  "rack":{"topologyKey":"zone"},"tolerations":[{"operator":"Exists"}],"nodeSelector":{"disk":"ssd"},
-  "priorityClassName":"high","terminationGracePeriodSeconds":30})";
+  "listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"NodePort"},
+               {"name":"public","port":9095,"type":"LoadBalancer","advertisedPort":"443"}],
+  "resources":{"limits":{"memory":"1Gi"}},"rack":{"topologyKey":"zone"},
+  "podTemplate":{"livenessProbe":{"periodSeconds":11},
+                 "spec":{"tolerations":[{"operator":"Exists"}],"nodeSelector":{"disk":"ssd"},
+                         "priorityClassName":"high","terminationGracePeriodSeconds":30}}})";
 
 const ServiceAddressesByName kServices = {
     {"demo-outside-0", {.node_port = 31000}},
@@ -39,31 +40,36 @@ std::string Changes(const Json& before, const Json& wanted) {
   return ChangesSince(k8s::WriteJson(before), wanted).value_or("unknown");
 }
 
-// The records that the first operator with this feature wrote. Add the records of each later format, and
+// The records of the first release. Add the records of each later format, and
 // never remove any. If one of them is reported as changed, upgrading the operator would restart every broker.
-constexpr char kFirstDefault[] =
-    R"({"affinity":null,"config":{},"defaultReplicas":1,"image":"dohle-broker:latest",)"
-    R"("imagePullPolicy":"IfNotPresent","listeners":[{"name":"internal","port":9092,"type":"internal"}],)"
-    R"("livenessProbe":{"failures":6,"period":5,"timeout":3},"nodeSelector":{},"priorityClassName":"",)"
-    R"("quorum":{"founders":"0","id":"AAAAAAAAQACAAAAAAAAAAQ","kind":"dynamic"},"rack":"",)"
-    R"("readinessProbe":{"failures":6,"period":5,"timeout":3},)"
-    R"("resources":{"requests":{"cpu":"100m","memory":"128Mi"}},"roll":"",)"
-    R"("terminationGracePeriodSeconds":60,"tolerations":null,"topologySpreadConstraints":null,)"
-    R"("volumes":["data"]})";
-constexpr char kFirstRich[] =
-    R"({"affinity":null,"config":{"num.partitions":"af63ae4c86019e62"},"defaultReplicas":3,)"
-    R"("image":"registry.example/dohle:1","imagePullPolicy":"Always","listeners":[)"
-    R"({"name":"internal","port":9092,"type":"internal"},)"
-    R"({"name":"outside","nodePort":31000,"port":9094,"type":"nodePort"},)"
-    R"({"advertisedPort":"443","balancer":"198.51.100.7","name":"public","port":9095,"type":"loadBalancer"}],)"
-    R"("livenessProbe":{"failures":6,"period":11,"timeout":3},"nodeSelector":{"disk":"ssd"},)"
-    R"("priorityClassName":"high",)"
-    R"("quorum":{"id":"AAAAAAAAQACAAAAAAAAAAQ","kind":"static","voters":3},"rack":"zone",)"
-    R"("readinessProbe":{"failures":6,"period":5,"timeout":3},"resources":{"limits":{"memory":"1Gi"}},)"
-    R"("roll":"","terminationGracePeriodSeconds":30,"tolerations":[{"operator":"Exists"}],)"
-    R"("topologySpreadConstraints":null,"volumes":["data","more"]})";
+constexpr char kFirstDefault[] = R"(
+  {"authorization":null,"config":{},"defaultReplicas":1,"image":"dohle-broker:latest",
+  "imagePullPolicy":"IfNotPresent","imagePullSecrets":null,"internalTls":"Disabled",
+  "listeners":[{"name":"internal","port":9092,"type":"Internal"}],"podTemplate":"",
+  "podTemplate.livenessProbe":{"failureThreshold":6,"periodSeconds":5,"timeoutSeconds":3},
+  "podTemplate.readinessProbe":{"failureThreshold":6,"periodSeconds":5,"timeoutSeconds":3},
+  "podTemplate.spec.affinity":null,"podTemplate.spec.nodeSelector":null,
+  "podTemplate.spec.priorityClassName":null,"podTemplate.spec.terminationGracePeriodSeconds":60,
+  "podTemplate.spec.tolerations":null,"podTemplate.spec.topologySpreadConstraints":null,
+  "quorum":{"founders":"0","id":"AAAAAAAAQACAAAAAAAAAAQ","kind":"dynamic"},"rack.topologyKey":null,
+  "resources":{"requests":{"cpu":"100m","memory":"128Mi"}},"roll":"",
+  "storage.volumes":[{"name":"data"}]})";
+constexpr char kFirstRich[] = R"(
+  {"authorization":null,"config":{"num.partitions":"af63ae4c86019e62"},"defaultReplicas":3,
+  "image":"registry.example/dohle:1","imagePullPolicy":"Always","imagePullSecrets":null,
+  "internalTls":"Disabled","listeners":[{"name":"internal","port":9092,"type":"Internal"},
+  {"name":"outside","nodePort":31000,"port":9094,"type":"NodePort"},{"advertisedPort":"443",
+  "balancer":"198.51.100.7","name":"public","port":9095,"type":"LoadBalancer"}],"podTemplate":"",
+  "podTemplate.livenessProbe":{"failureThreshold":6,"periodSeconds":11,"timeoutSeconds":3},
+  "podTemplate.readinessProbe":{"failureThreshold":6,"periodSeconds":5,"timeoutSeconds":3},
+  "podTemplate.spec.affinity":null,"podTemplate.spec.nodeSelector":{"disk":"ssd"},
+  "podTemplate.spec.priorityClassName":"high","podTemplate.spec.terminationGracePeriodSeconds":30,
+  "podTemplate.spec.tolerations":[{"operator":"Exists"}],
+  "podTemplate.spec.topologySpreadConstraints":null,"quorum":{"id":"AAAAAAAAQACAAAAAAAAAAQ",
+  "kind":"static","voters":3},"rack.topologyKey":"zone","resources":{"limits":{"memory":"1Gi"}},
+  "roll":"","storage.volumes":[{"name":"data"},{"name":"more"}]})";
 
-TEST(MadeOfTest, RecordsOfOldestFormatCauseNoRestart) {
+TEST(PodSettingsTest, RecordsOfOldestFormatCauseNoRestart) {
   const Json plain = Made("{}", {}, {0, "AAAAAAAAQACAAAAAAAAAAQ", {0}, true});
   EXPECT_EQ(ChangesSince(kFirstDefault, plain), "") << k8s::WriteJson(plain);
   const Json rich = Made(kRich, {}, {3, "AAAAAAAAQACAAAAAAAAAAQ"});
@@ -71,7 +77,7 @@ TEST(MadeOfTest, RecordsOfOldestFormatCauseNoRestart) {
   EXPECT_NE(ChangesSince(kFirstDefault, rich), "");
 }
 
-TEST(MadeOfTest, ReportsChangedSettings) {
+TEST(PodSettingsTest, ReportsChangedSettings) {
   const Json before = Made(kRich);
   const auto with = [&](const std::string& patch) {
     Json spec = k8s::ReadJson(kRich);
@@ -85,20 +91,23 @@ TEST(MadeOfTest, ReportsChangedSettings) {
       with(
           R"({"config":{"num.partitions":"4","log.retention.ms":"6","auto.create.topics.enable":"false"},"brokers":2})"),
       "config auto.create.topics.enable, config num.partitions, the default replication factor");
-  EXPECT_EQ(with(R"({"rack":null,"resources":{"limits":{"memory":"2Gi"}}})"), "rack, resources");
-  EXPECT_EQ(with(R"({"brokers":4,"paused":true,"podMetadata":{"labels":{"a":"b"}}})"), "");
+  EXPECT_EQ(with(R"({"rack":null,"resources":{"limits":{"memory":"2Gi"}}})"), "rack.topologyKey, resources");
+  EXPECT_EQ(with(R"({"brokers":4,"paused":true,"podTemplate":{"metadata":{"labels":{"a":"b"}}}})"), "");
   EXPECT_EQ(Changes(before, Made(kRich, {}, {}, {{"demo-outside-0", {.node_port = 2}}})), "listeners");
 }
 
-// The record that the first operator with dedicated controllers wrote. The rules above apply to it too.
-constexpr char kFirstController[] =
-    R"({"affinity":null,"config":{},"defaultReplicas":1,"image":"dohle-broker:latest",)"
-    R"("imagePullPolicy":"IfNotPresent","listeners":"internal",)"
-    R"("livenessProbe":{"failures":6,"period":5,"timeout":3},"nodeSelector":{},"priorityClassName":"",)"
-    R"("quorum":{"founders":"1000","id":"AAAAAAAAQACAAAAAAAAAAQ","kind":"dynamic","roles":"controller"},)"
-    R"("readinessProbe":{"failures":6,"period":5,"timeout":3},)"
-    R"("resources":{"limits":{"memory":"256Mi"}},"roll":"","terminationGracePeriodSeconds":60,)"
-    R"("tolerations":null,"topologySpreadConstraints":null})";
+// The record of a dedicated controller in the first release. The rules above apply to it too.
+constexpr char kFirstController[] = R"(
+  {"authorization":null,"config":{},"defaultReplicas":1,"image":"dohle-broker:latest",
+  "imagePullPolicy":"IfNotPresent","imagePullSecrets":null,"internalTls":"Disabled",
+  "listeners":"internal","podTemplate":"","podTemplate.livenessProbe":{"failureThreshold":6,
+  "periodSeconds":5,"timeoutSeconds":3},"podTemplate.readinessProbe":{"failureThreshold":6,
+  "periodSeconds":5,"timeoutSeconds":3},"podTemplate.spec.affinity":null,
+  "podTemplate.spec.nodeSelector":null,"podTemplate.spec.priorityClassName":null,
+  "podTemplate.spec.terminationGracePeriodSeconds":60,"podTemplate.spec.tolerations":null,
+  "podTemplate.spec.topologySpreadConstraints":null,"quorum":{"founders":"1000",
+  "id":"AAAAAAAAQACAAAAAAAAAAQ","kind":"dynamic","roles":"controller"},
+  "resources":{"limits":{"memory":"256Mi"}},"roll":""})";
 
 Json ControllerMade(const std::string& spec) {
   k8s::ObjectMeta meta;
@@ -112,26 +121,27 @@ Json ControllerMade(const std::string& spec) {
                      member, {});
 }
 
-TEST(MadeOfTest, ControllerRestartsOnlyForItsOwnSettings) {
+TEST(PodSettingsTest, ControllerRestartsOnlyForItsOwnSettings) {
   const std::string own =
-      R"("dedicatedControllers":{"replicas":1,"resources":{"limits":{"memory":"256Mi"}}})";
+      R"("controllers":{"mode":"Dedicated","replicas":1,"resources":{"limits":{"memory":"256Mi"}}})";
   EXPECT_EQ(ChangesSince(kFirstController, ControllerMade("{" + own + "}")), "");
   EXPECT_EQ(
       ChangesSince(kFirstController,
                    ControllerMade(R"({"resources":{"limits":{"memory":"9Gi"}},"rack":{"topologyKey":"z"},
       "storage":{"volumes":[{"name":"data"},{"name":"more"}]},
-      "listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"nodePort"}],)" +
+      "listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"NodePort"}],)" +
                                   own + "}")),
       "")
       << "These settings apply only to brokers.";
-  EXPECT_EQ(ChangesSince(kFirstController, ControllerMade(R"({"dedicatedControllers":{"replicas":5}})")),
-            "resources");
+  EXPECT_EQ(
+      ChangesSince(kFirstController, ControllerMade(R"({"controllers":{"mode":"Dedicated","replicas":5}})")),
+      "resources");
   EXPECT_EQ(ChangesSince(kFirstController,
                          ControllerMade(R"({"image":"x","config":{"num.partitions":"3"},)" + own + "}")),
             "config num.partitions, image dohle-broker:latest to x");
 }
 
-TEST(MadeOfTest, ChangeOfBrokerRolesRequiresRestart) {
+TEST(PodSettingsTest, ChangeOfBrokerRolesRequiresRestart) {
   const Quorum both{0, "AAAAAAAAQACAAAAAAAAAAQ", {0}, true};
   Quorum brokers_only = both;
   brokers_only.dedicated = true;
@@ -139,37 +149,37 @@ TEST(MadeOfTest, ChangeOfBrokerRolesRequiresRestart) {
   EXPECT_EQ(Changes(Made("{}", {}, brokers_only), Made("{}", {}, both)), "quorum");
 }
 
-TEST(MadeOfTest, OperatorOptionsCauseNoRestart) {
+TEST(PodSettingsTest, OperatorOptionsCauseNoRestart) {
   Options other;
   other.addressing = Addressing::kPodIp;
   EXPECT_EQ(Changes(Made(kRich), Made(kRich, other)), "");
 }
 
-TEST(MadeOfTest, MissingKeyMeansDefaultAndUnknownKeyIsIgnored) {
+TEST(PodSettingsTest, MissingKeyMeansDefaultAndUnknownKeyIsIgnored) {
   const Json whole = Made("{}");
   Json older = whole;
-  older.erase("rack");
-  older.erase("livenessProbe");
+  older.erase("rack.topologyKey");
+  older.erase("podTemplate.livenessProbe");
   EXPECT_EQ(Changes(older, whole), "");
-  EXPECT_EQ(Changes(older, Made(R"({"rack":{"topologyKey":"zone"}})")), "rack");
+  EXPECT_EQ(Changes(older, Made(R"({"rack":{"topologyKey":"zone"}})")), "rack.topologyKey");
   Json newer = whole;
   newer["tomorrows"] = {{"a", 1}};
   EXPECT_EQ(Changes(newer, whole), "");
 }
 
-TEST(MadeOfTest, PropertyThatBecameDynamicCausesNoRestart) {
+TEST(PodSettingsTest, PropertyThatBecameDynamicCausesNoRestart) {
   Json before = Made("{}");
   before["config"]["log.retention.ms"] = "0";
   EXPECT_EQ(Changes(before, Made("{}")), "");
 }
 
-TEST(MadeOfTest, ReturnsNothingForInvalidRecord) {
+TEST(PodSettingsTest, ReturnsNothingForInvalidRecord) {
   for (const char* text : {"", "null", "[]", "{", "7"})
     EXPECT_EQ(ChangesSince(text, Made("{}")), std::nullopt);
   EXPECT_EQ(Changes(k8s::ReadJson(R"({"config":7,"image":8})"), Made("{}")), "image");
 }
 
-TEST(MadeOfTest, UnknownKeysRestartNoBroker) {
+TEST(PodSettingsTest, UnknownKeysRestartNoBroker) {
   const Json plain = Made("{}");
   const Json misspelt =
       Made(R"({"config":{"log.retention.hourz":1,"listener.name.other.max.connections":1}})");
@@ -179,25 +189,24 @@ TEST(MadeOfTest, UnknownKeysRestartNoBroker) {
             "config listener.name.internal.max.connections");
 }
 
-TEST(MadeOfTest, AnotherSpellingRestartsNoBroker) {
+TEST(PodSettingsTest, AnotherSpellingRestartsNoBroker) {
   const Json quoted = Made(R"({"resources":{"limits":{"cpu":"0.5"}},
     "config":{"auto.create.topics.enable":"False","sasl.login.refresh.window.factor":"1.0"}})");
   const Json unquoted = Made(R"({"resources":{"limits":{"cpu":0.5}},
     "config":{"auto.create.topics.enable":false,"sasl.login.refresh.window.factor":1.0}})");
   EXPECT_EQ(Changes(quoted, unquoted), "");
   EXPECT_EQ(Changes(unquoted, quoted), "");
-  Json of_older_operator = quoted;
-  of_older_operator.erase("canonicalConfig");
-  EXPECT_EQ(Changes(of_older_operator, quoted), "");
   EXPECT_EQ(Changes(Made(R"({"config":{"auto.create.topics.enable":"False"}})"),
                     Made(R"({"config":{"auto.create.topics.enable":"True"}})")),
             "config auto.create.topics.enable");
 }
 
+std::string InPodSpec(const std::string& fields) { return R"("podTemplate":{"spec":{)" + fields + "}}"; }
+
 // Each pair consists of the content of two specs.
 using SpecPairs = std::vector<std::pair<std::string, std::string>>;
 
-TEST(MadeOfTest, EquivalentSpecsRestartNoBroker) {
+TEST(PodSettingsTest, EquivalentSpecsRestartNoBroker) {
   const SpecPairs pairs = {
       {R"("resources":{"requests":{"cpu":"1","memory":"1Gi"}})",
        R"("resources":{"requests":{"cpu":"1000m","memory":"1024Mi"}})"},
@@ -206,16 +215,20 @@ TEST(MadeOfTest, EquivalentSpecsRestartNoBroker) {
       {R"("resources":{"limits":{"memory":"1e9"}})",
        R"("resources":{"limits":{"memory":"1G"},"requests":{"memory":"1000M"},"claims":[]})"},
       {"", R"("resources":{"requests":{"cpu":0.1,"memory":"0.125Gi"},"limits":{}})"},
-      {"", R"("tolerations":[],"imagePullSecrets":[],"nodeSelector":{},"config":{},"livenessProbe":{})"},
-      {R"("tolerations":[{"key":"a","value":"b"},{"key":"c","operator":"Exists"}])",
-       R"("tolerations":[{"key":"c","operator":"Exists","value":"","effect":""},
-                         {"key":"a","operator":"Equal","value":"b"},{"key":"a","value":"b"}])"},
-      {"", R"("tolerations":[{"key":"node.kubernetes.io/not-ready","operator":"Exists","effect":"NoExecute",
-                              "tolerationSeconds":300}])"},
-      {R"("affinity":{"podAffinity":{},"x":{"values":["a","b"],"namespaces":[]}})",
-       R"("affinity":{"x":{"values":["b","a"]}})"},
-      {R"("topologySpreadConstraints":[{"maxSkew":1}])",
-       R"("topologySpreadConstraints":[{"maxSkew":1,"nodeAffinityPolicy":"Honor","nodeTaintsPolicy":"Ignore"}])"},
+      {"", R"("imagePullSecrets":[],"config":{},"podTemplate":{"livenessProbe":{}})"},
+      {"", InPodSpec(R"("tolerations":[],"nodeSelector":{})")},
+      {InPodSpec(R"("tolerations":[{"key":"a","value":"b"},{"key":"c","operator":"Exists"}])"),
+       InPodSpec(R"("tolerations":[{"key":"c","operator":"Exists","value":"","effect":""},
+                         {"key":"a","operator":"Equal","value":"b"},{"key":"a","value":"b"}])")},
+      {"",
+       InPodSpec(
+           R"("tolerations":[{"key":"node.kubernetes.io/not-ready","operator":"Exists","effect":"NoExecute",
+                              "tolerationSeconds":300}])")},
+      {InPodSpec(R"("affinity":{"podAffinity":{},"x":{"values":["a","b"],"namespaces":[]}})"),
+       InPodSpec(R"("affinity":{"x":{"values":["b","a"]}})")},
+      {InPodSpec(R"("topologySpreadConstraints":[{"maxSkew":1}])"),
+       InPodSpec(
+           R"("topologySpreadConstraints":[{"maxSkew":1,"nodeAffinityPolicy":"Honor","nodeTaintsPolicy":"Ignore"}])")},
       {R"("config":{"num.partitions":1000,"delete.topic.enable":true})",
        R"("config":{"num.partitions":"1e3","delete.topic.enable":"TRUE"})"},
       {R"("config":{"num.partitions":1e3})", R"("config":{"num.partitions":" +01000"})"}};
@@ -223,28 +236,31 @@ TEST(MadeOfTest, EquivalentSpecsRestartNoBroker) {
     EXPECT_EQ(Changes(Made("{" + one + "}"), Made("{" + other + "}")), "") << other;
     EXPECT_EQ(Changes(Made("{" + other + "}"), Made("{" + one + "}")), "") << other;
   }
-  EXPECT_EQ(ChangesSince(kFirstController, ControllerMade(R"({"tolerations":[],
-      "dedicatedControllers":{"resources":{"limits":{"memory":"0.25Gi"}}}})")),
+  EXPECT_EQ(ChangesSince(kFirstController, ControllerMade(R"({"podTemplate":{"spec":{"tolerations":[]}},
+      "controllers":{"mode":"Dedicated","resources":{"limits":{"memory":"0.25Gi"}}}})")),
             "");
 }
 
-TEST(MadeOfTest, SimilarSpecsWithAnotherMeaningRestartBrokers) {
+TEST(PodSettingsTest, SimilarSpecsWithAnotherMeaningRestartBrokers) {
   const SpecPairs pairs = {
       {R"("resources":{"requests":{"cpu":"100m"}})", R"("resources":{"requests":{"cpu":"200m"}})"},
       {R"("resources":{"limits":{"memory":"1G"}})", R"("resources":{"limits":{"memory":"1Gi"}})"},
       {R"("resources":{"limits":{"cpu":1}})", R"("resources":{"requests":{"cpu":1}})"},
-      {R"("tolerations":[{"key":"a"}])", R"("tolerations":[{"key":"a","operator":"Exists"}])"},
-      {R"("tolerations":[{"key":"a"}])", R"("tolerations":[{"key":"a","tolerationSeconds":0}])"},
-      {R"("affinity":{"x":{"key":"a"}})", R"("affinity":{"x":{"key":"a","namespaceSelector":{}}})"},
+      {InPodSpec(R"("tolerations":[{"key":"a"}])"),
+       InPodSpec(R"("tolerations":[{"key":"a","operator":"Exists"}])")},
+      {InPodSpec(R"("tolerations":[{"key":"a"}])"),
+       InPodSpec(R"("tolerations":[{"key":"a","tolerationSeconds":0}])")},
+      {InPodSpec(R"("affinity":{"x":{"key":"a"}})"),
+       InPodSpec(R"("affinity":{"x":{"key":"a","namespaceSelector":{}}})")},
       {R"("config":{"ssl.key.password":"007"})", R"("config":{"ssl.key.password":"7"})"},
       {"", R"("resources":{})"},
-      {"", R"("affinity":{})"},
-      {"", R"("topologySpreadConstraints":[])"}};
+      {"", InPodSpec(R"("affinity":{})")},
+      {"", InPodSpec(R"("topologySpreadConstraints":[])")}};
   for (const auto& [one, other] : pairs)
     EXPECT_NE(Changes(Made("{" + one + "}"), Made("{" + other + "}")), "") << other;
 }
 
-TEST(MadeOfTest, OnlyAddingAListenerKeepsTheOthersWorking) {
+TEST(PodSettingsTest, OnlyAddingAListenerKeepsTheOthersWorking) {
   const auto record = [](const std::string& listeners) {
     return Made(R"({"listeners":[)" + listeners + "]}");
   };
@@ -263,7 +279,7 @@ TEST(MadeOfTest, OnlyAddingAListenerKeepsTheOthersWorking) {
   EXPECT_TRUE(BreaksListener(k8s::WriteJson(Made(kRich)), Made(kRich, {}, {}, recreated)));
 }
 
-TEST(MadeOfTest, AQuotedExponentReachesTheBrokerAsAnInteger) {
+TEST(PodSettingsTest, AQuotedExponentReachesTheBrokerAsAnInteger) {
   const Json object = k8s::ReadJson(R"({"spec":{"config":{"a":"6.048e+08","b":"1e-3","c.password":"1e3"}}})");
   EXPECT_EQ(api::DecodeClusterSpec(object, api::UnknownFields::kRejected).value.config,
             (api::StringPairs{{"a", "604800000"}, {"b", "1e-3"}, {"c.password", "1e3"}}));

@@ -12,7 +12,7 @@
 // The annotations are on the claims, because claims outlive the Cluster. A recreated Cluster finds its
 // cluster id there.
 //
-// With spec.dedicatedControllers, only the dedicated controllers are voters. The brokers have no controller
+// In the mode Dedicated, only the dedicated controllers are voters. The brokers have no controller
 // role, either from the start or from the time at which no broker is a voter any more. The claims record that
 // state, because a broker that is still a voter must not restart without the controller role.
 //

@@ -1,6 +1,6 @@
 // Builds the Gateway API routes of a Cluster. The function is pure and may be called on any thread.
 //
-// A listener of type gateway has one TCPRoute for each of its Services (see services.h), with the name of
+// A listener of type Gateway has one TCPRoute for each of its Services (see services.h), with the name of
 // that Service. A route selects its listener of the Gateway by port, so the Gateway's owner is free to name
 // the listeners.
 #pragma once

@@ -212,30 +212,4 @@ std::vector<SecretMount> SecretMounts(const ClusterContext& subject, Role role) 
   return mounts;
 }
 
-std::string ListenerSecurityDigest(const api::Listener& listener) {
-  if (api::IsPlaintext(listener)) return "";
-  k8s::Json settings = k8s::Json::object();
-  if (listener.tls) settings["tls"] = listener.tls->secret_name.value_or("");
-  if (const auto& authentication = listener.authentication) {
-    settings["type"] = api::Name(authentication->type);
-    if (const auto& oauth = authentication->oauth) {
-      settings["oauth"] = k8s::Json::array({oauth->issuer, oauth->audience, oauth->jwks_url,
-                                            oauth->user_name_claim, oauth->ca_secret_name.value_or("")});
-    }
-    if (const auto& custom = authentication->custom) {
-      settings["sasl"] = custom->sasl;
-      settings["config"] = ConfigValues(custom->config.begin(), custom->config.end());
-      settings["secrets"] = std::set<std::string>(custom->secret_names.begin(), custom->secret_names.end());
-    }
-  }
-  return Digest(k8s::WriteJson(settings));
-}
-
-std::string AuthorizationDigest(const api::ClusterSpec& spec) {
-  if (!spec.authorization) return "";
-  const std::set<std::string> users(spec.authorization->super_users.begin(),
-                                    spec.authorization->super_users.end());
-  return Digest(fmt::format("{}", fmt::join(users, ";")));
-}
-
 }  // namespace dohle::resources

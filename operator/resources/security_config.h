@@ -43,9 +43,4 @@ struct SecretMount {
 // Returns the Secrets that the nodes with `role` mount, each of them once.
 std::vector<SecretMount> SecretMounts(const ClusterContext& subject, Role role);
 
-// Return digests of the settings, or empty strings if the listener is plaintext or authorisation is off. Pods
-// record the digests, so the result for given settings must never change between versions of the operator.
-std::string ListenerSecurityDigest(const api::Listener& listener);
-std::string AuthorizationDigest(const api::ClusterSpec& spec);
-
 }  // namespace dohle::resources

@@ -26,8 +26,8 @@ class SecurityConfigTest : public testing::Test {
   }
 
   static constexpr const char* kSecured = R"json({"authorization":{"superUsers":["$(POD_IP)"]},"listeners":[
-      {"name":"a","tls":{"secretName":"site"},"authentication":{"type":"tls"}},
-      {"name":"b","port":9094,"tls":{"secretName":"site"},"authentication":{"type":"custom",
+      {"name":"a","tls":{"secretName":"site"},"authentication":{"type":"TLS"}},
+      {"name":"b","port":9094,"tls":{"secretName":"site"},"authentication":{"type":"Custom",
        "custom":{"secretNames":["logins"],"config":{"ssl.client.auth":"requested"}}}}]})json";
   const k8s::ObjectMeta meta_{.name = {"ns", "main"}};
   const Options options_;
@@ -58,7 +58,7 @@ TEST_F(SecurityConfigTest, ClientsAndNodesHaveSeparateAuthorities) {
 
 TEST_F(SecurityConfigTest, CombinesThePropertiesOfTheUserWithItsOwn) {
   const char* spec = R"json({"authorization":{},"config":{"dohle.sasl.refused.users":"mallory"},"listeners":[
-      {"name":"a","tls":{},"authentication":{"type":"custom","custom":{"config":{
+      {"name":"a","tls":{},"authentication":{"type":"Custom","custom":{"config":{
        "ssl.principal.mapping.rules":"RULE:^CN=(.*)$/$1/,DEFAULT","ssl.keystore.key":"${dir:/a:key}"}}}}]})json";
   ConfigValues properties = SecurityProperties(Context(spec), Role::kBroker);
   EXPECT_THAT(properties["dohle.sasl.refused.users"], testing::EndsWith(",O=dohle.dev;mallory"));

@@ -34,13 +34,13 @@ Json Port(const Listener& listener) {
 
 // `own` is the metadata of this Service alone, which takes precedence over spec.serviceMetadata.
 DesiredObject Service(const ClusterContext& subject, const std::string& name, Json spec,
-                      std::string_view component = kBrokerComponent, const api::ServiceMetadata& own = {}) {
+                      std::string_view component = kBrokerComponent, const api::Metadata& own = {}) {
   Json body = NewClusterObject(subject, k8s::kServices, name, Ownership::kOwned, component);
   AddPairs(own.labels, body["metadata"]["labels"]);
-  AddPairs(subject.spec.service_labels, body["metadata"]["labels"]);
+  AddPairs(subject.spec.service_metadata.labels, body["metadata"]["labels"]);
   Json annotations = Json::object();
   AddPairs(own.annotations, annotations);
-  AddPairs(subject.spec.service_annotations, annotations);
+  AddPairs(subject.spec.service_metadata.annotations, annotations);
   if (!annotations.empty()) body["metadata"]["annotations"] = std::move(annotations);
   body["spec"] = std::move(spec);
   AddDesiredStateDigest(&body);
@@ -72,8 +72,7 @@ std::string Replace(std::string text,
 }
 
 // Returns `metadata` with its placeholders replaced. `id` is the broker's id as text.
-api::ServiceMetadata Expanded(const ClusterContext& subject, api::ServiceMetadata metadata,
-                              const std::string& id) {
+api::Metadata Expanded(const ClusterContext& subject, api::Metadata metadata, const std::string& id) {
   for (api::StringPairs* pairs : {&metadata.labels, &metadata.annotations}) {
     for (auto& [key, value] : *pairs)
       value = Replace(value, {{"{id}", id}, {"{cluster}", subject.name()}, {"{namespace}", subject.ns()}});

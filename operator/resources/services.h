@@ -5,10 +5,10 @@
 // headless Service. An external listener has its own bootstrap Service and one Service for each broker,
 // because Kafka clients must reach every broker individually.
 //
-// For the type nodePort, a broker advertises the address of its node (status.hostIP) and the node port of its
+// For the type NodePort, a broker advertises the address of its node (status.hostIP) and the node port of its
 // Service. That Service has externalTrafficPolicy Local by default, which preserves the clients' addresses and avoids
-// forwarding between nodes. The bootstrap Service is reachable on every node. For the type loadBalancer, a
-// broker advertises the address of its Service's load balancer. For the type gateway, the Services are
+// forwarding between nodes. The bootstrap Service is reachable on every node. For the type LoadBalancer, a
+// broker advertises the address of its Service's load balancer. For the type Gateway, the Services are
 // the backends of routes (see routes.h), and a broker advertises its port on the Gateway.
 //
 // Kubernetes assigns node ports and load balancers only after the Services exist. Until then, the Pods cannot

@@ -30,7 +30,7 @@ class ExternalServicesTest : public testing::Test {
 };
 
 TEST_F(ExternalServicesTest, EachBrokerGetsItsOwnPortAndMetadata) {
-  std::vector<DesiredObject> services = BuildServices(With(R"("type":"nodePort","firstBrokerNodePort":30100,
+  std::vector<DesiredObject> services = BuildServices(With(R"("type":"NodePort","firstBrokerNodePort":30100,
       "externalTrafficPolicy":"Cluster","brokerServices":{"annotations":{"dns":"b{id}.{cluster}.{namespace}"}})"));
   ASSERT_EQ(services.size(), 5u);
   EXPECT_EQ(services[2].body["metadata"]["annotations"]["dns"], "shared");
@@ -41,7 +41,7 @@ TEST_F(ExternalServicesTest, EachBrokerGetsItsOwnPortAndMetadata) {
 
 TEST_F(ExternalServicesTest, BrokersAdvertiseTheGatewayAndRestartIfTheirAddressChanges) {
   const auto gateway = [&](const std::string& ports) {
-    return With(R"("type":"gateway","gateway":{"name":"g","host":"h","tcpRoutes":)" + ports + "}");
+    return With(R"("type":"Gateway","gateway":{"name":"g","host":"h","tcpRoutes":)" + ports + "}");
   };
   const ClusterContext subject = gateway(R"({"bootstrapPort":10,"firstBrokerPort":20})");
   std::string blocked_by;

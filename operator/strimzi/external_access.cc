@@ -171,7 +171,7 @@ void ConvertExternalAccess(const Field& configuration, const Templates& template
   }
   const Field bootstrap = configuration["bootstrap"];
   configuration["externalTrafficPolicy"].CopyTo(listener, "externalTrafficPolicy");
-  if (listener["type"] == "nodePort") {
+  if (listener["type"] == "NodePort") {
     ConvertNodePorts(bootstrap["nodePort"], Select(entries, "nodePort"), brokers, listener);
   } else {
     configuration["loadBalancerSourceRanges"].CopyTo(listener, "loadBalancerSourceRanges");

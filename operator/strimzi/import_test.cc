@@ -159,9 +159,9 @@ TEST(ImportTest, ConvertsTheProtectionsOfListeners) {
   EXPECT_EQ(SpecOf(imported)["authorization"], Value("{superUsers: [CN=admin]}"));
   EXPECT_EQ(
       SpecOf(imported)["listeners"],
-      Value("[{name: a, port: 9092, type: internal, tls: {secretName: own}, authentication: {type: scram}, "
-            "networkPolicyPeers: [{podSelector: {}}]}, {name: b, port: 9094, type: internal, authentication: "
-            "{type: oauth, oauth: {issuer: i, jwksUrl: 'https://idp/keys', audience: kafka}}}]"));
+      Value("[{name: a, port: 9092, type: Internal, tls: {secretName: own}, authentication: {type: SCRAM}, "
+            "networkPolicyPeers: [{podSelector: {}}]}, {name: b, port: 9094, type: Internal, authentication: "
+            "{type: OAuth, oauth: {issuer: i, jwksUrl: 'https://idp/keys', audience: kafka}}}]"));
   EXPECT_THAT(Paths(imported, Outcome::kNotConverted), IsEmpty());
 }
 
@@ -172,9 +172,9 @@ TEST(ImportTest, ConvertsUsersAndNeverDropsADenial) {
             "{type: topic, name: a, patternType: prefix}}]}, quotas: {producerByteRate: 1024}}");
   EXPECT_EQ(
       SpecOf(Import({user}, {})),
-      Value("{cluster: old, authentication: {type: oauth}, quotas: {producerByteRate: 1024}, authorization: "
-            "{acls: [{type: deny, operations: [Read], resource: {type: topic, name: a, patternType: "
-            "prefix}}]}}"));
+      Value("{cluster: old, authentication: {type: OAuth}, quotas: {producerByteRate: 1024}, authorization: "
+            "{acls: [{type: Deny, operations: [Read], resource: {type: Topic, name: a, patternType: "
+            "Prefix}}]}}"));
   Json unknown = user;
   unknown["spec"]["authorization"]["acls"][0]["operation"] = "Peek";
   EXPECT_THAT(Import({unknown}, {}).manifests, IsEmpty());
@@ -189,12 +189,12 @@ TEST(ImportTest, NeverOpensASecuredListenerWithoutPermission) {
     SCOPED_TRACE(protection);
     const std::string secured = "{name: safe, port: 9093, type: internal, " + protection + "}";
     const Json mixed = OldKafka("{listeners: [{name: plain, port: 9092, type: internal}, " + secured + "]}");
-    EXPECT_EQ(SpecOf(Import({mixed}, {}))["listeners"], Value("[{name: plain, port: 9092, type: internal}]"));
+    EXPECT_EQ(SpecOf(Import({mixed}, {}))["listeners"], Value("[{name: plain, port: 9092, type: Internal}]"));
 
     const Json closed = OldKafka("{listeners: [" + secured + "]}");
     EXPECT_THAT(Import({closed}, {}).manifests, IsEmpty());
     const Imported opened = Import({closed}, {.allow_plaintext = true});
-    EXPECT_EQ(SpecOf(opened)["listeners"], Value("[{name: safe, port: 9092, type: internal}]"));
+    EXPECT_EQ(SpecOf(opened)["listeners"], Value("[{name: safe, port: 9092, type: Internal}]"));
     EXPECT_THAT(Paths(opened, Outcome::kUnprotected), ElementsAre(HasSubstr("spec.kafka.listeners[0].")));
   }
 }
@@ -213,7 +213,7 @@ TEST(ImportTest, AddsAnInternalListenerToAnOpenCluster) {
   const Json kafka = OldKafka("{listeners: [{name: 1st, port: 9092, type: nodeport}]}");
   EXPECT_EQ(
       SpecOf(Import({kafka}, {}))["listeners"],
-      Value("[{name: l1st, port: 9092, type: nodePort}, {name: internal, port: 9094, type: internal}]"));
+      Value("[{name: l1st, port: 9092, type: NodePort}, {name: internal, port: 9094, type: Internal}]"));
 }
 
 TEST(ImportTest, TurnsValuesForSingleBrokersIntoPatterns) {
@@ -224,7 +224,7 @@ TEST(ImportTest, TurnsValuesForSingleBrokersIntoPatterns) {
           "{broker: 0, advertisedHost: k1-0.example, advertisedPort: 7000, nodePort: 30000, labels: {a: "
           "z}}]}}]}")},
       {});
-  EXPECT_EQ(SpecOf(imported)["listeners"][0], Value("{name: out, port: 9094, type: nodePort, advertisedHost: "
+  EXPECT_EQ(SpecOf(imported)["listeners"][0], Value("{name: out, port: 9094, type: NodePort, advertisedHost: "
                                                     "'k1-{id}.example', advertisedPort: '700{id}'}"));
   EXPECT_THAT(Paths(imported, Outcome::kNotConverted),
               ElementsAre(HasSubstr("[1].nodePort"), HasSubstr("[0].nodePort"), HasSubstr("[1].labels.a"),
@@ -241,9 +241,9 @@ TEST(ImportTest, ThePartsOfAPoolTemplateReplaceThoseOfTheKafka) {
                     "{labelSelector: {matchLabels: {strimzi.io/pool-name: b}}}]}}}")},
              {.new_name = "new"});
   Json spec = SpecOf(imported);
-  EXPECT_FALSE(spec.contains("podTemplate"));
-  EXPECT_EQ(spec["dedicatedControllers"]["podTemplate"], Value("{spec: {securityContext: {runAsUser: 7}}}"));
-  EXPECT_EQ(spec["topologySpreadConstraints"],
+  EXPECT_FALSE(spec["podTemplate"]["spec"].contains("securityContext"));
+  EXPECT_EQ(spec["controllers"]["podTemplate"], Value("{spec: {securityContext: {runAsUser: 7}}}"));
+  EXPECT_EQ(spec["podTemplate"]["spec"]["topologySpreadConstraints"],
             Value("[{labelSelector: {matchLabels: {dohle.dev/cluster: new}}}]"));
   EXPECT_THAT(Paths(imported, Outcome::kNotConverted),
               ElementsAre("spec.template.pod.topologySpreadConstraints[1]"));
@@ -276,7 +276,7 @@ TEST(ImportTest, MergesPoolsAndReportsTheirDifferences) {
       {});
   Json spec = SpecOf(imported);
   EXPECT_EQ(spec["brokers"], 5);
-  EXPECT_EQ(spec["controllers"], 5);
+  EXPECT_EQ(spec["controllers"]["replicas"], 5);
   EXPECT_EQ(spec["storage"]["volumes"][0]["size"], "1Gi");
   EXPECT_THAT(Paths(imported, Outcome::kNotConverted), ElementsAre("spec.storage"));
   EXPECT_THAT(FindingsText(imported.findings), HasSubstr("Use --name"));

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 
 #include "lib/base/text_list.h"
+#include "operator/k8s/object.h"
 #include "operator/strimzi/config.h"
 #include "operator/strimzi/listeners.h"
 #include "operator/strimzi/maintenance_windows.h"
@@ -37,7 +38,7 @@ constexpr Advice kAdvice[] = {
     {"entityOperator", Outcome::kNotNeeded, "The Dohle operator manages topics itself."},
     {"zookeeper", Outcome::kNotNeeded,
      "Dohle uses KRaft, and some brokers hold the metadata. For separate nodes, set "
-     "spec.dedicatedControllers."},
+     "spec.controllers.mode to Dedicated."},
     {"cruiseControl", Outcome::kNotConverted,
      "The operator balances the brokers itself, with its own goals and without waiting for approval. To "
      "review "
@@ -56,7 +57,7 @@ void ReportAdvice(const Field& spec) {
 void ConvertProbes(const Field& kafka, Json& out) {
   for (const std::string probe : {"livenessProbe", "readinessProbe"}) {
     for (const char* key : {"periodSeconds", "timeoutSeconds", "failureThreshold"})
-      kafka[probe][key].CopyTo(out, probe + "." + key);
+      kafka[probe][key].CopyTo(out, "podTemplate." + probe + "." + key);
     kafka[probe]["successThreshold"].TakeIfEqual(1);
     kafka[probe]["initialDelaySeconds"].Report(Outcome::kNotNeeded,
                                                "A startup probe waits for the broker to start.");
@@ -87,6 +88,7 @@ Json ConvertKafka(Source& source, const std::vector<Source*>& pools, const std::
   ConvertBrokerConfig(kafka["config"], out);
   ConvertTemplates(templates, controllers, {source.name(), name}, out);
   ConvertProbes(kafka, out);
+  if (k8s::Find(out, "controllers.podTemplate") != nullptr) ConvertProbes(kafka, out["controllers"]);
   ConvertRack(kafka["rack"], out);
   ConvertMaintenanceWindows(spec["maintenanceTimeWindows"], out);
   ReportAdvice(spec);

@@ -45,20 +45,20 @@ class FreeIdentities {
 // Returns the type in a Cluster, or an empty string if the listener has been reported as not convertible.
 std::string ConvertListenerType(const Field& listener) {
   const Field type = listener["type"];
-  if (type.TakeIfEqual("internal")) return "internal";
-  if (type.TakeIfEqual("nodeport")) return "nodePort";
-  if (type.TakeIfEqual("loadbalancer")) return "loadBalancer";
+  if (type.TakeIfEqual("internal")) return "Internal";
+  if (type.TakeIfEqual("nodeport")) return "NodePort";
+  if (type.TakeIfEqual("loadbalancer")) return "LoadBalancer";
   if (type.PeekString() == "cluster-ip") {
     type.Report(
         Outcome::kChanged,
         "This becomes an internal listener. Clients reach each broker by the DNS name of its Pod, and "
         "there is no Service for each broker.");
-    return "internal";
+    return "Internal";
   }
   listener.Report(
       Outcome::kNotConverted,
       "This listener is left out. Routes and Ingresses find a broker by the host name in TLS, which a "
-      "Cluster does not support yet. Add a listener of type gateway, loadBalancer or nodePort.");
+      "Cluster does not support yet. Add a listener of type Gateway, LoadBalancer or NodePort.");
   return "";
 }
 
@@ -108,7 +108,7 @@ void ConvertListeners(const Field& listeners, const Templates& templates, const 
     out["type"] = type;
     ConvertNameAndPort(listener, free, out);
     ConvertConnectionLimits(listener["configuration"], k8s::FindString(out, "name"), spec);
-    if (type == "internal") {
+    if (type == "Internal") {
       has_internal = true;
     } else {
       ConvertExternalAccess(listener["configuration"], templates, k8s::FindInt(spec, "brokers", 0), out);
@@ -118,7 +118,7 @@ void ConvertListeners(const Field& listeners, const Templates& templates, const 
   if (!has_internal) {
     ReviewAddedListener(listeners, options);
     converted.push_back(
-        {{"name", free.NextName("internal")}, {"port", free.NextPort()}, {"type", "internal"}});
+        {{"name", free.NextName("internal")}, {"port", free.NextPort()}, {"type", "Internal"}});
   }
   spec["listeners"] = std::move(converted);
 }

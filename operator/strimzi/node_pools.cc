@@ -133,7 +133,7 @@ void ConvertVoters(const std::vector<Pool>& pools, bool dedicated, int32_t limit
   if (wanted == 0) return;
   int64_t voters = std::min<int64_t>({wanted | 1, limit, api::kMaxControllers});
   if (voters % 2 == 0) --voters;
-  At(spec, dedicated ? "dedicatedControllers.replicas" : "controllers") = voters;
+  At(spec, "controllers.replicas") = voters;
   for (const Pool& pool : pools) {
     if (pool.controller && voters != wanted) {
       pool.spec["replicas"].Remark(
@@ -199,7 +199,8 @@ PoolTemplates ConvertNodePools(Source& source, const std::vector<Source*>& sourc
   ConvertVoters(pools, controllers != nullptr,
                 controllers ? api::kMaxControllers : static_cast<int32_t>(brokers), spec);
   if (controllers != nullptr) {
-    Json& out = spec["dedicatedControllers"];
+    Json& out = spec["controllers"];
+    out["mode"] = "Dedicated";
     ConvertResources(controllers->spec, kafka, out);
     if (ConvertControllerStorage(controllers->spec["storage"], out) != deletes) {
       deletes = false;

@@ -25,7 +25,8 @@ bool ConvertOAuthListener(const Field& field, Json& listener) {
   const bool complete = field["validIssuerUri"].present() && field["jwksEndpointUri"].present() &&
                         field["clientId"].present() && field["checkAudience"].Peek() == Json(true);
   if (!all_known || !complete) return false;
-  field["type"].CopyTo(listener, "authentication.type");
+  field["type"].TakeIfEqual("oauth");
+  At(listener, "authentication.type") = "OAuth";
   field["checkAudience"].TakeIfEqual(true);
   field["validIssuerUri"].CopyTo(listener, "authentication.oauth.issuer");
   field["jwksEndpointUri"].CopyTo(listener, "authentication.oauth.jwksUrl");
@@ -39,7 +40,7 @@ bool ConvertListenerAuthentication(const Field& field, Json& listener) {
   if (type.PeekString() == "oauth") return ConvertOAuthListener(field, listener);
   const bool scram = type.TakeIfEqual("scram-sha-512");
   if (!scram && !(listener.contains("tls") && type.TakeIfEqual("tls"))) return false;
-  At(listener, "authentication.type") = scram ? "scram" : "tls";
+  At(listener, "authentication.type") = scram ? "SCRAM" : "TLS";
   return true;
 }
 

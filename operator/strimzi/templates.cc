@@ -10,8 +10,8 @@
 namespace dohle::strimzi {
 namespace {
 
-// These fields of the part "pod" have the same name in a Cluster's spec.
-constexpr std::string_view kCopiedPodFields[] = {"imagePullSecrets", "priorityClassName",
+// These fields of the part "pod" have the same name in the spec of a Pod template.
+constexpr std::string_view kCopiedPodFields[] = {"priorityClassName", "securityContext", "volumes",
                                                  "terminationGracePeriodSeconds", "tolerations"};
 constexpr std::string_view kUnusedParts[] = {
     "clusterCaCert", "clusterRoleBinding", "initContainer", "jmxSecret", "podSet", "statefulset"};
@@ -67,25 +67,25 @@ std::optional<Json> TakeWithSelectors(const Field& field, const Renaming& renami
   return std::nullopt;
 }
 
-void ConvertScheduling(const Field& pod, const Renaming& renaming, Json& spec) {
-  for (const std::string_view key : kCopiedPodFields) pod[key].CopyTo(spec, key);
-  CopyLabelsAndAnnotations(pod["metadata"], spec, "podMetadata");
-  pod["affinity"]["nodeAffinity"].CopyTo(spec, "affinity.nodeAffinity");
+void ConvertPod(const Field& pod, const Renaming& renaming, Json& out) {
+  for (const std::string_view key : kCopiedPodFields) pod[key].CopyTo(out, "spec." + std::string(key));
+  CopyLabelsAndAnnotations(pod["metadata"], out, "metadata");
+  pod["affinity"]["nodeAffinity"].CopyTo(out, "spec.affinity.nodeAffinity");
   for (const char* key : {"podAffinity", "podAntiAffinity"}) {
     if (auto rules = TakeWithSelectors(pod["affinity"][key], renaming))
-      spec["affinity"][key] = *std::move(rules);
+      At(out, "spec.affinity")[key] = *std::move(rules);
   }
   for (const Field& constraint : pod["topologySpreadConstraints"].Items()) {
     if (auto rule = TakeWithSelectors(constraint, renaming))
-      spec["topologySpreadConstraints"].push_back(*std::move(rule));
+      At(out, "spec.topologySpreadConstraints").push_back(*std::move(rule));
   }
 }
 
 // Returns the `podTemplate` for `templates`, which is empty if they add nothing to the Pods.
-Json PodTemplateOf(const Templates& templates) {
+Json PodTemplateOf(const Templates& templates, const Renaming& renaming) {
   const Field pod = templates["pod"], container = templates["kafkaContainer"];
   Json out = Json::object();
-  for (const std::string key : {"securityContext", "volumes"}) pod[key].CopyTo(out, "spec." + key);
+  ConvertPod(pod, renaming, out);
   pod["tmpDirSizeLimit"].Report(Outcome::kNotNeeded, "Dohle needs no temporary directory.");
   Json node = Json::object();
   for (const char* key : {"securityContext", "volumeMounts"}) container[key].CopyTo(node, key);
@@ -103,20 +103,12 @@ Json PodTemplateOf(const Templates& templates) {
   return out;
 }
 
-void ConvertControllerTemplates(const Templates& brokers, const Templates& controllers, Json& spec) {
-  const Json own = PodTemplateOf(controllers);
-  if (own != spec.value("podTemplate", Json::object())) At(spec, "dedicatedControllers.podTemplate") = own;
-  std::vector<std::string_view> shared = {"affinity", "metadata", "topologySpreadConstraints"};
-  shared.insert(shared.end(), std::begin(kCopiedPodFields), std::end(kCopiedPodFields));
-  for (const std::string_view key : shared) {
-    const Field field = controllers["pod"][key];
-    // A field that both pools inherit has been converted already, and may have unsettled parts.
-    const Json& of_brokers = brokers["pod"][key].Peek();
-    if (&field.Peek() == &of_brokers || field.TakeIfEqual(of_brokers)) continue;
-    const char* advice =
-        "Dedicated controllers get the same scheduling settings and Pod metadata as the brokers.";
-    field.present() ? field.Report(Outcome::kNotConverted, advice)
-                    : controllers.pool["pod"][key].Remark(Outcome::kChanged, advice);
+// All nodes of a Cluster run the same image, so they share the Secrets of all pools.
+void ConvertPullSecrets(const Templates& templates, Json& spec) {
+  for (const Field& secret : templates["pod"]["imagePullSecrets"].Items()) {
+    Json& all = spec["imagePullSecrets"];
+    if (std::none_of(all.begin(), all.end(), [&](const Json& known) { return secret.TakeIfEqual(known); }))
+      secret.CopyTo(all.emplace_back(), "");
   }
 }
 
@@ -137,9 +129,9 @@ void ReportOtherParts(const Templates& templates) {
 
 void ConvertTemplates(const Templates& brokers, const std::optional<Templates>& controllers,
                       const Renaming& renaming, Json& spec) {
-  ConvertScheduling(brokers["pod"], renaming, spec);
-  if (Json pod_template = PodTemplateOf(brokers); !pod_template.empty())
-    spec["podTemplate"] = std::move(pod_template);
+  ConvertPullSecrets(brokers, spec);
+  const Json pod_template = PodTemplateOf(brokers, renaming);
+  if (!pod_template.empty()) spec["podTemplate"] = pod_template;
   for (const char* part : {"bootstrapService", "brokersService"}) {
     const Field metadata = brokers[part]["metadata"];
     if (!metadata.present()) continue;
@@ -149,7 +141,9 @@ void ConvertTemplates(const Templates& brokers, const std::optional<Templates>& 
   }
   ReportOtherParts(brokers);
   if (controllers) {
-    ConvertControllerTemplates(brokers, *controllers, spec);
+    ConvertPullSecrets(*controllers, spec);
+    if (Json own = PodTemplateOf(*controllers, renaming); own != pod_template)
+      At(spec, "controllers.podTemplate") = std::move(own);
     ReportOtherParts(*controllers);
   }
   for (const Field& part : brokers.kafka.Members()) {

@@ -3,12 +3,34 @@
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
+#include <utility>
 
 #include "operator/api/user.h"
 #include "operator/strimzi/metadata.h"
 
 namespace dohle::strimzi {
 namespace {
+
+// Strimzi's values of the enumerations of a user, and their spelling in a User.
+constexpr std::pair<const char*, const char*> kUserEnumValues[] = {{"tls", "TLS"},
+                                                                   {"tls-external", "TLSExternal"},
+                                                                   {"scram-sha-512", "SCRAM"},
+                                                                   {"allow", "Allow"},
+                                                                   {"deny", "Deny"},
+                                                                   {"topic", "Topic"},
+                                                                   {"group", "Group"},
+                                                                   {"cluster", "Cluster"},
+                                                                   {"transactionalId", "TransactionalID"},
+                                                                   {"literal", "Literal"},
+                                                                   {"prefix", "Prefix"}};
+
+// An unknown value is copied as it is, so that the validation reports it.
+void ConvertUserEnum(const Field& field, Json& target, std::string_view path) {
+  field.CopyTo(target, path);
+  for (const auto& [from, to] : kUserEnumValues) {
+    if (field.PeekString() == from) At(target, path) = to;
+  }
+}
 
 void ConvertUserPassword(const Field& authentication, Json& spec) {
   const Field reference = authentication["password"]["valueFrom"]["secretKeyRef"];
@@ -23,14 +45,9 @@ void ConvertUserPassword(const Field& authentication, Json& spec) {
 
 void ConvertUserAuthentication(const Field& authentication, const std::string& name, Json& spec) {
   const Field type = authentication["type"];
-  if (!authentication.present()) {
-    At(spec, "authentication.type") = "oauth";
-  } else if (type.TakeIfEqual("scram-sha-512")) {
-    At(spec, "authentication.type") = "scram";
-    ConvertUserPassword(authentication, spec);
-  } else {
-    type.CopyTo(spec, "authentication.type");
-  }
+  if (!authentication.present()) At(spec, "authentication.type") = "OAuth";
+  ConvertUserEnum(type, spec, "authentication.type");
+  if (type.PeekString() == "scram-sha-512") ConvertUserPassword(authentication, spec);
   if (type.PeekString() != "tls" && type.PeekString() != "scram-sha-512") return;
   spec["secretName"] = name + "-dohle";
   type.Remark(Outcome::kChanged,
@@ -41,19 +58,20 @@ void ConvertUserAuthentication(const Field& authentication, const std::string& n
 // Values are copied even if they are invalid. The validation then stops the import, so no denial gets lost.
 Json ConvertUserAcl(const Field& acl) {
   Json out = Json::object();
-  for (const char* key : {"type", "host", "operations"}) acl[key].CopyTo(out, key);
+  ConvertUserEnum(acl["type"], out, "type");
+  for (const char* key : {"host", "operations"}) acl[key].CopyTo(out, key);
   if (const std::optional<std::string> operation = acl["operation"].TakeString()) {
     if (!out["operations"].is_array()) out["operations"] = Json::array();
     out["operations"].push_back(*operation);
   }
   const Field resource = acl["resource"];
-  resource["type"].CopyTo(out, "resource.type");
-  for (const std::string key : {"name", "patternType"}) {
-    if (resource["type"].PeekString() == "cluster") {
+  ConvertUserEnum(resource["type"], out, "resource.type");
+  if (resource["type"].PeekString() == "cluster") {
+    for (const char* key : {"name", "patternType"})
       resource[key].Report(Outcome::kNotNeeded, "An ACL for the cluster has no name.");
-    } else {
-      resource[key].CopyTo(out, "resource." + key);
-    }
+  } else {
+    resource["name"].CopyTo(out, "resource.name");
+    ConvertUserEnum(resource["patternType"], out, "resource.patternType");
   }
   return out;
 }
@@ -86,7 +104,7 @@ Json ConvertUser(Source& source, const std::string& cluster) {
     if (IsVoidAcl(acl)) {
       acl.Report(Outcome::kNotConverted,
                  "The prefix * is not a wildcard, so this ACL is left out. To match all names, use the "
-                 "patternType literal.");
+                 "patternType Literal.");
     } else {
       At(out, "authorization.acls").push_back(ConvertUserAcl(acl));
     }

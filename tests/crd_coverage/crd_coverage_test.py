@@ -2,42 +2,16 @@
 """Checks that fields.txt names an existing scenario for every field of the CRDs. It runs no scenario."""
 
 import ast
-import pathlib
 import unittest
 
-HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parents[1]
-CRD_FILES = {"Cluster": "clusters.dohle.dev.yaml", "Topic": "topics.dohle.dev.yaml", "User": "users.dohle.dev.yaml"}
+from crd_schemas import CURRENT, HERE, ROOT, nodes, read_schemas
 
 
-def crd_fields(kind):
-    """Returns the paths of all fields below spec and status, such as "spec.listeners[].port".
-
-    The function follows the indentation of dohle-crd's output, so that the test needs no YAML library.
-    """
-    fields, open_keys = set(), []
-    for line in (ROOT / "manifests/crds" / CRD_FILES[kind]).read_text().splitlines():
-        indent = len(line) - len(line.lstrip())
-        open_keys = [(depth, key) for depth, key in open_keys if depth < indent] + [(indent, line.strip().partition(":")[0])]
-        keys = [key for _, key in open_keys]
-        if "openAPIV3Schema" in keys:
-            path = _field_path(keys[keys.index("openAPIV3Schema") + 1:])
-            # The schema names keys of spec.config only to forbid them.
-            if path.startswith(("spec.", "status.")) and not path.startswith("spec.config."):
-                fields.add(path)
-    return fields
-
-
-def _field_path(keys):
-    """Turns the keys that lead to a schema node into the path of its field. Returns "" if the node is not a field."""
-    path, is_field, keys = "", False, iter(keys)
-    for key in keys:
-        name = next(keys, None) if key == "properties" else None
-        if name is None and key != "items":
-            return ""
-        is_field = name is not None
-        path += f".{name}" if is_field else "[]"
-    return path.lstrip(".") if is_field else ""
+def needs_scenario(path, node):
+    # The fields within Kubernetes' own types have no description. The schema names keys of spec.config only to
+    # forbid them, and the template of the controllers has the same fields as that of the brokers.
+    return ("description" in node and path.startswith(("spec.", "status."))
+            and not path.startswith(("spec.config.", "spec.controllers.podTemplate.")))
 
 
 def scenarios_of(suite):
@@ -63,7 +37,7 @@ class CrdCoverageTest(unittest.TestCase):
     maxDiff = None
 
     def setUp(self):
-        self.fields = {(kind, field) for kind in CRD_FILES for field in crd_fields(kind)}
+        self.fields = {(kind, path) for kind, schema in read_schemas(CURRENT).items() for path, node in nodes(schema) if needs_scenario(path, node)}
         self.entries = read_entries()
 
     def test_every_field_has_a_scenario(self):

@@ -12,7 +12,7 @@ CRDS = ("users.dohle.dev", "clusters.dohle.dev")
 
 def test_deleted_crds_erase_neither_data_nor_credentials(site, world):
     storage = {**site.cluster_manifest["spec"].get("storage", {}), "deletionPolicy": "Delete"}
-    clients = Clients(site, storage=storage, terminationGracePeriodSeconds=10)
+    clients = Clients(site, storage=storage, podTemplate={"spec": {"terminationGracePeriodSeconds": 10}})
     crds = [as_restored(world.api.get("customresourcedefinitions", name)) for name in CRDS]
     site.kubectl("delete", "crd", CRDS[0])
     clients.expect("refused")

@@ -16,7 +16,7 @@ PLACE = "manifests"
 HEAD = "apiVersion: dohle.dev/v1alpha1\nkind: Cluster\nmetadata: {{name: {name}}}\nspec:\n  paused: true\n"
 LARGE = """\
   brokers: 5
-  dedicatedControllers: {replicas: 5, storage: {size: 50Gi}}
+  controllers: {mode: Dedicated, replicas: 5, storage: {size: 50Gi}}
   storage: {volumes: [{name: data, size: 100Gi, storageClassName: fast}]}
   config: {log.retention.hours: 720}
 """
@@ -25,7 +25,8 @@ UNQUOTED = """\
   roll: {maxUnavailable: 1}
   listeners: [{name: internal, advertisedPort: 443}]
   storage: {volumes: [{name: data, size: 1000000000}], autoGrow: {maxSize: 2e9}}
-  podMetadata: {labels: {shard: 1}, annotations: {prometheus.io/scrape: true}}
+  podTemplate: {metadata: {labels: {shard: 1}, annotations: {prometheus.io/scrape: true}}}
+  resources: {limits: {cpu: 0.5}}
 """
 MODES = {"client-side": [], "server-side": ["--server-side"]}
 
@@ -59,7 +60,7 @@ def _scale_of(world, name):
 def test_spec_unquoted_values(world):
     world.namespace(PLACE)
     for mode, options in MODES.items():
-        for balance in ("{mode: Off, throttle: Off}", '{mode: "Off", throttle: "Off"}', "{mode: Disabled, throttle: 50000000}"):
+        for balance in ("{mode: Auto, throttle: Disabled}", "{mode: Disabled, throttle: 50000000}"):
             _applied(world, f"unquoted-{mode}", f"{UNQUOTED}  balance: {balance}\n", *options)
         topic = ("apiVersion: dohle.dev/v1alpha1\nkind: Topic\nmetadata: {name: unquoted}\nspec:\n  cluster: none\n"
                  "  config: {preallocate: true, min.cleanable.dirty.ratio: 0.1}\n"
@@ -73,7 +74,11 @@ def test_spec_invalid_values(world):
                           ("config: {node.id: 7}", "node.id must not be set"),
                           ("storage: {volumes: [{name: data, size: 10GB}]}", "must be a size such as 10Gi"),
                           ("storage: {volumes: [{name: data, size: 0}]}", "size"),
-                          ("balance: {mode: On}", "Disabled"),
+                          ("balance: {mode: Off}", "Disabled"),
+                          ("resources: {limts: {memory: 1Gi}}", "spec.resources.limts"),
+                          ("resources: {limits: {memory: lots}}", "spec.resources.limits.memory"),
+                          ("podTemplate: {spec: {tolerations: [{efect: NoSchedule}]}}", "tolerations[0].efect"),
+                          ("controllers: {resources: {}}", "set mode to Dedicated"),
                           ("balance: {throttle: On}", "throttle"),
                           ("balance: {throttle: fast}", "throttle"),
                           ("roll: {maxUnavailable: 0}", "maxUnavailable"),
@@ -83,12 +88,49 @@ def test_spec_invalid_values(world):
         contains(output, message, f"the error for {spec}")
 
 
+def test_spec_listeners_are_merged_by_name(world):
+    world.namespace(PLACE)
+    _applied(world, "keyed", "", "--server-side")
+    _applied(world, "keyed", "  listeners: [{name: apps, type: internal}]\n", "--server-side")
+    merged = _applied(world, "keyed", "  listeners: [{name: outside, port: 9094, type: NodePort}]\n", "--server-side", "--field-manager=edge")
+    equal(["apps", "outside"], [listener["name"] for listener in merged["spec"]["listeners"]], "the listeners of both managers")
+
+
+def _differences(path, ours, theirs, types):
+    """Yields everything that Kubernetes' schema `theirs` accepts and that the CRD's schema `ours` refuses."""
+    if reference := theirs.get("allOf", [theirs])[0].get("$ref"):
+        theirs = types[reference.rpartition("/")[2]]
+    if ours.get("x-kubernetes-preserve-unknown-fields"):
+        return
+    if ours.get("type") != theirs.get("type") or not set(ours.get("required", [])) <= set(theirs.get("required", [])):
+        yield f"{path} has another type or more required fields"
+    if "enum" in ours and not set(theirs.get("enum", [])) <= set(ours["enum"]):
+        yield f"{path} lacks some of {theirs['enum']}"
+    for key in {"items", "additionalProperties"} & ours.keys() & theirs.keys():
+        yield from _differences(f"{path}[]", ours[key], theirs[key], types)
+    for name, field in theirs.get("properties", {}).items():
+        if name in ours["properties"]:
+            yield from _differences(f"{path}.{name}", ours["properties"][name], field, types)
+        else:
+            yield f"{path}.{name} is missing"
+
+
+def test_embedded_types_match_kubernetes(world):
+    types = json.loads(world.kubectl("get", "--raw", "/openapi/v3/api/v1")[1])["components"]["schemas"]
+    schema = json.loads(world.kubectl("get", "crd", "clusters.dohle.dev", "-o", "json")[1])["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
+    for name in ("spec", "podTemplate", "spec"):
+        schema = schema["properties"][name]
+    pod = types["io.k8s.api.core.v1.PodSpec"]["properties"]
+    found = [text for name, field in schema["properties"].items() for text in _differences(name, field, pod[name], types)]
+    check(not found, "Update operator/api/kubernetes_types.cc:\n" + "\n".join(found))
+
+
 def test_spec_omitted_fields(world):
     world.namespace(PLACE)
     for mode, options in MODES.items():
         name = f"omitted-{mode}"
         effective = _applied(world, name, LARGE, *options)["status"]["effective"]
-        for spec in ("  dedicatedControllers: {resources: {requests: {cpu: 100m, memory: 128Mi}}}\n  storage: {volumes: [{name: data}]}\n", ""):
+        for spec in ("  controllers: {mode: Dedicated}\n  storage: {volumes: [{name: data}]}\n", ""):
             equal(effective, _applied(world, name, spec, *options)["status"]["effective"], f"the settings after a {mode} apply")
             equal(5, _scale_of(world, name), "the replicas of the scale subresource")
         # The operator has written spec.brokers, but that must not cause a conflict with a later apply.
@@ -109,7 +151,7 @@ def test_spec_omitted_values_of_the_chart(world):
         return _observed(world, "charted")["status"]["effective"]
     equal(upgrade(LARGE), upgrade(""), "the settings after the values were removed")
     equal(5, _scale_of(world, "charted"), "the replicas of the scale subresource")
-    upgrade(f"{UNQUOTED}  balance: {{mode: Off}}\n")
+    upgrade(f"{UNQUOTED}  balance: {{mode: Disabled}}\n")
     # Helm rounds this number, because it reads all numbers as doubles.
     effective = upgrade("  config: {log.retention.ms: 9223372036854775807}\n")
     equal({"log.retention.ms": "9223372036854775807"}, effective["config"], "the largest integer")

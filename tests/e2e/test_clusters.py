@@ -138,12 +138,12 @@ def test_cluster_unschedulable(world):
     """A Cluster reports an unschedulable broker in its conditions, and recovers once the broker is scheduled."""
     name = "stuck"
     world.namespace(name)
-    world.apply([cluster("picky", nodeSelector={"no": "such-node"})], name)
+    world.apply([cluster("picky", podTemplate={"spec": {"nodeSelector": {"no": "such-node"}}})], name)
     observed = world.until("clusters", "picky", lambda c: (condition(c, "Ready") or {}).get("status") == "False" and condition(c, "Ready")["message"],
                            "not Ready, with a reason", deadlines.CHANGE_SEEN, name)
     check(observed["status"]["phase"] in ("Pending", "Creating", "Degraded"),
           f"the Cluster has the unexpected phase {observed['status']['phase']}")
-    world.patch("cluster", "picky", {"nodeSelector": None}, name)
+    world.patch("cluster", "picky", {"podTemplate": None}, name)
     world.ready("clusters", "picky", deadlines.CLUSTER_READY, name)
     world.leave(name)
 
@@ -201,8 +201,8 @@ def test_cluster_load_balancers(world):
     """Brokers wait for their load balancer addresses and advertise them, so clients can reach each broker."""
     name = "balanced"
     world.namespace(name)
-    public = {"name": "public", "port": 9095, "type": "loadBalancer"}
-    world.apply([cluster("gate", brokers=2, listeners=[{"name": "internal", "port": 9092, "type": "internal"}, public]),
+    public = {"name": "public", "port": 9095, "type": "LoadBalancer"}
+    world.apply([cluster("gate", brokers=2, listeners=[{"name": "internal", "port": 9092, "type": "Internal"}, public]),
                  topic("visits", "gate", partitions=4)], name)
     world.until("clusters", "gate", lambda c: "has no load balancer yet" in json.dumps(c.get("status", {})), "the status reports the missing load balancer", deadlines.CHANGE_SEEN, name)
     check(not world.api.list("pods", name), "Pods were created before their load balancers had addresses")

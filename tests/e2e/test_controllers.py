@@ -44,7 +44,7 @@ def dedicated_cluster(world, all_nodes):
     """Creates the Cluster of the sample, with an additional external listener."""
     world.namespace(PLACE)
     cluster, topic = world.objects((ROOT / "manifests/samples/dedicated-controllers.yaml").read_text())
-    cluster["spec"]["listeners"].append({"name": "external", "port": 9094, "type": "nodePort"})
+    cluster["spec"]["listeners"].append({"name": "external", "port": 9094, "type": "NodePort"})
     world.apply([cluster, topic], PLACE)
     votes(world, deadlines.CLUSTER_READY)
     world.ready("topics", TOPIC, deadlines.TOPIC_READY, PLACE)
@@ -106,7 +106,7 @@ def test_controllers_renewed(world):
     """The controllers move to smaller volumes. Each one returns on a new claim and votes again."""
     before = claims(world)
     equal(3, len(before), "the number of controller claims")
-    world.patch("cluster", CLUSTER, {"dedicatedControllers": {"storage": {"size": "5Gi"}}}, PLACE)
+    world.patch("cluster", CLUSTER, {"controllers": {"mode": "Dedicated", "storage": {"size": "5Gi"}}}, PLACE)
 
     def new():
         now = claims(world)

@@ -109,7 +109,7 @@ class Round:
         return self._change(image="localhost/dohle-broker:none")
 
     def mistype_node_selector(self):
-        return self._change(nodeSelector={"disk": "fsat"})
+        return self._change(podTemplate={"spec": {"nodeSelector": {"disk": "fsat"}}})
 
     def delete_claim_of_only_copy(self):
         self._delete("pvc", f"data-{CLUSTER}-{self.holder}")
@@ -139,7 +139,7 @@ class Round:
         return self._change(brokers=4)
 
     def change_pods(self):
-        self.site.edit(terminationGracePeriodSeconds=61 + self.number)
+        self.site.edit(resources={"requests": {"cpu": "100m", "memory": f"{129 + self.number}Mi"}})
 
     def change_setting(self):
         self.site.edit(config={"log.retention.ms": str(10**9 + self.number)})

@@ -19,7 +19,7 @@ class Clients(users.Site):
     def __init__(self, site, **spec):
         super().__init__(site.world.python, site.world.directory, None)
         self.site, self.users = site, [users.user(kind, kind) for kind in LOGINS]
-        secured = users.secured_spec((9095, 9096), "nodePort", None)["listeners"]
+        secured = users.secured_spec((9095, 9096), "NodePort", None)["listeners"]
         site.start(listeners=site.cluster_manifest["spec"]["listeners"] + secured, **spec)
         site.apply(*self.users, {**site.topic_manifest, "metadata": {"name": "public"}})
         self.await_users("Ready")
@@ -76,7 +76,7 @@ def _lose_namespace(site):
 
 
 def test_namespace_is_restored_in_the_worst_order(site):
-    clients = Clients(site, terminationGracePeriodSeconds=10)
+    clients = Clients(site, podTemplate={"spec": {"terminationGracePeriodSeconds": 10}})
     backup = [as_restored(thing) for thing in json.loads(site.kubectl("get", KINDS, "-o", "json")[1])["items"]
               if thing["metadata"]["name"] not in ("default", "kube-root-ca.crt")]
     seed = random.randrange(1 << 32)
@@ -124,7 +124,7 @@ def test_cluster_is_applied_over_retained_volumes(site):
             _reserve_volume(site, claim, f"data-main-{broker}")
         create(site, [{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": claim["spec"],
                        "metadata": {"name": f"data-main-{broker}"}} for broker, claim in enumerate(claims, 1)])
-    cluster_id = site.start(terminationGracePeriodSeconds=10).healthy()["status"]["clusterId"]
+    cluster_id = site.start(podTemplate={"spec": {"terminationGracePeriodSeconds": 10}}).healthy()["status"]["clusterId"]
     retained = _lose_namespace(site)[1:]
     bind(retained[::-1])
     site.apply(site.cluster_manifest, site.topic_manifest)

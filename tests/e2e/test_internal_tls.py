@@ -15,7 +15,7 @@ PLACE = "internal-tls"  # The namespace of the Cluster.
 @pytest.fixture(scope="module")
 def traffic(world, all_nodes):
     world.namespace(PLACE)
-    world.apply([cluster(CLUSTER, brokers=3, internalTls="Disabled")], PLACE)
+    world.apply([cluster(CLUSTER, brokers=3, internalTls=False)], PLACE)
     world.ready("clusters", CLUSTER, deadlines.CLUSTER_READY, PLACE)
     world.topic(TOPIC, CLUSTER, PLACE, partitions=PARTITIONS, replicas=3)
     started = Traffic(world, world.bootstrap("external", CLUSTER, PLACE), TOPIC, PARTITIONS)
@@ -31,7 +31,7 @@ def _controller_ports_serve_plaintext(world):
 def test_switch_survives_a_restart_of_the_operator(world, traffic):
     traffic.progress("without internal TLS")
     equal([True] * 3, _controller_ports_serve_plaintext(world), "the controller ports that serve plaintext at first")
-    world.patch("cluster", CLUSTER, {"internalTls": "Enabled"}, PLACE)
+    world.patch("cluster", CLUSTER, {"internalTls": True}, PLACE)
     world.until("clusters", CLUSTER, lambda c: c["status"]["internalTls"] != "Disabled", "the first stage", deadlines.ROLLED, PLACE)
     world.kubectl("delete", "pod", "-n", OPERATOR_NAMESPACE, world.leader()["metadata"]["name"])
     check(world.api.get("clusters", CLUSTER, PLACE)["status"]["internalTls"] != "Required", "the switch finished before the operator stopped")

@@ -19,20 +19,22 @@ RESOURCES = {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"memory": 
 
 def _spec(node):
     on_node = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}
-    return {
+    pod = {
         "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [on_node]}}},
         "tolerations": [{"key": RESERVED, "operator": "Exists"}],
         "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": ROW, "whenUnsatisfiable": "DoNotSchedule"}],
-        "priorityClassName": NAME, "resources": RESOURCES, "imagePullPolicy": "Never", "imagePullSecrets": [{"name": "registry"}],
-        "podMetadata": {"labels": LABELS, "annotations": ANNOTATIONS}, "serviceMetadata": {"labels": LABELS, "annotations": ANNOTATIONS},
-        "readinessProbe": {"periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": 2},
-        "livenessProbe": {"periodSeconds": 2, "timeoutSeconds": 2, "failureThreshold": 4},
-        "terminationGracePeriodSeconds": 2,
+        "priorityClassName": NAME, "terminationGracePeriodSeconds": 2}
+    metadata = {"labels": LABELS, "annotations": ANNOTATIONS}
+    return {
+        "resources": RESOURCES, "imagePullPolicy": "Never", "imagePullSecrets": [{"name": "registry"}], "serviceMetadata": metadata,
+        "podTemplate": {"metadata": metadata, "spec": pod,
+                        "readinessProbe": {"periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": 2},
+                        "livenessProbe": {"periodSeconds": 2, "timeoutSeconds": 2, "failureThreshold": 4}},
         "healing": {"mode": "Report"},  # Only the kubelet may restart the broker here.
-        "listeners": [{"name": "internal", "port": 9092, "type": "internal"},
-                      {"name": "external", "port": 9094, "type": "nodePort", "nodePort": NODE_PORT,
+        "listeners": [{"name": "internal", "port": 9092, "type": "Internal"},
+                      {"name": "external", "port": 9094, "type": "NodePort", "nodePort": NODE_PORT,
                        "advertisedHost": "{nodeIP}", "advertisedPort": "{nodePort}"},
-                      {"name": "proxied", "port": 9095, "type": "nodePort",
+                      {"name": "proxied", "port": 9095, "type": "NodePort",
                        "advertisedHost": "b{id}.{pod}.{podIP}.{cluster}.{namespace}.invalid", "advertisedPort": "1944{id}"}]}
 
 
@@ -53,7 +55,7 @@ def _is_scheduled(world, node):
     equal(("Never", [{"name": "registry"}]), (container["imagePullPolicy"], pod["spec"]["imagePullSecrets"]), "the pull policy and secrets")
     equal(RESOURCES, container["resources"], "the resources")
     for probe in ("readinessProbe", "livenessProbe"):
-        check(_spec(node)[probe].items() <= container[probe].items(), f"the {probe} is {container[probe]}")
+        check(_spec(node)["podTemplate"][probe].items() <= container[probe].items(), f"the {probe} is {container[probe]}")
     for resource in (pod, *world.api.list("services", PLACE)):
         metadata = resource["metadata"]
         check(LABELS.items() <= metadata["labels"].items() and ANNOTATIONS.items() <= metadata["annotations"].items(), f"the metadata is {metadata}")

@@ -44,7 +44,7 @@ def test_template_mistakes_restart_nothing(world):
             ({"name": "broker", "command": ["sh"]}, "InvalidSpec", "containers[0].command cannot be set"),
             ({**sidecar, "ports": [{"containerPort": 9092}]}, "InvalidSpec", "conflicts with the node's port internal"),
             ({"name": "broker", "securityContext": {"capabilities": {"add": ["SYS_ADMIN"]}}}, "StepFailed", "violates PodSecurity"),
-            ({**sidecar, "comand": ["sh"]}, "StepFailed", "comand")):
+            ({**sidecar, "volumeMounts": [{"name": "absent", "mountPath": "/a"}]}, "StepFailed", "absent")):
         _set_containers(world, container)
         degraded(world, PLACE, reason, text)
         equal(before, pod_uids(world, PLACE), f"the Pods after the mistake {container}")

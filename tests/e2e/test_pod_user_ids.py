@@ -45,7 +45,7 @@ def test_user_ids_of_the_template(world):
     main = cluster(NAME, brokers=2, storage={"volumes": [{"name": "data", "size": "1Gi", "storageClassName": storage_class}]},
                    podTemplate={"trialSeconds": 1})
     controllers, = world.objects(as_cluster(example(GUIDE, "Give dedicated controllers their own template")))
-    main["spec"]["dedicatedControllers"] = {**controllers["spec"]["dedicatedControllers"], "storage": {"storageClassName": storage_class}}
+    main["spec"]["controllers"] = {**controllers["spec"]["controllers"], "storage": {"storageClassName": storage_class}}
     world.apply([main, topic(TOPIC, NAME, partitions=2)], place)
     world.ready("clusters", NAME, deadlines.CLUSTER_READY, place)
     world.ready("topics", TOPIC, deadlines.TOPIC_READY, place)
@@ -76,7 +76,7 @@ def test_user_ids_of_the_platform(world):
     storage_class = _volumes_of_root(world, place, 4)
     values = world.directory / "assigned-ids.json"
     spec = cluster(NAME, brokers=2, storage={"volumes": [{"name": "data", "size": "1Gi", "storageClassName": storage_class}]})["spec"]
-    spec["dedicatedControllers"] = {"replicas": 1, "storage": {"storageClassName": storage_class}, "podTemplate": {"userIds": "Platform"}}
+    spec["controllers"] = {"mode": "Dedicated", "replicas": 1, "storage": {"storageClassName": storage_class}, "podTemplate": {"userIds": "Platform"}}
     values.write_text(json.dumps({"spec": spec, "topics": {TOPIC: {"partitions": 6}}}))
     with assigned_user_ids(world, [place, OPERATOR_NAMESPACE]) as admitted:
         try:

@@ -53,8 +53,8 @@ def _serve_keys(world, key):
 def site(world, operator):
     world.namespace(PLACE)
     created = KubernetesSite(world, oauth.Key(world.directory, "users-key"))
-    spec = secured_spec((9094, 9095, 9096), "nodePort", _serve_keys(world, created.key))
-    spec["listeners"].append({"name": "internal", "port": 9092, "type": "internal"})
+    spec = secured_spec((9094, 9095, 9096), "NodePort", _serve_keys(world, created.key))
+    spec["listeners"].append({"name": "internal", "port": 9092, "type": "Internal"})
     created.apply(cluster("main", **spec), topic("public", "main", partitions=PARTITIONS), topic("private", "main"), user("admin", "scram"))
     world.ready("clusters", "main", deadlines.CLUSTER_READY, PLACE)
     for name in ("public", "private"):
@@ -106,7 +106,7 @@ def test_a_thousand_users(site, world):
         page = world.scrape(address)
         return [sum_of(page, "dohle_operator_api_requests_total", **labels) or 0
                 for labels in ({"resource": "users"}, {"resource": "secrets"}, {"resource": "secrets", "verb": "get"})]
-    users = [user(f"many-{i}", ("tls", "scram")[i % 2], acl("private", "Write", "Read"), acl(f"many-{i}", "Read", kind="group"),
+    users = [user(f"many-{i}", ("tls", "scram")[i % 2], acl("private", "Write", "Read"), acl(f"many-{i}", "Read", kind="Group"),
                   quotas={"producerByteRate": "1Mi"}) for i in range(MANY)]
     ready_before, before, began = total("dohle_user_ready"), requests(), time.monotonic()
     with concurrent.futures.ThreadPoolExecutor(4) as pool:

@@ -41,7 +41,7 @@ class KubernetesRotation(Rotation):
 @pytest.fixture(scope="module")
 def rotation(world, operator, tmp_path_factory):
     world.namespace(PLACE)
-    world.apply([cluster(NAME, brokers=3, listeners=[{"name": "internal"}, secure_listener(9094, "nodePort")]), USER], PLACE)
+    world.apply([cluster(NAME, brokers=3, listeners=[{"name": "internal"}, secure_listener(9094, "NodePort")]), USER], PLACE)
     world.ready("clusters", NAME, deadlines.CLUSTER_READY, PLACE)
     world.topic(TOPIC, NAME, PLACE, partitions=PARTITIONS, replicas=3)
     world.ready("users", "shop", deadlines.TOPIC_READY, PLACE)

@@ -70,7 +70,7 @@ def in_sync(world):
 def form(world):
     """Creates the Cluster and its Topic, and waits until all replicas are in sync."""
     cluster, topic = world.objects((SAMPLES / "three-brokers.yaml").read_text())
-    cluster["spec"]["listeners"].append({"name": "external", "port": 9094, "type": "nodePort"})
+    cluster["spec"]["listeners"].append({"name": "external", "port": 9094, "type": "NodePort"})
     cluster["spec"].update({"rack": {"topologyKey": ZONE}, "healing": {"replaceAfterSeconds": KEEPS_S}, "upgrade": {"soakSeconds": 3600},
                             "config": {"dohle.release.version": "4.2"}})  # An older release leaves feature levels to raise.
     started = time.monotonic()

@@ -350,8 +350,8 @@ def topic(name, cluster="quickstart", **spec):
 def cluster(name, **spec):
     return {"apiVersion": "dohle.dev/v1alpha1", "kind": "Cluster", "metadata": {"name": name}, "spec": {
         "brokers": 1, "storage": {"volumes": [{"name": "data", "size": "1Gi"}]},
-        "listeners": [{"name": "internal", "port": 9092, "type": "internal"},
-                      {"name": "external", "port": 9094, "type": "nodePort"}], **spec}}
+        "listeners": [{"name": "internal", "port": 9092, "type": "Internal"},
+                      {"name": "external", "port": 9094, "type": "NodePort"}], **spec}}
 
 
 def client_pod():

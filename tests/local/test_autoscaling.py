@@ -55,7 +55,7 @@ def test_autoscaling_strict(shared_world):
     try:
         contains(world.event("ordered", "PartitionsNotGrown"), "keyOrder is Strict", "the event")
         held = world.until("Topic", "ordered", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "KeyOrderStrict", "held up")
-        check(held["status"]["autoscaling"]["wanted"] > 4, held["status"])
+        check(held["status"]["autoscaling"]["desired"] > 4, held["status"])
         equal(4, world.partitions("ordered"), "the number of partitions")
     finally:
         load.end()

@@ -58,7 +58,7 @@ class LocalRotation(Rotation):
 @pytest.fixture(scope="module")
 def rotation(module_world):
     rotation = LocalRotation(module_world)
-    listeners = [{"name": "internal", "port": module_world.port}, secure_listener(rotation.port, "internal")]
+    listeners = [{"name": "internal", "port": module_world.port}, secure_listener(rotation.port, "Internal")]
     module_world.write("user.yaml", USER)
     start_editable(module_world, topic(TOPIC, partitions=PARTITIONS), brokers=3, listeners=listeners, certificates={})
     module_world.ready("User", "shop")

@@ -20,7 +20,7 @@ metadata: {{name: main}}
 spec:
   listeners: [{{name: internal, port: {port}}}, {{name: proxied, port: {proxied_port}, advertisedPort: {q}443{q}}}]
   roll: {{maxUnavailable: {q}1{q}}}
-  balance: {{mode: {q}Off{q}, throttle: {q}50000000{q}}}
+  balance: {{mode: {q}Disabled{q}, throttle: {q}50000000{q}}}
   {size}
   config:
     auto.create.topics.enable: {q}False{q}

@@ -17,7 +17,7 @@ def world(module_world):
 
 
 def _controllers(replicas, size="1Gi"):
-    return {"dedicatedControllers": {"replicas": replicas, "storage": {"size": size}}}
+    return {"controllers": {"mode": "Dedicated", "replicas": replicas, "storage": {"size": size}}}
 
 
 def _votes(world, voters, controllers=None, timeout_s=LONG):
@@ -41,7 +41,7 @@ def test_controllers_form_one_cluster(world):
     cluster = _votes(world, [1000, 1001, 1002])
     equal([0, 1, 2], [b["id"] for b in cluster["status"]["brokers"]], "the broker ids")
     world.await_brokers([0, 1, 2])
-    founders = {c["metadata"]["annotations"]["dohle.dev/founders"] for c in world.objects("PersistentVolumeClaim")}
+    founders = {c["metadata"]["annotations"]["dohle.dev/initial-voters"] for c in world.objects("PersistentVolumeClaim")}
     equal({"1000,1001,1002"}, founders, "the initial voters")
     world.produce("ledger", range(1000))
     world.await_records("ledger", range(1000))
@@ -94,7 +94,7 @@ def test_controllers_rolled(world):
     brokers = [world.broker_pid(broker=b) for b in range(3)]
     generation = world.get("Cluster", "main")["metadata"]["generation"]
     wanted = _controllers(3)
-    wanted["dedicatedControllers"]["resources"] = {"requests": {"cpu": "50m"}}
+    wanted["controllers"]["resources"] = {"requests": {"cpu": "50m"}}
     world.write("cluster.yaml", world.cluster(brokers=3, **wanted))
     seen = []
 
@@ -150,11 +150,11 @@ def test_controllers_renewed(world):
 
 
 def test_controllers_omitted(world):
-    """Removing dedicatedControllers from the manifest keeps the controllers, and none of them restarts."""
+    """Removing spec.controllers from the manifest keeps the controllers, and none of them restarts."""
     names = [f"main-controller-{i}" for i in (1000, 1001, 1002)]
     before = [world.node_pid(name) for name in names]
     world.write("cluster.yaml", world.cluster(brokers=3))
-    world.until("Cluster", "main", lambda c: "dedicatedControllers" not in c["spec"], "the manifest is stored")
+    world.until("Cluster", "main", lambda c: "controllers" not in c["spec"], "the manifest is stored")
     _votes(world, [1000, 1001, 1002])
     equal(before, [world.node_pid(name) for name in names], "the controllers' processes")
 
@@ -164,7 +164,7 @@ def test_controllers_over_and_back(world):
     world.write("over.yaml", topic("over", partitions=3, replicas=3))
     world.ready("Topic", "over", LONG)
     producer = Producer(world, "over")
-    world.write("cluster.yaml", world.cluster(brokers=3, controllers=3))
+    world.write("cluster.yaml", world.cluster(brokers=3, controllers={"mode": "Combined"}))
     _votes(world, [], timeout_s=2 * LONG)
     eventually(lambda: not [p for p in world.objects("Pod") if "controller" in p["metadata"]["name"]], "no controller is left", LONG)
     world.write("after-back.yaml", topic("after-back", partitions=2, replicas=3))

@@ -75,11 +75,11 @@ def test_topic_drift(world, tools):
     tools.ask(TOPIC, "--alter", "--topic", "grown", "--partitions", 5)
     tools.ask(TOPIC, "--delete", "--topic", "removed")
     eventually(lambda: tools.config("altered") == {"retention.ms": "3600000"}, "the configuration is repaired", REPAIRED_WITHIN_S, interval_s=1)
-    contains(world.event("altered", "ConfigDriftMended"), "retention.ms", "the event")
+    contains(world.event("altered", "ConfigDriftCorrected"), "retention.ms", "the event")
     old = before["removed"]["status"]["topicId"]
     world.until("Topic", "removed", lambda t: t["status"].get("topicId") not in (None, "", old), "the topic is recreated", REPAIRED_WITHIN_S)
     equal(2, world.partitions("removed"), "the number of partitions of the recreated topic")
     world.event("removed", "TopicRecreated")
     # Kafka cannot remove partitions, so the operator keeps them and reports the difference.
     grown = world.until("Topic", "grown", lambda t: t["status"].get("partitions") == 5, "the status shows 5 partitions", REPAIRED_WITHIN_S)
-    equal("MorePartitionsThanAsked", grown["status"]["conditions"][0]["reason"], "the condition's reason")
+    equal("ExtraPartitions", grown["status"]["conditions"][0]["reason"], "the condition's reason")

@@ -95,12 +95,12 @@ def test_growth_autoscaled(world):
             # The load needs 20 partitions, so the topic grows to its maximum.
             scaled.await_partitions(6)
             eventually(lambda: re.search(r"offset [1-9]", world.kcat("-Q", "-t", "scaled:5:-1")[1]), "the producer uses the last partition", LONG)
-            # The status is read while the load runs, because status.autoscaling.wanted falls afterwards.
+            # The status is read while the load runs, because status.autoscaling.desired falls afterwards.
             status = world.until("Topic", "scaled", lambda t: t["status"].get("autoscaling", {}).get("lastScaleTime"),
                                  "the status reports the growth")["status"]["autoscaling"]
         finally:
             sent = load.end()
-        check(status["wanted"] >= 6 and status["reason"] and status["message"], f"status.autoscaling is {status}")
+        check(status["desired"] >= 6 and status["reason"] and status["message"], f"status.autoscaling is {status}")
         check(created <= status["lastScaleTime"] and created <= status["since"], f"status.autoscaling has times before {created}: {status}")
         await_topic_on_all_brokers(world, "scaled", 6)
         print(f"growth_autoscaled: the group had read {len(scaled.read_by('scaled'))} of {sent} records when the load ended", flush=True)

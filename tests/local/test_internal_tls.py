@@ -71,11 +71,11 @@ def _up_with_stream(world, **spec):
 class TestThreeBrokers:
     def test_switch_there_and_back(self, world):
         """A producer and a consumer group lose nothing while internal TLS is enabled and disabled again."""
-        stream = _up_with_stream(world, brokers=3, internalTls="Disabled")
-        equal(STAGES, _change(world, brokers=3, internalTls="Enabled"), "the stages on the way up")
+        stream = _up_with_stream(world, brokers=3, internalTls=False)
+        equal(STAGES, _change(world, brokers=3, internalTls=True), "the stages on the way up")
         _check_required(world)
         stream.await_progress("with internal TLS", LONG)
-        equal(STAGES[::-1], _change(world, brokers=3, internalTls="Disabled"), "the stages on the way down")
+        equal(STAGES[::-1], _change(world, brokers=3, internalTls=False), "the stages on the way down")
         for pod in world.objects("Pod"):
             check(answers(CONTROLLER_PORT, pod["status"]["podIP"]), "the controller port does not serve plaintext again")
         finish_stream(world, stream, "orders", PARTITIONS)
@@ -84,10 +84,10 @@ class TestThreeBrokers:
 class TestDedicatedControllers:
     def test_scaling_during_the_switch(self, world):
         """A broker that is added in the middle of the switch joins, and the switch finishes."""
-        spec = {"dedicatedControllers": {"replicas": 3}}
-        stream = _up_with_stream(world, brokers=3, internalTls="Disabled", **spec)
-        _change(world, lambda c: c["status"]["internalTls"] != "Disabled", brokers=3, internalTls="Enabled", **spec)
-        _change(world, brokers=4, internalTls="Enabled", **spec)
+        spec = {"controllers": {"mode": "Dedicated", "replicas": 3}}
+        stream = _up_with_stream(world, brokers=3, internalTls=False, **spec)
+        _change(world, lambda c: c["status"]["internalTls"] != "Disabled", brokers=3, internalTls=True, **spec)
+        _change(world, brokers=4, internalTls=True, **spec)
         _check_required(world)
         finish_stream(world, stream, "orders", PARTITIONS)
 
@@ -97,7 +97,7 @@ class TestStaticQuorum:
         """A Cluster of an older operator keeps plaintext until the field is set. Broker 3 is not a controller."""
         _retained_claims(world, 4, {"dohle.dev/controllers": "3", "dohle.dev/cluster-id": "AAAAAAAAQACAAAAAAAAAAQ"})
         stream = _up_with_stream(world, brokers=4)
-        _change(world, brokers=4, internalTls="Enabled")
+        _change(world, brokers=4, internalTls=True)
         _check_required(world)
         finish_stream(world, stream, "orders", PARTITIONS)
 
@@ -109,7 +109,7 @@ class TestStandaloneNode:
         _retained_claims(world, 1, {})
         world.up()
         world.produce("books", range(20))
-        _change(world, internalTls="Enabled")
+        _change(world, internalTls=True)
         _check_required(world)
         world.await_records("books", range(20))
 
@@ -127,14 +127,14 @@ class TestStandaloneNode:
 class TestInterruptions:
     def test_operator_restart_and_hibernation(self, world):
         """The switch finishes after the operator and its brokers were stopped, or the Cluster was hibernated, halfway."""
-        world.up(topic("books", partitions=3), brokers=3, internalTls="Disabled")
+        world.up(topic("books", partitions=3), brokers=3, internalTls=False)
         world.produce("books", range(20))
-        _change(world, lambda c: c["status"]["internalTls"] != "Disabled", brokers=3, internalTls="Enabled")
+        _change(world, lambda c: c["status"]["internalTls"] != "Disabled", brokers=3, internalTls=True)
         world.stop()
         world.start_again()
         world.ready("Cluster", "main", 3 * LONG)
         _check_required(world)
-        _change(world, lambda c: c["status"]["internalTls"] != "Required", brokers=3, internalTls="Disabled")
-        _change(world, lambda c: c["status"]["phase"] == "Hibernated", brokers=3, internalTls="Disabled", hibernated=True)
+        _change(world, lambda c: c["status"]["internalTls"] != "Required", brokers=3, internalTls=False)
+        _change(world, lambda c: c["status"]["phase"] == "Hibernated", brokers=3, internalTls=False, hibernated=True)
         equal("Disabled", _change(world, brokers=3)[-1], "the stage after the hibernation")
         world.await_records("books", range(20))

@@ -137,7 +137,7 @@ class TestScaling:
         equal(first, _pods(world)[0], "the Pod of the first broker")
 
         before = _pods(world)
-        spec = {"brokers": 3, "dedicatedControllers": {"replicas": 1}, "image": "localhost/dohle-broker:next"}
+        spec = {"brokers": 3, "controllers": {"mode": "Dedicated", "replicas": 1}, "image": "localhost/dohle-broker:next"}
         edit_cluster(world, **spec)
         cluster_until(world, lambda c: [controller.get("active") for controller in c["status"].get("controllers", [])] == [True],
                       "the dedicated controller is active")

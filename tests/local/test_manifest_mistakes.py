@@ -33,12 +33,12 @@ spec:
 SPEC = """\
 storage: {deletionPolicy: Delete, volumes: [{name: data, size: 1Gi}]}
   resources: {requests: {cpu: "1", memory: 1Gi}, limits: {memory: 1Gi}}
-  tolerations: [{key: a, value: b}, {key: c, operator: Exists}]
+  podTemplate: {spec: {tolerations: [{key: a, value: b}, {key: c, operator: Exists}]}}
   config: {socket.request.max.bytes: 100000000, delete.topic.enable: true}"""
 RESPELLED_SPEC = """\
 storage: {deletionPolicy: Delete, volumes: [{name: data, size: 1073741824}]}
   resources: {requests: {cpu: 1000m}, limits: {memory: 1024Mi}}
-  tolerations: [{key: c, operator: Exists, effect: ""}, {key: a, operator: Equal, value: b}]
+  podTemplate: {spec: {tolerations: [{key: c, operator: Exists, effect: ""}, {key: a, operator: Equal, value: b}]}}
   imagePullSecrets: []
   config: {socket.request.max.bytes: "1e+08", delete.topic.enable: "true"}"""
 

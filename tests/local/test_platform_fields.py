@@ -12,13 +12,14 @@ def test_platform_fields_ignored(world):
     # Local mode has no Secrets, so the test leaves out the example's first document.
     cluster = guide_yaml("customize-pods", "Add containers, volumes and environment variables").split("---\n")[1]
     listeners = guide_yaml("expose-cluster", "Add the listener").partition("  brokers: 3\n")[2]
-    ports = iter([free_port(), world.port])  # The clients use the second listener, which has the type gateway.
+    ports = iter([free_port(), world.port])  # The clients use the second listener, which has the type Gateway.
     listeners = re.sub(r"\bport: \d+", lambda _: f"port: {next(ports)}", listeners)
     world.write("cluster.yaml", cluster + listeners)
     world.write("topics.yaml", topic("orders", partitions=3))
     world.start()
     message = condition(world.ready("Cluster", "main", LONG), "FieldsIgnored")["message"]
-    equal(["spec.podTemplate", "spec.listeners[1].gateway"], re.findall(r"spec\.[\w.\[\]]*\w", message), "the ignored fields")
+    additions = [f"spec.podTemplate.spec.{name}" for name in ("containers", "initContainers", "volumes")]
+    equal([*additions, "spec.listeners[1].gateway"], re.findall(r"spec\.[\w.\[\]]*\w", message), "the ignored fields")
     equal(message, world.event("main", "IgnoredInLocalMode"), "the event")
     world.ready("Topic", "orders", LONG)
     world.produce("orders", range(30))

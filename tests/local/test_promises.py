@@ -46,7 +46,7 @@ def test_promises_status(world):
     cluster = cluster_ready(world)
     status = cluster["status"]
     equal((3, 3, "Ready"), (status["replicas"], status["readyReplicas"], status["phase"]), "replicas, ready replicas and phase")
-    equal([{"name": "internal", "type": "internal", "protocol": "PLAINTEXT", "bootstrap": world.bootstrap}], status["listeners"], "status.listeners")
+    equal([{"name": "internal", "type": "Internal", "protocol": "PLAINTEXT", "bootstrap": world.bootstrap}], status["listeners"], "status.listeners")
     equal((3, "1Gi"), (status["effective"]["brokers"], status["effective"]["storage"]["volumes"][0]["size"]), "status.effective")
     metadata = cluster_state(world).ask(BootstrapNode(world), "Metadata", 12, {"topics": None})
     equal(metadata["clusterId"], status["clusterId"], "the cluster id")
@@ -85,7 +85,7 @@ def test_promises_status_of_a_stopped_broker(world):
 
 def test_promises_number_of_voters(world):
     for voters in (1, 3):
-        edit_cluster(world, controllers=voters)
+        edit_cluster(world, controllers={"replicas": voters})
         eventually(lambda: len(cluster_state(world).quorum().voters) == voters, f"the quorum has {voters} voters", LONG)
     cluster_ready(world)
 

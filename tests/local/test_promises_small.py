@@ -19,7 +19,7 @@ def world(module_world):
     # Even an idle broker uses more than 1 % of this CPU request. The old release leaves feature levels to raise.
     return start_editable(module_world, brokers=1, resources={"requests": {"cpu": "1m"}}, config={"dohle.release.version": "4.2"},
                           storage={"volumes": [{"name": "data", "size": "16Mi"}]},
-                          dedicatedControllers={"replicas": 1, "storage": {"size": "1Gi", "storageClassName": "metadata"}})
+                          controllers={"mode": "Dedicated", "replicas": 1, "storage": {"size": "1Gi", "storageClassName": "metadata"}})
 
 
 def test_promises_controller_status(world):
@@ -48,13 +48,13 @@ def test_promises_paused(world):
 
 
 def test_promises_features_wait_for_approval(world):
-    edit_cluster(world, upgrade={"features": "Manual", "soakSeconds": 0})
+    edit_cluster(world, upgrade={"features": "Approve", "soakSeconds": 0})
     planned_step(world, "RaiseFeatureLevel", "approv")
     upgrade = world.get("Cluster", "main")["status"]["upgrade"]
     highest = upgrade["images"][-1]["levels"]["metadata.version"]
     check(int(upgrade["levels"]["metadata.version"]) < int(highest), f"the levels were raised without approval: {upgrade}")
-    edit_cluster(world, {"dohle.dev/approve": upgrade["plan"]}, upgrade={"features": "Manual", "soakSeconds": 0})
-    cluster_until(world, lambda c: c["status"]["upgrade"]["levels"]["metadata.version"] == highest and c["status"]["upgrade"].get("levelsOf") == upgrade["version"],
+    edit_cluster(world, {"dohle.dev/approve": upgrade["plan"]}, upgrade={"features": "Approve", "soakSeconds": 0})
+    cluster_until(world, lambda c: c["status"]["upgrade"]["levels"]["metadata.version"] == highest and c["status"]["upgrade"].get("finalizedVersion") == upgrade["version"],
                   "the levels are raised")
 
 
@@ -105,11 +105,11 @@ def test_promises_autoscaling_dry_run(world):
     started = time.time()
     dry_run = {"maxBrokers": 2, "dryRun": True}
     edit_cluster(world, autoscaling={**dry_run, "targetDiskPercent": 1, "scaleOutStabilizationSeconds": 3600})
-    equal(1, _scaling_status(world, "Stabilizing")["wanted"], "the desired number of brokers during the stabilization time")
+    equal(1, _scaling_status(world, "Stabilizing")["desired"], "the desired number of brokers during the stabilization time")
     for reason, target, word in (("Disk", {"targetDiskPercent": 1}, "disk usage"), ("Cpu", {"targetCpuPercent": 1}, "CPU")):
         edit_cluster(world, autoscaling={**dry_run, **target, "scaleOutStabilizationSeconds": 0})
         status = _scaling_status(world, reason)
-        equal((2, None), (status["wanted"], status.get("lastScaleTime")), "the desired number of brokers and lastScaleTime")
+        equal((2, None), (status["desired"], status.get("lastScaleTime")), "the desired number of brokers and lastScaleTime")
         contains(status["message"], word, "the message")
         check_time(status["since"], started, "status.autoscaling.since")
     world.event("main", "ScalingAdvised")
@@ -126,6 +126,6 @@ def test_promises_autoscaling_cooldown(world):
     edit_cluster(world, brokers=2, autoscaling=idle)
     _scaling_status(world, "Cooldown")
     edit_cluster(world, brokers=2, autoscaling={**idle, "cooldownSeconds": 0, "scaleInStabilizationSeconds": 3600})
-    equal(2, _scaling_status(world, "WithinTargets")["wanted"], "the desired number of brokers during the stabilization time")
+    equal(2, _scaling_status(world, "WithinTargets")["desired"], "the desired number of brokers during the stabilization time")
     edit_cluster(world, brokers=2, autoscaling={**idle, "cooldownSeconds": 0})
     cluster_until(world, lambda c: c["spec"]["brokers"] == 1, "the second broker is removed")

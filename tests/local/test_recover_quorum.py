@@ -106,7 +106,7 @@ class TestOnlyVoter:
 
 class TestDedicatedControllers:
     def test_quorum_recovered_from_a_broker(self, world):
-        spec = {"brokers": 3, "dedicatedControllers": {"replicas": 3, "storage": {"size": "1Gi"}}}
+        spec = {"brokers": 3, "controllers": {"mode": "Dedicated", "replicas": 3, "storage": {"size": "1Gi"}}}
         _start(world, **spec)
         _delete_with_claims(world, *(f"main-controller-{node}" for node in (1000, 1001, 1002)))
         _approve(world, **spec)

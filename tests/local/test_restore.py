@@ -80,8 +80,8 @@ def test_swapped_volumes_are_reported_and_kept(world):
 
 def test_recreated_cluster_keeps_credentials_of_remaining_users(world):
     site, names = LocalSite(world, None, [world.port], None), ("stays", "goes", "replaced")
-    spec = {"brokers": 3, "listeners": [{"name": "tls", "port": world.port, "type": "internal", "tls": {},
-                                         "authentication": {"type": "tls"}}]}
+    spec = {"brokers": 3, "listeners": [{"name": "tls", "port": world.port, "type": "Internal", "tls": {},
+                                         "authentication": {"type": "TLS"}}]}
     site.apply(*(user(name, "tls") for name in names))
     world.up(topic("public"), **spec)
     logins = {name: site.ready(name) and site.login("tls", name) for name in names}

@@ -66,7 +66,7 @@ def test_missing_class_costs_neither_claim_nor_pod(world):
     for mistake in ({"storage": {"volumes": [DATA | TYPO]}},
                     {"storage": {"volumes": [DATA | TYPO]}, "brokers": 5},
                     {"storage": {"volumes": [DATA, DATA | TYPO | {"name": "more"}]}},
-                    {"dedicatedControllers": {"replicas": 3, "storage": TYPO}}):
+                    {"controllers": {"mode": "Dedicated", "replicas": 3, "storage": TYPO}}):
         _apply(world, **mistake)
         contains(_degraded(world, "StorageClassNotFound"), "fsat", "the message")
         _apply(world)
@@ -134,7 +134,7 @@ def test_only_broker_keeps_its_deleted_claim_until_others_join(world):
 
 @pytest.mark.parametrize("node, pod, claim, spec", [
     (1, "main-broker-1", "data-main-1", {}),
-    (1001, "main-controller-1001", "data-main-controller-1001", {"dedicatedControllers": {"replicas": 3}}),
+    (1001, "main-controller-1001", "data-main-controller-1001", {"controllers": {"mode": "Dedicated", "replicas": 3}}),
 ], ids=["broker", "controller"])
 def test_requests_affect_one_node(world, node, pod, claim, spec):
     _start(world, **spec)

@@ -31,7 +31,7 @@ pytestmark = pytest.mark.story
 
 @pytest.fixture(scope="module")
 def setup(module_world):
-    world = module_world.up(topic("orders", partitions=3), brokers=3, internalTls="Disabled")
+    world = module_world.up(topic("orders", partitions=3), brokers=3, internalTls=False)
     directory = world.log.parent
     site, clients = Authority(directory / "site"), Authority(directory / "clients", "Clients CA")
     with contextlib.closing(oauth.Provider([oauth.Key(directory, "key")], site.issue("provider"))) as provider:
@@ -49,9 +49,9 @@ def _apply(setup, super_users, internal=None, **spec):
               "userNameClaim": "account"}
     legacy = {"sasl": True, "secretNames": ["logins"], "config": {"sasl.enabled.mechanisms": "PLAIN", "plain.sasl.jaas.config": PLAIN_JAAS}}
     listeners = [{"name": "internal", "port": world.port, **(internal or {})},
-                 {"name": "mtls", "port": ports["mtls"], "tls": {"alternativeNames": ["kafka.example.com"]}, "authentication": {"type": "tls"}},
-                 {"name": "tokens", "port": ports["tokens"], "tls": {}, "authentication": {"type": "oauth", "oauth": tokens}},
-                 {"name": "legacy", "port": ports["legacy"], "tls": {"secretName": "site"}, "authentication": {"type": "custom", "custom": legacy}}]
+                 {"name": "mtls", "port": ports["mtls"], "tls": {"alternativeNames": ["kafka.example.com"]}, "authentication": {"type": "TLS"}},
+                 {"name": "tokens", "port": ports["tokens"], "tls": {}, "authentication": {"type": "OAuth", "oauth": tokens}},
+                 {"name": "legacy", "port": ports["legacy"], "tls": {"secretName": "site"}, "authentication": {"type": "Custom", "custom": legacy}}]
     generation = world.get("Cluster", "main")["metadata"]["generation"]
     world.write("cluster.yaml", world.cluster(brokers=3, listeners=listeners, authorization={"superUsers": super_users},
                                               certificates={"clientsCa": {"secretName": "clients"}}, **spec))
@@ -68,7 +68,7 @@ def _sees_orders(setup, listener, properties):
 def test_authorization_needs_internal_tls(setup):
     cluster = _apply(setup, ["ANONYMOUS"])
     equal("Invalid", cluster["status"]["phase"], "the phase")
-    contains(condition(cluster, "Degraded")["message"], "Set spec.internalTls to Enabled", "the message")
+    contains(condition(cluster, "Degraded")["message"], "Set spec.internalTls to true", "the message")
 
 
 def test_missing_secret_stops_no_broker(setup):
@@ -76,7 +76,7 @@ def test_missing_secret_stops_no_broker(setup):
     before = [world.broker_pid(broker=b) for b in range(3)]
     world.write("secrets.yaml", _tls_secret("site", setup.site.issue("site")), _tls_secret("clients", setup.clients),
                 secret("provider-ca", {"ca.crt": setup.site.certificate.read_bytes()}))
-    _apply(setup, ["ANONYMOUS"], internalTls="Enabled")
+    _apply(setup, ["ANONYMOUS"], internalTls=True)
     cluster = world.until("Cluster", "main", lambda c: "Secret logins" in condition(c, "Degraded")["message"], "the status names the Secret")
     contains(condition(cluster, "SecurityPending")["message"], "spec.authorization is not in effect", "the message")
     equal(before, [world.broker_pid(broker=b) for b in range(3)], "the processes of the brokers")
@@ -93,7 +93,7 @@ def test_anonymous_clients_survive_as_super_users(setup):
 def test_no_plaintext_listener_remains(setup):
     """The operator still manages Topics when every listener requires credentials."""
     world = setup.world
-    _apply(setup, ["admin", "CN=admin"], {"tls": {}, "authentication": {"type": "scram"}})
+    _apply(setup, ["admin", "CN=admin"], {"tls": {}, "authentication": {"type": "SCRAM"}})
     status = world.ready("Cluster", "main", LONG)["status"]
     equal(["SASL_SSL", "SSL", "SASL_SSL", "SASL_SSL"], [listener["protocol"] for listener in status["listeners"]], "the protocols")
     check(not answers(world.port), "the listener internal still serves plaintext")

@@ -29,7 +29,7 @@ def test_several_form_one_cluster(world):
     world.until("Cluster", "main", lambda c: sum(b.get("replicas", 0) for b in c["status"]["brokers"]) >= 9, "9 replicas")
     for partition in eventually(lambda: world.places("ledger"), "a client sees the topic"):
         equal([0, 1, 2], sorted(r["id"] for r in partition["replicas"]), "the replicas of a partition")
-    equal({"0,1,2"}, {c["metadata"]["annotations"]["dohle.dev/founders"] for c in world.objects("PersistentVolumeClaim")},
+    equal({"0,1,2"}, {c["metadata"]["annotations"]["dohle.dev/initial-voters"] for c in world.objects("PersistentVolumeClaim")},
           "the initial voters")
     equal({status["clusterId"]}, {c["metadata"]["annotations"]["dohle.dev/cluster-id"] for c in world.objects("PersistentVolumeClaim")},
           "the cluster ids on the claims")

@@ -35,9 +35,9 @@ def secured(module_world):
     """Yields a World with three brokers, three secured listeners, and a super user for each authentication."""
     listeners = [{"name": "internal", "port": module_world.port},
                  {"name": "encrypted", "port": free_port(), "tls": {}},
-                 {"name": "mutual", "port": free_port(), "tls": {}, "authentication": {"type": "tls"}},
-                 {"name": "scram", "port": free_port(), "tls": {}, "authentication": {"type": "scram"}}]
-    module_world.write("users.yaml", _user("alice", "tls"), _user("bob", "scram"))
+                 {"name": "mutual", "port": free_port(), "tls": {}, "authentication": {"type": "TLS"}},
+                 {"name": "scram", "port": free_port(), "tls": {}, "authentication": {"type": "SCRAM"}}]
+    module_world.write("users.yaml", _user("alice", "TLS"), _user("bob", "SCRAM"))
     module_world.up(topic("orders", partitions=3), brokers=3, listeners=listeners, authorization={"superUsers": ["CN=alice", "bob"]})
     for name in ("alice", "bob"):
         module_world.ready("User", name)
@@ -101,8 +101,8 @@ def test_topics_with_credentials(secured, world):
     world.write("bob.yaml", secret("bob", {"password": password}))
     world.write("others.yaml", secret("alice", secured.secret("alice"), annotations={ANNOTATION: mutual}),
                 secret("guess", {"username": "bob", "password": "wrong"}, annotations={ANNOTATION: scram}))
-    world.write("topics.yaml", guest("by-password", scram, "scram-sha-512", "bob"), guest("by-certificate", mutual, "tls", "alice"),
-                guest("by-guess", scram, "scram-sha-512", "guess"))
+    world.write("topics.yaml", guest("by-password", scram, "SCRAMSHA512", "bob"), guest("by-certificate", mutual, "TLS", "alice"),
+                guest("by-guess", scram, "SCRAMSHA512", "guess"))
     world.start()
     contains(world.not_ready("by-password", "CredentialsUnavailable"), f"{ANNOTATION}={scram}", "the remedy for a Secret that permits no servers")
     world.write("bob.yaml", secret("bob", {"password": password}, annotations={ANNOTATION: scram}))
@@ -123,7 +123,7 @@ def test_namespace_that_is_not_allowed(secured, world):
     secured.secret_file("alice", "user.crt")
 
     def guest(name, **spec):
-        return topic(name, bootstrapServers=servers, tls={"caSecretName": "alice"}, authentication={"type": "tls", "secretName": "alice"}, **spec)
+        return topic(name, bootstrapServers=servers, tls={"caSecretName": "alice"}, authentication={"type": "TLS", "secretName": "alice"}, **spec)
     world.write("alice.yaml", secret("alice", secured.secret("alice"), annotations={ANNOTATION: servers}))
     world.write("stays.yaml", guest("stays"))
     world.write("leaves.yaml", guest("leaves"))

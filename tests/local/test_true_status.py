@@ -13,7 +13,7 @@ from local.world import LONG, condition, topic
 pytestmark = pytest.mark.story
 
 USER = {"apiVersion": "dohle.dev/v1alpha1", "kind": "User", "metadata": {"name": "shop"},
-        "spec": {"cluster": "main", "authentication": {"type": "scram"}}}
+        "spec": {"cluster": "main", "authentication": {"type": "SCRAM"}}}
 
 
 @pytest.fixture(scope="module")

@@ -75,7 +75,7 @@ def test_upgrades_raise_levels(world):
     world.until("Cluster", "main", lambda c: c["status"]["upgrade"]["levels"].get("metadata.version") == NEWER, "the level is raised", LONG)
     note = world.event("main", "RaiseFeatureLevel")
     check(f"metadata.version from {OLDER} to {NEWER}, because " in note and " has been running on 3 brokers since " in note, note)
-    world.until("Cluster", "main", lambda c: "levelsOf" in c["status"]["upgrade"] and "plan" not in c["status"], "nothing is left to do", LONG)
+    world.until("Cluster", "main", lambda c: "finalizedVersion" in c["status"]["upgrade"] and "plan" not in c["status"], "nothing is left to do", LONG)
     world.ready("Cluster", "main", LONG)
     equal(before, _processes(world), "the process ids after spec.image was removed, which must not restart a broker")
     equal(100, len(world.consume("books")), "the number of records")

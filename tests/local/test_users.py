@@ -71,7 +71,7 @@ def site(module_world):
     # The tests own the clients CA, so that they can issue external certificates too.
     created.apply(user("admin", "scram"), secret("own-ca", {"tls.crt": authority.certificate.read_bytes(), "tls.key": authority.key.read_bytes()}, "kubernetes.io/tls"))
     world.up(topic("public", partitions=PARTITIONS), topic("private"), topic("private-denied"),
-             certificates={"clientsCa": {"secretName": "own-ca"}}, **secured_spec(ports, "internal", provider.url))
+             certificates={"clientsCa": {"secretName": "own-ca"}}, **secured_spec(ports, "Internal", provider.url))
     created.open_topic_to_everyone()
     return created
 
@@ -83,7 +83,7 @@ def world(site):
 
 def test_user_acls_and_quotas(site, world):
     """ACLs and quotas follow the spec."""
-    rules = [acl("priv", "Write", pattern="prefix"), acl("private-denied", "Write", type="deny"), acl("g", "Read", kind="group", host="192.0.2.1")]
+    rules = [acl("priv", "Write", pattern="Prefix"), acl("private-denied", "Write", type="Deny"), acl("g", "Read", kind="Group", host="192.0.2.1")]
     quotas = {"producerByteRate": "1Mi", "consumerByteRate": 2000000, "requestPercentage": 55, "controllerMutationRate": 2.5}
     site.apply(user("alice", "scram", *rules, quotas=quotas))
     status = site.ready("alice")["status"]
@@ -219,7 +219,7 @@ class TestWithoutAuthorization:
         """Certificates are renewed in time, and a deletion revokes them although the Cluster has no authorizer."""
         site = LocalSite(world, None, [world.port], None)
         site.apply(user("erin", "tls"), user("frank", "tls", acl("public", "Read")))
-        listener = {"name": "tls", "port": world.port, "type": "internal", "tls": {}, "authentication": {"type": "tls"}}
+        listener = {"name": "tls", "port": world.port, "type": "Internal", "tls": {}, "authentication": {"type": "TLS"}}
         world.up(topic("public"), brokers=2, listeners=[listener], certificates={"validitySeconds": 120, "renewAtPercent": 10})
         site.not_ready("frank", "AuthorizationDisabled")
         expiry = site.ready("erin")["status"]["certificateExpiry"]

@@ -61,7 +61,7 @@ class World:
     def cluster(self, name="main", deletion="Retain", **spec):
         storage = {"volumes": [{"name": "data", "size": "1Gi"}], "deletionPolicy": deletion}
         return {"apiVersion": "dohle.dev/v1alpha1", "kind": "Cluster", "metadata": {"name": name},
-                "spec": {"storage": storage, "listeners": [{"name": "internal", "port": self.port, "type": "internal"}], **spec}}
+                "spec": {"storage": storage, "listeners": [{"name": "internal", "port": self.port, "type": "Internal"}], **spec}}
 
     def write(self, name, *things):
         """Replaces a manifest atomically, as editors do. `things` is one text, or objects that are written as JSON."""

@@ -172,7 +172,7 @@ TEST_F(BrokerScalerTest, ScalesOutThroughTheScaleSubresource) {
   world_.RunFor(absl::Seconds(40));
   const Json cluster = Cluster();
   EXPECT_EQ(k8s::FindInt(cluster, "spec.brokers", 0), 6);
-  EXPECT_EQ(k8s::FindInt(cluster, "status.autoscaling.wanted", 0), 6);
+  EXPECT_EQ(k8s::FindInt(cluster, "status.autoscaling.desired", 0), 6);
   EXPECT_EQ(k8s::FindString(cluster, "status.autoscaling.reason"), "BytesPerSecond");
   EXPECT_NE(k8s::FindString(cluster, "status.autoscaling.lastScaleTime"), "");
   EXPECT_THAT(events_.lines,
@@ -211,7 +211,7 @@ TEST_F(BrokerScalerTest, DryRunReportsAdviceOnce) {
                                          "targetBytesPerSecondPerBroker": "10Mi"}})");
   world_.RunFor(absl::Minutes(10));
   EXPECT_EQ(Brokers(), 3);
-  EXPECT_EQ(k8s::FindInt(Cluster(), "status.autoscaling.wanted", 0), 6);
+  EXPECT_EQ(k8s::FindInt(Cluster(), "status.autoscaling.desired", 0), 6);
   EXPECT_EQ(events_.Count("ScalingAdvised"), 1);
 }
 

@@ -147,7 +147,7 @@ class CertificatesTest : public ApiFixture, public testing::TestWithParam<uint64
     listener.authentication.emplace();
   }
 
-  reconcile::ClusterResource cluster_ = reconcile::TestCluster(R"({"brokers":3,"internalTls":"Enabled"})");
+  reconcile::ClusterResource cluster_ = reconcile::TestCluster(R"({"brokers":3,"internalTls":true})");
   reconcile::LiveObjects live_;
   const resources::Options options_;
   reconcile::CredentialStore credentials_;

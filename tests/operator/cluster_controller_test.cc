@@ -298,7 +298,7 @@ TEST_P(ClusterControllerTest, RaisesFeatureLevelsAfterSoakAndThenRefusesRollback
       std::string::npos)
       << events_.Text();
   status = Get(k8s::kClusters, "quickstart")["status"];
-  EXPECT_EQ(status["upgrade"]["levelsOf"], "2.0.0");
+  EXPECT_EQ(status["upgrade"]["finalizedVersion"], "2.0.0");
   EXPECT_FALSE(status.contains("plan")) << k8s::WriteJson(status, 1);
 
   Do(ApplyCluster(Soaking("a")));
@@ -449,7 +449,7 @@ TEST_P(ClusterControllerTest, KeepsPodIfItsReplacementWouldBeRejected) {
   Do(ApplyCluster(Json::object()));
   ASSERT_TRUE(BecomesReady(1));
   const std::string before = k8s::FindString(Get(k8s::kPods, "quickstart-broker-0"), "metadata.uid");
-  Do(ApplyCluster({{"priorityClassName", "missing"}}));
+  Do(ApplyCluster({{"podTemplate", {{"spec", {{"priorityClassName", "missing"}}}}}}));
   world_.RunFor(absl::Minutes(2));
   const Json pod = Get(k8s::kPods, "quickstart-broker-0");
   EXPECT_TRUE(IsRunning(pod));

@@ -14,7 +14,8 @@ namespace dohle::tests {
 namespace {
 
 Json Dedicated(int replicas, const char* policy = "Retain") {
-  return {{"dedicatedControllers", {{"replicas", replicas}}}, {"storage", {{"scaleDownPolicy", policy}}}};
+  return {{"controllers", {{"mode", "Dedicated"}, {"replicas", replicas}}},
+          {"storage", {{"scaleDownPolicy", policy}}}};
 }
 
 class ControllersTest : public ScaleFixture, public testing::TestWithParam<uint64_t> {
@@ -70,7 +71,7 @@ TEST_P(ControllersTest, QuorumMigratesToDedicatedControllersAndBack) {
   EXPECT_EQ(kafka_.controllers(), (Ids{1000, 1001, 1002}));
   ApplySpec(3);  // Omitting the field keeps the dedicated controllers.
   ASSERT_TRUE(Ready({0, 1, 2, 1000, 1001, 1002}));
-  ApplySpec(3, {{"controllers", 3}});
+  ApplySpec(3, {{"controllers", {{"mode", "Combined"}, {"replicas", 3}}}});
   ASSERT_TRUE(Ready({0, 1, 2}));
   EXPECT_EQ(kafka_.voters(), (Ids{0, 1, 2}));
   EXPECT_EQ(kafka_.controllers(), (Ids{0, 1, 2}));
@@ -88,7 +89,7 @@ TEST_P(ControllersTest, ConvergesDespiteFaultsAndOperatorRestarts) {
     const auto sort = static_cast<int>(node_.env().random.Below(4));
     controllers = sort == 0 ? 0 : 2 * sort - 1;
     brokers = 1 + static_cast<int>(node_.env().random.Below(5));
-    const Json brokers_vote = {{"controllers", brokers >= 3 ? 3 : 1}};
+    const Json brokers_vote = {{"controllers", {{"mode", "Combined"}, {"replicas", brokers >= 3 ? 3 : 1}}}};
     ApplySpec(brokers, controllers == 0 ? brokers_vote : Dedicated(controllers));
     world_.RunFor(absl::Milliseconds(static_cast<int64_t>(node_.env().random.Below(40'000))));
     if (node_.env().random.Below(2) == 0) StartOperator();
@@ -168,7 +169,7 @@ TEST_P(ControllersTest, AreFencedOnlyIfMajorityRemains) {
 TEST_P(ControllersTest, ReplaceVolumesOneAtATimeDespiteFaults) {
   const auto sized = [](const char* size) {
     Json spec = Dedicated(3);
-    spec["dedicatedControllers"]["storage"] = {{"size", size}};
+    spec["controllers"]["storage"] = {{"size", size}};
     return spec;
   };
   StartOperator();

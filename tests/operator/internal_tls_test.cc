@@ -23,7 +23,7 @@ class InternalTlsTest : public ScaleFixture, public testing::TestWithParam<uint6
     if (IsTerminating(pod)) {
       stages_.erase(name);
     } else {
-      const auto record = pod["metadata"]["annotations"]["dohle.dev/made-of"].get<std::string>();
+      const auto record = pod["metadata"]["annotations"]["dohle.dev/pod-settings"].get<std::string>();
       stages_[name] = static_cast<int>(resources::ReadRecordedSecurity(record).internal_tls);
       for (const auto& [other, stage] : stages_)
         EXPECT_LE(std::abs(stage - stages_[name]), 1) << name << ", " << other;
@@ -32,7 +32,7 @@ class InternalTlsTest : public ScaleFixture, public testing::TestWithParam<uint6
   }
 
   void ApplyTls(int brokers, bool enabled, Json spec = Json::object()) {
-    spec["internalTls"] = enabled ? "Enabled" : "Disabled";
+    spec["internalTls"] = enabled;
     ApplySpec(brokers, std::move(spec));
   }
   void RunAWhile() { world_.RunFor(absl::Milliseconds(random_() % 6000)); }
@@ -66,7 +66,7 @@ TEST_P(InternalTlsTest, SurvivesFaultsOperatorRestartsAndScaling) {
 }
 
 TEST_P(InternalTlsTest, DedicatedControllersSurviveReversals) {
-  const Json spec = {{"dedicatedControllers", {{"replicas", 3}}}};
+  const Json spec = {{"controllers", {{"mode", "Dedicated"}, {"replicas", 3}}}};
   const Ids nodes = {0, 1, 2, 1000, 1001, 1002};
   StartOperator();
   ApplyTls(3, false, spec);

@@ -94,11 +94,11 @@ TEST_F(ReconcilerTest, RepairsExternalChangesAndReportsThemOnce) {
   ASSERT_TRUE(fixture_.Do(fixture_.admin().AlterTopicConfigs(changes))[0].ok());
   fixture_.RunFor(absl::Seconds(70));
   EXPECT_EQ(ConfigsOf("orders"), (kafka::client::TopicConfigs{{"retention.ms", "1000"}}));
-  EXPECT_EQ(fixture_.events.Count("ConfigDriftMended"), 1) << fixture_.events.Text();
+  EXPECT_EQ(fixture_.events.Count("ConfigDriftCorrected"), 1) << fixture_.events.Text();
 
   std::vector<kafka::client::TopicGrowth> growth = {{"orders", 3, 1}};
   ASSERT_TRUE(fixture_.Do(fixture_.admin().CreatePartitions(growth))[0].ok());
-  ASSERT_TRUE(AwaitReason("orders", "MorePartitionsThanAsked"));
+  ASSERT_TRUE(AwaitReason("orders", "ExtraPartitions"));
   EXPECT_TRUE(fixture_.Ready("orders"));
 
   const TopicId before = fixture_.Topics()->at("orders").id;
@@ -246,7 +246,7 @@ TEST_F(ReconcilerTest, DiscardsUnreportedOutageAfterRecovery) {
   std::vector<kafka::client::TopicConfigChange> changes = {{"orders", {{"retention.ms", "5"}}}};
   ASSERT_TRUE(fixture_.Do(fixture_.admin().AlterTopicConfigs(changes))[0].ok());
   fixture_.RunFor(absl::Seconds(70));
-  EXPECT_EQ(fixture_.events.Count("ConfigDriftMended"), 1)
+  EXPECT_EQ(fixture_.events.Count("ConfigDriftCorrected"), 1)
       << "the topic was settled, so the change came from outside:\n"
       << fixture_.events.Text();
 }
@@ -338,7 +338,7 @@ TEST_P(FaultsTest, ConvergesAndActsOnce) {
     EXPECT_EQ(*configs[0], (kafka::client::TopicConfigs{{"retention.ms", desired.retention_ms}})) << name;
   }
   // No other client changed the topics, so none may have been repaired, adopted or left behind.
-  for (const char* reason : {"TopicRecreated", "TopicReplaced", "TopicAdopted", "ConfigDriftMended",
+  for (const char* reason : {"TopicRecreated", "TopicReplaced", "TopicAdopted", "ConfigDriftCorrected",
                              "TopicLeftBehind", "TopicHandedOver"}) {
     // A restarted operator may not know that it created a topic, and then adopts it.
     if (restarts && std::string_view(reason) == "TopicAdopted") continue;

@@ -335,11 +335,11 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   Approved approval;
   if (goals) {
     goals->tolerance = spec.tolerance_percent / 100.0;
-    goals->load = goals->load && spec.mode != api::BalanceMode::kOff;
+    goals->load = goals->load && spec.mode != api::BalanceMode::kDisabled;
     approval = DeferUntilWindow(topology, *goals, Approve(cluster, topology, *goals, &planned.status));
   }
   const BalancePlan& plan = approval.plan;
-  DOHLE_CHECK(spec.mode != api::BalanceMode::kOff || !MovesForLoad(plan));
+  DOHLE_CHECK(spec.mode != api::BalanceMode::kDisabled || !MovesForLoad(plan));
   MoveLimits limits;
   limits.partitions = spec.max_moves_in_flight;
   BalanceWave wave = NextWave(topology, plan, limits);

@@ -89,7 +89,7 @@ TEST_F(BalanceStepsTest, WaitsForMovesInProgress) {
 }
 
 TEST_F(BalanceStepsTest, OffModeMakesOnlyRequiredMoves) {
-  constexpr char kOff[] = R"({"mode":"Off"})";
+  constexpr char kOff[] = R"({"mode":"Disabled"})";
   EXPECT_EQ(Text(kUneven, kOff), "");
   EXPECT_EQ(Text(std::string(kUneven) + "broker 2\norders-4 2 bytes=1G\ndrain 2\n", kOff),
             "MoveReplicas Broker/2: the operator moves 1 of 1 replica to the remaining brokers\n");
@@ -147,7 +147,7 @@ TEST_F(BalanceStepsTest, ReportsBlockedGoals) {
 
 TEST_F(BalanceStepsTest, DrainsBrokerInEveryMode) {
   constexpr char kDrain[] = "broker 0\nbroker 1\nbroker 2\ntopic a\na-0 2,0 bytes=1G\na-1 0,1\ndrain 2\n";
-  for (const char* balance : {"{}", R"({"mode":"Off"})", R"({"mode":"Approve"})"}) {
+  for (const char* balance : {"{}", R"({"mode":"Disabled"})", R"({"mode":"Approve"})"}) {
     const BalanceSteps planned = Plan(kDrain, balance);
     EXPECT_EQ(ToText(planned.steps),
               "MoveReplicas Broker/2: the operator moves 1 of 1 replica to the remaining brokers\n");
@@ -252,7 +252,7 @@ TEST_F(BalanceStepsTest, DoesNotRestoreRemovedThrottle) {
 
 TEST_F(BalanceStepsTest, ThrottlesReassignmentsOfOtherTools) {
   EXPECT_EQ(Plan(kMoving, kThrottled).throttle, 50'000'000);
-  EXPECT_EQ(Plan(kMoving, R"({"throttle":"Off"})").throttle, 0);
+  EXPECT_EQ(Plan(kMoving, R"({"throttle":"Disabled"})").throttle, 0);
   EXPECT_EQ(Plan(kMoving, R"({"throttle":"Auto"})").throttle, 100'000'000)
       << "the throttle is four fifths of 125M";
   EXPECT_EQ(TestCluster("{}").spec.balance.throttle, api::kAutoThrottle)

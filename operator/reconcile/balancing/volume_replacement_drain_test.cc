@@ -134,12 +134,12 @@ TEST_F(VolumeReplacementStepsTest, DoesNotMoveReplicaThatFitsOnNoDisk) {
   for (PartitionInfo& partition : topology_->partitions) partition.bytes = 800;
   // This broker would otherwise be chosen, because it has the fewest replicas and the lowest ID.
   topology_.Broker(0).disk_free_bytes = 160;
-  Drain(R"({"throttle":"Off"})");
+  Drain(R"({"throttle":"Disabled"})");
   ASSERT_EQ(moves_.at(0).request<ReassignPartitions>()->moves.size(), 1U);
   EXPECT_EQ(moves_.at(0).request<ReassignPartitions>()->moves[0].replicas, Replicas{NodeId(2)});
 
   topology_.Broker(2).disk_free_bytes = 100;
-  EXPECT_EQ(Drain(R"({"throttle":"Off"})"),
+  EXPECT_EQ(Drain(R"({"throttle":"Disabled"})"),
             "RenewVolumes Broker/1: volume data must change from storage class slow to fast | blocked: no "
             "available "
             "broker has room for a replica of partition t-0 and 1 other partition; add a broker or enlarge "
@@ -150,8 +150,8 @@ TEST_F(VolumeReplacementStepsTest, DrainRespectsThrottleAndLimitsWhileBalancingI
   topology_.Topic("t", {{1}, {1}, {1}});
   for (PartitionInfo& partition : topology_->partitions) partition.bytes = 800;
   EXPECT_TRUE(
-      Drain(R"({"mode":"Off"})").ends_with("| blocked: the replication throttle must be set first\n"));
-  EXPECT_TRUE(Drain(R"({"mode":"Off","throttle":"Off","maxMovesInFlight":2})")
+      Drain(R"({"mode":"Disabled"})").ends_with("| blocked: the replication throttle must be set first\n"));
+  EXPECT_TRUE(Drain(R"({"mode":"Disabled","throttle":"Disabled","maxMovesInFlight":2})")
                   .ends_with("so the operator moves 2 of 3 replicas to other brokers\n"));
 }
 

@@ -33,14 +33,14 @@ TEST(ListenerHostsTest, NamesBrokersThatHaveNoPodYet) {
   service["status"] = k8s::ReadJson(R"({"loadBalancer":{"ingress":[{"hostname":"LB.example"}]}})");
   Store(live, k8s::kServices, service);
   EXPECT_THAT(
-      HostsFor(2, R"("type":"loadBalancer","tls":{"alternativeNames":["kafka.example"]})", &live).issued,
+      HostsFor(2, R"("type":"LoadBalancer","tls":{"alternativeNames":["kafka.example"]})", &live).issued,
       IsSupersetOf({"lb.example", "kafka.example"}));
   EXPECT_THAT(HostsFor(2, R"("advertisedHost":"b{id}.example","tls":{})", &live).issued,
               IsSupersetOf({"b0.example", "b1.example"}));
 }
 
 TEST(ListenerHostsTest, NamesTheNodesOfANodePort) {
-  EXPECT_TRUE(HostsFor(1, R"("type":"nodePort","tls":{})").issued.contains("192.168.0.1"));
+  EXPECT_TRUE(HostsFor(1, R"("type":"NodePort","tls":{})").issued.contains("192.168.0.1"));
 }
 
 TEST(ListenerHostsTest, KeepsTheHostsOfANamedSecretApart) {

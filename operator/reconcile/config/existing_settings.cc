@@ -110,7 +110,7 @@ Json ReconstructSettings(const ClusterResource& cluster, const LiveObjects& live
         std::ranges::count(cluster.spec.storage.volumes, name, &api::StorageVolume::name) > 0)
       settings["storage"]["volumes"].push_back({{"name", name}});
   }
-  if (!nodes.controllers.empty()) settings["dedicatedControllers"] = Json::object();
+  if (!nodes.controllers.empty()) settings["controllers"]["mode"] = "Dedicated";
   return settings;
 }
 
@@ -158,20 +158,19 @@ void UpdateBrokerSettings(const ClusterResource& cluster, const ExistingNodes& n
 
 void UpdateControllerSettings(const ClusterResource& cluster, const LiveObjects& live,
                               const ExistingNodes& nodes, Json* settings) {
-  const Json* dedicated = k8s::Find(*settings, "dedicatedControllers");
-  if (dedicated == nullptr || !dedicated->is_object()) return;
+  if (k8s::FindString(*settings, "controllers.mode") != "Dedicated") return;
   if (ControllersNeverStarted(cluster, live)) {
-    settings->erase("dedicatedControllers");
+    settings->erase("controllers");
     return;
   }
   if (nodes.controllers.empty()) {
     // A fixed quorum refuses dedicated controllers, and the user must be able to withdraw the request.
     const std::optional<resources::Quorum> quorum = ReadClaims(cluster, live).quorum;
-    if (!nodes.brokers.empty() && !(quorum && quorum->dynamic())) settings->erase("dedicatedControllers");
+    if (!nodes.brokers.empty() && !(quorum && quorum->dynamic())) settings->erase("controllers");
     return;
   }
   const int64_t rounded_up_to_odd = std::ssize(nodes.controllers) | 1;
-  Json& controllers = (*settings)["dedicatedControllers"];
+  Json& controllers = (*settings)["controllers"];
   controllers["replicas"] = std::max(k8s::FindInt(controllers, "replicas", 0), rounded_up_to_odd);
   if (!controllers["storage"].is_object() || nodes.controller_volume.size_bytes <= 0)
     controllers["storage"] = Json::object();
@@ -206,7 +205,7 @@ ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects&
   if (!FindDeletedClaims(cluster, live).empty()) cluster.spec.hibernated = false;
   if (!recorded) RequireVolumeOrder(nodes, &cluster);
   const InternalTlsState tls = ReadInternalTls(cluster, live);
-  cluster.spec.internal_tls = tls.wanted ? api::InternalTls::kEnabled : api::InternalTls::kDisabled;
+  cluster.spec.internal_tls = tls.wanted;
   if (cluster.errors.empty()) cluster.errors = CheckSecurityChange(cluster.spec, tls);
   return cluster;
 }

@@ -56,14 +56,10 @@ std::string Text(const std::vector<AlterConfigs::Change>& changes) {
 Json StaticRetentionOf(const Json& pod) {
   const Json* annotations = k8s::Find(pod, "metadata.annotations");
   const std::string key(resources::kPodSettingsAnnotation);
-  const Json made_of = k8s::ReadJson(annotations == nullptr ? "" : annotations->value(key, ""));
-  const Json* config = k8s::Find(made_of, "config");
+  const Json recorded = k8s::ReadJson(annotations == nullptr ? "" : annotations->value(key, ""));
+  const Json* config = k8s::Find(recorded, "config");
   if (config == nullptr || !config->is_object()) return nullptr;
-  // A respelled value restarts no broker, so it must not count as outdated.
-  Json digests = *config;
-  const Json* canonical = k8s::Find(made_of, "canonicalConfig");
-  if (canonical != nullptr && canonical->is_object()) digests.update(*canonical);
-  return Json::array({digests.value("log.retention.hours", ""), digests.value("log.retention.minutes", "")});
+  return Json::array({config->value("log.retention.hours", ""), config->value("log.retention.minutes", "")});
 }
 
 // Returns true if a Pod still runs with another log.retention.hours or log.retention.minutes than it should.

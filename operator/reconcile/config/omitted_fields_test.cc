@@ -35,15 +35,15 @@ class OmittedFieldsTest : public testing::Test {
 };
 
 constexpr char kLargeCluster[] = R"({"brokers":5,"config":{"log.retention.hours":720},
-  "dedicatedControllers":{"replicas":5,"storage":{"size":"50Gi","storageClassName":"fast"}},
+  "controllers":{"mode":"Dedicated","replicas":5,"storage":{"size":"50Gi","storageClassName":"fast"}},
   "storage":{"volumes":[{"name":"logs","size":"1Ti","storageClassName":"fast"}]}})";
 
 void ExpectLargeCluster(const api::ClusterSpec& spec) {
   EXPECT_EQ(spec.brokers, 5);
-  ASSERT_TRUE(spec.dedicated_controllers);
-  EXPECT_EQ(spec.dedicated_controllers->replicas, 5);
-  EXPECT_EQ(spec.dedicated_controllers->size, "50Gi");
-  EXPECT_EQ(spec.dedicated_controllers->storage_class_name, "fast");
+  ASSERT_TRUE(spec.controllers.dedicated());
+  EXPECT_EQ(spec.controllers.replicas, 5);
+  EXPECT_EQ(spec.controllers.size, "50Gi");
+  EXPECT_EQ(spec.controllers.storage_class_name, "fast");
   ASSERT_EQ(spec.storage.volumes.size(), 1u);
   EXPECT_EQ(spec.storage.volumes[0].name, "logs");
   EXPECT_EQ(spec.storage.volumes[0].size, "1Ti");
@@ -55,7 +55,7 @@ TEST_F(OmittedFieldsTest, ANewClusterGetsTheDefaults) {
   const api::ClusterSpec spec = Apply("{}");
   EXPECT_EQ(spec.brokers, 1);
   EXPECT_EQ(spec.storage.volumes.at(0).size, "10Gi");
-  EXPECT_FALSE(spec.dedicated_controllers);
+  EXPECT_FALSE(spec.controllers.dedicated());
   EXPECT_EQ(
       TestCluster(R"({"autoscaling":{"minBrokers":3,"maxBrokers":5,"targetCpuPercent":50}})").spec.brokers,
       3);
@@ -63,7 +63,8 @@ TEST_F(OmittedFieldsTest, ANewClusterGetsTheDefaults) {
 
 TEST_F(OmittedFieldsTest, OmittedFieldsKeepTheirValues) {
   Apply(kLargeCluster);
-  ExpectLargeCluster(Apply(R"({"dedicatedControllers":{},"storage":{"volumes":[{"name":"logs"}]}})"));
+  ExpectLargeCluster(
+      Apply(R"({"controllers":{"mode":"Dedicated"},"storage":{"volumes":[{"name":"logs"}]}})"));
   ExpectLargeCluster(Apply("{}"));
   live_.clear();
   ExpectLargeCluster(Apply("null"));
@@ -85,13 +86,14 @@ TEST_F(OmittedFieldsTest, TheOrderOfSeveralVolumesIsNeverGuessed) {
 
 TEST_F(OmittedFieldsTest, AnExplicitValueStillReduces) {
   Apply(kLargeCluster);
-  const api::ClusterSpec spec = Apply(R"({"brokers":3,"controllers":3,"config":{"log.retention.ms":5},
+  const api::ClusterSpec spec =
+      Apply(R"({"brokers":3,"controllers":{"mode":"Combined"},"config":{"log.retention.ms":5},
     "storage":{"volumes":[{"name":"logs","size":"1Gi"}]}})");
   EXPECT_EQ(spec.brokers, 3);
-  EXPECT_FALSE(spec.dedicated_controllers);
+  EXPECT_FALSE(spec.controllers.dedicated());
   EXPECT_EQ(spec.storage.volumes.at(0).size, "1Gi");
   EXPECT_THAT(spec.config, testing::ElementsAre(testing::Pair("log.retention.ms", "5")));
-  EXPECT_FALSE(Apply("{}").dedicated_controllers);
+  EXPECT_FALSE(Apply("{}").controllers.dedicated());
 }
 
 TEST_F(OmittedFieldsTest, OmittingAFieldCancelsAChangeThatHasNotHappened) {
@@ -118,8 +120,8 @@ TEST_F(OmittedFieldsTest, AVolumeDoesNotFallBackToALowerGrowthLimit) {
 }
 
 TEST_F(OmittedFieldsTest, VotersAndTheAutoscalersMinimumDoNotFall) {
-  Apply(R"({"brokers":5,"controllers":5})");
-  EXPECT_EQ(Apply("{}").controllers, 5);
+  Apply(R"({"brokers":5,"controllers":{"replicas":5}})");
+  EXPECT_EQ(Apply("{}").controllers.replicas, 5);
   constexpr char kNoMinimum[] = R"({"autoscaling":{"maxBrokers":9,"targetCpuPercent":50}})";
   EXPECT_EQ(Apply(kNoMinimum).autoscaling->min_brokers, 5);
   Apply(R"({"autoscaling":{"minBrokers":3,"maxBrokers":9,"targetCpuPercent":50}})");
@@ -161,8 +163,7 @@ TEST_F(OmittedFieldsTest, AKeyIsKeptOnlyIfItsDefaultWouldReduceIt) {
 TEST_F(OmittedFieldsTest, AnInvalidSpecDoesNotChangeWhatIsRemembered) {
   Apply(kLargeCluster);
   live_.clear();
-  for (const char* spec :
-       {"7", R"({"storage":7})", R"({"storage":{"volumes":[7]},"dedicatedControllers":[]})"}) {
+  for (const char* spec : {"7", R"({"storage":7})", R"({"storage":{"volumes":[7]},"controllers":[]})"}) {
     EXPECT_FALSE(Request(spec).errors.empty()) << spec;
   }
   ExpectLargeCluster(Apply("{}"));

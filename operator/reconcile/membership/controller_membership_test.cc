@@ -17,7 +17,8 @@ using resources::Removal;
 
 ClusterResource MakeCluster(int controllers, const std::string& more = "") {
   const std::string dedicated =
-      controllers == 0 ? "" : fmt::format(R"(,"dedicatedControllers":{{"replicas":{}}})", controllers);
+      controllers == 0 ? ""
+                       : fmt::format(R"(,"controllers":{{"mode":"Dedicated","replicas":{}}})", controllers);
   return TestCluster(fmt::format(R"({{"brokers":3{}{}}})", dedicated, more));
 }
 
@@ -223,22 +224,22 @@ TEST(ControllerMembershipTest, RefusesDedicatedControllersForStaticQuorum) {
     return ToText(RefusedControllers(cluster, ComputeMembership(cluster, live, nullptr)));
   };
   EXPECT_EQ(refused(MakeCluster(3), fixed),
-            "DedicateControllers Cluster/quickstart: spec.dedicatedControllers is set | blocked: an older "
+            "DedicateControllers Cluster/quickstart: spec.controllers is set | blocked: an older "
             "operator created this cluster with a static quorum, whose voters cannot change; remove "
-            "spec.dedicatedControllers, or create a new Cluster\n");
+            "spec.controllers, or create a new Cluster\n");
   EXPECT_EQ(Controllers(MakeCluster(3), fixed), "both");
   EXPECT_EQ(refused(three, fixed), "");
 }
 
 TEST(ControllerMembershipTest, GrowsClaimButDoesNotReplaceOnlyVolume) {
   const ClusterResource before = TestCluster(
-      R"({"dedicatedControllers":{"replicas":1,"storage":{"size":"2Gi","storageClassName":"a"}}})");
+      R"({"controllers":{"mode":"Dedicated","replicas":1,"storage":{"size":"2Gi","storageClassName":"a"}}})");
   const LiveObjects live = SizedConvergedObjects(before);
   TestTopology topology({0, 1000}, {1000});
   topology->brokers.pop_back();
   const auto steps = [&](const char* storage) {
-    const ClusterResource after =
-        TestCluster(fmt::format(R"({{"dedicatedControllers":{{"replicas":1,"storage":{}}}}})", storage));
+    const ClusterResource after = TestCluster(
+        fmt::format(R"({{"controllers":{{"mode":"Dedicated","replicas":1,"storage":{}}}}})", storage));
     return Steps(after, live, topology);
   };
   EXPECT_EQ(steps(R"({"size":"2Gi","storageClassName":"a"})"), "");
@@ -249,15 +250,15 @@ TEST(ControllerMembershipTest, GrowsClaimButDoesNotReplaceOnlyVolume) {
        {R"({"size":"1Gi","storageClassName":"a"})", R"({"size":"2Gi","storageClassName":"b"})"}) {
     EXPECT_TRUE(
         steps(other).ends_with(" | blocked: the controller holds the only copy of the metadata; set "
-                               "spec.dedicatedControllers.replicas to 3, or revert the storage change\n"))
+                               "spec.controllers.replicas to 3, or revert the storage change\n"))
         << steps(other);
   }
 }
 
 TEST(ControllerMembershipTest, ReplacesVolumeAfterRemovingVoter) {
   const auto sized = [](const char* size) {
-    return TestCluster(
-        fmt::format(R"({{"dedicatedControllers":{{"replicas":3,"storage":{{"size":"{}"}}}}}})", size));
+    return TestCluster(fmt::format(
+        R"({{"controllers":{{"mode":"Dedicated","replicas":3,"storage":{{"size":"{}"}}}}}})", size));
   };
   LiveObjects live = ObjectsOfFormedQuorum(sized("2Gi"));
   TestTopology topology = TopologyWithVoters({1000, 1001, 1002});

@@ -21,7 +21,7 @@ std::string Plan(const ClusterResource& cluster, const LiveObjects& live,
 }
 
 constexpr char kExternal[] = R"({"listeners":[{"name":"internal","port":9092},
-                                               {"name":"external","port":9094,"type":"nodePort"}]})";
+                                               {"name":"external","port":9094,"type":"NodePort"}]})";
 
 TEST(ClusterPlanTest, CreatesAllObjectsOfNewCluster) {
   EXPECT_EQ(Plan(TestCluster(), {}),
@@ -140,8 +140,8 @@ TEST(ClusterPlanTest, EachPodKeepsItsOriginalConfiguration) {
 
 // The changes are like those of a sidecar injector or a vertical autoscaler.
 TEST(ClusterPlanTest, IgnoresPodChangesByAdmissionWebhooks) {
-  const ClusterResource cluster =
-      TestCluster(R"({"tolerations":[{"key":"a","effect":"NoSchedule"},{"key":"a","effect":"NoExecute"}]})");
+  const ClusterResource cluster = TestCluster(R"({"podTemplate":{"spec":{
+      "tolerations":[{"key":"a","effect":"NoSchedule"},{"key":"a","effect":"NoExecute"}]}}})");
   LiveObjects live = ConvergedObjects(cluster);
   EXPECT_EQ(Plan(cluster, live), "");
   Json pod = *live["pods"].begin()->second->body;
@@ -155,7 +155,7 @@ TEST(ClusterPlanTest, IgnoresPodChangesByAdmissionWebhooks) {
 TEST(ClusterPlanTest, KeepsBrokerUntilReplacementCanBeCreated) {
   const LiveObjects live = ConvergedObjects(TestCluster());
   const ClusterResource with_external_listener = TestCluster(
-      R"({"listeners":[{"name":"internal","port":9092},{"name":"public","port":9094,"type":"loadBalancer"}]})");
+      R"({"listeners":[{"name":"internal","port":9092},{"name":"public","port":9094,"type":"LoadBalancer"}]})");
   const std::string plan = Plan(with_external_listener, live);
   EXPECT_NE(plan.find("RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was "
                       "created: listeners | blocked: Service quickstart-public-0 has no load balancer yet\n"),
@@ -187,7 +187,7 @@ TEST(ClusterPlanTest, BlocksEvictionsWhileUnderReplicated) {
 }
 
 TEST(ClusterPlanTest, BlocksAllEvictionsWithoutAQuorum) {
-  ClusterResource cluster = TestCluster(R"({"brokers":1,"dedicatedControllers":{"replicas":3}})");
+  ClusterResource cluster = TestCluster(R"({"brokers":1,"controllers":{"mode":"Dedicated","replicas":3}})");
   const auto budgets = [&] {
     std::vector<DesiredObject> desired = DesiredObjects(cluster, {}, {});
     HoldEvictions(cluster, ComputeMembership(cluster, {}, nullptr), nullptr, &desired);
@@ -205,12 +205,12 @@ TEST(ClusterPlanTest, BlocksAllEvictionsWithoutAQuorum) {
 }
 
 TEST(ClusterPlanTest, MetadataUpdateKeepsSpecOfOlderPod) {
-  const ClusterResource cluster = TestCluster(R"({"podMetadata":{"labels":{"team":"x"}}})");
+  const ClusterResource cluster = TestCluster(R"({"podTemplate":{"metadata":{"labels":{"team":"x"}}}})");
   const LiveObjects live = ObjectsOfOlderOperator(TestCluster());
   const auto steps = PlanCluster(cluster, DesiredObjects(cluster, live, {}), live);
   ASSERT_EQ(steps.size(), 3U) << ToText(steps);
   EXPECT_EQ(steps[2].description.reason,
-            "metadata.annotations.dohle.dev/asked differs from the desired value");
+            "metadata.annotations.dohle.dev/desired-state differs from the desired value");
   const Json& applied = *steps[2].apply()->body;
   const OwnedObject& pod = *live.at("pods").begin()->second;
   EXPECT_EQ(applied["spec"], (*pod.body)["spec"]);
@@ -218,7 +218,8 @@ TEST(ClusterPlanTest, MetadataUpdateKeepsSpecOfOlderPod) {
 }
 
 TEST(ClusterPlanTest, RemovesObsoletePodLabelsWithoutRestart) {
-  const LiveObjects live = ConvergedObjects(TestCluster(R"({"podMetadata":{"labels":{"team":"x"}}})"));
+  const LiveObjects live =
+      ConvergedObjects(TestCluster(R"({"podTemplate":{"metadata":{"labels":{"team":"x"}}}})"));
   const std::string text = Plan(TestCluster(), live);
   EXPECT_EQ(text.find("RestartBroker"), std::string::npos) << text;
   EXPECT_NE(text.find("ApplyPod Pod/quickstart-broker-0"), std::string::npos) << text;
@@ -242,9 +243,9 @@ TEST(ClusterPlanTest, ComparesRevisionIfPodRecordsNoInputs) {
   const ClusterResource cluster = TestCluster();
   LiveObjects live = ConvergedObjects(cluster);
   Store(live, k8s::kPods, *live["pods"].begin()->second->body,
-        k8s::ReadJson(R"({"metadata":{"annotations":{"dohle.dev/made-of":null}}})"));
+        k8s::ReadJson(R"({"metadata":{"annotations":{"dohle.dev/pod-settings":null}}})"));
   EXPECT_EQ(Plan(cluster, live),
-            "ApplyPod Pod/quickstart-broker-0: metadata.annotations.dohle.dev/made-of differs from the "
+            "ApplyPod Pod/quickstart-broker-0: metadata.annotations.dohle.dev/pod-settings differs from the "
             "desired value\n");
   EXPECT_NE(
       Plan(TestCluster(R"({"image":"x"})"), live)
@@ -296,7 +297,7 @@ TEST(ClusterPlanTest, PrunesServicesOfRemovedListener) {
   EXPECT_EQ(Plan(TestCluster(), live),
             R"(ApplyConfigMap ConfigMap/quickstart-config: the brokers' configuration has changed
 ApplyConfigMap ConfigMap/quickstart-config-DIGEST: the object does not exist yet
-ApplyService Service/quickstart-brokers: metadata.annotations.dohle.dev/asked differs from the desired value
+ApplyService Service/quickstart-brokers: metadata.annotations.dohle.dev/desired-state differs from the desired value
 RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: listeners
 Prune Service/quickstart-external-0: the Cluster no longer needs the object
 Prune Service/quickstart-external-bootstrap: the Cluster no longer needs the object

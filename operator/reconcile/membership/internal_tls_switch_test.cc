@@ -31,8 +31,8 @@ class InternalTlsSwitchTest : public testing::Test {
   }
   void DeletePods() { live_.erase(k8s::kPods.plural); }
 
-  const std::string on_ = R"({"brokers":3,"internalTls":"Enabled"})";
-  const std::string off_ = R"({"brokers":3,"internalTls":"Disabled"})";
+  const std::string on_ = R"({"brokers":3,"internalTls":true})";
+  const std::string off_ = R"({"brokers":3,"internalTls":false})";
   const std::string omitted_ = R"({"brokers":3})";
   LiveObjects live_;
 };
@@ -92,7 +92,7 @@ TEST_F(InternalTlsSwitchTest, OnlyTheListenerOfTheBrokersWaitsForTheLastStage) {
   Apply(off_);
   const std::string listeners =
       R"("listeners":[{"name":"new","port":9094,"tls":{}},{"name":"internal","tls":{}}]})";
-  const std::string secured = R"({"brokers":3,"internalTls":"Enabled","authorization":{},)" + listeners;
+  const std::string secured = R"({"brokers":3,"internalTls":true,"authorization":{},)" + listeners;
   for (const bool last : {false, false, true}) {
     ASSERT_EQ(Errors(secured), "");
     const InternalTlsPlan plan = Plan(secured);
@@ -109,10 +109,10 @@ TEST_F(InternalTlsSwitchTest, RefusesChangesThatWouldCutTheBrokersOff) {
   EXPECT_THAT(Errors(on_9091), testing::HasSubstr("must not be 9091"));
   Apply(off_);
   EXPECT_EQ(Errors(on_9091), "") << "an existing Cluster keeps its port";
-  EXPECT_THAT(Errors(R"({"authorization":{}})"), testing::HasSubstr("Set spec.internalTls to Enabled"));
+  EXPECT_THAT(Errors(R"({"authorization":{}})"), testing::HasSubstr("Set spec.internalTls to true"));
   EXPECT_THAT(Errors(R"({"listeners":[{"name":"b","port":9094},{"name":"internal","tls":{}}]})"),
               testing::HasSubstr("while the brokers connect through it"));
-  EXPECT_THAT(Errors(R"({"internalTls":"Enabled","listeners":[{"name":"renamed","tls":{}}]})"),
+  EXPECT_THAT(Errors(R"({"internalTls":true,"listeners":[{"name":"renamed","tls":{}}]})"),
               testing::HasSubstr("must keep the internal listener internal"));
 }
 

@@ -141,12 +141,12 @@ bool CanRun(const ClusterResource& cluster, const LiveObjects& live, int32_t id)
 
 Membership NewClusterMembership(const ClusterResource& cluster) {
   Membership membership;
-  if (const auto& dedicated = cluster.spec.dedicated_controllers) {
-    membership.quorum = resources::NewQuorum(cluster.meta.uid, dedicated->replicas, api::kFirstControllerId);
+  if (const int32_t dedicated = cluster.spec.controllers.dedicated_replicas(); dedicated > 0) {
+    membership.quorum = resources::NewQuorum(cluster.meta.uid, dedicated, api::kFirstControllerId);
   } else {
     const int32_t voters =
-        std::min(cluster.spec.brokers,
-                 cluster.spec.controllers.value_or(resources::DefaultVoterCount(cluster.spec.brokers)));
+        std::min(cluster.spec.brokers, cluster.spec.controllers.combined_replicas().value_or(
+                                           resources::DefaultVoterCount(cluster.spec.brokers)));
     membership.quorum = resources::NewQuorum(cluster.meta.uid, voters);
   }
   if (Uuid::Parse(cluster.status.cluster_id)) membership.quorum.cluster_id = cluster.status.cluster_id;
@@ -205,7 +205,7 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
 std::string DedicatedControllersRefusal(const Quorum& quorum) {
   return quorum.dynamic() ? ""
                           : "an older operator created this cluster with a static quorum, whose voters "
-                            "cannot change; remove spec.dedicatedControllers, or create a new Cluster";
+                            "cannot change; remove spec.controllers, or create a new Cluster";
 }
 
 // A controller is assumed to be a voter while the quorum is unknown.
@@ -236,11 +236,11 @@ std::optional<Member> DepartingController(Member member, const Topology* topolog
 void AddControllers(const ClusterResource& cluster, const LiveObjects& live, const ClaimState& claim_state,
                     const Topology* topology, const StorageState* storage, Membership* membership) {
   Quorum& quorum = membership->quorum;
-  const auto& specified = cluster.spec.dedicated_controllers;
+  const bool specified = cluster.spec.controllers.dedicated();
   if (specified) membership->controllers_refusal = DedicatedControllersRefusal(quorum);
   if (!quorum.dynamic()) return;
-  membership->wanted_controllers = specified ? specified->replicas : 0;
-  quorum.dedicated = CanDropControllerRole(quorum, specified.has_value(), topology);
+  membership->wanted_controllers = specified ? cluster.spec.controllers.dedicated_replicas() : 0;
+  quorum.dedicated = CanDropControllerRole(quorum, specified, topology);
 
   std::map<int32_t, Member> controllers;
   const auto want = [&](int32_t id) {
@@ -314,7 +314,8 @@ int32_t WantedVoters(const ClusterResource& cluster, const Membership& membershi
   if (membership.wanted_controllers > 0)
     return membership.wanted_controllers - (membership.controller_replacement.node ? 1 : 0);
   const auto brokers = static_cast<int32_t>(membership.brokers().size() - membership.leaving.size());
-  return std::min(brokers, cluster.spec.controllers.value_or(resources::DefaultVoterCount(brokers)));
+  return std::min(
+      brokers, cluster.spec.controllers.combined_replicas().value_or(resources::DefaultVoterCount(brokers)));
 }
 
 }  // namespace dohle::reconcile

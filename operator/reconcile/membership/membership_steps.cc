@@ -277,7 +277,7 @@ PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership
     if (!blocker.empty())
       steps.push_back({.description = {action, ObjectText(cluster), std::move(reason), blocker}});
   };
-  refuse("DedicateControllers", "spec.dedicatedControllers is set", membership.controllers_refusal);
+  refuse("DedicateControllers", "spec.controllers is set", membership.controllers_refusal);
   refuse("Fence", fmt::format("the annotation {} lists controllers", resources::kFenceAnnotation),
          membership.fence_refusal);
   return steps;

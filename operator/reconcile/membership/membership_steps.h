@@ -46,7 +46,7 @@ PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& 
 std::map<int32_t, std::string> RemovalReasons(const Membership& membership);
 
 // These return a blocked step for each request that the operator refuses. RefusedScaling() covers
-// spec.brokers. RefusedControllers() covers spec.dedicatedControllers and the controllers in the fence
+// spec.brokers. RefusedControllers() covers spec.controllers and the controllers in the fence
 // annotation.
 PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& membership);
 PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership);

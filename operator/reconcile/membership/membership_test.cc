@@ -55,8 +55,8 @@ TEST(MembershipTest, NewClusterFollowsSpecWithInitialVoters) {
   EXPECT_EQ(MembersOf(MakeCluster(1), {}), "0*");
   EXPECT_EQ(MembersOf(MakeCluster(2), {}), "0* 1");
   EXPECT_EQ(MembersOf(MakeCluster(4), {}), "0* 1* 2* 3");
-  EXPECT_EQ(MembersOf(MakeCluster(4, R"(,"controllers":1)"), {}), "0* 1 2 3");
-  EXPECT_EQ(MembersOf(MakeCluster(2, R"(,"controllers":5)"), {}), "0* 1*");
+  EXPECT_EQ(MembersOf(MakeCluster(4, R"(,"controllers":{"replicas":1})"), {}), "0* 1 2 3");
+  EXPECT_EQ(MembersOf(MakeCluster(2, R"(,"controllers":{"replicas":5})"), {}), "0* 1*");
   EXPECT_EQ(ComputeMembership(MakeCluster(3), {}, nullptr).quorum, resources::NewQuorum("cluster-uid", 3));
 }
 
@@ -292,7 +292,7 @@ TEST(MembershipTest, CountsVotersAmongRemainingBrokers) {
   TestTopology topology({0, 1, 2, 3, 4, 5, 6}, {0, 1, 2, 3, 4});
   EXPECT_EQ(WantedVoters(MakeCluster(7), ComputeMembership(MakeCluster(7), live, &*topology)), 5);
   EXPECT_EQ(WantedVoters(MakeCluster(3), ComputeMembership(MakeCluster(3), live, &*topology)), 3);
-  const ClusterResource more = MakeCluster(5, R"(,"controllers":5)");
+  const ClusterResource more = MakeCluster(5, R"(,"controllers":{"replicas":5})");
   EXPECT_EQ(WantedVoters(more, ComputeMembership(more, live, &*topology)), 5);
 }
 

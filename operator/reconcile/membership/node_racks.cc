@@ -54,11 +54,11 @@ bool ReadNode(const StatusOr<Json>& node, const std::string& label, RackFinding&
 void Restart(Json* annotations) {
   Json& revision = (*annotations)[std::string(resources::kRevisionAnnotation)];
   revision = revision.get<std::string>() + "-rack";
-  const auto made_of = annotations->find(resources::kPodSettingsAnnotation);
-  if (made_of == annotations->end()) return;
-  Json parts = k8s::ReadJson(made_of->get<std::string>());
+  const auto recorded = annotations->find(resources::kPodSettingsAnnotation);
+  if (recorded == annotations->end()) return;
+  Json parts = k8s::ReadJson(recorded->get<std::string>());
   parts["rackOfNode"] = true;
-  *made_of = k8s::WriteJson(parts);
+  *recorded = k8s::WriteJson(parts);
 }
 
 }  // namespace

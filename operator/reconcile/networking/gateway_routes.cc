@@ -70,14 +70,14 @@ std::optional<RoutesCondition> RouteProblem(const ObservedRoutes& observed, cons
 RoutesCondition ListFailure(const Status& failure) {
   if (absl::IsNotFound(failure)) {
     return {false, "GatewayApiMissing",
-            "A listener has the type gateway, but the CRD tcproutes.gateway.networking.k8s.io is not "
+            "A listener has the type Gateway, but the CRD tcproutes.gateway.networking.k8s.io is not "
             "installed. Install the Gateway API CRDs, or change the listener. Before version 1.6, only the "
             "experimental channel has TCPRoute."};
   }
   if (absl::IsPermissionDenied(failure)) {
     return {false, "RoutesForbidden",
             "The operator may not list TCPRoutes. Grant it access to them (rbac.gatewayRoutes in the Helm "
-            "chart), or remove the listeners of type gateway."};
+            "chart), or remove the listeners of type Gateway."};
   }
   return {false, "RoutesUnknown",
           AsSentence(fmt::format("The operator cannot list the TCPRoutes: {}", Message(failure))), true};
@@ -154,7 +154,7 @@ std::optional<RoutesCondition> RoutesConditionOf(const ClusterResource& cluster,
     });
     if (!unknown && !left) return std::nullopt;
     return RoutesCondition{false, "RemovingRoutes",
-                           "No listener has the type gateway, but the TCPRoutes have not been deleted yet.",
+                           "No listener has the type Gateway, but the TCPRoutes have not been deleted yet.",
                            true};
   }
   if (!observed.status.ok()) return ListFailure(observed.status);

@@ -39,7 +39,7 @@ struct RoutesCondition {
   bool transient = false;  // True if the problem usually clears within seconds.
 };
 
-// Returns true if a listener of `spec` has the type gateway.
+// Returns true if a listener of `spec` has the type Gateway.
 bool HasGatewayListener(const api::ClusterSpec& spec);
 
 // Lists the routes that carry the label of `cluster`, in the newest version that the API server serves.

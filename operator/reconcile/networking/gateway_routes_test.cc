@@ -34,7 +34,7 @@ class GatewayRoutesTest : public testing::Test {
   }
 
   ClusterResource cluster_ = TestCluster(R"({"brokers":2,"listeners":[{"name":"a"},{"name":"ext","port":9094,
-      "type":"gateway","gateway":{"name":"g","host":"h","tcpRoutes":{"bootstrapPort":10,"firstBrokerPort":20}}}]})");
+      "type":"Gateway","gateway":{"name":"g","host":"h","tcpRoutes":{"bootstrapPort":10,"firstBrokerPort":20}}}]})");
   LiveObjects live_ = ConvergedObjects(cluster_);
   ObservedRoutes observed_;
 };

@@ -114,7 +114,7 @@ class PolicyBuilder {
   void AddListeners() {
     // Until internal TLS is complete, the operator connects through an internal listener.
     const bool has_own_listener = cluster_.status.internal_tls == api::InternalTlsStage::kRequired &&
-                                  cluster_.spec.internal_tls != api::InternalTls::kDisabled;
+                                  cluster_.spec.internal_tls.value_or(true);
     const auto is_internal = [](const api::Listener& l) { return l.type == api::ListenerType::kInternal; };
     const bool any_internal = std::ranges::any_of(cluster_.spec.listeners, is_internal);
     for (const api::Listener& listener : cluster_.spec.listeners) {

@@ -50,8 +50,8 @@ std::string RestartReason(const Json& desired, const OwnedObject& pod) {
 DesiredObject WithRunningSpec(const DesiredObject& desired, const OwnedObject& pod) {
   DesiredObject kept = desired;
   Json& annotations = kept.body["metadata"]["annotations"];
-  const std::string_view made_of = pod.meta.Annotation(resources::kPodSettingsAnnotation);
-  if (!made_of.empty()) annotations[std::string(resources::kPodSettingsAnnotation)] = made_of;
+  const std::string_view recorded = pod.meta.Annotation(resources::kPodSettingsAnnotation);
+  if (!recorded.empty()) annotations[std::string(resources::kPodSettingsAnnotation)] = recorded;
   annotations[std::string(resources::kRevisionAnnotation)] =
       pod.meta.Annotation(resources::kRevisionAnnotation);
   // Apply the whole spec, because server-side apply removes the fields that a manager omits.

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -70,7 +71,8 @@ PlannedStep RestartStep(PendingRestart restart) {
 }
 
 AlterConfigs RestartPermit(NodeId node, const api::ClusterSpec& spec, int64_t now_ms) {
-  const int64_t length_ms = std::min(kPermitMs + spec.termination_grace_period_seconds * int64_t{1000},
+  const api::PodTemplate& pod = resources::PodTemplateOf(spec, resources::RoleOf(node.value()));
+  const int64_t length_ms = std::min(kPermitMs + pod.termination_grace_period_seconds * int64_t{1000},
                                      kMaxPermitDurationMs - kPermitMs);
   AlterConfigs permit;
   permit.changes.push_back({.kind = AlterConfigs::Kind::kBroker,

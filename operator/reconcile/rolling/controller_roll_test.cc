@@ -12,9 +12,9 @@
 namespace dohle::reconcile {
 namespace {
 
-constexpr char kBefore[] = R"({"brokers":2,"dedicatedControllers":{"replicas":3}})";
+constexpr char kBefore[] = R"({"brokers":2,"controllers":{"mode":"Dedicated","replicas":3}})";
 constexpr char kAfter[] =
-    R"({"brokers":2,"dedicatedControllers":{"replicas":3,"resources":{"limits":{"cpu":"1"}}}})";
+    R"({"brokers":2,"controllers":{"mode":"Dedicated","replicas":3,"resources":{"limits":{"cpu":"1"}}}})";
 
 class ControllerRollTest : public testing::Test {
  protected:
@@ -83,8 +83,9 @@ TEST_F(ControllerRollTest, RequiresCaughtUpMajority) {
 }
 
 TEST_F(ControllerRollTest, RestartsSoleVoter) {
-  cluster_ = TestCluster(R"({"dedicatedControllers":{"replicas":1,"resources":{"limits":{"cpu":"1"}}}})");
-  live_ = ConvergedObjects(TestCluster(R"({"dedicatedControllers":{"replicas":1}})"));
+  cluster_ =
+      TestCluster(R"({"controllers":{"mode":"Dedicated","replicas":1,"resources":{"limits":{"cpu":"1"}}}})");
+  live_ = ConvergedObjects(TestCluster(R"({"controllers":{"mode":"Dedicated","replicas":1}})"));
   topology_ = TestTopology({0, 1000}, {1000});
   EXPECT_EQ(Plan(&*topology_).substr(0, 6), "1000 |");
 }
@@ -127,7 +128,7 @@ TEST_F(ControllerRollTest, ReportsWhyRollIsHalted) {
 }
 
 TEST_F(ControllerRollTest, DoesNotRestartControllerBeingRemoved) {
-  cluster_ = TestCluster(R"({"brokers":2,"dedicatedControllers":{"replicas":1}})");
+  cluster_ = TestCluster(R"({"brokers":2,"controllers":{"mode":"Dedicated","replicas":1}})");
   live_ = ConvergedObjects(TestCluster(kAfter));
   EXPECT_EQ(Plan(&*topology_).substr(0, 7), "1000 | ");
 }

@@ -89,8 +89,8 @@ std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool curren
     spec.listeners = cluster_.spec.listeners;
     spec.authorization = cluster_.spec.authorization;
   }
-  if (!spec.dedicated_controllers || !cluster_.spec.dedicated_controllers)
-    spec.dedicated_controllers = cluster_.spec.dedicated_controllers;
+  if (!spec.controllers.dedicated() || !cluster_.spec.controllers.dedicated())
+    spec.controllers = cluster_.spec.controllers;
   // The node may already have written to a volume that was added since.
   for (const api::StorageVolume& volume : cluster_.spec.storage.volumes) {
     const OwnedObject* claim = FindClaim(cluster_, live_, volume.name, id);

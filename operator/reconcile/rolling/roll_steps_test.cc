@@ -9,7 +9,8 @@ namespace {
 
 constexpr char kThree[] = R"({"brokers":3})";
 constexpr char kChanged[] =
-    R"({"brokers":3,"config":{"log.retention.hours":"1"},"terminationGracePeriodSeconds":30})";
+    R"({"brokers":3,"config":{"log.retention.hours":"1"},
+        "podTemplate":{"spec":{"terminationGracePeriodSeconds":30}}})";
 
 class ClusterRollTest : public testing::Test {
  protected:
@@ -61,12 +62,14 @@ TEST_F(ClusterRollTest, WaveGetsPermitsAndOtherRestartsWait) {
   roll.wait_reason = "its turn comes";
   EXPECT_EQ(Applied(roll),
             "RestartBroker Pod/quickstart-broker-0: these settings changed after the Pod was created: config "
-            "log.retention.hours, terminationGracePeriodSeconds; two at once | dohle.restart.permit.until.ms "
+            "log.retention.hours, podTemplate.spec.terminationGracePeriodSeconds; two at once | "
+            "dohle.restart.permit.until.ms "
             "of broker 0: 1090000\n"
             "RestartBroker Pod/quickstart-broker-1: these settings changed after the Pod was created: config "
-            "log.retention.hours, terminationGracePeriodSeconds | its turn comes\n"
+            "log.retention.hours, podTemplate.spec.terminationGracePeriodSeconds | its turn comes\n"
             "RestartBroker Pod/quickstart-broker-2: these settings changed after the Pod was created: config "
-            "log.retention.hours, terminationGracePeriodSeconds; two at once | dohle.restart.permit.until.ms "
+            "log.retention.hours, podTemplate.spec.terminationGracePeriodSeconds; two at once | "
+            "dohle.restart.permit.until.ms "
             "of broker 2: 1090000\n");
 }
 
@@ -86,7 +89,7 @@ TEST_F(ClusterRollTest, NonServingBrokerNeedsNoPermit) {
   roll.wait_reason = "not now";
   EXPECT_NE(Applied(roll).find(
                 "broker-1: these settings changed after the Pod was created: config log.retention.hours, "
-                "terminationGracePeriodSeconds; the broker serves no clients\n"),
+                "podTemplate.spec.terminationGracePeriodSeconds; the broker serves no clients\n"),
             std::string::npos)
       << Applied(roll);
 }

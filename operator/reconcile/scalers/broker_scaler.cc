@@ -28,7 +28,7 @@ constexpr int64_t kRetryMs = 60'000;
 constexpr int64_t kRecommendationHoldMs = 600'000;
 
 k8s::Json EncodeScaling(const api::AutoscalingStatus& status) {
-  k8s::Json json = {{"wanted", status.wanted},
+  k8s::Json json = {{"desired", status.wanted},
                     {"reason", status.reason},
                     {"message", status.message},
                     {"since", api::FormatTimestamp(status.since_ms)}};

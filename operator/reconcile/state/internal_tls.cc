@@ -66,7 +66,7 @@ InternalTlsState ReadInternalTls(const ClusterResource& cluster, const LiveObjec
   ReadPodStages(cluster, live, &state);
   const std::optional<Stage> last_known = state.highest ? state.highest : cluster.status.internal_tls;
   if (cluster.spec.internal_tls) {
-    state.wanted = cluster.spec.internal_tls == api::InternalTls::kEnabled;
+    state.wanted = *cluster.spec.internal_tls;
   } else if (state.recorded) {
     state.wanted = *state.recorded;
   } else {
@@ -94,7 +94,7 @@ std::vector<api::FieldError> CheckSecurityChange(const api::ClusterSpec& spec,
   if (held && !state.wanted) {
     errors.push_back({fmt::format("spec.listeners[{}]", *held),
                       "cannot get tls or authentication while the brokers connect through it. Set "
-                      "spec.internalTls to Enabled"});
+                      "spec.internalTls to true"});
   } else if (!held && api::FirstPlaintextListener(spec) == nullptr) {
     errors.push_back({"spec.listeners",
                       fmt::format("must keep the internal listener {} until status.internalTls is Required, "

@@ -47,18 +47,19 @@ void KeepBrokers(const Json& earlier, Json* spec) {
 }
 
 void KeepVoters(const Json& earlier, Json* spec) {
-  // Setting `controllers` is how the user moves the quorum from dedicated controllers back to the brokers.
-  if (IsStated(*spec, "controllers")) return;
-  CopyIfOmitted(earlier, "dedicatedControllers", spec);
-  if (IsStated(*spec, "dedicatedControllers")) {
-    CopyIfOmitted(earlier, "dedicatedControllers.replicas", spec);
-    CopyIfOmitted(earlier, "dedicatedControllers.storage.size", spec);
-    CopyIfOmitted(earlier, "dedicatedControllers.storage.storageClassName", spec);
-    return;
+  if (!IsStated(*spec, "controllers.mode")) {
+    for (const char* path : {"controllers.mode", "controllers.resources", "controllers.podTemplate"})
+      CopyIfOmitted(earlier, path, spec);
   }
+  const bool dedicated = k8s::FindString(*spec, "controllers.mode") == "Dedicated";
+  // The settings of one mode do not carry over to the other.
+  if (dedicated != (k8s::FindString(earlier, "controllers.mode") == "Dedicated")) return;
+  CopyIfOmitted(earlier, "controllers.storage.size", spec);
+  CopyIfOmitted(earlier, "controllers.storage.storageClassName", spec);
   const auto brokers = static_cast<int32_t>(k8s::FindInt(*spec, "brokers", 1));
-  const int64_t voters = k8s::FindInt(earlier, "controllers", 0);
-  if (voters > resources::DefaultVoterCount(brokers) && voters <= brokers) (*spec)["controllers"] = voters;
+  const int64_t voters = k8s::FindInt(earlier, "controllers.replicas", 0);
+  if (dedicated || (voters > resources::DefaultVoterCount(brokers) && voters <= brokers))
+    CopyIfOmitted(earlier, "controllers.replicas", spec);
 }
 
 int64_t GrowthLimitBytes(const Json& owner, int64_t fallback) {
@@ -127,9 +128,12 @@ api::RawJson EffectiveSettings(const ClusterResource& cluster) {
   if (!cluster.errors.empty()) return cluster.status.effective;
   const Json spec = api::EncodeSpec(cluster.spec);
   Json effective = Json::object();
-  for (const char* path :
-       {"brokers", "controllers", "dedicatedControllers", "storage.volumes", "autoscaling.minBrokers"}) {
+  for (const char* path : {"brokers", "controllers.replicas", "storage.volumes", "autoscaling.minBrokers"}) {
     CopyIfOmitted(spec, path, &effective);
+  }
+  if (cluster.spec.controllers.dedicated()) {
+    effective["controllers"] = spec["controllers"];
+    effective["controllers"]["replicas"] = cluster.spec.controllers.dedicated_replicas();
   }
   for (const auto& [key, value] : cluster.spec.config) {
     if (MayBeKept(key)) effective["config"][key] = value;

@@ -76,8 +76,7 @@ void ReadMemoryKill(const Json& container, const std::string& limit, PodState& s
       "the {} in Pod {} was killed because it ran out of memory {}; raise spec.{}resources.{}.memory",
       resources::ComponentOf(state.id.value()), state.name,
       limit.empty() ? "on Node " + state.node : "with a limit of " + limit,
-      resources::IsDedicated(state.id.value()) ? "dedicatedControllers." : "",
-      limit.empty() ? "requests" : "limits");
+      resources::IsDedicated(state.id.value()) ? "controllers." : "", limit.empty() ? "requests" : "limits");
 }
 
 // When a Node stops reporting, Kubernetes clears the condition Ready of its Pods but not ContainersReady.

@@ -38,7 +38,7 @@ inline constexpr std::string_view kReasonCatchingUp = "ReplicasCatchingUp";
 inline constexpr std::string_view kReasonRackUnknown = "RackUnknown";
 inline constexpr std::string_view kReasonHibernated = "Hibernated";
 inline constexpr std::string_view kReasonFenced = "Fenced";
-inline constexpr std::string_view kReasonUpToDate = "AsAsked";
+inline constexpr std::string_view kReasonUpToDate = "UpToDate";
 inline constexpr std::string_view kReasonHealthy = "Healthy";
 
 // Returns the reason of the Degraded condition, or "" if the Cluster is not degraded.

@@ -33,7 +33,7 @@ class ClusterStatusTest : public testing::Test {
 
 TEST_F(ClusterStatusTest, ReportsHealthyCluster) {
   EXPECT_EQ(Conditions(observation_),
-            "Ready\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=False Healthy\n");
+            "Ready\nReady=True AllBrokersReady\nProgressing=False UpToDate\nDegraded=False Healthy\n");
 }
 
 TEST_F(ClusterStatusTest, NamesTheBrokersForWhichOfflinePartitionsWait) {
@@ -83,7 +83,7 @@ TEST_F(ClusterStatusTest, LaggingReplicasDegradeUnlessBrokerJustStarted) {
       "Updating\nReady=True AllBrokersReady\nProgressing=True ReplicasCatchingUp\nDegraded=False Healthy\n");
   observation_.pods[0].started_ms = -70'000;
   EXPECT_EQ(Conditions(observation_),
-            "Degraded\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=True "
+            "Degraded\nReady=True AllBrokersReady\nProgressing=False UpToDate\nDegraded=True "
             "PartitionsUnderReplicated\n");
 }
 
@@ -121,7 +121,7 @@ TEST_F(ClusterStatusTest, BlockedBackgroundStepDoesNotDegrade) {
                       "no other has room"};
   observation_.plan.steps = {step};
   EXPECT_EQ(Conditions(observation_),
-            "Ready\nReady=True AllBrokersReady\nProgressing=False AsAsked\nDegraded=False Healthy\n");
+            "Ready\nReady=True AllBrokersReady\nProgressing=False UpToDate\nDegraded=False Healthy\n");
   EXPECT_EQ(StatusOf(observation_, 1000).plan.size(), 1U) << "the step is still shown in the plan";
   observation_.plan.steps[0].background = false;
   EXPECT_EQ(Conditions(observation_),

@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <nlohmann/json.hpp>
 #include <string>
 #include <utility>
 
+#include "operator/api/encode.h"
 #include "operator/reconcile/networking/gateway_routes.h"
 
 namespace dohle::reconcile {
@@ -12,9 +14,13 @@ namespace {
 
 std::vector<std::string> FieldsThatNeedKubernetes(const api::ClusterSpec& spec) {
   std::vector<std::string> fields;
-  if (spec.pod_template) fields.emplace_back("spec.podTemplate");
-  if (spec.dedicated_controllers && spec.dedicated_controllers->pod_template)
-    fields.emplace_back("spec.dedicatedControllers.podTemplate");
+  const auto add_template = [&](std::string_view path, const api::PodTemplate& pod_template) {
+    const k8s::Json stated = api::EncodeTrialFields(pod_template);
+    for (const auto& [name, value] : stated.items())
+      fields.push_back(fmt::format("{}.{}{}", path, name == "userIds" ? "" : "spec.", name));
+  };
+  add_template("spec.podTemplate", spec.pod_template);
+  if (const auto& own = spec.controllers.pod_template) add_template("spec.controllers.podTemplate", *own);
   for (size_t i = 0; i < spec.listeners.size(); ++i) {
     for (const std::string& field : spec.listeners[i].external.StatedFields())
       fields.push_back(fmt::format("spec.listeners[{}].{}", i, field));

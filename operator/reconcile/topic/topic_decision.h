@@ -27,7 +27,7 @@ namespace dohle::reconcile {
 // them all.
 namespace topic_reason {
 inline constexpr std::string_view kReady = "Ready";
-inline constexpr std::string_view kMorePartitions = "MorePartitionsThanAsked";
+inline constexpr std::string_view kMorePartitions = "ExtraPartitions";
 inline constexpr std::string_view kRetentionKept = "RetentionKept";
 inline constexpr std::string_view kCreating = "Creating";
 inline constexpr std::string_view kDeleting = "Deleting";

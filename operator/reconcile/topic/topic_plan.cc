@@ -224,7 +224,7 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Obser
   });
   if (WasSettled(input)) {
     decision.events.push_back(
-        {true, "ConfigDriftMended",
+        {true, "ConfigDriftCorrected",
          fmt::format("The configuration of topic {} differed from the spec. Restored it: {}.", name,
                      changes)});
   } else {

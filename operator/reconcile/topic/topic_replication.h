@@ -22,7 +22,7 @@
 namespace dohle::reconcile {
 
 namespace topic_reason {
-inline constexpr std::string_view kMoreReplicas = "MoreReplicasThanAsked";
+inline constexpr std::string_view kMoreReplicas = "ExtraReplicas";
 inline constexpr std::string_view kReplicasChanging = "ReplicasChanging";
 inline constexpr std::string_view kTooFewBrokers = "TooFewBrokers";
 inline constexpr std::string_view kReplicasBlocked = "ReplicasBlocked";

@@ -99,7 +99,7 @@ std::string UpgradeBlocker(const UpgradeInput& input, const UpgradePlan& plan) {
                     : "the cluster is not healthy, and the soak period starts again when it has recovered";
   }
   if (approved) return "";
-  if (input.spec.features == api::FeatureMode::kManual)
+  if (input.spec.features == api::FeatureMode::kApprove)
     return fmt::format("the upgrade waits for approval; run `kubectl dohle approve CLUSTER {}`",
                        plan.status.plan);
   const int64_t since_ms = std::max(plan.status.since_ms, input.healthy_since_ms);
@@ -144,10 +144,10 @@ UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& bef
   status.image = common->image;
   status.version = common->version;
   Record(input.features, &status);
-  if (input.features.empty() || status.levels_of == VersionName(status)) return plan;
+  if (input.features.empty() || status.finalized_version == VersionName(status)) return plan;
   plan.raise = LevelsToRaise(input.features);
   if (plan.raise.empty()) {
-    status.levels_of = VersionName(status);
+    status.finalized_version = VersionName(status);
     return plan;
   }
   for (const auto& [name, level] : plan.raise) {
@@ -158,7 +158,7 @@ UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& bef
   plan.reason = Reason(input, plan);
   plan.blocked_by = UpgradeBlocker(input, plan);
   // Raising a level cannot be undone, so it needs a healthy cluster, and in the manual mode an approval.
-  const bool allowed = input.spec.features != api::FeatureMode::kManual || input.approved == status.plan;
+  const bool allowed = input.spec.features != api::FeatureMode::kApprove || input.approved == status.plan;
   DOHLE_CHECK(!plan.blocked_by.empty() || (allowed && !input.restarting && input.healthy_since_ms >= 0));
   const bool soaked = input.now_ms >= status.since_ms + input.spec.soak_seconds * int64_t{1000};
   DOHLE_CHECK(!plan.blocked_by.empty() || soaked || input.approved == status.plan);
@@ -177,7 +177,8 @@ std::string ImageIncompatibility(const std::string& image, const api::UpgradeSta
         "image {} contains {}, which supports {} only up to {}, but the cluster is at level {}{}; use image "
         "{} or a newer one",
         image, known->version.empty() ? "an unknown version" : known->version, feature, max_level, level,
-        status.levels_of.empty() ? "" : fmt::format(" (from {})", status.levels_of), status.image);
+        status.finalized_version.empty() ? "" : fmt::format(" (from {})", status.finalized_version),
+        status.image);
   }
   return "";
 }

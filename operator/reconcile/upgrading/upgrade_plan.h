@@ -50,7 +50,7 @@ struct UpgradePlan {
 
 // Returns the new upgrade status and the levels to raise. `before` is the current status.upgrade. No level is
 // raised until all nodes are ready and run the same image and version, and the Cluster is healthy. An
-// approval of the plan ends the soak period early. If spec.upgrade.features is Manual, the approval is
+// approval of the plan ends the soak period early. If spec.upgrade.features is Approve, the approval is
 // required.
 UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& before);
 

@@ -36,7 +36,7 @@ class UpgradePlanTest : public testing::Test {
     const UpgradePlan plan = PlanUpgrade(input_, status_);
     status_ = plan.status;
     std::string text = fmt::format("{} {} since {}h, levels of {}", status_.image, status_.version,
-                                   (status_.since_ms - kNoon) / kHour, status_.levels_of);
+                                   (status_.since_ms - kNoon) / kHour, status_.finalized_version);
     if (plan.raise.empty()) return text;
     return fmt::format("{}\n{}{}", text, plan.reason,
                        plan.blocked_by.empty() ? "" : " | blocked: " + plan.blocked_by);
@@ -116,7 +116,7 @@ TEST_F(UpgradePlanTest, WaitsForPendingRestarts) {
 }
 
 TEST_F(UpgradePlanTest, ManualModeRequiresApproval) {
-  input_.spec.features = api::FeatureMode::kManual;
+  input_.spec.features = api::FeatureMode::kApprove;
   Upgrade();
   AdvanceHours(1000);
   EXPECT_NE(RunPlanner().find("blocked: the upgrade waits for approval; run `kubectl dohle approve CLUSTER " +

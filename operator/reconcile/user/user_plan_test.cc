@@ -44,7 +44,7 @@ UserRecord RecordOf(const std::string& name, const std::string& uid,
 }
 
 UserRef RestoredAlice(const std::string& owner, const std::string& cluster_id = "kafka-id") {
-  UserResource user = *TestUser("alice", "scram");
+  UserResource user = *TestUser("alice", "SCRAM");
   user.mark = {"alice", cluster_id, owner, 7};
   return std::make_shared<const UserResource>(user);
 }
@@ -52,7 +52,7 @@ UserRef RestoredAlice(const std::string& owner, const std::string& cluster_id = 
 TEST(UserPlanTest, LeavesUndeclaredPrincipalsAlone) {
   UserSnapshot snapshot = SnapshotWith("other");
   for (int round = 0; round < 2; ++round) {
-    const UserPlan plan = PlanUsers({TestUser("alice", "scram")}, snapshot, Origins(), 0);
+    const UserPlan plan = PlanUsers({TestUser("alice", "SCRAM")}, snapshot, Origins(), 0);
     EXPECT_THAT(plan.revocations, IsEmpty());
     ASSERT_EQ(plan.owners.size(), 1u);
     EXPECT_THAT(plan.owners[0].delete_acls, IsEmpty());
@@ -61,8 +61,8 @@ TEST(UserPlanTest, LeavesUndeclaredPrincipalsAlone) {
 }
 
 TEST(UserPlanTest, ReplacesTheAclsAndQuotasOfADeclaredPrincipal) {
-  const UserRef alice = TestUser("alice", "scram", R"({"quotas": {"producerByteRate": "1Ki"}, "authorization":
-      {"acls": [{"resource": {"type": "topic", "name": "orders"}, "operations": ["Write", "Write"]}]}})");
+  const UserRef alice = TestUser("alice", "SCRAM", R"({"quotas": {"producerByteRate": "1Ki"}, "authorization":
+      {"acls": [{"resource": {"type": "Topic", "name": "orders"}, "operations": ["Write", "Write"]}]}})");
   const UserPlan plan = PlanUsers({alice}, SnapshotWith("alice"), Origins(), 0);
   const PrincipalChange& change = plan.owners.at(0);
   EXPECT_TRUE(change.write_record);
@@ -76,7 +76,7 @@ TEST(UserPlanTest, RevokesBeforeASuccessorGetsThePrincipalAndRemovesDenialsLast)
   UserSnapshot snapshot = SnapshotWith("alice");
   snapshot.acls["alice"].push_back(OrdersAcl("alice", AclOperation::kWrite, AclPermission::kDeny));
   snapshot.records["alice"] = RecordOf("alice", "previous");
-  UserPlan plan = PlanUsers({TestUser("alice", "scram")}, snapshot, Origins(), 1000);
+  UserPlan plan = PlanUsers({TestUser("alice", "SCRAM")}, snapshot, Origins(), 1000);
   EXPECT_THAT(plan.owners, IsEmpty());
   EXPECT_EQ(plan.revocations.at(0).record.state, UserRecord::State::kRevoking);
   EXPECT_THAT(plan.revocations[0].delete_scram, ElementsAre(kafka::ScramMechanism::kSha512));
@@ -95,7 +95,7 @@ TEST(UserPlanTest, RemembersWhenExternalCertificatesWereRevoked) {
       UserRecord::State::kRevoking, UserRecord::Login::kExternalCertificate, "old", 1, "", 77};
   snapshot.records["CN=a"] =
       PlanUsers({}, snapshot, Origins(), 99).revocations.at(0).last_record.value().record.value();
-  EXPECT_EQ(PlanUsers({TestUser("a", "tls-external")}, snapshot, Origins(), 99)
+  EXPECT_EQ(PlanUsers({TestUser("a", "TLSExternal")}, snapshot, Origins(), 99)
                 .owners.at(0)
                 .record.certificates_after_ms,
             77);
@@ -105,7 +105,7 @@ TEST(UserPlanTest, AnInvalidUserKeepsItsPrincipalAgainstARival) {
   UserSnapshot snapshot = SnapshotWith("z");
   snapshot.records["z"] = RecordOf("z", "z");
   const UserPlan plan = PlanUsers(
-      {TestUser("z", "unknown"), TestUser("a", "oauth", R"({"authentication": {"username": "z"}})")},
+      {TestUser("z", "unknown"), TestUser("a", "OAuth", R"({"authentication": {"username": "z"}})")},
       snapshot, Origins(), 0);
   EXPECT_THAT(plan.revocations, IsEmpty());
   EXPECT_THAT(plan.owners, IsEmpty());
@@ -115,16 +115,16 @@ TEST(UserPlanTest, AnInvalidUserKeepsItsPrincipalAgainstARival) {
 
 TEST(UserPlanTest, NoUserCanNameWhatBelongsToTheOperatorOrToEveryone) {
   for (const std::string name : {"*", "ANONYMOUS", "CN=operator,OU=main,OU=ns,O=dohle.dev"}) {
-    EXPECT_THAT(TestUser("a", "oauth", R"({"authentication": {"username": ")" + name + "\"}}")->errors,
+    EXPECT_THAT(TestUser("a", "OAuth", R"({"authentication": {"username": ")" + name + "\"}}")->errors,
                 HasSubstr("spec.authentication.username"));
   }
-  EXPECT_THAT(TestUser("main-authorities", "scram")->errors, HasSubstr("reserved"));
+  EXPECT_THAT(TestUser("main-authorities", "SCRAM")->errors, HasSubstr("reserved"));
 }
 
 TEST(UserPlanTest, SuspendsAndReservesAPrincipalUntilItsUserIsRestored) {
   UserSnapshot snapshot = SnapshotWith("alice");
   snapshot.records["alice"] = RecordOf("alice", "old", "old-cluster");
-  UserPlan plan = PlanUsers({TestUser("rival", "oauth", R"({"authentication": {"username": "alice"}})")},
+  UserPlan plan = PlanUsers({TestUser("rival", "OAuth", R"({"authentication": {"username": "alice"}})")},
                             snapshot, Origins(), 0);
   EXPECT_THAT(plan.revocations, IsEmpty());
   EXPECT_THAT(plan.refused.at(0).second.message, HasSubstr("reserved"));
@@ -138,7 +138,7 @@ TEST(UserPlanTest, SuspendsAndReservesAPrincipalUntilItsUserIsRestored) {
 TEST(UserPlanTest, AUserWithoutAMarkInheritsCredentialsOnlyWithTheirSecret) {
   UserSnapshot snapshot;
   snapshot.records["alice"] = RecordOf("alice", "old", "old-cluster");
-  const std::vector<UserRef> users = {TestUser("alice", "scram")};
+  const std::vector<UserRef> users = {TestUser("alice", "SCRAM")};
   UserOrigins origins = Origins();
   EXPECT_EQ(PlanUsers(users, snapshot, origins, 0).unidentified, users);
   origins.secret_owners["alice"] = "";

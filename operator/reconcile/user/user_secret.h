@@ -36,7 +36,7 @@ struct UserCertificateSecret {
   int64_t renewal_ms = 0;
 };
 
-// Returns the Secret of a User of the type tls. It keeps the certificate in `present` if that belongs to
+// Returns the Secret of a User of the type TLS. It keeps the certificate in `present` if that belongs to
 // `credential_id` and to the current authority and is not due for renewal. `issuer` must have a clients CA.
 StatusOr<UserCertificateSecret> CertificateSecret(const UserResource& user, const std::string& credential_id,
                                                   const UserIssuer& issuer, const UserSecretData& present,
@@ -45,7 +45,7 @@ StatusOr<UserCertificateSecret> CertificateSecret(const UserResource& user, cons
 // Returns true if `password` is not empty or too long, and can be written in a JAAS configuration.
 bool IsUsablePassword(std::string_view password);
 
-// Returns the Secret of a User of the type scram. The password is `given` if that is set, and otherwise the one
+// Returns the Secret of a User of the type SCRAM. The password is `given` if that is set, and otherwise the one
 // in `present` if that is usable, and otherwise a new one.
 UserSecretData PasswordSecretData(const UserResource& user, const std::optional<std::string>& given,
                                   const UserSecretData& present);

@@ -18,9 +18,9 @@ namespace dohle::reconcile {
 struct UserSecretState {
   // It is set if the Secret is not up to date and will stay so until a person or the Cluster acts.
   std::optional<UserProblem> problem;
-  std::string password;          // For the type scram, the password in the Secret.
+  std::string password;          // For the type SCRAM, the password in the Secret.
   std::string password_version;  // It changes whenever the password may have changed, and is not secret.
-  int64_t expiry_ms = 0;         // For the type tls, the Unix times of the certificate's expiry and renewal.
+  int64_t expiry_ms = 0;         // For the type TLS, the Unix times of the certificate's expiry and renewal.
   int64_t renewal_ms = 0;
 };
 

@@ -21,7 +21,7 @@ UserIssuer NewUserIssuer() {
 }
 
 TEST(UserSecretTest, KeepsACertificateUntilItsUserItsAuthorityOrItsAgeChanges) {
-  const UserRef user = TestUser("alice", "tls");
+  const UserRef user = TestUser("alice", "TLS");
   const UserIssuer issuer = NewUserIssuer();
   const UserSecretData first = CertificateSecret(*user, "id", issuer, {}, kSecretTestNowMs).value().data;
   const auto next = [&](const char* id, const UserIssuer& by, int64_t days) {
@@ -37,7 +37,7 @@ TEST(UserSecretTest, KeepsACertificateUntilItsUserItsAuthorityOrItsAgeChanges) {
 }
 
 TEST(UserSecretTest, KeepsAPasswordAndQuotesItForJaas) {
-  const UserRef user = TestUser("alice", "scram");
+  const UserRef user = TestUser("alice", "SCRAM");
   const UserSecretData first = PasswordSecretData(*user, std::nullopt, {});
   EXPECT_EQ(PasswordSecretData(*user, std::nullopt, first), first);
   EXPECT_NE(PasswordSecretData(*user, std::nullopt, {}), first);

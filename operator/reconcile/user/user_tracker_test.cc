@@ -12,7 +12,7 @@ namespace {
 class UserTrackerTest : public testing::Test {
  protected:
   void AddUsers(int count) {
-    for (int i = 0; i < count; ++i) users_.push_back(TestUser("u" + std::to_string(i), "tls"));
+    for (int i = 0; i < count; ++i) users_.push_back(TestUser("u" + std::to_string(i), "TLS"));
     plan_ = PlanUsers(users_, {}, {}, now_ms_);
   }
   void SetRevision(std::string revision) {

@@ -54,7 +54,7 @@ void ReadClasses(const std::vector<OwnedObject>& classes, const LiveObjects& liv
 bool UsesStaticVolumes(const api::ClusterSpec& spec, const StorageState& state) {
   const auto is_static = [&](const api::StorageVolume& volume) { return state.LacksProvisioner(volume); };
   return std::ranges::any_of(spec.storage.volumes, is_static) ||
-         (spec.dedicated_controllers &&
+         (spec.controllers.dedicated() &&
           is_static(resources::VolumesOf(spec, resources::Role::kController).front()));
 }
 

@@ -155,7 +155,7 @@ std::string PermanentBlocker(const Topology* topology, const VolumeReplacement& 
   if (!resources::IsDedicated(replacement.node))
     return topology == nullptr ? "" : BrokerObstacle(*topology, replacement, members);
   if (members > 1) return "";
-  return "the controller holds the only copy of the metadata; set spec.dedicatedControllers.replicas to 3, "
+  return "the controller holds the only copy of the metadata; set spec.controllers.replicas to 3, "
          "or revert the storage change";
 }
 

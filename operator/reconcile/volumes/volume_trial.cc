@@ -63,7 +63,8 @@ DesiredObject TrialClaim(const ClusterResource& cluster, const VolumeState& stat
 // Returns a Pod that may run on the same Nodes as a Pod with the spec `model`.
 DesiredObject TrialPod(const ClusterResource& cluster, const VolumeState& state, const Json& model) {
   DesiredObject pod = TrialObject(cluster, k8s::kPods, state);
-  resources::AddPairs(cluster.spec.pod_labels, pod.body["metadata"]["labels"]);
+  resources::AddPairs(resources::PodTemplateOf(cluster.spec, resources::RoleOf(state.node)).metadata.labels,
+                      pod.body["metadata"]["labels"]);
   Json& spec = pod.body["spec"];
   for (const char* field : {"nodeSelector", "tolerations", "securityContext", "imagePullSecrets",
                             "serviceAccountName", "automountServiceAccountToken"}) {

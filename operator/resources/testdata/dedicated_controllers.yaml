@@ -92,7 +92,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: d95c7c342f6b1048
+    dohle.dev/desired-state: d95c7c342f6b1048
     "n": o
   labels:
     app.kubernetes.io/component: broker
@@ -135,7 +135,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "8ef6f8af7a79c6f8"
+    dohle.dev/desired-state: "8ef6f8af7a79c6f8"
     "n": o
   labels:
     app.kubernetes.io/component: broker
@@ -195,7 +195,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: bf68eea3e4e9158e
+    dohle.dev/desired-state: bf68eea3e4e9158e
     "n": o
   labels:
     app.kubernetes.io/component: controller
@@ -266,8 +266,8 @@ metadata:
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
     dohle.dev/dedicated-controllers: "true"
     dohle.dev/formed: "true"
-    dohle.dev/founder: "true"
-    dohle.dev/founders: "1000,1001,1002"
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "1000,1001,1002"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -290,9 +290,9 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: b95fb1a95636c029
+    dohle.dev/desired-state: b95fb1a95636c029
     dohle.dev/initial-controllers: ""
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"1000,1001,1002\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null}"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"1000,1001,1002\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null}"
     dohle.dev/revision: b2e178938fa53185
   labels:
     app.kubernetes.io/component: controller
@@ -462,7 +462,7 @@ metadata:
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
     dohle.dev/dedicated-controllers: "true"
     dohle.dev/formed: "true"
-    dohle.dev/founders: "1000,1001,1002"
+    dohle.dev/initial-voters: "1000,1001,1002"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -485,8 +485,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "6caa67a4666ffe65"
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null}"
+    dohle.dev/desired-state: "6caa67a4666ffe65"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null}"
     dohle.dev/revision: cc9cc506bb84629b
   labels:
     app.kubernetes.io/component: controller
@@ -650,7 +650,7 @@ metadata:
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
     dohle.dev/dedicated-controllers: "true"
     dohle.dev/formed: "true"
-    dohle.dev/founders: "1000,1001,1002"
+    dohle.dev/initial-voters: "1000,1001,1002"
     dohle.dev/removal: done
   labels:
     app.kubernetes.io/component: controller
@@ -679,7 +679,7 @@ metadata:
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
     dohle.dev/dedicated-controllers: "true"
     dohle.dev/formed: "true"
-    dohle.dev/founders: "1000,1001,1002"
+    dohle.dev/initial-voters: "1000,1001,1002"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -701,8 +701,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "0a37c06441d88d46"
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"broker\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
+    dohle.dev/desired-state: "0a37c06441d88d46"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"broker\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
     dohle.dev/revision: "6101328316301096"
   labels:
     app.kubernetes.io/component: broker

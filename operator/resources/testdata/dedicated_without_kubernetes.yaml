@@ -92,7 +92,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "7507cbf2a5523bb1"
+    dohle.dev/desired-state: "7507cbf2a5523bb1"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -134,7 +134,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "8600a73463e3212c"
+    dohle.dev/desired-state: "8600a73463e3212c"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -194,7 +194,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "75cfb3b9867a7199"
+    dohle.dev/desired-state: "75cfb3b9867a7199"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -263,7 +263,7 @@ metadata:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
     dohle.dev/formed: "true"
-    dohle.dev/founders: "0"
+    dohle.dev/initial-voters: "0"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -285,8 +285,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: f27667e4fdfbb330
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null}"
+    dohle.dev/desired-state: f27667e4fdfbb330
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":\"internal\",\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\",\"roles\":\"controller\"},\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null}"
     dohle.dev/revision: a71deebcb5edcbe2
   labels:
     app.kubernetes.io/component: controller
@@ -449,8 +449,8 @@ metadata:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
     dohle.dev/formed: "true"
-    dohle.dev/founder: "true"
-    dohle.dev/founders: "0"
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -472,9 +472,9 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "768bbb911339570b"
+    dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
     dohle.dev/revision: "9dcd7d1fe88892a6"
   labels:
     app.kubernetes.io/component: broker

@@ -92,7 +92,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "7507cbf2a5523bb1"
+    dohle.dev/desired-state: "7507cbf2a5523bb1"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -134,7 +134,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "9b918305d18e7793"
+    dohle.dev/desired-state: "9b918305d18e7793"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -197,8 +197,8 @@ metadata:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
     dohle.dev/formed: "true"
-    dohle.dev/founder: "true"
-    dohle.dev/founders: "0,1,2"
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0,1,2"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -220,9 +220,9 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "768bbb911339570b"
+    dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0,1,2\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"founders\":\"0,1,2\",\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
     dohle.dev/revision: fa03dba6c8b4b261
   labels:
     app.kubernetes.io/component: broker
@@ -394,7 +394,7 @@ metadata:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
     dohle.dev/formed: "true"
-    dohle.dev/founders: "0,1,2"
+    dohle.dev/initial-voters: "0,1,2"
     dohle.dev/removal: draining
   labels:
     app.kubernetes.io/component: broker
@@ -417,8 +417,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "92a58bda90113b61"
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
+    dohle.dev/desired-state: "92a58bda90113b61"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"dynamic\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
     dohle.dev/revision: "18d321edc7c10b5d"
   labels:
     app.kubernetes.io/component: broker
@@ -584,7 +584,7 @@ metadata:
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
     dohle.dev/formed: "true"
-    dohle.dev/founders: "0,1,2"
+    dohle.dev/initial-voters: "0,1,2"
     dohle.dev/removal: none
   labels:
     app.kubernetes.io/component: broker

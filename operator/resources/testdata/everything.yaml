@@ -92,7 +92,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "859cd5e527996de3"
+    dohle.dev/desired-state: "859cd5e527996de3"
     "n": o
   labels:
     app.kubernetes.io/component: broker
@@ -132,7 +132,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "426ea35c7727f3e9"
+    dohle.dev/desired-state: "426ea35c7727f3e9"
     "n": o
   labels:
     app.kubernetes.io/component: broker
@@ -241,8 +241,8 @@ kind: Pod
 metadata:
   annotations:
     a/b: c
-    dohle.dev/asked: "8851047833bb58b1"
-    dohle.dev/made-of: "{\"affinity\":{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{\"key\":\"disk\",\"operator\":\"Exists\"}]}]}}},\"config\":{\"default.replication.factor\":\"af63ac4c86019afc\",\"group.initial.rebalance.delay.ms\":\"af63ad4c86019caf\",\"log.retention.hours\":\"08030007b4c31813\",\"num.partitions\":\"af63ae4c86019e62\"},\"defaultReplicas\":1,\"image\":\"registry.example/dohle:1\",\"imagePullPolicy\":\"Always\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":11,\"timeout\":3},\"nodeSelector\":{\"disk\":\"ssd\"},\"priorityClassName\":\"high\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"example.com/rack\",\"readinessProbe\":{\"failures\":2,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"1Gi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":30,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null,\"volumes\":[\"data\",\"config\"]}"
+    dohle.dev/desired-state: "8851047833bb58b1"
+    dohle.dev/pod-settings: "{\"affinity\":{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{\"key\":\"disk\",\"operator\":\"Exists\"}]}]}}},\"config\":{\"default.replication.factor\":\"af63ac4c86019afc\",\"group.initial.rebalance.delay.ms\":\"af63ad4c86019caf\",\"log.retention.hours\":\"08030007b4c31813\",\"num.partitions\":\"af63ae4c86019e62\"},\"defaultReplicas\":1,\"image\":\"registry.example/dohle:1\",\"imagePullPolicy\":\"Always\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":11,\"timeout\":3},\"nodeSelector\":{\"disk\":\"ssd\"},\"priorityClassName\":\"high\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"example.com/rack\",\"readinessProbe\":{\"failures\":2,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"1Gi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":30,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null,\"volumes\":[\"data\",\"config\"]}"
     dohle.dev/revision: cc2efdb4dbd6a707
   labels:
     app.kubernetes.io/component: broker

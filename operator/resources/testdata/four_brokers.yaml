@@ -90,7 +90,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "138a6e6ac1f9af12"
+    dohle.dev/desired-state: "138a6e6ac1f9af12"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -136,7 +136,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "9b918305d18e7793"
+    dohle.dev/desired-state: "9b918305d18e7793"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -168,7 +168,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "920abeb1408f85bb"
+    dohle.dev/desired-state: "920abeb1408f85bb"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -201,7 +201,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: dbb08dd3e7d53fdc
+    dohle.dev/desired-state: dbb08dd3e7d53fdc
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -237,7 +237,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "0f1a7705a4bb8026"
+    dohle.dev/desired-state: "0f1a7705a4bb8026"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -273,7 +273,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "452aa3f7e89ae918"
+    dohle.dev/desired-state: "452aa3f7e89ae918"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -309,7 +309,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "68aef3bcc9ed7746"
+    dohle.dev/desired-state: "68aef3bcc9ed7746"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -397,8 +397,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "64c47120634a338f"
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30000,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
+    dohle.dev/desired-state: "64c47120634a338f"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30000,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
     dohle.dev/revision: a2e70268bb1a880c
   labels:
     app.kubernetes.io/component: broker
@@ -588,8 +588,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "66126109ff16e2cd"
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30001,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
+    dohle.dev/desired-state: "66126109ff16e2cd"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30001,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
     dohle.dev/revision: "1d9884b4665172df"
   labels:
     app.kubernetes.io/component: broker
@@ -779,8 +779,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "732294a3b5cb59ef"
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30002,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
+    dohle.dev/desired-state: "732294a3b5cb59ef"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30002,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
     dohle.dev/revision: "1eae3a99d32c0cb6"
   labels:
     app.kubernetes.io/component: broker
@@ -971,8 +971,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "92a58bda90113b61"
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
+    dohle.dev/desired-state: "92a58bda90113b61"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
     dohle.dev/revision: e24ba88ac0324ae9
   labels:
     app.kubernetes.io/component: broker

@@ -86,7 +86,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "6b3d738cd9b2a148"
+    dohle.dev/desired-state: "6b3d738cd9b2a148"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -132,7 +132,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "9b918305d18e7793"
+    dohle.dev/desired-state: "9b918305d18e7793"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -164,7 +164,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "75034d3699392afe"
+    dohle.dev/desired-state: "75034d3699392afe"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -197,7 +197,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "206f58bfa8ea4a29"
+    dohle.dev/desired-state: "206f58bfa8ea4a29"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -233,7 +233,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "5c1f13ed6850c10b"
+    dohle.dev/desired-state: "5c1f13ed6850c10b"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -266,7 +266,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "23f252ed1149f24c"
+    dohle.dev/desired-state: "23f252ed1149f24c"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -352,8 +352,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "64c47120634a338f"
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"balancer\":\"198.51.100.7\",\"name\":\"public\",\"port\":9094,\"type\":\"loadBalancer\"},{\"advertisedPort\":\"443\",\"host\":\"b{id}.{cluster}.example\",\"name\":\"named\",\"port\":9095,\"type\":\"loadBalancer\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
+    dohle.dev/desired-state: "64c47120634a338f"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"balancer\":\"198.51.100.7\",\"name\":\"public\",\"port\":9094,\"type\":\"loadBalancer\"},{\"advertisedPort\":\"443\",\"host\":\"b{id}.{cluster}.example\",\"name\":\"named\",\"port\":9095,\"type\":\"loadBalancer\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
     dohle.dev/revision: d4deb98ea87e62a7
   labels:
     app.kubernetes.io/component: broker

@@ -86,7 +86,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: a3f071e00c4e4434
+    dohle.dev/desired-state: a3f071e00c4e4434
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -128,7 +128,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "9b918305d18e7793"
+    dohle.dev/desired-state: "9b918305d18e7793"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -160,7 +160,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: "41ac982bd4392a88"
+    dohle.dev/desired-state: "41ac982bd4392a88"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -194,7 +194,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/asked: dbb08dd3e7d53fdc
+    dohle.dev/desired-state: dbb08dd3e7d53fdc
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -280,8 +280,8 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/asked: "64c47120634a338f"
-    dohle.dev/made-of: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":31234,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
+    dohle.dev/desired-state: "64c47120634a338f"
+    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":31234,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
     dohle.dev/revision: cc0186f8670d6c99
   labels:
     app.kubernetes.io/component: broker

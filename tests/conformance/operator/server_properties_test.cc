@@ -68,7 +68,7 @@ std::vector<std::string> Texts(const std::vector<server::ListenerConfig>& listen
 }
 
 TEST(ServerPropertiesTest, BrokerLoadsGeneratedConfiguration) {
-  const char* spec = R"({"listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"nodePort"}],
+  const char* spec = R"({"listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"NodePort"}],
                          "storage":{"volumes":[{"name":"a"},{"name":"b"}]},
                          "config":{"num.partitions":3,"auto.create.topics.enable":false,"log.retention.hours":"24"}})";
   const auto loaded = Load(spec, resources::Addressing::kDns);
@@ -132,7 +132,7 @@ TEST(ServerPropertiesTest, EveryKindOfNodeLoadsEveryStageOfInternalTls) {
   for (const auto& [quorum, id] : nodes) {
     for (const api::InternalTlsStage stage : {kAllowed, kPreferred, kRequired}) {
       SCOPED_TRACE(fmt::format("node {} in stage {}", id, static_cast<int>(stage)));
-      const char* spec = quorum.dedicated ? R"({"dedicatedControllers":{}})" : "{}";
+      const char* spec = quorum.dedicated ? R"({"controllers":{"mode":"Dedicated"}})" : "{}";
       const auto loaded = Load(spec, resources::Addressing::kDns, quorum, id, stage);
       ASSERT_TRUE(loaded.ok()) << loaded.status();
       EXPECT_THAT(loaded->warnings, IsEmpty());

@@ -13,12 +13,12 @@ from .scenario import check, contains, equal, eventually
 STREAM = pathlib.Path(__file__).resolve().parents[2] / "interop/clients/python/stream.py"
 TOPIC, PARTITIONS = "orders", 3
 USER = {"apiVersion": "dohle.dev/v1alpha1", "kind": "User", "metadata": {"name": "shop"},
-        "spec": {"cluster": "main", "authentication": {"type": "tls"}}}
+        "spec": {"cluster": "main", "authentication": {"type": "TLS"}}}
 WAIT_S = 240
 
 
 def secure_listener(port, kind):
-    return {"name": "secure", "port": port, "type": kind, "tls": {}, "authentication": {"type": "tls"}}
+    return {"name": "secure", "port": port, "type": kind, "tls": {}, "authentication": {"type": "TLS"}}
 
 
 def certificates_condition(cluster):

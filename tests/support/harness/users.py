@@ -11,22 +11,24 @@ from .scenario import equal, eventually
 CLIENT = pathlib.Path(__file__).resolve().parents[2] / "e2e/clients/user_client.py"
 REVOKED_WITHIN_S = 5
 PARTITIONS = 3  # This is the number of partitions of the topic `public`, which every authenticated client may use.
+# The tests name listeners and Users after the kind of login, and those names must be in lower case.
+AUTHENTICATION_TYPES = {"tls": "TLS", "tls-external": "TLSExternal", "scram": "SCRAM", "oauth": "OAuth"}
 
 
-def acl(name, *operations, kind="topic", pattern="literal", **more):
+def acl(name, *operations, kind="Topic", pattern="Literal", **more):
     return {"resource": {"type": kind, "name": name, "patternType": pattern}, "operations": list(operations), **more}
 
 
 def user(name, kind, *acls, authentication=None, **spec):
     return {"apiVersion": "dohle.dev/v1alpha1", "kind": "User", "metadata": {"name": name}, "spec": {
-        "cluster": "main", "authentication": {"type": kind, **(authentication or {})}, "authorization": {"acls": list(acls)}, **spec}}
+        "cluster": "main", "authentication": {"type": AUTHENTICATION_TYPES[kind], **(authentication or {})}, "authorization": {"acls": list(acls)}, **spec}}
 
 
 def secured_spec(ports, listener_type, jwks_url):
     """Returns the fields of a Cluster with the listeners tls, scram and oauth, and with the super user `admin`."""
     settings = {"oauth": {"oauth": {"issuer": oauth.ISSUER, "audience": oauth.AUDIENCE, "jwksUrl": jwks_url}}}
     return {"brokers": 3, "authorization": {"superUsers": ["admin"]}, "listeners": [
-        {"name": kind, "port": port, "type": listener_type, "tls": {}, "authentication": {"type": kind, **settings.get(kind, {})}}
+        {"name": kind, "port": port, "type": listener_type, "tls": {}, "authentication": {"type": AUTHENTICATION_TYPES[kind], **settings.get(kind, {})}}
         for kind, port in zip(("tls", "scram", "oauth"), ports)]}
 
 

@@ -8,9 +8,9 @@
 {{- range .Values.spec.listeners | default (list (dict "name" "internal")) }}
 {{- $plaintext := not (or (kindIs "map" .tls) .authentication) }}
 {{- $chosen := ternary (eq .name ($.Values.test.listener | default "")) $plaintext (not (empty $.Values.test.listener)) }}
-{{- if and $chosen (not $port) (eq (.type | default "internal") "internal") }}{{ $port = .port | default 9092 }}{{ end }}
+{{- if and $chosen (not $port) (eq (.type | default "Internal" | lower) "internal") }}{{ $port = .port | default 9092 }}{{ end }}
 {{- end }}
-{{- if and .Values.test.listener (not $port) }}{{ fail "test.listener must name a listener of type internal." }}{{ end }}
+{{- if and .Values.test.listener (not $port) }}{{ fail "test.listener must name a listener of type Internal." }}{{ end }}
 {{- if and $port (or .Values.test.args (not (kindIs "map" .Values.spec.authorization))) }}
 apiVersion: v1
 kind: Pod
