@@ -34,7 +34,6 @@
 #include "broker/server/handlers/security_apis.h"
 #include "broker/server/handlers/topic_apis.h"
 #include "broker/server/handlers/transaction_apis.h"
-#include "broker/server/metrics/metrics_scraper.h"
 #include "broker/server/metrics/request_metrics_table.h"
 #include "broker/server/monitoring/admin_endpoint.h"
 #include "broker/server/monitoring/broker_metrics_source.h"
@@ -169,7 +168,6 @@ struct Broker::Parts {
   std::unique_ptr<server::PingSender> ping_sender;
   std::unique_ptr<server::Registration> registration;
   std::unique_ptr<server::BrokerMetricsSource> metrics_source;
-  std::unique_ptr<server::MetricsScraper> scraper;
   std::shared_ptr<env::OneShot<bool>> start_ended;  // Null before Start(), and set when Start() ends.
   std::atomic<bool> stopping{false};
   std::atomic<bool> reported_failure{false};
@@ -410,8 +408,7 @@ void Broker::Parts::ServeMetrics() {
                                        live_config, *metadata_log, control->controller, data->partitions(),
                                        group_plane->groups, *fetch_sessions, waiting, Servers(),
                                        [this] { return data->CheckLogs(); }, &transactions->coordinator()});
-  scraper = std::make_unique<server::MetricsScraper>(env, registry, *metrics_source);
-  admin->Ready(scraper.get(), [this] { return progress.Check(); });
+  admin->Ready([this] { return metrics_source->Scrape(registry); }, [this] { return progress.Check(); });
 }
 
 env::Task<Status> Broker::Parts::Start() {

@@ -21,7 +21,6 @@ namespace dohle::replica {
 struct FetchersHealth {
   int64_t max_lag = 0;            // MaxLag, in records.
   int64_t failed_partitions = 0;  // FailedPartitionsCount
-  int64_t dead_fetchers = 0;      // DeadThreadCount. It is always 0, because fetchers have no threads.
   std::vector<FetcherView> fetchers;
 };
 

@@ -5,6 +5,7 @@
 #include <span>
 #include <string_view>
 
+#include <type_traits>
 #include "lib/base/metrics.h"
 
 namespace dohle::server {
@@ -33,5 +34,12 @@ metrics::Histogram AddQuantiles(metrics::Registry& registry, std::string_view na
                                 double scale);
 // Starts the metric family `name` in `out`, with the type and the help text from the catalogue.
 void BeginFamily(metrics::Exposition& out, std::string_view name);
+// Writes a metric family that has only one sample.
+template <typename Number>
+void WriteMetric(metrics::Exposition& out, std::string_view name, Number value,
+                 metrics::Exposition::LabelViews labels = {}) {
+  BeginFamily(out, name);
+  out.Sample(labels, static_cast<std::conditional_t<std::is_integral_v<Number>, int64_t, double>>(value));
+}
 
 }  // namespace dohle::server

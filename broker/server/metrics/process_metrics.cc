@@ -47,12 +47,6 @@ std::optional<int64_t> NumberAfter(std::string_view text, std::string_view key) 
   return std::nullopt;
 }
 
-template <typename Value>
-void One(metrics::Exposition& out, std::string_view name, Value value) {
-  BeginFamily(out, name);
-  out.Sample({}, value);
-}
-
 // Writes the metrics from /proc/self/stat. Fields are numbered from 1, as in proc(5). Parsing starts after
 // field 2, because that is the process name and may contain spaces.
 void WriteStat(env::FileSystem& file_system, metrics::Exposition& out) {
@@ -68,22 +62,22 @@ void WriteStat(env::FileSystem& file_system, metrics::Exposition& out) {
   constexpr size_t kUserTime = 14, kSystemTime = 15, kThreads = 20, kStart = 22, kVirtual = 23;
   // The first three elements are placeholders for the pid, the name and the state.
   const auto field = [&](size_t number) { return number - 1 < fields.size() ? fields[number - 1] : 0; };
-  One(out, "process_cpu_seconds_total",
-      static_cast<double>(field(kUserTime) + field(kSystemTime)) / kTicksPerSecond);
+  WriteMetric(out, "process_cpu_seconds_total",
+              static_cast<double>(field(kUserTime) + field(kSystemTime)) / kTicksPerSecond);
   // /proc/self/stat counts resident memory in pages, whose size depends on the kernel. VmRSS is in KiB.
   if (const auto status = ReadProc(file_system, "/proc/self/status")) {
     if (const auto kib = NumberAfter(*status, "VmRSS:"))
-      One(out, "process_resident_memory_bytes", *kib * 1024);
+      WriteMetric(out, "process_resident_memory_bytes", *kib * 1024);
   }
   if (const auto system = ReadProc(file_system, "/proc/stat")) {
     if (const auto boot = NumberAfter(*system, "btime ")) {
-      One(out, "process_start_time_seconds",
-          static_cast<double>(*boot) + static_cast<double>(field(kStart)) / kTicksPerSecond);
+      WriteMetric(out, "process_start_time_seconds",
+                  static_cast<double>(*boot) + static_cast<double>(field(kStart)) / kTicksPerSecond);
     }
   }
-  One(out, "dohle_heap_allocated_bytes", AllocatedHeapBytes());
-  One(out, "process_threads", field(kThreads));
-  One(out, "process_virtual_memory_bytes", field(kVirtual));
+  WriteMetric(out, "dohle_heap_allocated_bytes", AllocatedHeapBytes());
+  WriteMetric(out, "process_threads", field(kThreads));
+  WriteMetric(out, "process_virtual_memory_bytes", field(kVirtual));
 }
 
 }  // namespace
@@ -96,15 +90,15 @@ std::optional<int64_t> MaxOpenFiles(env::FileSystem& file_system) {
 void WriteProcessMetrics(env::FileSystem& file_system, metrics::Exposition& out) {
   if (const auto io = ReadProc(file_system, "/proc/self/io")) {
     if (const auto read = NumberAfter(*io, "read_bytes:")) {
-      One(out, "kafka_server_kafkaserver_linux_disk_read_bytes", *read);
+      WriteMetric(out, "kafka_server_kafkaserver_linux_disk_read_bytes", *read);
     }
     if (const auto write = NumberAfter(*io, "write_bytes:")) {
-      One(out, "kafka_server_kafkaserver_linux_disk_write_bytes", *write);
+      WriteMetric(out, "kafka_server_kafkaserver_linux_disk_write_bytes", *write);
     }
   }
-  if (const auto files = MaxOpenFiles(file_system)) One(out, "process_max_fds", *files);
+  if (const auto files = MaxOpenFiles(file_system)) WriteMetric(out, "process_max_fds", *files);
   if (const auto open = file_system.List("/proc/self/fd"); open.ok()) {
-    One(out, "process_open_fds", static_cast<int64_t>(open->size()));
+    WriteMetric(out, "process_open_fds", static_cast<int64_t>(open->size()));
   }
   WriteStat(file_system, out);
 }

@@ -56,10 +56,6 @@ ServerMetrics::ServerMetrics(metrics::Registry& r)
           AddCounter(r, "kafka_server_delayedfetchmetrics_expires_total", {{"fetcherType", "follower"}})),
       expired_produces(AddCounter(r, "kafka_server_delayedproducemetrics_expires_total")),
       expired_connections_killed(AddCounter(r, "kafka_network_socketserver_expiredconnectionskilledcount")),
-      raft_incoming_bytes(AddCounter(r, "kafka_server_raftchannelmetrics_incoming_byte_total")),
-      raft_outgoing_bytes(AddCounter(r, "kafka_server_raftchannelmetrics_outgoing_byte_total")),
-      raft_requests(AddCounter(r, "kafka_server_raftchannelmetrics_request_total")),
-      raft_responses(AddCounter(r, "kafka_server_raftchannelmetrics_response_total")),
       log_flush_time_us(AddQuantiles(r, "kafka_log_logflushstats_logflushrateandtimems", {}, kMsOfUs)),
       controller_queue_time_us(
           AddQuantiles(r, "kafka_controller_controllereventmanager_eventqueuetimems", {}, kMsOfUs)),

@@ -117,11 +117,6 @@ struct ServerMetrics {
   metrics::Counter expired_follower_fetches;
   metrics::Counter expired_produces;
   metrics::Counter expired_connections_killed;
-  // The following four counters exist because Apache Kafka has them. Dohle never increments them.
-  metrics::Counter raft_incoming_bytes;
-  metrics::Counter raft_outgoing_bytes;
-  metrics::Counter raft_requests;
-  metrics::Counter raft_responses;
   metrics::Histogram log_flush_time_us;
   metrics::Histogram controller_queue_time_us;
   metrics::Histogram controller_processing_time_us;

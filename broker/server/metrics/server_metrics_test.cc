@@ -2,6 +2,9 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include "broker/server/metrics/testing/test_counting.h"
+#include "lib/base/testing/test_sanitized.h"
+#include "tests/support/processor_time.h"
 
 namespace dohle::server {
 namespace {
@@ -115,6 +118,23 @@ TEST(ServerMetrics, Requests) {
   EXPECT_THAT(text,
               HasSubstr("kafka_server_socket_server_metrics_connection_creation_total{listener=\"PLAINTEXT\","
                         "networkProcessor=\"1\"} 1\n"));
+}
+
+// The limit applies to processor time. It is far above the usual value, so that a slow machine passes.
+TEST(CounterTest, CountingIsFast) {
+  if (kSanitized) GTEST_SKIP() << "Sanitizers dominate the measured time.";
+  metrics::Registry registry;
+  const metrics::Counter counter = registry.AddCounter("a_total", "A.");
+  constexpr int kRounds = 20;
+  constexpr int kTimes = 100000;
+  double counting_ns = 1e9;
+  for (int round = 0; round < kRounds; ++round) {
+    const double start_s = ProcessorSeconds();
+    IncrementRepeatedly(counter, kTimes);
+    counting_ns = std::min(counting_ns, (ProcessorSeconds() - start_s) * 1e9 / kTimes);
+  }
+  EXPECT_EQ(counter.Value(), static_cast<uint64_t>(kRounds) * kTimes);
+  EXPECT_LT(counting_ns, 50);
 }
 
 }  // namespace

@@ -46,9 +46,9 @@ void AdminEndpoint::ServeCertificates(std::function<std::string()> page) {
   has_certificates_ = true;
 }
 
-void AdminEndpoint::Ready(MetricsScraper* scraper, std::function<Status()> check) {
+void AdminEndpoint::Ready(std::function<env::Task<std::string>()> scrape, std::function<Status()> check) {
   check_ = std::move(check);
-  scraper_ = scraper;
+  scrape_ = std::move(scrape);
   ready_ = true;
 }
 
@@ -87,7 +87,7 @@ env::Task<http::HttpResponse> AdminEndpoint::Metrics() {
   if (!ready_) co_return Text(503, "The broker is not ready, because it is starting or stopping.\n");
   http::HttpResponse response;
   response.content_type = http::kMetricsContentType;
-  response.body = co_await scraper_.load()->Scrape();
+  response.body = co_await scrape_();
   co_return response;
 }
 

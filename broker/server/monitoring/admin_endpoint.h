@@ -11,7 +11,6 @@
 #include <string>
 
 #include "broker/metadata/quorum_api.h"
-#include "broker/server/metrics/metrics_scraper.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/http/http_server.h"
@@ -34,9 +33,10 @@ class AdminEndpoint {
   // stopped.
   void ServeQuorum(metadata::QuorumApi* quorum) { quorum_ = quorum; }
   // Marks the broker as ready, so that /readyz and /metrics return 200. Must be called at most once.
-  // `scraper` must stay alive until the environment has stopped. While `check` returns an error, /readyz
-  // returns 503 with its message. `check` is called on any executor, and may be empty.
-  void Ready(MetricsScraper* scraper, std::function<Status()> check = nullptr);
+  // `scrape` returns the body of /metrics. Its calls never overlap. While `check` returns an error, /readyz
+  // returns 503 with its message. `check` may be empty. Both functions are called on any executor until the
+  // environment has stopped.
+  void Ready(std::function<env::Task<std::string>()> scrape, std::function<Status()> check = nullptr);
   // Marks the broker as shutting down, so that /readyz and /metrics return 503.
   void NotReady() { ready_ = false; }
   // Marks the broker as not ready and stops accepting connections, without waiting for the open ones. May be
@@ -56,9 +56,10 @@ class AdminEndpoint {
   std::atomic<metadata::QuorumApi*> quorum_{nullptr};
   std::function<std::string()> certificates_page_;  // It may be read once `has_certificates_` is true.
   std::atomic<bool> has_certificates_{false};
-  std::function<Status()> check_;  // It may be read once `ready_` is true.
+  // These two functions may be read once `ready_` is true.
+  std::function<env::Task<std::string>()> scrape_;
+  std::function<Status()> check_;
   std::atomic<bool> ready_{false};
-  std::atomic<MetricsScraper*> scraper_{nullptr};
   std::unique_ptr<http::HttpServer> http_;
 };
 

@@ -8,7 +8,6 @@
 #include <utility>
 #include <vector>
 
-#include "broker/server/metrics/server_metrics.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/sleep.h"
 #include "lib/http/testing/exchange.h"
@@ -22,20 +21,13 @@ using ::testing::HasSubstr;
 using ::testing::StartsWith;
 
 // Delays each scrape briefly, and records whether two scrapes overlapped.
-class SlowSource : public MetricsSource {
- public:
-  env::Task<std::vector<PartitionSample>> CollectPartitions(size_t, size_t) override {
+struct SlowSource {
+  env::Task<std::string> Scrape() {
     if (++under_way > 1) overlapped = true;
     co_await env::Sleep(absl::Milliseconds(5));
-    co_return std::vector<PartitionSample>();
-  }
-  env::Task<GroupsSample> CollectGroups() override { co_return GroupsSample(); }
-  env::Task<std::optional<ControllerSample>> CollectController() override { co_return std::nullopt; }
-  env::Task<RaftSample> CollectRaft() override { co_return RaftSample(); }
-  env::Task<ServerSample> CollectServer() override {
     --under_way;
     ++scrapes;
-    co_return ServerSample();
+    co_return "scraped 1\n";
   }
 
   std::atomic<int> under_way{0};
@@ -45,10 +37,7 @@ class SlowSource : public MetricsSource {
 
 class AdminEndpointTest : public ::testing::Test {
  protected:
-  AdminEndpointTest()
-      : posix_({.event_loops = 2, .io_threads = 1, .own_process = false}),
-        server_metrics_(registry_),
-        scraper_(posix_.env(), registry_, source_) {
+  AdminEndpointTest() : posix_({.event_loops = 2, .io_threads = 1, .own_process = false}) {
     posix_.Start();
     auto admin = AdminEndpoint::Listen(posix_.env(), {"127.0.0.1", 0}, "1.2.3");
     EXPECT_TRUE(admin.ok()) << admin.status();
@@ -72,10 +61,7 @@ class AdminEndpointTest : public ::testing::Test {
   }
 
   env::PosixEnv posix_;
-  metrics::Registry registry_;
-  ServerMetrics server_metrics_;
   SlowSource source_;
-  MetricsScraper scraper_;
   std::unique_ptr<AdminEndpoint> admin_;
   std::vector<std::unique_ptr<std::promise<std::string>>> answers_;
   uint16_t port_ = 0;
@@ -86,9 +72,9 @@ TEST_F(AdminEndpointTest, IsReadyWhileTheBrokerServes) {
   EXPECT_THAT(Ask("/healthz").get(), StartsWith("HTTP/1.1 200"));
   EXPECT_THAT(Ask("/readyz").get(), StartsWith("HTTP/1.1 503"));
   EXPECT_THAT(Ask("/metrics").get(), StartsWith("HTTP/1.1 503"));
-  admin_->Ready(&scraper_);
+  admin_->Ready([this] { return source_.Scrape(); });
   EXPECT_THAT(Ask("/readyz").get(), StartsWith("HTTP/1.1 200"));
-  EXPECT_THAT(Ask("/metrics").get(), HasSubstr("kafka_server_brokertopicmetrics_bytesin_total 0\n"));
+  EXPECT_THAT(Ask("/metrics").get(), HasSubstr("scraped 1\n"));
   admin_->NotReady();
   EXPECT_THAT(Ask("/readyz").get(), StartsWith("HTTP/1.1 503"));
   EXPECT_THAT(Ask("/metrics").get(), StartsWith("HTTP/1.1 503"));
@@ -106,7 +92,7 @@ TEST_F(AdminEndpointTest, ServesCertificatesOnceTheyAreLoaded) {
 }
 
 TEST_F(AdminEndpointTest, ScrapesDoNotOverlap) {
-  admin_->Ready(&scraper_);
+  admin_->Ready([this] { return source_.Scrape(); });
   std::vector<std::future<std::string>> answers;
   for (int i = 0; i < 8; ++i) answers.push_back(Ask("/metrics"));
   for (auto& response : answers) EXPECT_THAT(response.get(), StartsWith("HTTP/1.1 200"));

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cmath>
 #include <limits>
 
 #include "broker/controller/controller.h"
@@ -21,18 +20,39 @@
 #include "broker/server/config/internal_topics.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/fetch/fetch_session_cache.h"
+#include "broker/server/metrics/process_metrics.h"
+#include "broker/server/monitoring/partition_metrics.h"
 #include "broker/server/network/kafka_server.h"
-#include "broker/storage/registry/disk_reserve.h"
-#include "lib/base/java_text.h"
 #include "lib/env/env.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/client/member_topics.h"
+#include "lib/kafka/lag/lag_series.h"
+#include "lib/kafka/volume_reserve.h"
 
 namespace dohle::server {
+
+struct GroupCounts {
+  int64_t groups = 0, stable = 0, empty = 0, dead = 0, preparing_rebalance = 0, completing_rebalance = 0;
+  int64_t offsets = 0;
+  int64_t classic = 0, consumer = 0;  // The number of groups that use each protocol.
+  // The number of groups of the consumer protocol in each state.
+  int64_t consumer_empty = 0, consumer_assigning = 0, consumer_reconciling = 0, consumer_stable = 0;
+};
+
+// The groups that this broker coordinates.
+struct GroupsSample {
+  GroupCounts counts;
+  std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // Null means that there are no groups.
+  int64_t offsets_partitions = 0;                      // The number of partitions of __consumer_offsets.
+  std::vector<int32_t> loaded_partitions;  // The partitions of __consumer_offsets whose groups are in `lag`.
+};
+
 namespace {
 
+using metrics::Exposition;
+
 constexpr double kUnknown = std::numeric_limits<double>::quiet_NaN();
-constexpr int64_t kLateTransactionMarginMs = 5 * 60'000;  // This is the value in Apache Kafka (KIP-664).
-constexpr int32_t kRunning = 3;                           // BrokerState.RUNNING in Apache Kafka.
+constexpr int32_t kRunning = 3;  // BrokerState.RUNNING in Apache Kafka.
 
 void CountGroup(const coordinator::GroupView& view, GroupCounts* counts) {
   using coordinator::GroupState;
@@ -98,59 +118,192 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
   return group;
 }
 
-TransactionsSample ToTransactionsSample(const coordinator::TransactionStats& stats, int64_t now_ms) {
-  const auto count = [](uint64_t n) { return static_cast<int64_t>(n); };
-  const double age_ms =
-      static_cast<double>(now_ms) - static_cast<double>(stats.oldest_start_ms.value_or(now_ms));
-  return {.commits = count(stats.commits),
-          .aborts = count(stats.aborts),
-          .timeouts = count(stats.timeouts),
-          .transactional_ids = count(stats.transactional_ids),
-          .open = count(stats.open_transactions),
-          .completing = count(stats.completing_transactions),
-          .oldest_age_seconds = std::max(age_ms, 0.0) / 1000,
-          .memory_bytes = count(stats.memory_bytes),
-          .memory_limit_bytes = count(stats.memory_limit_bytes),
-          .memory_refusals = count(stats.memory_refusals),
-          .unreadable_records = count(stats.unreadable_records)};
+void WriteLag(const GroupsSample& groups, Exposition& out) {
+  // The operator uses this metric family to recognize a scrape that contains the complete lag. The family
+  // must precede the lag metrics.
+  WriteMetric(out, "dohle_group_coordinator_partitions", groups.offsets_partitions);
+  BeginFamily(out, "dohle_group_coordinator_partition_loaded");
+  for (const int32_t partition : groups.loaded_partitions) {
+    out.Sample({{"partition", std::to_string(partition)}}, int64_t{1});
+  }
+  metrics::Labels labels;
+  const kafka::lag::SampleVisitor write = [&](const kafka::lag::SampleLabels& views, double value) {
+    labels.resize(views.size());
+    std::ranges::copy(views, labels.begin());
+    out.Sample(labels, value);
+  };
+  for (const kafka::lag::LagFamily& family : kafka::lag::LagFamilies()) {
+    BeginFamily(out, family.name);
+    if (groups.lag != nullptr) kafka::lag::VisitSamples(*groups.lag, family.series, {}, write);
+  }
 }
 
-ControllerSample CountCluster(const metadata::MetadataImage& image) {
-  ControllerSample sample;
+void WriteGroupCounts(const GroupCounts& counts, Exposition& out) {
+  const auto count = [&](std::string_view what, int64_t n) {
+    WriteMetric(out, "kafka_coordinator_group_groupmetadatamanager_" + std::string(what), n);
+  };
+  count("numgroups", counts.groups);
+  count("numgroupscompletingrebalance", counts.completing_rebalance);
+  count("numgroupsdead", counts.dead);
+  count("numgroupsempty", counts.empty);
+  count("numgroupspreparingrebalance", counts.preparing_rebalance);
+  count("numgroupsstable", counts.stable);
+  count("numoffsets", counts.offsets);
+  BeginFamily(out, "kafka_server_group_coordinator_metrics_group_count");
+  out.Sample({{"protocol", "classic"}}, counts.classic);
+  out.Sample({{"protocol", "consumer"}}, counts.consumer);
+  BeginFamily(out, "kafka_server_group_coordinator_metrics_consumer_group_count");
+  out.Sample({{"state", "Assigning"}}, counts.consumer_assigning);
+  out.Sample({{"state", "Empty"}}, counts.consumer_empty);
+  out.Sample({{"state", "Reconciling"}}, counts.consumer_reconciling);
+  out.Sample({{"state", "Stable"}}, counts.consumer_stable);
+}
+
+void WriteGroupLimits(const coordinator::CoordinatorStats& groups, Exposition& out) {
+  WriteMetric(out, "dohle_group_coordinator_memory_bytes", groups.memory_bytes);
+  WriteMetric(out, "dohle_group_coordinator_memory_limit_bytes", groups.memory_limit_bytes);
+  WriteMetric(out, "dohle_group_coordinator_memory_refusals_total", groups.memory_refusals);
+  WriteMetric(out, "dohle_group_coordinator_unreadable_records_total", groups.unreadable_records);
+}
+
+void WriteTransactions(const coordinator::TransactionStats& t, int64_t now_ms, Exposition& out) {
+  const double age_ms = static_cast<double>(now_ms) - static_cast<double>(t.oldest_start_ms.value_or(now_ms));
+  WriteMetric(out, "dohle_transaction_coordinator_aborts_total", t.aborts);
+  WriteMetric(out, "dohle_transaction_coordinator_commits_total", t.commits);
+  WriteMetric(out, "dohle_transaction_coordinator_completing_transactions", t.completing_transactions);
+  WriteMetric(out, "dohle_transaction_coordinator_memory_bytes", t.memory_bytes);
+  WriteMetric(out, "dohle_transaction_coordinator_memory_limit_bytes", t.memory_limit_bytes);
+  WriteMetric(out, "dohle_transaction_coordinator_memory_refusals_total", t.memory_refusals);
+  WriteMetric(out, "dohle_transaction_coordinator_oldest_transaction_age_seconds",
+              std::max(age_ms, 0.0) / 1000);
+  WriteMetric(out, "dohle_transaction_coordinator_open_transactions", t.open_transactions);
+  WriteMetric(out, "dohle_transaction_coordinator_timeouts_total", t.timeouts);
+  WriteMetric(out, "dohle_transaction_coordinator_transactional_ids", t.transactional_ids);
+  WriteMetric(out, "dohle_transaction_coordinator_unreadable_records_total", t.unreadable_records);
+}
+
+// Writes the controller's metrics that require a pass over the whole metadata.
+void WriteClusterCounts(const metadata::MetadataImage& image, Exposition& out) {
+  int64_t fenced = 0, active = 0, shutting_down = 0;
   for (const auto& [id, broker] : image.cluster.brokers) {
-    sample.fenced_brokers += broker.fenced;
-    sample.active_brokers += !broker.fenced;
-    sample.controlled_shutdown_brokers += broker.in_controlled_shutdown;
+    fenced += broker.fenced;
+    active += !broker.fenced;
+    shutting_down += broker.in_controlled_shutdown;
   }
+  int64_t partitions = 0, offline = 0, imbalanced = 0;
   for (const auto& [id, topic] : image.topics.by_id) {
-    ++sample.topics;
     for (const auto& [index, partition] : topic.partitions) {
-      ++sample.partitions;
-      sample.offline_partitions += partition.leader == kNoNode;
-      sample.preferred_replica_imbalance += partition.leader != partition.preferred_leader();
+      ++partitions;
+      offline += partition.leader == kNoNode;
+      imbalanced += partition.leader != partition.preferred_leader();
     }
   }
-  for (const controller::MetadataAmount& amount : controller::MeasureMetadata(image))
-    sample.metadata.push_back({std::string(amount.kind), amount.used, amount.limit});
-  sample.last_applied_offset = image.provenance.last_contained_offset.value();
-  sample.last_applied_timestamp_ms = image.provenance.last_contained_log_time_ms;
-  return sample;
+  WriteMetric(out, "kafka_controller_kafkacontroller_activebrokercount", active);
+  WriteMetric(out, "kafka_controller_kafkacontroller_controlledshutdownbrokercount", shutting_down);
+  WriteMetric(out, "kafka_controller_kafkacontroller_fencedbrokercount", fenced);
+  WriteMetric(out, "kafka_controller_kafkacontroller_globalpartitioncount", partitions);
+  WriteMetric(out, "kafka_controller_kafkacontroller_globaltopiccount", image.topics.by_id.size());
+  WriteMetric(out, "kafka_controller_kafkacontroller_offlinepartitionscount", offline);
+  WriteMetric(out, "kafka_controller_kafkacontroller_preferredreplicaimbalancecount", imbalanced);
+  const auto amounts = controller::MeasureMetadata(image);
+  BeginFamily(out, "dohle_metadata_limit");
+  for (const controller::MetadataAmount& amount : amounts) out.Sample({{"kind", amount.kind}}, amount.limit);
+  BeginFamily(out, "dohle_metadata_used");
+  for (const controller::MetadataAmount& amount : amounts) out.Sample({{"kind", amount.kind}}, amount.used);
 }
 
-// The series for each partition are rounded up, because Prometheus compresses changing fractions poorly.
-void CopyRetention(const storage::RetentionHeadroom& headroom, int64_t now_ms, PartitionSample* sample) {
-  sample->retention_seconds = headroom.limit_seconds;
-  if (headroom.limit_records) sample->retention_records = std::ceil(*headroom.limit_records);
-  if (headroom.records) sample->headroom_records = std::ceil(*headroom.records);
-  if (headroom.expiry_time_seconds) {
-    const double seconds = *headroom.expiry_time_seconds - static_cast<double>(now_ms) / 1000;
-    sample->headroom_seconds = std::ceil(std::max(seconds, 0.0));
+void WriteNetwork(std::span<const KafkaServer* const> servers, const FetchSessionCache& sessions,
+                  Exposition& out) {
+  std::vector<MemoryPoolSample> pools;
+  int64_t used_bytes = 0, available_bytes = 0, requests = 0, responses = 0;
+  BeginFamily(out, "kafka_server_socket_server_metrics_connection_count");
+  for (const KafkaServer* server : servers) {
+    for (const KafkaServer::Count& count : server->ConnectionCounts())
+      out.Sample({{"listener", count.listener}, {"networkProcessor", std::to_string(count.executor)}},
+                 count.connections);
+    for (MemoryPoolSample& pool : server->MemoryPools()) {
+      used_bytes += pool.used_bytes;
+      available_bytes += std::max<int64_t>(0, pool.limit_bytes - pool.used_bytes);
+      pools.push_back(std::move(pool));
+    }
+    requests += server->requests_waiting();
+    responses += server->responses_waiting();
   }
+  pools.push_back({"fetch_sessions", sessions.used_bytes(), kMaxFetchSessionsBytes});
+  BeginFamily(out, "dohle_memory_pool_limit_bytes");
+  for (const MemoryPoolSample& pool : pools) out.Sample({{"pool", pool.pool}}, pool.limit_bytes);
+  BeginFamily(out, "dohle_memory_pool_used_bytes");
+  for (const MemoryPoolSample& pool : pools) out.Sample({{"pool", pool.pool}}, pool.used_bytes);
+  WriteMetric(out, "dohle_memory_admitted_bytes", used_bytes);
+  WriteMetric(out, "kafka_network_requestchannel_requestqueuesize", requests);
+  WriteMetric(out, "kafka_network_requestchannel_responsequeuesize", responses);
+  WriteMetric(out, "kafka_network_socketserver_memorypoolavailable", available_bytes);
+  WriteMetric(out, "kafka_network_socketserver_memorypoolused", used_bytes);
 }
+
+env::Task<void> WriteFetchSessions(FetchSessionCache& cache, Exposition& out) {
+  const auto sessions = co_await cache.All();
+  size_t partitions = 0;
+  for (const auto& session : sessions) {
+    env::LaneGuard in_lane = co_await session->lane.Enter();
+    partitions += session->size();
+  }
+  WriteMetric(out, "kafka_server_fetchsessioncache_numincrementalfetchpartitionscached", partitions);
+  WriteMetric(out, "kafka_server_fetchsessioncache_numincrementalfetchsessions", sessions.size());
+}
+
+// Returns the name that the fetcher's thread would have in Apache Kafka.
+std::string FetcherName(const replica::FetcherView& fetcher) {
+  return fmt::format("ReplicaFetcherThread-{}-{}", fetcher.index, fetcher.leader.value());
+}
+
+void WriteFetchers(const replica::FetchersHealth& health, Exposition& out) {
+  BeginFamily(out, "kafka_server_fetcherlagmetrics_consumerlag");
+  for (const replica::FetcherView& fetcher : health.fetchers) {
+    const std::string id = FetcherName(fetcher);
+    for (const auto& [name, lag] : fetcher.lags)
+      out.Sample(
+          {{"clientId", id}, {"topic", name.topic}, {"partition", std::to_string(name.partition.value())}},
+          lag);
+  }
+  BeginFamily(out, "kafka_server_fetcherstats_bytes_total");
+  for (const auto& fetcher : health.fetchers) out.Sample({{"clientId", FetcherName(fetcher)}}, fetcher.bytes);
+  BeginFamily(out, "kafka_server_fetcherstats_requests_total");
+  for (const auto& fetcher : health.fetchers)
+    out.Sample({{"clientId", FetcherName(fetcher)}}, fetcher.requests);
+  const Exposition::LabelViews all = {{"clientId", "Replica"}};
+  WriteMetric(out, "kafka_server_replicafetchermanager_deadthreadcount", 0,
+              all);  // Fetchers have no threads.
+  WriteMetric(out, "kafka_server_replicafetchermanager_failedpartitionscount", health.failed_partitions, all);
+  WriteMetric(out, "kafka_server_replicafetchermanager_maxlag", health.max_lag, all);
+}
+
+void WriteLogsHealth(const replica::LogsHealth& logs, Exposition& out) {
+  WriteMetric(out, "dohle_log_damage_found_total", logs.damage_found);
+  WriteMetric(out, "dohle_log_damaged_replicas", logs.damaged_replicas);
+  WriteMetric(out, "dohle_log_repairs_total", logs.repairs);
+  WriteMetric(out, "dohle_log_scrub_passes_total", logs.scrub_passes);
+  WriteMetric(out, "dohle_log_scrubbed_bytes_total", logs.scrubbed_bytes);
+  WriteMetric(out, "dohle_storage_errors_total", logs.storage_errors);
+  WriteMetric(out, "kafka_log_logcleanermanager_max_dirty_percent", logs.max_dirty_ratio * 100);
+  WriteMetric(out, "kafka_log_logcleanermanager_time_since_last_run_ms", logs.ms_since_cleaner_ran);
+  WriteMetric(out, "kafka_log_logmanager_offlinelogdirectorycount", logs.offline_directories.size());
+  BeginFamily(out, "kafka_log_logmanager_logdirectoryoffline");
+  for (const std::string& path : logs.directories)
+    out.Sample({{"logDirectory", path}}, int64_t{std::ranges::count(logs.offline_directories, path) > 0});
+}
+
+// The space of the file system that holds a log directory.
+struct DiskSample {
+  std::string path;
+  int64_t capacity_bytes = 0;
+  int64_t available_bytes = 0;  // The free space outside the reserve (see storage::DiskReserve).
+  int64_t reserve_bytes = 0;    // The free space within the reserve.
+};
 
 // Blocks. A directory whose space cannot be determined is left out.
-std::vector<DiskSample> MeasureDisks(env::FileSystem& file_system, const replica::LogsHealth& logs,
-                                     const std::string& metadata_directory) {
+void WriteDisks(env::FileSystem& file_system, const replica::LogsHealth& logs,
+                const std::string& metadata_directory, Exposition& out) {
   std::vector<std::string> paths = logs.directories;
   if (std::ranges::count(paths, metadata_directory) == 0) paths.push_back(metadata_directory);
   std::vector<DiskSample> disks;
@@ -159,10 +312,33 @@ std::vector<DiskSample> MeasureDisks(env::FileSystem& file_system, const replica
     const StatusOr<env::SpaceInfo> space = file_system.Space(path);
     if (!space.ok()) continue;
     const auto free = static_cast<int64_t>(space->free_bytes);
-    const int64_t reserve = std::min(free, storage::ReserveBytes(space->total_bytes));
+    const int64_t reserve = std::min(free, kafka::VolumeReserveBytes(space->total_bytes));
     disks.push_back({path, static_cast<int64_t>(space->total_bytes), free - reserve, reserve});
   }
-  return disks;
+  BeginFamily(out, "dohle_log_dir_available_bytes");
+  for (const DiskSample& disk : disks) out.Sample({{"logDirectory", disk.path}}, disk.available_bytes);
+  BeginFamily(out, "dohle_log_dir_capacity_bytes");
+  for (const DiskSample& disk : disks) out.Sample({{"logDirectory", disk.path}}, disk.capacity_bytes);
+  BeginFamily(out, "dohle_log_dir_reserve_bytes");
+  for (const DiskSample& disk : disks) out.Sample({{"logDirectory", disk.path}}, disk.reserve_bytes);
+}
+
+env::Task<std::vector<PartitionSample>> SamplePartitions(const replica::PartitionRegistry& registry,
+                                                         env::BlockingPool& pool) {
+  const auto partitions = co_await replica::OnIoThread(pool, [&] { return registry.All(); });
+  std::vector<PartitionSample> samples;
+  samples.reserve(partitions.size());
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const auto& partition : partitions) {
+    if (slice.IsOver()) co_await slice.Pause();
+    replica::PartitionSummary summary = co_await partition->Summarize();
+    samples.push_back({std::move(summary), partition->config()->min_in_sync_replicas});
+    if (const PartitionTraffic* traffic = TopicMetricsTable::TrafficOf(*partition)) {
+      samples.back().bytes_in = traffic->bytes_in.load(std::memory_order_relaxed);
+      samples.back().bytes_out = traffic->bytes_out.load(std::memory_order_relaxed);
+    }
+  }
+  co_return samples;
 }
 
 }  // namespace
@@ -175,12 +351,41 @@ BrokerMetricsSource::BrokerMetricsSource(env::Env& env, Components components)
   idle_since_ = rate_since_ = env_.clock.Now();
 }
 
-env::Task<void> BrokerMetricsSource::BeginScrape() {
-  image_ = components_.metadata_log.cache().Current();
-  idle_ratio_ = TakeIdleRatio();
-  auto list = [this] { return components_.partitions.All(); };
-  partitions_ =
-      co_await env::RunBlocking<std::vector<std::shared_ptr<replica::Partition>>>(env_.blocking_pool, list);
+env::Task<std::string> BrokerMetricsSource::Scrape(metrics::Registry& registry) {
+  const env::MonotonicTime started = env_.clock.Now();
+  const metadata::ImagePtr image = components_.metadata_log.cache().Current();
+  // Apache Kafka measures each kind of thread separately. The event loops do the work of all of them.
+  const double idle_ratio = TakeIdleRatio();
+  const auto partitions = co_await SamplePartitions(components_.partitions, env_.blocking_pool);
+  const GroupsSample groups = co_await CollectGroups(*image);
+  coordinator::TransactionStats transactions;
+  if (components_.transactions != nullptr) transactions = co_await components_.transactions->Stats();
+  const replica::LogsHealth logs = co_await components_.check_logs();
+
+  Exposition out;
+  WriteBroker(*image, idle_ratio, out);
+  WriteRaft(idle_ratio, out);
+  if (config_.controller_role) WriteController(*image, idle_ratio, out);
+  WriteNetwork(components_.servers, components_.fetch_sessions, out);
+  co_await WriteFetchSessions(components_.fetch_sessions, out);
+  WriteLogsHealth(logs, out);
+  WriteGroupCounts(groups.counts, out);
+  WriteGroupLimits(components_.groups.Stats(), out);
+  WriteTransactions(transactions, env_.clock.WallTimeMs(), out);
+  // The remaining metrics read files, or their number grows with the number of partitions.
+  co_await replica::OnIoThread(env_.blocking_pool, [&] {
+    WriteDisks(env_.file_system, logs, config_.metadata_log.dir, out);
+    if (config_.controller_role) WriteClusterCounts(*image, out);
+    const int64_t now_ms = env_.clock.WallTimeMs();
+    registry.Collect(now_ms, out);
+    WriteFetchers(logs.fetchers, out);
+    WriteLag(groups, out);
+    WritePartitionMetrics(partitions, *image, now_ms, config_.transactions.max_timeout_ms, out);
+    WriteProcessMetrics(env_.file_system, out);
+    WriteMetric(out, "dohle_scrape_partitions", partitions.size());
+    WriteMetric(out, "dohle_scrape_duration_seconds", absl::ToDoubleSeconds(env_.clock.Now() - started));
+  });
+  co_return out.Take();
 }
 
 double BrokerMetricsSource::TakeIdleRatio() {
@@ -194,74 +399,7 @@ double BrokerMetricsSource::TakeIdleRatio() {
   return std::clamp(ratio, 0.0, 1.0);
 }
 
-env::Task<std::vector<PartitionSample>> BrokerMetricsSource::CollectPartitions(size_t from, size_t max) {
-  if (from == 0) co_await BeginScrape();
-  std::vector<PartitionSample> rows;
-  const metadata::TopicImage* topic = nullptr;
-  std::shared_ptr<const std::string> name;
-  int32_t min_insync_replicas = 1;
-  for (size_t i = from; i < std::min(from + max, partitions_.size()); ++i) {
-    const replica::PartitionSummary summary = co_await partitions_[i]->Summarize();
-    if (name == nullptr || *name != summary.partition.topic) {
-      name = std::make_shared<const std::string>(summary.partition.topic);
-      topic = image_->topics.Find(summary.topic_id);
-      min_insync_replicas = MinInsyncReplicas(*name);
-    }
-    PartitionSample sample;
-    sample.topic = name;
-    sample.partition = summary.partition.partition;
-    sample.size_bytes = static_cast<int64_t>(summary.size_bytes);
-    sample.log_start_offset = summary.log_start_offset.value();
-    sample.log_end_offset = summary.log_end_offset.value();
-    sample.high_watermark = summary.high_watermark.value();
-    sample.last_stable_offset = summary.last_stable_offset.value();
-    sample.segments = static_cast<int32_t>(summary.segment_count);
-    if (const PartitionTraffic* traffic = TopicMetricsTable::TrafficOf(*partitions_[i])) {
-      sample.bytes_in = traffic->bytes_in.load(std::memory_order_relaxed);
-      sample.bytes_out = traffic->bytes_out.load(std::memory_order_relaxed);
-    }
-    sample.is_leader = summary.leader;
-    sample.offline = summary.offline;
-    sample.has_keys = summary.has_keys;
-    sample.producer_ids = static_cast<int32_t>(summary.producer_ids);
-    const int64_t late_before_ms =
-        env_.clock.WallTimeMs() - config_.transactions.max_timeout_ms - kLateTransactionMarginMs;
-    sample.has_late_transaction =
-        summary.oldest_transaction_timestamp_ms.value_or(INT64_MAX) < late_before_ms;
-    CopyRetention(summary.retention, env_.clock.WallTimeMs(), &sample);
-    sample.min_insync_replicas = min_insync_replicas;
-    sample.partitions_of_topic = topic == nullptr ? 0 : topic->partition_count();
-    const auto* registration = topic == nullptr ? nullptr : topic->Partition(sample.partition);
-    if (registration != nullptr) CopyClusterState(*registration, &sample);
-    rows.push_back(std::move(sample));
-  }
-  co_return rows;
-}
-
-void BrokerMetricsSource::CopyClusterState(const metadata::PartitionRegistration& registration,
-                                           PartitionSample* sample) const {
-  sample->leader = registration.leader;
-  sample->leader_is_preferred = registration.leader == registration.preferred_leader();
-  sample->reassigning = !registration.adding_replicas.empty() || !registration.removing_replicas.empty();
-  sample->replicas = static_cast<int32_t>(registration.replicas.size());
-  sample->replication_factor =
-      sample->replicas - static_cast<int32_t>(std::ranges::count_if(registration.replicas, [&](NodeId id) {
-        return std::ranges::count(registration.adding_replicas, id) > 0;
-      }));
-  // The effective min.insync.replicas never exceeds the number of replicas.
-  sample->min_insync_replicas = std::min(sample->min_insync_replicas, sample->replicas);
-  sample->in_sync_replicas = static_cast<int32_t>(registration.isr.size());
-}
-
-int32_t BrokerMetricsSource::MinInsyncReplicas(std::string_view topic) const {
-  const metadata::ConfigMap& overrides = image_->configs.Topic(topic);
-  const auto found = overrides.find("min.insync.replicas");
-  const auto number = found == overrides.end() ? std::nullopt : ParseJavaInt(JavaTrim(found->second));
-  if (number) return *number;
-  return components_.live_config.Current()->config.topic_defaults.min_insync_replicas;
-}
-
-env::Task<GroupsSample> BrokerMetricsSource::CollectGroups() {
+env::Task<GroupsSample> BrokerMetricsSource::CollectGroups(const metadata::MetadataImage& image_before) {
   GroupsSample sample;
   // The visit skips partitions of __consumer_offsets that are still loading, but ListGroups reports them as
   // an error. The filter keeps the response empty.
@@ -276,15 +414,10 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups() {
     groups.push_back(ToConsumerGroup(view, *components_.metadata_log.cache().Current()));
   };
   co_await components_.groups.VisitGroups(std::move(visit));
-  const coordinator::CoordinatorStats stats = components_.groups.Stats();
-  sample.memory_bytes = static_cast<int64_t>(stats.memory_bytes);
-  sample.memory_limit_bytes = static_cast<int64_t>(stats.memory_limit_bytes);
-  sample.memory_refusals = static_cast<int64_t>(stats.memory_refusals);
-  sample.unreadable_records = static_cast<int64_t>(stats.unreadable_records);
   // This image is at least as new as the groups, so it contains every partition that they have committed.
   metadata::ImagePtr image = components_.metadata_log.cache().Current();
   const metadata::TopicImage* offsets = image->topics.Find(kConsumerOffsetsTopic);
-  const metadata::TopicImage* offsets_before = image_->topics.Find(kConsumerOffsetsTopic);
+  const metadata::TopicImage* offsets_before = image_before.topics.Find(kConsumerOffsetsTopic);
   if (offsets != nullptr) sample.offsets_partitions = offsets->partition_count();
   if (offsets != nullptr && offsets_before != nullptr && listed.error_code == 0) {
     for (const auto& [index, partition] : offsets->partitions) {
@@ -298,115 +431,82 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups() {
   co_return sample;
 }
 
-env::Task<std::optional<ControllerSample>> BrokerMetricsSource::CollectController() {
-  if (!config_.controller_role) co_return std::nullopt;
-  auto count = [this] { return CountCluster(*image_); };
-  ControllerSample sample = co_await env::RunBlocking<ControllerSample>(env_.blocking_pool, count);
+void BrokerMetricsSource::WriteController(const metadata::MetadataImage& image, double idle_ratio,
+                                          Exposition& out) const {
   const metadata::QuorumDescription quorum = components_.metadata_log.Describe();
-  sample.active = quorum.leader_id == config_.node_id;
-  sample.timed_out_broker_heartbeats = components_.controller.timed_out_sessions();
-  sample.new_active_controllers = quorum.leader_epoch.value();
-  sample.last_committed_offset = quorum.high_watermark.value() - 1;
-  sample.idle_ratio = idle_ratio_;
-  sample.metadata_errors = components_.live_config.errors() + (quorum.failed ? 1 : 0);
-  if (!sample.active) {
-    sample.last_applied_lag_ms = env_.clock.WallTimeMs() - sample.last_applied_timestamp_ms;
-  }
-  co_return sample;
+  const bool active = quorum.leader_id == config_.node_id;
+  const int64_t applied_ms = image.provenance.last_contained_log_time_ms;
+  const auto write = [&](std::string_view name, int64_t value) {
+    WriteMetric(out, fmt::format("kafka_controller_kafkacontroller_{}", name), value);
+  };
+  write("activecontrollercount", active);
+  write("lastappliedrecordlagms", active ? 0 : env_.clock.WallTimeMs() - applied_ms);
+  write("lastappliedrecordoffset", image.provenance.last_contained_offset.value());
+  write("lastappliedrecordtimestamp", applied_ms);
+  write("lastcommittedrecordoffset", quorum.high_watermark.value() - 1);
+  write("metadataerrorcount", components_.live_config.errors() + (quorum.failed ? 1 : 0));
+  write("newactivecontrollerscount", quorum.leader_epoch.value());
+  write("timedoutbrokerheartbeatcount", components_.controller.timed_out_sessions());
+  WriteMetric(out, "kafka_controller_controllereventmanager_avgidleratio", idle_ratio);
 }
 
-env::Task<RaftSample> BrokerMetricsSource::CollectRaft() {
+void BrokerMetricsSource::WriteRaft(double idle_ratio, Exposition& out) {
   const metadata::QuorumDescription quorum = components_.metadata_log.Describe();
-  RaftSample sample;
   const bool leads = quorum.leader_id == config_.node_id;
-  sample.state = leads ? "leader" : quorum.leader_id == kNoNode ? "unattached" : "follower";
-  if (!config_.controller_role) sample.state = "observer";
-  sample.leader = quorum.leader_id.value();
-  sample.epoch = quorum.leader_epoch.value();
-  sample.vote = quorum.voted_id.value();
-  sample.high_watermark = quorum.high_watermark.value();
-  sample.log_end_offset = quorum.log_end_offset.value();
-  sample.log_end_epoch = quorum.log_end_epoch.value();
-  sample.voters = static_cast<int64_t>(quorum.voters.size());
-  sample.observers = static_cast<int64_t>(quorum.observers.size());
+  std::string_view state = leads ? "leader" : quorum.leader_id == kNoNode ? "unattached" : "follower";
+  if (!config_.controller_role) state = "observer";
   const env::MonotonicTime now = env_.clock.Now();
   const double seconds = absl::ToDoubleSeconds(now - rate_since_);
-  if (leads && metadata_end_before_ > 0 && seconds > 0) {
-    sample.append_records_rate = static_cast<double>(sample.log_end_offset - metadata_end_before_) / seconds;
-  }
+  const int64_t end = quorum.log_end_offset.value();
+  double append_rate = 0;
+  if (leads && metadata_end_before_ > 0 && seconds > 0)
+    append_rate = static_cast<double>(end - metadata_end_before_) / seconds;
   rate_since_ = now;
-  metadata_end_before_ = sample.log_end_offset;
-  sample.poll_idle_ratio = idle_ratio_;
-  sample.commit_latency_avg_ms = quorum.commit_latency_avg_ms;
-  sample.commit_latency_max_ms = quorum.commit_latency_max_ms;
-  sample.election_latency_avg_ms = sample.election_latency_max_ms = kUnknown;
-  co_return sample;
+  metadata_end_before_ = end;
+  WriteMetric(out, "kafka_server_raftmetrics_append_records_rate", append_rate);
+  WriteMetric(out, "kafka_server_raftmetrics_commit_latency_avg", quorum.commit_latency_avg_ms);
+  WriteMetric(out, "kafka_server_raftmetrics_commit_latency_max", quorum.commit_latency_max_ms);
+  WriteMetric(out, "kafka_server_raftmetrics_current_epoch", quorum.leader_epoch.value());
+  WriteMetric(out, "kafka_server_raftmetrics_current_leader", quorum.leader_id.value());
+  WriteMetric(out, "kafka_server_raftmetrics_current_state", 1, {{"current_state", state}});
+  WriteMetric(out, "kafka_server_raftmetrics_current_vote", quorum.voted_id.value());
+  WriteMetric(out, "kafka_server_raftmetrics_high_watermark", quorum.high_watermark.value());
+  WriteMetric(out, "kafka_server_raftmetrics_log_end_epoch", quorum.log_end_epoch.value());
+  WriteMetric(out, "kafka_server_raftmetrics_log_end_offset", end);
+  WriteMetric(out, "kafka_server_raftmetrics_number_of_observers", quorum.observers.size());
+  WriteMetric(out, "kafka_server_raftmetrics_number_of_voters", quorum.voters.size());
+  WriteMetric(out, "kafka_server_raftmetrics_poll_idle_ratio_avg", idle_ratio);
+  // Dashboards for Apache Kafka query the following metrics, which Dohle does not measure.
+  WriteMetric(out, "kafka_server_raftmetrics_election_latency_avg", kUnknown);
+  WriteMetric(out, "kafka_server_raftmetrics_election_latency_max", kUnknown);
+  WriteMetric(out, "kafka_server_raftmetrics_fetch_records_rate", 0);
+  WriteMetric(out, "kafka_server_raftmetrics_number_unknown_voter_connections", 0);
+  WriteMetric(out, "kafka_server_raftchannelmetrics_incoming_byte_total", 0);
+  WriteMetric(out, "kafka_server_raftchannelmetrics_outgoing_byte_total", 0);
+  WriteMetric(out, "kafka_server_raftchannelmetrics_request_total", 0);
+  WriteMetric(out, "kafka_server_raftchannelmetrics_response_total", 0);
 }
 
-env::Task<ServerSample> BrokerMetricsSource::CollectServer() {
-  ServerSample sample;
-  sample.broker_state = kRunning;  // Metrics are only served while the broker is running.
-  for (const auto& [id, broker] : image_->cluster.brokers) sample.cluster_brokers += !broker.fenced;
-  const metadata::BrokerRegistration* self = image_->cluster.Broker(config_.node_id);
+void BrokerMetricsSource::WriteBroker(const metadata::MetadataImage& image, double idle_ratio,
+                                      Exposition& out) const {
+  BeginFamily(out, "kafka_broker_info");
+  const metadata::BrokerRegistration* self = image.cluster.Broker(config_.node_id);
   if (self != nullptr && !self->endpoints.empty()) {
-    sample.broker_id = config_.node_id.value();
-    sample.broker_address =
-        ToString(env::Endpoint{self->endpoints.front().host, self->endpoints.front().port});
+    const env::Endpoint address{self->endpoints.front().host, self->endpoints.front().port};
+    out.Sample({{"address", ToString(address)}, {"id", std::to_string(config_.node_id.value())}}, int64_t{1});
   }
-  sample.invalid_settings = components_.live_config.invalid_settings();
-  sample.metadata_version = image_->features.metadata_version();
-  sample.network_idle_ratio = sample.handler_idle_ratio = idle_ratio_;
-  for (const KafkaServer* server : components_.servers) {
-    for (MemoryPoolSample& pool : server->MemoryPools()) {
-      sample.memory_used_bytes += pool.used_bytes;
-      sample.memory_available_bytes += std::max<int64_t>(0, pool.limit_bytes - pool.used_bytes);
-      sample.memory_pools.push_back(std::move(pool));
-    }
-    sample.request_queue_size += server->requests_waiting();
-    sample.response_queue_size += server->responses_waiting();
-    for (KafkaServer::Count& count : server->ConnectionCounts()) {
-      sample.listeners.push_back({std::move(count.listener), count.executor, count.connections});
-    }
-  }
-  sample.memory_pools.push_back(
-      {"fetch_sessions", components_.fetch_sessions.used_bytes(), kMaxFetchSessionsBytes});
-  const auto sessions = co_await components_.fetch_sessions.All();
-  sample.fetch_sessions = static_cast<int64_t>(sessions.size());
-  for (const auto& session : sessions) {
-    env::LaneGuard in_lane = co_await session->lane.Enter();
-    sample.fetch_session_partitions += static_cast<int64_t>(session->size());
-  }
-  sample.waiting_fetches = components_.waiting.fetches.load();
-  sample.waiting_produces = components_.waiting.produces.load();
-  if (components_.transactions != nullptr) {
-    const coordinator::TransactionStats stats = co_await components_.transactions->Stats();
-    sample.transactions = ToTransactionsSample(stats, env_.clock.WallTimeMs());
-  }
-  replica::LogsHealth logs = co_await components_.check_logs();
-  for (replica::FetcherView& fetcher : logs.fetchers.fetchers) {
-    sample.fetchers.push_back(
-        {fmt::format("ReplicaFetcherThread-{}-{}", fetcher.index, fetcher.leader.value()), fetcher.requests,
-         fetcher.bytes, std::move(fetcher.lags)});
-  }
-  sample.failed_fetch_partitions = logs.fetchers.failed_partitions;
-  sample.dead_fetchers = logs.fetchers.dead_fetchers;
-  sample.max_fetch_lag = logs.fetchers.max_lag;
-  for (const std::string& path : logs.directories) {
-    sample.log_directories.emplace_back(path, std::ranges::count(logs.offline_directories, path) > 0);
-  }
-  auto measure = [&] { return MeasureDisks(env_.file_system, logs, config_.metadata_log.dir); };
-  sample.disks = co_await env::RunBlocking<std::vector<DiskSample>>(env_.blocking_pool, measure);
-  sample.storage_errors = static_cast<int64_t>(logs.storage_errors);
-  sample.damaged_replicas = static_cast<int64_t>(logs.damaged_replicas);
-  sample.damage_found = static_cast<int64_t>(logs.damage_found);
-  sample.repairs = static_cast<int64_t>(logs.repairs);
-  sample.scrubbed_bytes = static_cast<int64_t>(logs.scrubbed_bytes);
-  sample.scrub_passes = static_cast<int64_t>(logs.scrub_passes);
-  sample.max_dirty_percent = logs.max_dirty_ratio * 100;
-  sample.time_since_last_compaction_ms = logs.ms_since_cleaner_ran;
-  partitions_.clear();
-  image_ = nullptr;
-  co_return sample;
+  int64_t brokers = 0;
+  for (const auto& [id, broker] : image.cluster.brokers) brokers += !broker.fenced;
+  WriteMetric(out, "kafka_brokers", brokers);
+  WriteMetric(out, "dohle_config_invalid_settings", components_.live_config.invalid_settings());
+  WriteMetric(out, "kafka_network_socketserver_networkprocessoravgidle_percent", idle_ratio);
+  WriteMetric(out, "kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", idle_ratio);
+  // Metrics are only served while the broker is running.
+  WriteMetric(out, "kafka_server_kafkaserver_brokerstate", kRunning);
+  WriteMetric(out, "kafka_server_metadataloader_currentmetadataversion", image.features.metadata_version());
+  BeginFamily(out, "kafka_server_delayedoperationpurgatory_purgatorysize");
+  out.Sample({{"delayedOperation", "Fetch"}}, components_.waiting.fetches.load());
+  out.Sample({{"delayedOperation", "Produce"}}, components_.waiting.produces.load());
 }
 
 }  // namespace dohle::server

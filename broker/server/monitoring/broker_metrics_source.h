@@ -1,26 +1,19 @@
-// Collects the broker's state for a metrics scrape: partitions, groups and their lag, the controller, the
-// metadata quorum and connections.
+// Produces the text of a metrics scrape from the broker's state: partitions, groups and their lag, the controller,
+// the metadata quorum and connections. A new gauge needs a row in metrics/catalogue.inc and one WriteMetric() call.
 //
-// A scrape may run on any executor, but scrapes must not overlap. AdminEndpoint ensures that. A scrape must
-// start with CollectPartitions(0, ...), which takes a snapshot of the metadata, and it ends with
-// CollectServer(), which releases the snapshot. Work that visits all partitions at once runs on an I/O
-// thread. The remaining work is split into slices, so that it does not block the event loop.
+// A scrape may run on any executor, but scrapes must not overlap. AdminEndpoint ensures that. Work that visits
+// all partitions runs on an I/O thread or in slices, so that it does not block the event loop.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <functional>
-#include <memory>
-#include <optional>
 #include <string>
-#include <string_view>
-#include <utility>
 #include <vector>
 
 #include "broker/metadata/image.h"
-#include "broker/server/metrics/metrics_source.h"
 #include "broker/server/monitoring/group_lag_monitor.h"
 #include "lib/base/ids.h"
+#include "lib/base/metrics.h"
 #include "lib/env/clock.h"
 
 namespace dohle::controller {
@@ -42,9 +35,10 @@ namespace dohle::server {
 class FetchSessionCache;
 class KafkaServer;
 class LiveConfig;
+struct GroupsSample;
 struct WaitingRequests;
 
-class BrokerMetricsSource : public MetricsSource {
+class BrokerMetricsSource {
  public:
   using CheckLogs = std::function<env::Task<replica::LogsHealth>()>;
 
@@ -65,20 +59,19 @@ class BrokerMetricsSource : public MetricsSource {
   // `env` must outlive this object.
   BrokerMetricsSource(env::Env& env, Components components);
 
-  env::Task<std::vector<PartitionSample>> CollectPartitions(size_t from, size_t max) override;
-  env::Task<GroupsSample> CollectGroups() override;
-  env::Task<std::optional<ControllerSample>> CollectController() override;
-  env::Task<RaftSample> CollectRaft() override;
-  env::Task<ServerSample> CollectServer() override;
+  // Returns the body of the /metrics response in the Prometheus text format, including the series of `registry`.
+  env::Task<std::string> Scrape(metrics::Registry& registry);
 
   // Closes the connections that measure lag. Must be called on the environment's first executor.
   void Stop() { lag_monitor_.Stop(); }
 
  private:
-  env::Task<void> BeginScrape();
-  // Copies the partition's leader and replica counts from the cluster metadata into `sample`.
-  void CopyClusterState(const metadata::PartitionRegistration& registration, PartitionSample* sample) const;
-  int32_t MinInsyncReplicas(std::string_view topic) const;
+  // `image_before` is the metadata at the start of the scrape.
+  env::Task<GroupsSample> CollectGroups(const metadata::MetadataImage& image_before);
+  void WriteController(const metadata::MetadataImage& image, double idle_ratio,
+                       metrics::Exposition& out) const;
+  void WriteRaft(double idle_ratio, metrics::Exposition& out);
+  void WriteBroker(const metadata::MetadataImage& image, double idle_ratio, metrics::Exposition& out) const;
   // Returns the fraction of time that the event loops were idle since the previous call.
   double TakeIdleRatio();
 
@@ -86,11 +79,6 @@ class BrokerMetricsSource : public MetricsSource {
   const Components components_;
   const BrokerConfig& config_;  // The configuration at startup.
   GroupLagMonitor lag_monitor_;
-
-  // The state of the scrape in progress.
-  metadata::ImagePtr image_;
-  std::vector<std::shared_ptr<replica::Partition>> partitions_;
-  double idle_ratio_ = 1;
 
   // The values at the previous scrape, from which the idle ratio and the metadata append rate are computed.
   env::MonotonicTime idle_since_;

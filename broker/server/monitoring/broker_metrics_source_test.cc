@@ -9,6 +9,10 @@
 #include <string>
 #include <utility>
 
+#include <cmath>
+#include <regex>
+#include <set>
+#include <sstream>
 #include "broker/controller/controller.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/state/partition_log.h"
@@ -19,6 +23,7 @@
 #include "broker/server/dynamic_config/config_validator.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/fetch/fetch_session_cache.h"
+#include "broker/server/metrics/tls_metrics.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_directory.h"
 #include "lib/env/posix/posix_env.h"
@@ -103,6 +108,8 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     health.offline_directories = {"/broken"};
     health.max_dirty_ratio = 0.25;
     health.ms_since_cleaner_ran = 1500;
+    health.fetchers.fetchers.push_back(
+        {.leader = NodeId(2), .requests = 3, .bytes = 400, .lags = {{{"t", PartitionIndex(1)}, 7}}});
     co_return health;
   }
 
@@ -133,8 +140,6 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     }
     image->topics.ids.Set("t", kTopic);
     image->topics.by_id.Set(kTopic, topic);
-    image->configs.by_resource.Set(metadata::ConfigsImage::Key(metadata::ConfigResourceType::kTopic, "t"),
-                                   metadata::ConfigMap{{"min.insync.replicas", "2"}});
     metadata_log_.SetImage(image);
   }
 
@@ -143,7 +148,9 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     options.file_system = &directory_.file_system();
     options.directory = directory_.path() + "/t-" + std::to_string(index);
     options.partition = {"t", PartitionIndex(index)};
-    options.config = std::make_shared<const storage::LogConfig>();
+    storage::LogConfig config;
+    config.min_in_sync_replicas = 2;
+    options.config = std::make_shared<const storage::LogConfig>(config);
     EXPECT_TRUE(directory_.file_system().CreateDirectories(options.directory).ok());
     storage::LoadedLog loaded;
     loaded.partition = options.partition;
@@ -167,7 +174,7 @@ class BrokerMetricsSourceTest : public ::testing::Test {
 
   void Commit(int32_t partition, int64_t offset) {
     kafka::OffsetCommitRequest request;
-    request.group_id = "g";
+    request.group_id = "g\"1";
     auto& topic = request.topics.emplace_back();
     topic.name = "t";
     topic.topic_id = kTopic;
@@ -181,12 +188,14 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     }
   }
 
-  // Returns the lag of group g in each partition of topic t.
-  std::vector<kafka::lag::PartitionLag> Offsets() {
-    Run(source_->CollectPartitions(0, kScrapeSlice));
-    return Run(source_->CollectGroups()).lag->lags.at(0).partitions;
+  const std::string& Scrape() { return page_ = Run(source_->Scrape(registry_)); }
+  // Returns the value of `series` in the last scrape, or NaN if it is absent.
+  double Value(const std::string& series) const {
+    const size_t at = page_.find("\n" + series + " ");
+    return at == std::string::npos ? std::nan("") : std::stod(page_.substr(at + series.size() + 2, 32));
   }
 
+  std::string page_;
   env::PosixEnv posix_;
   storage::testing::TestDirectory directory_;
   LiveConfig live_config_;
@@ -205,30 +214,23 @@ class BrokerMetricsSourceTest : public ::testing::Test {
   std::unique_ptr<BrokerMetricsSource> source_;
 };
 
-TEST_F(BrokerMetricsSourceTest, CollectsPartitionsInSlices) {
+TEST_F(BrokerMetricsSourceTest, CombinesReplicasWithTheirMetadata) {
   AddPartition(1);
-  const auto zero = AddPartition(0);
-  Append(*zero, 1000);
-  const auto first = Run(source_->CollectPartitions(0, 1));
-  ASSERT_EQ(first.size(), 1U);
-  EXPECT_EQ(*first[0].topic, "t");
-  EXPECT_EQ(first[0].partition, PartitionIndex(0));
-  EXPECT_EQ(first[0].log_end_offset, 1);
-  EXPECT_EQ(first[0].high_watermark, 1);
-  EXPECT_TRUE(first[0].is_leader);
-  EXPECT_TRUE(first[0].leader_is_preferred);
-  EXPECT_FALSE(first[0].reassigning);
-  EXPECT_EQ(first[0].partitions_of_topic, 2);
-  EXPECT_EQ(first[0].replicas, 2);
-  EXPECT_EQ(first[0].in_sync_replicas, 1);
-  EXPECT_EQ(first[0].min_insync_replicas, 2);
-  EXPECT_EQ(first[0].replication_factor, 2);
-  const auto second = Run(source_->CollectPartitions(1, 1));
-  ASSERT_EQ(second.size(), 1U);
-  EXPECT_EQ(second[0].partition, PartitionIndex(1));
-  EXPECT_FALSE(second[0].leader_is_preferred);
-  EXPECT_TRUE(second[0].reassigning);
-  EXPECT_TRUE(Run(source_->CollectPartitions(2, 1)).empty());
+  Append(*AddPartition(0), 1000);
+  Scrape();
+  const std::string zero = R"({topic="t",partition="0"})";
+  const std::string one = R"({topic="t",partition="1"})";
+  EXPECT_EQ(Value("kafka_log_log_logendoffset" + zero), 1);
+  EXPECT_EQ(Value("kafka_topic_partition_current_offset" + zero), 1);
+  EXPECT_EQ(Value("kafka_topic_partition_leader_is_preferred" + zero), 1);
+  EXPECT_EQ(Value("kafka_topic_partition_leader_is_preferred" + one), 0);
+  EXPECT_EQ(Value("kafka_topic_partition_replicas" + zero), 2);
+  EXPECT_EQ(Value("kafka_topic_partition_in_sync_replica" + zero), 1);
+  EXPECT_EQ(Value("kafka_cluster_partition_underminisr" + zero), 1);
+  EXPECT_EQ(Value("kafka_cluster_partition_replicascount" + zero), 2);
+  EXPECT_EQ(Value(R"(kafka_topic_partitions{topic="t"})"), 2);
+  EXPECT_EQ(Value("kafka_server_replicamanager_reassigningpartitions"), 1);
+  EXPECT_EQ(Value("dohle_scrape_partitions"), 2);
 }
 
 TEST_F(BrokerMetricsSourceTest, ReportsLagInRecordsAndSeconds) {
@@ -239,63 +241,132 @@ TEST_F(BrokerMetricsSourceTest, ReportsLagInRecordsAndSeconds) {
   Append(*zero, now_ms - 20'000);
   Commit(0, 1);
   Commit(1, 7);  // This broker has no replica of partition 1.
-  auto offsets = Offsets();
-  ASSERT_EQ(offsets.size(), 2U);
-  EXPECT_EQ(offsets[0].committed, 1);
-  EXPECT_EQ(offsets[0].records, 2);
-  EXPECT_NEAR(offsets[0].seconds.value_or(-1), 50, 10);
-  EXPECT_FALSE(offsets[1].records.has_value());
-  EXPECT_FALSE(offsets[1].seconds.has_value());
-  const GroupCounts counts = Run(source_->CollectGroups()).counts;
-  EXPECT_EQ(counts.groups, 1);
-  EXPECT_EQ(counts.empty, 1);
-  EXPECT_EQ(counts.offsets, 2);
+  Scrape();
+  const std::string known = R"({consumergroup="g\"1",topic="t",partition="0"})";
+  const std::string unknown = R"({consumergroup="g\"1",topic="t",partition="1"})";
+  EXPECT_EQ(Value("kafka_consumergroup_current_offset" + known), 1);
+  EXPECT_EQ(Value("kafka_consumergroup_current_offset" + unknown), 7);
+  EXPECT_EQ(Value("kafka_consumergroup_lag" + known), 2);
+  EXPECT_NEAR(Value("kafka_consumergroup_lag_seconds" + known), 50, 10);
+  EXPECT_TRUE(std::isnan(Value("kafka_consumergroup_lag" + unknown)));
+  EXPECT_TRUE(std::isnan(Value("kafka_consumergroup_lag_seconds" + unknown)));
+  EXPECT_LT(page_.find("\ndohle_group_coordinator_partitions "), page_.find("\nkafka_consumergroup_"));
+  EXPECT_EQ(Value("kafka_coordinator_group_groupmetadatamanager_numgroups"), 1);
+  EXPECT_EQ(Value("kafka_coordinator_group_groupmetadatamanager_numgroupsempty"), 1);
+  EXPECT_EQ(Value("kafka_coordinator_group_groupmetadatamanager_numoffsets"), 2);
 
   Commit(0, 2);
-  offsets = Offsets();
-  EXPECT_EQ(offsets[0].records, 1);
-  EXPECT_NEAR(offsets[0].seconds.value_or(-1), 20, 10)
+  Scrape();
+  EXPECT_EQ(Value("kafka_consumergroup_lag" + known), 1);
+  EXPECT_NEAR(Value("kafka_consumergroup_lag_seconds" + known), 20, 10)
       << "The lag must not be based on the previous position.";
   Commit(0, 3);
-  offsets = Offsets();
-  EXPECT_EQ(offsets[0].records, 0);
-  EXPECT_EQ(offsets[0].seconds, 0.0);
+  Scrape();
+  EXPECT_EQ(Value("kafka_consumergroup_lag" + known), 0);
+  EXPECT_EQ(Value("kafka_consumergroup_lag_seconds" + known), 0);
   Commit(0, 9);
-  EXPECT_EQ(Offsets()[0].records, 0) << "The lag must not be negative.";
+  Scrape();
+  EXPECT_EQ(Value("kafka_consumergroup_lag" + known), 0) << "The lag must not be negative.";
 }
 
 TEST_F(BrokerMetricsSourceTest, ReportsControllerQuorumAndServerMetrics) {
-  Run(source_->CollectPartitions(0, kScrapeSlice));
-  const auto controller = Run(source_->CollectController());
-  ASSERT_TRUE(controller.has_value());
-  EXPECT_TRUE(controller->active);
-  EXPECT_EQ(controller->topics, 1);
-  EXPECT_EQ(controller->partitions, 2);
-  EXPECT_EQ(controller->preferred_replica_imbalance, 1);
-  EXPECT_EQ(controller->last_committed_offset, 49);
-  const RaftSample raft = Run(source_->CollectRaft());
-  EXPECT_EQ(raft.state, "leader");
-  EXPECT_EQ(raft.epoch, 3);
-  EXPECT_EQ(raft.log_end_offset, 51);
   waiting_.produces = 3;
-  const ServerSample server = Run(source_->CollectServer());
-  EXPECT_EQ(server.waiting_produces, 3);
-  EXPECT_THAT(server.log_directories,
-              ::testing::ElementsAre(std::pair("/broken", true), std::pair("/data", false)));
-  EXPECT_EQ(server.max_dirty_percent, 25);
-  EXPECT_EQ(server.time_since_last_compaction_ms, 1500);
-  EXPECT_GE(server.network_idle_ratio, 0);
-  EXPECT_LE(server.network_idle_ratio, 1);
+  Scrape();
+  EXPECT_EQ(Value("kafka_controller_kafkacontroller_activecontrollercount"), 1);
+  EXPECT_EQ(Value("kafka_controller_kafkacontroller_globaltopiccount"), 1);
+  EXPECT_EQ(Value("kafka_controller_kafkacontroller_globalpartitioncount"), 2);
+  EXPECT_EQ(Value("kafka_controller_kafkacontroller_preferredreplicaimbalancecount"), 1);
+  EXPECT_EQ(Value("kafka_controller_kafkacontroller_lastcommittedrecordoffset"), 49);
+  EXPECT_EQ(Value(R"(kafka_server_raftmetrics_current_state{current_state="leader"})"), 1);
+  EXPECT_EQ(Value("kafka_server_raftmetrics_current_epoch"), 3);
+  EXPECT_EQ(Value("kafka_server_raftmetrics_log_end_offset"), 51);
+  EXPECT_EQ(Value(R"(kafka_server_delayedoperationpurgatory_purgatorysize{delayedOperation="Produce"})"), 3);
+  EXPECT_EQ(Value(R"(kafka_log_logmanager_logdirectoryoffline{logDirectory="/broken"})"), 1);
+  EXPECT_EQ(Value(R"(kafka_log_logmanager_logdirectoryoffline{logDirectory="/data"})"), 0);
+  EXPECT_EQ(Value("kafka_log_logcleanermanager_max_dirty_percent"), 25);
+  EXPECT_EQ(Value("kafka_log_logcleanermanager_time_since_last_run_ms"), 1500);
+  EXPECT_NEAR(Value("kafka_network_socketserver_networkprocessoravgidle_percent"), 0.5, 0.5);
+  EXPECT_GT(Value("process_open_fds"), 0);
+}
+
+TEST_F(BrokerMetricsSourceTest, ReportsFetchers) {
+  Scrape();
+  const std::string fetcher = R"({clientId="ReplicaFetcherThread-0-2"})";
+  const std::string partition = R"({clientId="ReplicaFetcherThread-0-2",topic="t",partition="1"})";
+  EXPECT_EQ(Value("kafka_server_fetcherlagmetrics_consumerlag" + partition), 7);
+  EXPECT_EQ(Value("kafka_server_fetcherstats_bytes_total" + fetcher), 400);
+  EXPECT_EQ(Value("kafka_server_fetcherstats_requests_total" + fetcher), 3);
 }
 
 TEST_F(BrokerMetricsSourceTest, ReportsVoteAndLogEndEpochDuringAnElection) {
   metadata_log_.description.leader_id = kNoNode;
   metadata_log_.description.voted_id = NodeId(2);
   metadata_log_.description.log_end_epoch = LeaderEpoch(1);
-  const RaftSample raft = Run(source_->CollectRaft());
-  EXPECT_EQ(raft.epoch, 3);
-  EXPECT_EQ(raft.vote, 2);
-  EXPECT_EQ(raft.log_end_epoch, 1);
+  Scrape();
+  EXPECT_EQ(Value("kafka_server_raftmetrics_current_epoch"), 3);
+  EXPECT_EQ(Value("kafka_server_raftmetrics_current_vote"), 2);
+  EXPECT_EQ(Value("kafka_server_raftmetrics_log_end_epoch"), 1);
+}
+
+// Every served family must appear once and be in the catalogue, and every family of the catalogue must be
+// served. Some families only appear while a handle to them exists, so the test creates those handles.
+TEST_F(BrokerMetricsSourceTest, ServesTheWholeCatalogue) {
+  const TopicMetrics topic = server_metrics_.ForTopic("a");
+  const RequestMetrics request = server_metrics_.ForRequest("Fetch");
+  const metrics::Counter requests = server_metrics_.Requests("Fetch", 17);
+  const metrics::Counter errors = server_metrics_.Errors("Fetch", "NONE");
+  const ListenerMetrics listener = server_metrics_.ForListener("PLAINTEXT", 0);
+  const TlsMetrics tls(server_metrics_.registry, "SSL", [] { return 0; });
+  const metrics::Gauge expiry =
+      TlsMetrics::AddExpiry(server_metrics_.registry, "SSL", "keystore", [] { return 0; });
+  std::istringstream text(Scrape());
+  std::set<std::string> families;
+  for (std::string line; std::getline(text, line);) {
+    if (!line.starts_with("# TYPE ")) continue;
+    const std::string name = line.substr(7, line.rfind(' ') - 7);
+    EXPECT_TRUE(families.insert(name).second) << name << " appears twice";
+  }
+  for (const MetricInfo& info : MetricCatalogue()) {
+    if (info.name.starts_with("kafka_server_kafkaserver_linux_disk")) continue;  // Some kernels lack these.
+    if (info.name.starts_with("dohle_authorizer_")) continue;              // NodeAuthorization adds these.
+    if (info.labels == "user,client_id" || info.labels == "ip") continue;  // ClientQuotas adds these.
+    if (info.name.starts_with("kafka_server_addpartitionstotxn"))
+      continue;  // TransactionVerifier adds these.
+    EXPECT_EQ(families.count(std::string(info.name)), 1u) << info.name;
+    families.erase(std::string(info.name));
+    if (info.type == MetricType::kQuantiles) {
+      families.erase(std::string(info.name) + "_count");
+      families.erase(std::string(info.name) + "_sum");
+    }
+  }
+  families.erase("kafka_server_kafkaserver_linux_disk_read_bytes");
+  families.erase("kafka_server_kafkaserver_linux_disk_write_bytes");
+  EXPECT_THAT(families, ::testing::IsEmpty());
+}
+
+// Checks the syntax of every line, because Prometheus rejects the whole scrape if one line is malformed.
+TEST_F(BrokerMetricsSourceTest, EverySampleBelongsToTheFamilyBefore) {
+  Append(*AddPartition(0), 1000);
+  Commit(0, 0);
+  const std::regex sample(
+      "([a-z_][a-z0-9_]*)(\\{[A-Za-z_]+=\"(?:[^\"\\\\]|\\\\.)*\"(?:,[A-Za-z_]+=\"(?:[^\"\\\\]|\\\\.)*\")*\\})"
+      "? "
+      "(-?[0-9.]+(?:e[-+]?[0-9]+)?|NaN|[-+]Inf)");
+  std::istringstream text(Scrape());
+  std::string family;
+  std::set<std::string> series;
+  for (std::string line; std::getline(text, line);) {
+    if (line.starts_with("# HELP ")) continue;
+    if (line.starts_with("# TYPE ")) {
+      family = line.substr(7, line.rfind(' ') - 7);
+      continue;
+    }
+    std::smatch match;
+    ASSERT_TRUE(std::regex_match(line, match, sample)) << line;
+    EXPECT_EQ(match[1], family);
+    EXPECT_TRUE(series.insert(line.substr(0, line.rfind(' '))).second) << line << " appears twice";
+  }
+  EXPECT_GT(series.size(), 100u);
 }
 
 }  // namespace

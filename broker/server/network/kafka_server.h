@@ -23,7 +23,6 @@
 #include <string>
 #include <vector>
 
-#include "broker/server/metrics/metrics_source.h"
 #include "broker/server/network/client_connection.h"
 #include "broker/server/network/connection_quotas.h"
 #include "broker/server/network/dispatcher.h"
@@ -35,6 +34,13 @@
 #include "lib/env/env.h"
 
 namespace dohle::server {
+
+// The usage of one memory budget.
+struct MemoryPoolSample {
+  std::string pool;
+  int64_t used_bytes = 0;
+  int64_t limit_bytes = 0;
+};
 
 struct ListenerOptions {
   std::string name;  // The listener's name, for example "PLAINTEXT".

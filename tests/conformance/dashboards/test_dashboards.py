@@ -111,7 +111,7 @@ def shown_families(text, documented):
 
 
 # These families have no series in these tests, because the broker has no follower replicas and no rolling
-# restart runs. snapshot_text_test checks the labels of the fetcher metrics, and tests/local checks the
+# restart runs. A unit test checks the labels of the fetcher metrics, and tests/local checks the
 # canary.
 WITHOUT_SERIES = {"kafka_server_fetcherlagmetrics_consumerlag", "kafka_server_fetcherstats_bytes_total", "kafka_server_fetcherstats_requests_total",
                   "dohle_cluster_canary_seconds"}
