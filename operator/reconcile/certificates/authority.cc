@@ -16,6 +16,8 @@ namespace {
 constexpr std::string_view kSourceOperator = "operator", kSourceNamed = "named", kSourceLost = "lost";
 
 void EncodeSigner(const std::string& prefix, const pki::Identity& signer, bool named, SecretFiles* files) {
+  // DecodeSigner() would reject an empty chain, which would look like a damaged Secret.
+  DOHLE_CHECK(!signer.chain.empty());
   (*files)[prefix + ".crt"] = pki::ToPem(signer.chain);
   if (!signer.key_pem.empty()) (*files)[prefix + ".key"] = signer.key_pem;
   (*files)[prefix + ".source"] = signer.key_pem.empty() ? kSourceLost
@@ -72,6 +74,8 @@ std::vector<const pki::Identity*> Authority::Trusted() const {
 std::vector<pki::Certificate> Authority::TrustStore() const {
   std::vector<pki::Certificate> store;
   for (const pki::Identity* trusted : Trusted()) AddCertificates({&trusted->certificate(), 1}, &store);
+  // AuthorityFromTrustStore() relies on this order to find the signer after the Secret was lost.
+  DOHLE_CHECK(store.front() == current.certificate());
   return store;
 }
 

@@ -64,6 +64,7 @@ std::optional<AuthorityStep> AwaitDistribution(const Authority& authority, const
 }
 
 AuthorityStep PlanSwitch(const Authority& authority, const AuthorityFacts& facts) {
+  DOHLE_CHECK(authority.next.has_value());
   const pki::Certificate& old = authority.current.certificate();
   const int64_t expiry_ms = std::min(old.not_after_ms, facts.certificates_expire_ms);
   // An authority with a short life gets margins in proportion.
@@ -84,9 +85,11 @@ AuthorityStep PlanSwitch(const Authority& authority, const AuthorityFacts& facts
 }
 
 AuthorityStep PlanFinish(const Authority& authority, const AuthorityFacts& facts) {
+  DOHLE_CHECK(!authority.next && !authority.previous.empty());
   int64_t expiry_ms = 0;
   for (const pki::Identity& old : authority.previous)
     expiry_ms = std::max(expiry_ms, old.certificate().not_after_ms);
+  // No peer accepts the certificates of an expired authority, so removing it cannot lock out a client.
   if (facts.now_ms >= expiry_ms) return {AuthorityAction::kFinish, "it has expired"};
   std::optional<AuthorityStep> wait =
       AwaitDistribution(authority, facts, facts.grace_before_finish_ms, expiry_ms, "their new certificates");
@@ -98,6 +101,7 @@ AuthorityStep PlanFinish(const Authority& authority, const AuthorityFacts& facts
 }  // namespace
 
 AuthorityStep PlanAuthorityStep(const Authority& authority, const AuthorityFacts& facts) {
+  // The successor has signed nothing yet, so it can be exchanged or dropped without a wait.
   if (std::optional<AuthorityStep> step = ChooseSuccessor(authority, facts)) return *step;
   if (authority.next) return PlanSwitch(authority, facts);
   if (!authority.previous.empty()) return PlanFinish(authority, facts);
@@ -115,6 +119,9 @@ void TakeAuthorityStep(AuthorityAction action, const AuthorityFacts& facts,
     authority->next_named = facts.named;
     if (!facts.request.empty()) authority->request = facts.request;
   } else if (action == AuthorityAction::kAdopt) {
+    // Adoption skips the distribution, which is safe only for the certificate that all peers already trust.
+    DOHLE_CHECK(facts.provided != nullptr &&
+                facts.provided->certificate() == authority->current.certificate());
     authority->current = *facts.provided;
     authority->current_named = true;
   } else if (action == AuthorityAction::kSwitch) {
@@ -126,6 +133,7 @@ void TakeAuthorityStep(AuthorityAction action, const AuthorityFacts& facts,
     authority->current = *authority->next;
     authority->current_named = authority->next_named;
   } else if (action == AuthorityAction::kFinish) {
+    DOHLE_CHECK(!authority->next.has_value());
     authority->previous.clear();
   }
   if (action == AuthorityAction::kSwitch || action == AuthorityAction::kCancel) {

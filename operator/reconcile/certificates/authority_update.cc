@@ -50,6 +50,8 @@ StatusOr<pki::Identity> CreateOwnAuthority(const ClusterResource& cluster, size_
 
 StatusOr<Authority> FirstAuthority(const ClusterResource& cluster, const Inventory& inventory, size_t which,
                                    int64_t now_ms) {
+  // Existing authorities may only be replaced in steps, because running nodes and clients trust them.
+  DOHLE_CHECK(!inventory.authorities.has_value());
   const std::optional<StatusOr<pki::Identity>>& provided = inventory.provided[which];
   Authority authority;
   DOHLE_ASSIGN_OR_RETURN(authority.current,
@@ -121,6 +123,7 @@ Status AdvanceAuthority(const ClusterResource& cluster, const Inventory& invento
     }
     TakeAuthorityStep(step.action, facts, std::move(created), &authority);
     DescribeAuthorityStep(step, kAuthorityTitles[which], &update->events);
+    // The nodes were observed before this step, so that observation must not permit the next one.
     if (step.action != AuthorityStep::Action::kStartGrace) facts.obstacle = kNotObservedYet;
   }
   return OkStatus();

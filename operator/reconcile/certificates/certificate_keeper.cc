@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "operator/reconcile/common/api_delay.h"
 #include "operator/reconcile/state/internal_tls.h"
@@ -108,6 +109,8 @@ void CertificateKeeper::Review(const ClusterResource& cluster, const Membership&
 
 env::Task<Status> CertificateKeeper::Update(std::shared_ptr<const ClusterResource> cluster,
                                             std::vector<PodState> pods, CertificatePass* pass) {
+  // The first update brings the Secrets in line with the stored step. Only then can the files that the nodes
+  // have loaded show whether the next step is safe.
   std::string obstacle = kNotObservedYet;
   Status updated = co_await UpdateSecrets(cluster, obstacle, pass);
   DOHLE_CO_RETURN_IF_ERROR(updated);
@@ -123,10 +126,13 @@ env::Task<Status> CertificateKeeper::Update(std::shared_ptr<const ClusterResourc
 
 env::Task<Status> CertificateKeeper::UpdateSecrets(std::shared_ptr<const ClusterResource> cluster,
                                                    std::string obstacle, CertificatePass* pass) {
+  DOHLE_CHECK(inventory_.has_value() && read_failure_.ok());
+  DOHLE_CHECK(cluster->errors.empty() && !cluster->spec.paused);
   const std::string& name = cluster->meta.name.name;
   Inventory& inventory = *inventory_;
   DOHLE_CO_ASSIGN_OR_RETURN(AuthorityUpdate update,
                             UpdateAuthorities(*cluster, inventory, obstacle, pass->now_ms));
+  // The authorities are stored before they sign anything. After a crash, no certificate then lacks its signer.
   Status written = co_await secrets_.Write(cluster, resources::AuthoritiesSecretName(name),
                                            EncodeAuthorities(update.authorities));
   DOHLE_CO_RETURN_IF_ERROR(written);
@@ -154,6 +160,7 @@ env::Task<Status> CertificateKeeper::UpdateSecrets(std::shared_ptr<const Cluster
 std::string CertificateKeeper::FindObstacle(const ClusterResource& cluster, CertificatePass* pass) const {
   if (!pass->nodes.obstacle.empty()) return pass->nodes.obstacle;
   const CredentialStore& store = dependencies_.credentials;
+  DOHLE_CHECK(store.Get(cluster.meta.name) != nullptr);
   const std::optional<int64_t> users =
       store.CountOutdatedUsers(cluster.meta.name, store.Get(cluster.meta.name)->revision);
   if (users == 0) return "";

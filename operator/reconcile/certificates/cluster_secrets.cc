@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "lib/base/check.h"
 #include "operator/k8s/secret_data.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/cluster_context.h"
@@ -87,6 +88,7 @@ env::Task<Status> ClusterSecrets::Write(std::shared_ptr<const ClusterResource> c
   if (before != nullptr && before->files == files && BelongsToCluster(before->meta, cluster->meta))
     co_return OkStatus();
   k8s::Json secret = BuildCertificatesSecret(*cluster, name, files, before);
+  // Both requests fail if another writer came first, so an outdated copy can never overwrite a key.
   env::Task<StatusOr<k8s::Json>> request =
       before == nullptr ? client_.Create(k8s::kSecrets, std::move(secret))
                         : client_.Replace(k8s::kSecrets, std::move(secret), k8s::Subresource::kNone);

@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/secrets.h"
 
@@ -10,6 +11,7 @@ namespace dohle::reconcile {
 
 const pki::Identity* CredentialPublisher::OperatorIdentity(const ClusterResource& cluster,
                                                            const Inventory& inventory, int64_t now_ms) {
+  DOHLE_CHECK(inventory.authorities.has_value());
   const Authority& authority = (*inventory.authorities)[kClusterCa];
   const pki::CertificateRequest request =
       InternalRequest(cluster, resources::kOperatorCommonName, pki::Usage::kClient, now_ms);

@@ -140,6 +140,7 @@ StatusOr<NodeFilesUpdate> UpdateNodeFiles(const ClusterResource& cluster, const 
     if (reason.empty() && !requested) return OkStatus();
     if (!requested && *issued && now_ms < pki::RenewalTimeMs((*issued)->certificate(), percent))
       RetainHosts((*issued)->certificate(), &request.hosts);
+    DOHLE_CHECK(CanSign(authority, now_ms));
     DOHLE_ASSIGN_OR_RETURN(pki::Identity identity, pki::Issue(authority.current, request));
     *issued = IssuedCertificate{std::move(identity), authority.current.certificate().fingerprint};
     update.reason = reason.empty() ? "an annotation requested it" : std::move(reason);

@@ -70,6 +70,7 @@ env::Task<void> ApplyAclChanges(SecurityAdmin* admin, std::vector<PrincipalChang
     }
     co_await creations.Send();
   }
+  // Removing a permission is always safe. A denial is removed last, and only if all else has succeeded.
   PrincipalBatch<kafka::Acl> deletions(admin, &SecurityAdmin::DeleteAcls, can_act);
   for (const bool allowing : {true, false}) {
     for (PrincipalChange* change : registered) {
@@ -117,8 +118,11 @@ env::Task<Status> ObserveAccess(SecurityAdmin* admin, UserSnapshot* snapshot) {
 
 env::Task<void> ApplyPrincipalChanges(SecurityAdmin* admin, std::vector<PrincipalChange>* changes,
                                       std::function<bool()> can_act) {
+  // The record comes first, so that the next operator finds everything that this one has granted.
   PrincipalBatch<UserRecordChange> records(admin, &SecurityAdmin::AlterUserRecords, can_act);
   for (PrincipalChange& change : *changes) {
+    DOHLE_CHECK(change.user != nullptr || change.create_acls.empty());
+    DOHLE_CHECK(change.delete_scram.size() <= 2);
     if (change.write_record) records.Add(change, {change.username, change.record});
   }
   co_await records.Send();
@@ -158,6 +162,8 @@ env::Task<void> StorePasswords(SecurityAdmin* admin, env::BlockingPool* pool,
   PrincipalBatch<UserRecordChange> records(admin, &SecurityAdmin::AlterUserRecords, can_act);
   for (const NewPassword& password : passwords) {
     PrincipalChange& owner = *password.owner;
+    DOHLE_CHECK(owner.record.state == kafka::UserRecord::State::kActive);
+    // The version is recorded after the credential, so a crash in between only repeats the write.
     owner.record.password_version = password.version;
     records.Add(owner, {owner.username, owner.record});
   }

@@ -39,6 +39,7 @@ bool KeepsPrincipal(const UserResource& user, const std::string& username, const
 // Returns the record that remains of a revoked principal. The operator cannot invalidate credentials that it
 // has not issued, so the brokers must keep refusing those.
 std::optional<UserRecord> RecordAfterRevocation(UserRecord record) {
+  DOHLE_CHECK(record.state == UserRecord::State::kRevoking);
   const bool issued =
       record.login == UserRecord::Login::kIssuedCertificate || record.login == UserRecord::Login::kScram;
   if (issued && record.certificates_after_ms == 0) return std::nullopt;
@@ -48,6 +49,7 @@ std::optional<UserRecord> RecordAfterRevocation(UserRecord record) {
 
 PrincipalChange PlanRevocation(const std::string& username, const UserRecord& record,
                                const UserSnapshot& snapshot, int64_t now_ms) {
+  DOHLE_CHECK(record.state != UserRecord::State::kRevoked);
   PrincipalChange change{.username = username, .record = record};
   if (record.state != UserRecord::State::kRevoking) {
     change.record.state = UserRecord::State::kRevoking;
@@ -74,6 +76,7 @@ PrincipalChange PlanRevocation(const std::string& username, const UserRecord& re
 
 // `previous` is the revoked record of the principal, or null.
 UserRecord NewRecord(const UserResource& user, const UserRecord* previous, const UserOrigins& origins) {
+  DOHLE_CHECK(previous == nullptr || previous->state == UserRecord::State::kRevoked);
   UserRecord record{.login = LoginOf(user), .owner = user.meta.uid, .generation = user.meta.generation};
   // A Kafka cluster that never had these credentials cannot have revoked them, so it accepts them.
   if (previous == nullptr && !user.mark.owner.empty() && user.mark.cluster_id != origins.cluster_id) {
@@ -90,6 +93,8 @@ UserRecord NewRecord(const UserResource& user, const UserRecord* previous, const
 
 PrincipalChange PlanOwner(const UserRef& user, const UserRecord* stored, const UserSnapshot& snapshot,
                           const UserOrigins& origins) {
+  // The invalid fields of a spec have their defaults, which could grant more than its author meant.
+  DOHLE_CHECK(user->errors.empty() && !user->meta.deleting());
   PrincipalChange change{.username = user->Username(), .user = user};
   DOHLE_CHECK(stored == nullptr || stored->state != UserRecord::State::kRevoking);
   const bool is_new = stored == nullptr || stored->state == UserRecord::State::kRevoked;
@@ -122,6 +127,8 @@ enum class Fate { kKeep, kSuspend, kRevoke };
 // Adds the facts that are missing for a final decision to `plan`.
 Fate FateOf(const std::string& username, const UserRecord& record, const UserRef& user,
             const UserOrigins& origins, UserPlan* plan) {
+  DOHLE_CHECK(user == nullptr || user->meta.name.name == record.name);
+  // A revocation is never reversed, because some of the ACLs that restrict the principal may be gone already.
   if (record.state == UserRecord::State::kRevoking) return Fate::kRevoke;
   const auto keep_if = [&](bool same_user) {
     return same_user && KeepsPrincipal(*user, username, record) ? Fate::kKeep : Fate::kRevoke;
@@ -133,6 +140,7 @@ Fate FateOf(const std::string& username, const UserRecord& record, const UserRef
   const bool same_cluster = record.cluster_uid == origins.cluster_uid;
   if (deliberate && same_cluster) return Fate::kRevoke;
   if (user != nullptr && user->mark.owner == record.owner) return keep_if(true);
+  // In doubt, the principal is suspended. That denies access just as a revocation does, but it can be undone.
   if (same_cluster) plan->unexplained.push_back(record);
   if (same_cluster || user == nullptr || !user->errors.empty()) return Fate::kSuspend;
   if (deliberate) return Fate::kRevoke;
@@ -168,6 +176,17 @@ std::map<std::string, std::string> PlanRecords(const std::map<std::string, UserR
   return holders;
 }
 
+// Two changes of one principal would overwrite each other's record, and could reactivate a revoked one.
+void CheckOneChangePerPrincipal(const UserPlan& plan) {
+  std::set<std::string_view> usernames;
+  for (const auto* changes : {&plan.revocations, &plan.suspensions, &plan.owners}) {
+    for (const PrincipalChange& change : *changes) {
+      const bool is_first = usernames.insert(change.username).second;
+      DOHLE_CHECK(is_first);
+    }
+  }
+}
+
 UserProblem UsernameConflict(const std::string& username, const std::string& holder, bool holder_exists) {
   if (holder_exists) {
     return {user_reason::kUsernameConflict,
@@ -192,6 +211,7 @@ UserPlan PlanUsers(const std::vector<UserRef>& users, const UserSnapshot& snapsh
     oldest_first.push_back(user);
     by_name[user->meta.name.name] = user;
   }
+  // The oldest User gets a contested name, so that every pass and every operator chooses the same one.
   std::ranges::sort(oldest_first, [](const UserRef& a, const UserRef& b) {
     return std::tie(a->meta.creation_time_ms, a->meta.name) <
            std::tie(b->meta.creation_time_ms, b->meta.name);
@@ -213,6 +233,7 @@ UserPlan PlanUsers(const std::vector<UserRef>& users, const UserSnapshot& snapsh
       plan.refused.emplace_back(user, UsernameConflict(username, holder, by_name.contains(holder)));
     }
   }
+  CheckOneChangePerPrincipal(plan);
   return plan;
 }
 

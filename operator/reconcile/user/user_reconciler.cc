@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
@@ -154,7 +155,9 @@ env::Task<Status> UserReconciler::Suspend(SecurityAdmin* admin, const UserCluste
 env::Task<runtime::Reconciled> UserReconciler::Converge(SecurityAdmin* admin, const UserCluster* cluster,
                                                         const std::vector<UserRef>* users,
                                                         const UserSnapshot* snapshot) {
+  DOHLE_CHECK(cluster->meta.has_value() && !cluster->cluster_id.empty());
   UserPlan plan = co_await Plan(cluster, users, snapshot);
+  // Access is removed before any is granted, so that slow work on Secrets cannot delay a revocation.
   Status failure = co_await Revoke(admin, cluster, &plan.revocations);
   failure.Update(co_await Suspend(admin, cluster, &plan.suspensions));
   if (plan.revocations.empty() && plan.suspensions.empty()) deleted_.ForgetCauses();
@@ -231,6 +234,8 @@ env::Task<Status> UserReconciler::Revoke(SecurityAdmin* admin, const UserCluster
 env::Task<void> UserReconciler::SyncSecret(PrincipalChange* owner, const UserCluster* cluster,
                                            const UserSnapshot* snapshot,
                                            std::vector<NewPassword>* passwords) {
+  // Credentials must not exist before the record and the ACLs that restrict them.
+  DOHLE_CHECK(owner->user != nullptr && owner->failure.ok());
   const CredentialMark mark{owner->record.name, cluster->cluster_id, owner->record.owner,
                             owner->record.generation};
   // If a lagging broker hides a new record, the next pass needs the old mark to write the same record again.

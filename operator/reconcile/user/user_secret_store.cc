@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "lib/base/check.h"
 #include "lib/kafka/user_registry.h"
 #include "operator/k8s/secret_data.h"
 #include "operator/reconcile/ownership/ownership.h"
@@ -192,6 +193,9 @@ env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncCertificate(UserRef us
 
 env::Task<StatusOr<std::string>> UserSecretStore::Write(UserRef user, const Stored* stored,
                                                         CredentialMark mark, UserSecretData data) {
+  DOHLE_CHECK(user->needs_secret());
+  // The permission to create a User must never allow overwriting the Secret of another owner.
+  DOHLE_CHECK(!stored->exists() || CredentialOwner(stored->meta, user->meta.name.name) == mark.owner);
   k8s::Json metadata = SecretMetadataPatch(*user, stored->meta);
   // spec.secretTemplate must not replace the mark.
   if (metadata.contains("annotations") || CredentialMark::Of(stored->meta, mark.user) != mark)
