@@ -70,7 +70,12 @@ class Charts(unittest.TestCase):
             text = path.read_text()
             self.assertNotRegex(text, r"[\[\"']\*[\]\"']", path.name)
             self.assertEqual(re.findall(r"secrets.*\n.*", text), ["secrets]\n    verbs: [get, create, update, patch, delete]"], path.name)
-            self.assertIn("clusters/status", text)
+            self.assertIn("clusters/scale", text)
+
+    def test_the_operator_may_write_the_status_of_every_kind(self):
+        rules = (ROOT / "manifests/operator/operator.yaml").read_text()
+        for path in (ROOT / "manifests/crds").glob("*.dohle.dev.yaml"):
+            self.assertRegex(rules, path.name.split(".")[0] + r"/status.*\n +verbs: .*patch")
 
     def test_the_labels_of_the_crds_are_what_the_upgrade_scenario_changes(self):
         for path in (ROOT / "manifests/crds").glob("*.yaml"):

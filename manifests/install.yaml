@@ -2880,11 +2880,7 @@ rules:
   - clusters
   - topics
   verbs:
-  - get
-  - list
-  - watch
   - update
-  - patch
 - apiGroups:
   - ""
   resources:
@@ -2894,6 +2890,8 @@ rules:
 - apiGroups:
   - dohle.dev
   resources:
+  - clusters
+  - topics
   - users
   verbs:
   - get

@@ -1,5 +1,5 @@
-# This Kustomization waits until its Clusters and Topics are healthy. It needs Flux 2.5 or later. Flux itself
-# checks status.observedGeneration before it evaluates the expressions.
+# This Kustomization waits until its Clusters, Topics and Users are healthy. It needs Flux 2.5 or later.
+# Flux itself checks status.observedGeneration before it evaluates the expressions.
 apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
 metadata:
@@ -25,3 +25,9 @@ spec:
       current: >-
         status.conditions.exists(c, c.type == 'Ready' && c.status == 'True' &&
           !(c.reason in ['ReplicasChanging', 'ReplicasBlocked', 'WaitingForBrokers']))
+    - apiVersion: dohle.dev/v1alpha1
+      kind: User
+      failed: >-
+        status.conditions.exists(c, c.type == 'Ready' && c.status != 'True' &&
+          !(c.reason in ['ClusterNotFound', 'ClusterNotReady', 'NoCertificateAuthority']))
+      current: status.conditions.exists(c, c.type == 'Ready' && c.status == 'True')

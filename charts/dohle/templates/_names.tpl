@@ -69,3 +69,12 @@ capabilities: {drop: [ALL]}
 {{- $defaults := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") -}}
 {{- mergeOverwrite $defaults (.Values.podSecurityContext | default dict) | toYaml -}}
 {{- end -}}
+
+{{/* Lists the plural names of all CRDs, separated by commas. It takes the root context and a suffix for each name. */}}
+{{- define "dohle.kinds" -}}
+{{- $names := list }}
+{{- range $path, $_ := (first .).Files.Glob "files/crds/*.yaml" }}
+{{- $names = append $names (print (base $path | trimSuffix ".dohle.dev.yaml") (last $)) }}
+{{- end }}
+{{- join ", " $names }}
+{{- end }}

@@ -13,7 +13,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [dohle.dev]
-    resources: [clusters, topics, users, clusters/status, topics/status, users/status, clusters/scale]
+    resources: [{{ include "dohle.kinds" (list . "") }}, {{ include "dohle.kinds" (list . "/status") }}, clusters/scale]
     verbs: [get, list, watch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -26,7 +26,7 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [dohle.dev]
-    resources: [clusters, topics, users]
+    resources: [{{ include "dohle.kinds" (list . "") }}]
     verbs: [get, list, watch, create, update, patch, delete, deletecollection]
   - apiGroups: [dohle.dev]
     resources: [clusters/scale]
