@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/base/aligned_text.h"
+#include "lib/base/byte_size_text.h"
 
 namespace dohle {
 namespace {
@@ -43,8 +44,8 @@ api::Observed<bool> Ready(const std::vector<api::Condition>& conditions) {
 
 std::string ReadyCell(bool ready) { return ready ? "yes" : "no"; }
 std::string CountCell(int64_t count) { return std::to_string(count); }
-std::string SizeCell(int64_t bytes) { return HumanBytes(static_cast<double>(bytes)); }
-std::string RateCell(double bytes) { return HumanBytes(bytes) + "/s"; }
+std::string SizeCell(int64_t bytes) { return BytesText(static_cast<double>(bytes)); }
+std::string RateCell(double bytes) { return BytesText(bytes) + "/s"; }
 
 // Returns the key by which topics are sorted. Those with unknown traffic come last.
 double TrafficRank(const TopicRow* topic) {
@@ -75,16 +76,6 @@ TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status) {
   row.records_in_per_second = status.records_in_per_second;
   row.largest_lag = status.largest_lag;
   return row;
-}
-
-std::string HumanBytes(double bytes) {
-  constexpr const char* kUnits[] = {"B", "KiB", "MiB", "GiB", "TiB"};
-  size_t unit = 0;
-  while (bytes >= 1024 && unit + 1 < std::size(kUnits)) {
-    bytes /= 1024;
-    ++unit;
-  }
-  return unit == 0 ? fmt::format("{:.0f} B", bytes) : fmt::format("{:.1f} {}", bytes, kUnits[unit]);
 }
 
 std::string StatusTable(const TableInput& input) {

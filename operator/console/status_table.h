@@ -63,7 +63,4 @@ class ChangedLines {
   uint64_t generation_ = 0;
 };
 
-// Formats a size, for example as "1.5 MiB" or "0 B".
-std::string HumanBytes(double bytes);
-
 }  // namespace dohle

@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "lib/base/byte_size_text.h"
+
 namespace dohle {
 namespace {
 
@@ -49,12 +51,12 @@ void Set(TableInput& input, const std::string& name, const api::TopicStatus& sta
   input.topics.push_back(RowOf({"default", name}, status));
 }
 
-TEST(HumanBytes, ChoosesSuitableUnit) {
-  EXPECT_EQ(HumanBytes(0), "0 B");
-  EXPECT_EQ(HumanBytes(1023), "1023 B");
-  EXPECT_EQ(HumanBytes(1536), "1.5 KiB");
-  EXPECT_EQ(HumanBytes(1024.0 * 1024 * 1024), "1.0 GiB");
-  EXPECT_EQ(HumanBytes(5e16), "45474.7 TiB");
+TEST(BytesText, ChoosesSuitableUnit) {
+  EXPECT_EQ(BytesText(0), "0 B");
+  EXPECT_EQ(BytesText(1023), "1023 B");
+  EXPECT_EQ(BytesText(1536), "1.5 KiB");
+  EXPECT_EQ(BytesText(1024.0 * 1024 * 1024), "1.0 GiB");
+  EXPECT_EQ(BytesText(5e16), "45475 TiB");
 }
 
 TEST(StatusTable, AlignsItsColumns) {

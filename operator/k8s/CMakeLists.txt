@@ -1,5 +1,5 @@
 dohle_library(k8s
-  SRCS event_recorder.cc json.cc object.cc requests.cc secret_data.cc status.cc
+  SRCS event_recorder.cc json.cc object.cc requests.cc status.cc
   DEPS env nlohmann_json::nlohmann_json)
 
 # This library is separate, so that only the programs that connect to a real API server link cpprestsdk.

@@ -103,7 +103,6 @@ struct DeleteOptions {
   std::optional<std::string> uid;
   std::optional<std::string> resource_version;
   std::optional<int64_t> grace_period_s;
-  bool foreground = false;  // Selects the propagationPolicy Foreground instead of Background.
 };
 
 class Client {

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <nlohmann/json.hpp>
+#include <utility>
 
+#include "absl/strings/escaping.h"
 #include "absl/time/time.h"
 
 namespace dohle::k8s {
@@ -256,6 +258,18 @@ StatusOr<Json> ParseJson(std::string_view text) {
     if (const size_t end = what.find("] "); end != std::string_view::npos) what.remove_prefix(end + 2);
     return MakeStatus(StatusCode::kInvalidArgument, "{}", what.substr(0, kMaxMessageBytes));
   }
+}
+
+std::map<std::string, std::string> DecodedSecretData(const Json& secret) {
+  std::map<std::string, std::string> values;
+  const Json* data = Find(secret, "data");
+  if (data == nullptr || !data->is_object()) return values;
+  for (const auto& [key, encoded] : data->items()) {
+    std::string value;
+    if (encoded.is_string() && absl::Base64Unescape(encoded.get_ref<const std::string&>(), &value))
+      values.emplace(key, std::move(value));
+  }
+  return values;
 }
 
 }  // namespace dohle::k8s

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -83,5 +84,8 @@ Json NewObject(const Resource& resource, const ObjectName& name);
 // Parses untrusted JSON. Returns kInvalidArgument with the position of a syntax error, or if the text is
 // nested more than 64 levels deep.
 StatusOr<Json> ParseJson(std::string_view text);
+
+// Returns the decoded values of `secret` by key. It accepts any JSON, and omits values that are not base64.
+std::map<std::string, std::string> DecodedSecretData(const Json& secret);
 
 }  // namespace dohle::k8s

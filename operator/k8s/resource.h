@@ -31,6 +31,7 @@ inline constexpr Resource kPods{"", "v1", "Pod", "pods"};
 inline constexpr Resource kPersistentVolumeClaims{"", "v1", "PersistentVolumeClaim",
                                                   "persistentvolumeclaims"};
 inline constexpr Resource kPersistentVolumes{"", "v1", "PersistentVolume", "persistentvolumes", false};
+inline constexpr Resource kStorageClasses{"storage.k8s.io", "v1", "StorageClass", "storageclasses", false};
 inline constexpr Resource kServices{"", "v1", "Service", "services"};
 inline constexpr Resource kConfigMaps{"", "v1", "ConfigMap", "configmaps"};
 // The operator gets Secrets by name. It has no permission to list or watch them.

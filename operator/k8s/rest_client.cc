@@ -184,9 +184,7 @@ StatusOr<ListPage> PageOf(const Resource& resource, Json response) {
 }
 
 Json BodyOf(const DeleteOptions& options) {
-  Json body = {{"apiVersion", "v1"},
-               {"kind", "DeleteOptions"},
-               {"propagationPolicy", options.foreground ? "Foreground" : "Background"}};
+  Json body = {{"apiVersion", "v1"}, {"kind", "DeleteOptions"}, {"propagationPolicy", "Background"}};
   if (options.grace_period_s) body["gracePeriodSeconds"] = *options.grace_period_s;
   if (options.uid) body["preconditions"]["uid"] = *options.uid;
   if (options.resource_version) body["preconditions"]["resourceVersion"] = *options.resource_version;

@@ -8,6 +8,7 @@
 #include "lib/env/posix/testing/test_seed.h"
 #include "lib/env/sim/sim_world.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/requests.h"
 #include "operator/local/testing/store_fixture.h"
 #include "tests/support/test_scale.h"
 
@@ -292,23 +293,6 @@ TEST_F(ApiStoreTest, DeletesDependentsWithTheirOwner) {
   EXPECT_EQ(Do(store().Get(k8s::kConfigMaps, {"default", "late"})).status().code(), StatusCode::kNotFound);
 }
 
-TEST_F(ApiStoreTest, ForegroundDeletionWaitsForDependents) {
-  const Json owner = Do(store().Create(k8s::kTopics, Topic("owner", 1))).value();
-  Json pod = OwnedBy(k8s::NewObject(k8s::kPods, {"default", "p"}), owner);
-  ASSERT_TRUE(Do(store().Create(k8s::kPods, pod)).ok());
-  k8s::DeleteOptions options;
-  options.foreground = true;
-  ASSERT_TRUE(Do(store().Delete(k8s::kTopics, {"default", "owner"}, options)).ok());
-  world().RunFor(absl::Seconds(1));
-  EXPECT_TRUE(k8s::ReadMeta(Do(store().Get(k8s::kPods, {"default", "p"})).value()).value().deleting());
-  EXPECT_TRUE(Do(store().Get(k8s::kTopics, {"default", "owner"})).ok());
-  k8s::DeleteOptions now;
-  now.grace_period_s = 0;
-  ASSERT_TRUE(Do(store().Delete(k8s::kPods, {"default", "p"}, now)).ok());
-  world().RunFor(absl::Seconds(1));
-  EXPECT_EQ(Do(store().Get(k8s::kTopics, {"default", "owner"})).status().code(), StatusCode::kNotFound);
-}
-
 TEST_F(ApiStoreTest, DeletingNamespaceDeletesItsObjects) {
   ASSERT_TRUE(Do(store().Create(k8s::kNamespaces, k8s::NewObject(k8s::kNamespaces, {"", "default"}))).ok());
   ASSERT_TRUE(Do(store().Create(k8s::kConfigMaps, ConfigMap("a"))).ok());
@@ -423,6 +407,28 @@ TEST_F(ApiStoreTest, RewritesLogToBoundItsSize) {
   Restart();
   EXPECT_THAT(Do(store().Get(k8s::kConfigMaps, {"default", "a"})).value()["data"]["i"].get<std::string>(),
               HasSubstr(std::to_string(updates - 1) + "x"));
+}
+
+using RequestsTest = StoreTest;
+
+TEST_F(RequestsTest, ListAllReadsEveryPage) {
+  for (const char* name : {"a", "b", "c"}) ASSERT_TRUE(Do(store().Create(k8s::kTopics, Topic(name, 1))).ok());
+  const std::vector<Json> all = Do(k8s::ListAll(&store(), k8s::kTopics, {.limit = 2})).value();
+  ASSERT_EQ(all.size(), 3u);
+  EXPECT_EQ(k8s::NameOf(all.back()).name, "c");
+  EXPECT_TRUE(absl::IsNotFound(Do(k8s::ListAll(&store(), k8s::kTcpRoutes, {})).status()));
+}
+
+TEST_F(RequestsTest, WritesDoNotReachAnotherObjectOfTheSameName) {
+  k8s::ObjectMeta meta = k8s::ReadMeta(Do(store().Create(k8s::kTopics, Topic("a", 1))).value()).value();
+  EXPECT_TRUE(Do(k8s::ApplyStatus(&store(), k8s::kTopics, meta, {{"partitions", 1}})).ok());
+  EXPECT_TRUE(Do(k8s::SetAnnotation(&store(), k8s::kTopics, meta, "note", "first")).ok());
+  meta.uid = "predecessor";
+  EXPECT_FALSE(Do(k8s::ApplyStatus(&store(), k8s::kTopics, meta, {{"partitions", 2}})).ok());
+  EXPECT_FALSE(Do(k8s::SetAnnotation(&store(), k8s::kTopics, meta, "note", "second")).ok());
+  const Json stored = Do(store().Get(k8s::kTopics, meta.name)).value();
+  EXPECT_EQ(stored["status"]["partitions"], 1);
+  EXPECT_EQ(stored["metadata"]["annotations"]["note"], "first");
 }
 
 }  // namespace

@@ -7,7 +7,8 @@
 
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
-#include "operator/k8s/storage_class.h"
+#include "operator/k8s/requests.h"
+#include "operator/k8s/resource.h"
 #include "operator/local/object_fields.h"
 #include "operator/local/pod_plan.h"
 #include "operator/local/pod_runner.h"
@@ -34,12 +35,9 @@ Json ProtectionPatch(const Json& claim, bool keep) {
   return patch;
 }
 
-Json BoundStatus(const ObjectName& name, const Json& claim) {
-  const std::string size = k8s::FindString(claim, "spec.resources.requests.storage");
-  Json bound = k8s::NewObject(k8s::kPersistentVolumeClaims, name);
-  bound["metadata"]["uid"] = UidOf(claim);
-  bound["status"] = {{"phase", "Bound"}, {"capacity", {{"storage", size}}}};
-  return bound;
+env::Task<Status> WriteClaimStatus(k8s::Client* client, const Json& claim, Json status) {
+  return k8s::ApplyStatus(client, k8s::kPersistentVolumeClaims, {k8s::NameOf(claim), UidOf(claim)},
+                          std::move(status), kKubeletManager);
 }
 
 // Any class is accepted until the manifests define a StorageClass.
@@ -83,14 +81,11 @@ env::Task<Status> ClaimDirectories::TryBind(ObjectName name, std::shared_ptr<con
   DOHLE_CO_RETURN_IF_ERROR(env_.file_system.CreateDirectories(ClaimDirectory(data_directory_, name)));
   if (!IsProtected(*object)) {
     const Json patch = ProtectionPatch(*object, true);
-    const StatusOr<Json> kept =
-        co_await client_.MergePatch(k8s::kPersistentVolumeClaims, name, patch, k8s::Subresource::kNone);
-    DOHLE_CO_RETURN_IF_ERROR(kept.status());
+    DOHLE_CO_RETURN_IF_ERROR(co_await k8s::Patch(&client_, k8s::kPersistentVolumeClaims, name, patch));
   }
-  const Json claim = BoundStatus(name, *object);
-  const k8s::ApplyOptions options{kKubeletManager, true, k8s::Subresource::kStatus};
-  const StatusOr<Json> status_update = co_await client_.Apply(k8s::kPersistentVolumeClaims, claim, options);
-  co_return status_update.status();
+  const std::string size = k8s::FindString(*object, "spec.resources.requests.storage");
+  const Json bound = {{"phase", "Bound"}, {"capacity", {{"storage", size}}}};
+  co_return co_await WriteClaimStatus(&client_, *object, bound);
 }
 
 env::Task<void> ClaimDirectories::Bind(ObjectName name, std::shared_ptr<const Json> object) {
@@ -117,10 +112,8 @@ env::Task<void> ClaimDirectories::Bind(ObjectName name, std::shared_ptr<const Js
 
 env::Task<void> ClaimDirectories::AwaitClass(ObjectName name, std::shared_ptr<const Json> object) {
   if (k8s::FindString(*object, "status.phase") != "Pending") {
-    Json pending = BoundStatus(name, *object);
-    pending["status"] = {{"phase", "Pending"}};
-    const k8s::ApplyOptions options{kKubeletManager, true, k8s::Subresource::kStatus};
-    const StatusOr<Json> updated = co_await client_.Apply(k8s::kPersistentVolumeClaims, pending, options);
+    const Json pending = {{"phase", "Pending"}};
+    const Status updated = co_await WriteClaimStatus(&client_, *object, pending);
     if (updated.ok()) co_return;  // The watch reports the claim again.
   }
   const bool stopped = co_await stop_.SleepFor(kClaimRetryDelay);
@@ -164,8 +157,7 @@ env::Task<void> ClaimDirectories::Release(ObjectName name, std::string uid) {
     if (claim.ok() ? !there : absl::IsNotFound(claim.status())) break;
     if (there) {
       const Json patch = ProtectionPatch(*claim, false);
-      const StatusOr<Json> freed =
-          co_await client_.MergePatch(k8s::kPersistentVolumeClaims, name, patch, k8s::Subresource::kNone);
+      const Status freed = co_await k8s::Patch(&client_, k8s::kPersistentVolumeClaims, name, patch);
       if (freed.ok()) break;
     }
     const bool ended = co_await stop_.SleepFor(kClaimRetryDelay);

@@ -102,25 +102,17 @@ Status GarbageCollector::Collect(const ObjectStore::Key& key, const std::string&
   if (target.object == nullptr) return OkStatus();
   // The process may have been killed between removing the last finalizer and erasing the object.
   if (CanBeErased(*target.object)) return registry_.Erase(target);
-  if (IsDeleting(*target.object)) return Finalize(target, uid);
+  if (IsDeleting(*target.object)) return Finalize(target);
   return IsOrphan(*target.object) ? DeleteGarbage(*target.kind, target.name) : OkStatus();
 }
 
-Status GarbageCollector::Finalize(const RequestTarget& target, const std::string& uid) {
-  const bool is_namespace = target.kind->resource == k8s::kNamespaces;
-  const std::string_view finalizer = is_namespace ? kNamespaceFinalizer : kForegroundFinalizer;
-  if (is_namespace) {
-    DOHLE_ASSIGN_OR_RETURN(const bool empty, EmptyNamespace(target.name.name));
-    if (!empty || !HasFinalizer(*target.object, finalizer)) return OkStatus();
-  } else {
-    if (!HasFinalizer(*target.object, finalizer)) return OkStatus();
-    for (const auto& [kind, name] : store_.DependentsOf(uid))
-      DOHLE_RETURN_IF_ERROR(DeleteGarbage(*kind, name));
-    if (!store_.DependentsOf(uid).empty()) return OkStatus();
-  }
+Status GarbageCollector::Finalize(const RequestTarget& target) {
+  if (target.kind->resource != k8s::kNamespaces) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(const bool empty, EmptyNamespace(target.name.name));
+  if (!empty || !HasFinalizer(*target.object, kNamespaceFinalizer)) return OkStatus();
   Json after = *target.object;
   Json& metadata = after["metadata"];
-  metadata["finalizers"] = FinalizersExcept(*target.object, finalizer);
+  metadata["finalizers"] = FinalizersExcept(*target.object, kNamespaceFinalizer);
   if (metadata["finalizers"].empty()) metadata.erase("finalizers");
   const auto updated = registry_.Update(target, std::move(after), k8s::Subresource::kNone, target.Applied());
   return KeepOnlyDiskError(updated.status(), *target.kind, target.name);

@@ -1,6 +1,6 @@
 // Deletes the objects of local mode that are no longer needed: dependents whose owners no longer exist, the
-// contents of deleted namespaces, and expired Events. It also completes foreground deletions and the deletion
-// of namespaces. The class is not thread-safe and must be used on one executor.
+// contents of deleted namespaces, and expired Events. It also completes the deletion of namespaces.
+// The class is not thread-safe and must be used on one executor.
 //
 // The queue is only in memory, and CollectAll() rebuilds it after a restart. If a disk write fails, the
 // collector retries until the write succeeds.
@@ -35,8 +35,8 @@ class GarbageCollector {
   void ProcessQueue();
   // Processes one entry of the queue. This method and the ones below return an error if a disk write fails.
   Status Collect(const ObjectStore::Key& key, const std::string& uid);
-  // Deletes the objects for which `target` waits, and removes its finalizer once none remains.
-  Status Finalize(const RequestTarget& target, const std::string& uid);
+  // If `target` is a namespace, deletes its objects, and removes its finalizer once none remains.
+  Status Finalize(const RequestTarget& target);
   // Deletes an object unless it is already being deleted.
   Status DeleteGarbage(const Kind& kind, const k8s::ObjectName& name);
   // Deletes all objects in a namespace. Returns true if none remains.

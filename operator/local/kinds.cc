@@ -8,7 +8,7 @@
 #include "operator/api/kinds.h"
 #include "operator/api/regular_expression.h"
 #include "operator/k8s/object.h"
-#include "operator/k8s/storage_class.h"
+#include "operator/k8s/resource.h"
 
 namespace dohle::local {
 namespace {

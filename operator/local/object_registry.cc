@@ -158,7 +158,6 @@ Status ObjectRegistry::Delete(const RequestTarget& target, const k8s::DeleteOpti
           : 0;
   Json after = before;
   const std::string uid = UidOf(before);
-  if (options.foreground && !store_.DependentsOf(uid).empty()) AddFinalizer(after, kForegroundFinalizer);
   if (target.kind->resource == k8s::kNamespaces) AddFinalizer(after, kNamespaceFinalizer);
   if (grace_s == 0 && k8s::FindList(after, "metadata.finalizers").empty()) return Erase(target);
   Json& metadata = after["metadata"];
@@ -181,13 +180,7 @@ Status ObjectRegistry::Erase(const RequestTarget& target) {
   const Json object = record->Object();
   DOHLE_RETURN_IF_ERROR(store_.Erase(*target.kind, target.name));
   on_garbage_({target.kind, target.name}, UidOf(object));
-  // An owner or the namespace may have been waiting for this object to disappear.
-  for (const Json& owner : k8s::FindList(object, "metadata.ownerReferences")) {
-    const Kind* kind = FindKind(k8s::FindString(owner, "apiVersion"), k8s::FindString(owner, "kind"));
-    if (kind == nullptr) continue;
-    on_garbage_({kind, {kind->resource.namespaced ? target.name.ns : "", k8s::FindString(owner, "name")}},
-                k8s::FindString(owner, "uid"));
-  }
+  // The namespace may have been waiting for this object to disappear.
   const Kind* namespaces = FindKind(k8s::kNamespaces);
   if (const auto* ns = store_.Find(*namespaces, {"", target.name.ns}))
     on_garbage_({namespaces, {"", target.name.ns}}, UidOf(ns->Object()));

@@ -18,8 +18,6 @@
 
 namespace dohle::local {
 
-// This finalizer keeps an owner until its dependents have been removed.
-inline constexpr std::string_view kForegroundFinalizer = "foregroundDeletion";
 // This finalizer keeps a namespace until it is empty. Kubernetes stores it in spec.finalizers, whereas local
 // mode uses metadata.finalizers.
 inline constexpr std::string_view kNamespaceFinalizer = "kubernetes";

@@ -15,7 +15,7 @@ TEST_F(RegistryTest, ReportsAffectedObjectsWithoutChangingThem) {
   EXPECT_NE(Target("dependent").object, nullptr);
   EXPECT_THAT(std::exchange(reported_, {}), testing::ElementsAre("owner"));
   ASSERT_TRUE(registry_.Delete(Target("dependent"), {}).ok());
-  EXPECT_THAT(reported_, testing::ElementsAre("dependent", "owner"));
+  EXPECT_THAT(reported_, testing::ElementsAre("dependent"));
 }
 
 TEST_F(RegistryTest, DeletedObjectDisappearsWithItsLastFinalizer) {

@@ -7,6 +7,7 @@
 
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/requests.h"
 #include "operator/local/object_fields.h"
 
 namespace dohle::local {
@@ -177,11 +178,10 @@ const std::string& PodRunner::AddressOf(const ObjectName& name) {
 env::Task<void> PodRunner::RunPod(std::shared_ptr<Pod> pod) {
   if (k8s::FindString(*pod->object, "spec.nodeName").empty()) {
     const Json patch = {{"spec", {{"nodeName", options_.node_name}}}};
-    const StatusOr<Json> bound =
-        co_await client_.MergePatch(k8s::kPods, pod->name, patch, k8s::Subresource::kNone);
+    const Status bound = co_await k8s::Patch(&client_, k8s::kPods, pod->name, patch);
     if (!bound.ok())
       log::Warning("pods", "Cannot bind Pod {} to the local Node: {}", k8s::ToString(pod->name),
-                   Message(bound.status()));
+                   Message(bound));
   }
   MarkChanged(pod);
   if (co_await Prepare(pod)) {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "lib/env/limited_log.h"
-#include "operator/k8s/secret_data.h"
+#include "operator/k8s/object.h"
 
 namespace dohle::local {
 

@@ -8,7 +8,6 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "operator/k8s/object.h"
-#include "operator/k8s/secret_data.h"
 #include "operator/local/admission_error.h"
 
 namespace dohle::local {

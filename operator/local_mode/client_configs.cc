@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "operator/k8s/object.h"
-#include "operator/k8s/secret_data.h"
 #include "operator/local/manifest_directory.h"
 #include "operator/local/object_fields.h"
 #include "operator/local/secret_files.h"

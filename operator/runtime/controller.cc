@@ -17,18 +17,16 @@ Controller::Controller(std::string name, env::Executor& executor, env::Random& r
       queue_(std::make_shared<WorkQueue>(executor, random)) {}
 
 void Controller::Start(int workers) {
-  working_ += workers;
-  for (int i = 0; i < workers; ++i) env::Spawn(executor_, Work());
+  for (int i = 0; i < workers; ++i) env::Spawn(executor_, Work(working_.Take()));
 }
 
-env::Task<void> Controller::Work() {
+env::Task<void> Controller::Work(env::RunningTasks::Hold) {
   for (;;) {
     const std::optional<k8s::ObjectName> name = co_await queue_->Next();
     if (!name) break;
     co_await ReconcileOne(*name);
     queue_->Done(*name);
   }
-  if (--working_ == 0 && all_ended_ != nullptr) all_ended_->Set(true);
 }
 
 env::Task<void> Controller::ReconcileOne(k8s::ObjectName name) {
@@ -49,9 +47,7 @@ env::Task<void> Controller::ReconcileOne(k8s::ObjectName name) {
 
 env::Task<void> Controller::Stop() {
   queue_->Stop();
-  if (working_ == 0) co_return;
-  all_ended_ = std::make_shared<env::OneShot<bool>>();
-  co_await all_ended_->WaitForever();
+  co_await working_.WaitUntilIdle();
 }
 
 }  // namespace dohle::runtime

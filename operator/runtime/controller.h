@@ -12,6 +12,7 @@
 #include <string>
 
 #include "lib/base/status.h"
+#include "lib/env/running_tasks.h"
 #include "lib/env/task.h"
 #include "operator/runtime/work_queue.h"
 
@@ -41,7 +42,7 @@ class Controller {
   WorkQueue& queue() { return *queue_; }
 
  private:
-  env::Task<void> Work();
+  env::Task<void> Work(env::RunningTasks::Hold);
   env::Task<void> ReconcileOne(k8s::ObjectName name);
 
   const std::string name_;
@@ -49,8 +50,7 @@ class Controller {
   const Reconcile reconcile_;
   const ReconcileObserver observer_;
   const std::shared_ptr<WorkQueue> queue_;
-  int working_ = 0;
-  std::shared_ptr<env::OneShot<bool>> all_ended_;
+  env::RunningTasks working_;
 };
 
 }  // namespace dohle::runtime

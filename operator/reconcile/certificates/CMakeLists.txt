@@ -1,7 +1,7 @@
 # Creates, renews and replaces the authorities and the certificates of a Cluster.
 dohle_library(reconcile_certificates
   SRCS authority.cc authority_plan.cc authority_update.cc certificate_keeper.cc certificate_status.cc
-       certificate_steps.cc cluster_secrets.cc credential_publisher.cc inventory.cc listener_hosts.cc load_monitor.cc
+       cluster_secrets.cc credential_publisher.cc inventory.cc listener_hosts.cc load_monitor.cc
        node_files.cc
   DEPS reconcile_membership operator_pki http)
 

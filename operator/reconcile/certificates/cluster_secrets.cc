@@ -6,7 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "lib/base/check.h"
-#include "operator/k8s/secret_data.h"
+#include "operator/k8s/object.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/secrets.h"

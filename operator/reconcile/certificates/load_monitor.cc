@@ -9,6 +9,7 @@
 #include "absl/strings/str_split.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/http/http_client.h"
+#include "operator/k8s/requests.h"
 #include "operator/resources/secrets.h"
 
 namespace dohle::reconcile {
@@ -112,8 +113,7 @@ env::Task<void> LoadMonitor::Check(k8s::ObjectName name, const PodState* pod, bo
   node.next_refresh = clock_.Now() + node.refresh_interval;
   k8s::Json patch = RefreshPatch(pod->uid, clock_.WallTimeMs());
   // After a failure, the volume is only refreshed later.
-  const StatusOr<k8s::Json> patched =
-      co_await client_.MergePatch(k8s::kPods, name, std::move(patch), k8s::Subresource::kNone);
+  const Status patched = co_await k8s::Patch(&client_, k8s::kPods, name, std::move(patch));
   patched.IgnoreError();
 }
 

@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "operator/k8s/requests.h"
+
 namespace dohle::reconcile {
 namespace {
 
@@ -44,9 +46,8 @@ env::Task<Status> WriteBrokerCount(k8s::Client* client, std::shared_ptr<const Cl
   for (int attempt = 0; stored.ok() && attempt < kMaxReleaseAttempts; ++attempt) {
     std::optional<Json> patch = ReleasePatch(*stored);
     if (!patch) break;
-    const StatusOr<Json> released =
-        co_await client->MergePatch(k8s::kClusters, name, *std::move(patch), k8s::Subresource::kNone);
-    if (!absl::IsAborted(released.status())) co_return released.status();
+    const Status released = co_await k8s::Patch(client, k8s::kClusters, name, *std::move(patch));
+    if (!absl::IsAborted(released)) co_return released;
     stored = co_await client->Get(k8s::kClusters, name);
   }
   if (stored.ok() && ReleasePatch(*stored).has_value()) {

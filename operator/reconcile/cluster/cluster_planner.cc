@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <iterator>
+#include <nlohmann/json.hpp>
 #include <utility>
 
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
-#include "operator/reconcile/certificates/certificate_steps.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/config/live_config_plan.h"
 #include "operator/reconcile/config/replication_defaults.h"
@@ -82,6 +82,30 @@ void ProtectNodes(const DesiredState& desired, const ProvenRevision& revision, c
       plan->node_problems.push_back(
           {std::string(step.degraded_reason), AsSentence(step.description.blocked_by)});
   }
+}
+
+// Blocks each Pod in `desired` that mounts an unusable Secret. Such a Pod is neither created nor restarted.
+void BlockPodsWithoutCertificates(const CertificateReport& report,
+                                  std::vector<resources::DesiredObject>* desired) {
+  for (resources::DesiredObject& object : *desired) {
+    if (object.resource != k8s::kPods) continue;
+    for (const k8s::Json& volume : k8s::FindList(object.body, "spec.volumes")) {
+      const auto unusable = report.unusable_secrets.find(k8s::FindString(volume, "secret.secretName"));
+      if (unusable != report.unusable_secrets.end()) object.blocked_by = unusable->second;
+    }
+  }
+}
+
+// Returns steps that only wait, so that a new Cluster is not Ready before clients can verify its brokers.
+PlannedSteps AwaitCertificates(const CertificateReport& report) {
+  PlannedSteps steps;
+  for (const std::string& pod : report.loading_pods) {
+    steps.push_back({.description = {"LoadCertificates", "Pod/" + pod,
+                                     "clients need a certificate that names the broker's address",
+                                     "the node has not confirmed the current certificates yet"},
+                     .waiting = true});
+  }
+  return steps;
 }
 
 // `throttle` is the desired replication throttle in bytes per second, or 0 for none.

@@ -6,6 +6,7 @@
 
 #include "lib/base/log.h"
 #include "operator/api/kinds.h"
+#include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/restore/volume_identity.h"
@@ -73,9 +74,8 @@ env::Task<Status> FinalizeCluster(k8s::Client* client, const ClusterResource* cl
     }
   }
   k8s::Json patch = FinalizerPatch(*current, api::kStorageFinalizer, false);
-  const StatusOr<k8s::Json> patched =
-      co_await client->MergePatch(k8s::kClusters, name, std::move(patch), k8s::Subresource::kNone);
-  if (!patched.ok() && !absl::IsNotFound(patched.status())) co_return patched.status();
+  const Status patched = co_await k8s::Patch(client, k8s::kClusters, name, std::move(patch));
+  if (!patched.ok() && !absl::IsNotFound(patched)) co_return patched;
   log::Info("operator", "Cluster {} is deleted. Its claims and certificates are {}.", ToString(name),
             *keep ? "kept" : "deleted too");
   co_return OkStatus();

@@ -55,11 +55,8 @@ void EmitMaintenanceEvents(const ClusterResource& cluster, const api::ClusterSta
     }
   }
   if (now == nullptr || (earlier != nullptr && earlier->message == now->message)) return;
-  if (OpenWindowAnnotationError(cluster).empty()) {
-    events->Normal(k8s::kClusters, cluster.meta, now->reason, "Reconcile", now->message);
-  } else {
-    events->Warning(k8s::kClusters, cluster.meta, now->reason, "Reconcile", now->message);
-  }
+  const bool warning = !OpenWindowAnnotationError(cluster).empty();
+  events->Record(k8s::kClusters, cluster.meta, "Reconcile", {warning, now->reason, now->message});
 }
 
 }  // namespace dohle::reconcile

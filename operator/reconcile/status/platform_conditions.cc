@@ -41,16 +41,14 @@ void SetPlatformConditions(const ClusterObservation& observation, int64_t now_ms
                        cluster.meta.generation},
                       now_ms);
   };
-  const auto remove = [&](std::string_view type) {
-    std::erase_if(*conditions, [&](const api::Condition& condition) { return condition.type == type; });
-  };
   if (const auto& routes = observation.routes_condition) {
     set(kRoutesReadyCondition, routes->ready, routes->reason, routes->message);
   } else {
-    remove(kRoutesReadyCondition);
+    api::RemoveCondition(*conditions, kRoutesReadyCondition);
   }
   const std::vector<std::string> fields = FieldsThatNeedKubernetes(cluster.spec);
-  if (!observation.local_mode || fields.empty()) return remove(kIgnoredFieldsCondition);
+  if (!observation.local_mode || fields.empty())
+    return api::RemoveCondition(*conditions, kIgnoredFieldsCondition);
   set(kIgnoredFieldsCondition, true, "IgnoredInLocalMode",
       fmt::format("Local mode runs the brokers as plain processes and serves every listener on localhost, so "
                   "it ignores these fields: {}.",

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "lib/base/text_list.h"
-#include "operator/k8s/secret_data.h"
+#include "operator/k8s/object.h"
 
 namespace dohle::reconcile {
 namespace {

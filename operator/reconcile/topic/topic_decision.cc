@@ -22,7 +22,7 @@ void SetReady(TopicDecision& decision, const TopicInput& input, const ObservedCl
     condition.type = kProgressingCondition;
     api::SetCondition(conditions, std::move(condition), observed.now_ms);
   } else {
-    std::erase_if(conditions, [](const api::Condition& c) { return c.type == kProgressingCondition; });
+    api::RemoveCondition(conditions, kProgressingCondition);
   }
 }
 

@@ -9,7 +9,7 @@
 #include "absl/strings/escaping.h"
 #include "lib/base/check.h"
 #include "lib/kafka/user_registry.h"
-#include "operator/k8s/secret_data.h"
+#include "operator/k8s/object.h"
 #include "operator/reconcile/ownership/ownership.h"
 
 namespace dohle::reconcile {

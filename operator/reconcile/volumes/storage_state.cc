@@ -7,7 +7,7 @@
 
 #include "operator/api/quantity.h"
 #include "operator/k8s/requests.h"
-#include "operator/k8s/storage_class.h"
+#include "operator/k8s/resource.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/resources/cluster_context.h"
 
