@@ -11,7 +11,7 @@
 #include "broker/metadata/quorum_recovery.h"
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/api/record_workers.h"
-#include "broker/server/config/cordoned_log_dirs.h"
+#include "broker/server/config/broker_config.h"
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/fetch/fetch_session_cache.h"
 #include "broker/server/handlers/acl_apis.h"
@@ -70,14 +70,10 @@ constexpr absl::Duration kLostLeaderMaxWait = absl::Seconds(1);
 constexpr absl::Duration kFirstWaitLogDelay = absl::Seconds(2);
 constexpr absl::Duration kWaitLogInterval = absl::Seconds(10);
 
-server::SamplingWindows ToSamplingWindows(server::QuotaWindow window) {
-  return {window.num, absl::Seconds(window.size_seconds)};
-}
-
 // Returns the directories that the node writes to.
 std::set<std::string> UsedDirectories(const server::BrokerConfig& config) {
-  std::set<std::string> directories{config.metadata_log.dir};
-  if (config.broker_role) directories.insert(config.logs.log_dirs.begin(), config.logs.log_dirs.end());
+  std::set<std::string> directories{config.metadata_log_dir};
+  if (config.broker_role) directories.insert(config.log_dirs.begin(), config.log_dirs.end());
   return directories;
 }
 
@@ -100,7 +96,7 @@ struct Broker::Parts {
         rules(safety_rules),
         on_failure(std::move(failed)),
         live_config(std::move(config), &env),
-        departed_brokers(env.clock, absl::Milliseconds(this->config().controller.broker_session_timeout_ms)),
+        departed_brokers(env.clock, absl::Milliseconds(this->config().broker_session_timeout_ms)),
         suspected_brokers(env.clock, kLostLeaderMaxWait),
         host_name(std::move(name)),
         controller_listeners(server::ListenerRole::kController, env, live_config, host_name),
@@ -145,11 +141,14 @@ struct Broker::Parts {
   server::RequestMetricsTable request_metrics{server_metrics};
   server::TopicMetricsTable topic_metrics{server_metrics};
   NodeAuthorization authorization{env, live_config.startup_config(), registry};
-  server::ClientQuotas quotas{ToSamplingWindows(config().quotas.client),
-                              ToSamplingWindows(config().quotas.controller), env.clock, registry};
+  server::ClientQuotas quotas{
+      {config().quota_window_num, absl::Seconds(config().quota_window_size_seconds)},
+      {config().controller_quota_window_num, absl::Seconds(config().controller_quota_window_size_seconds)},
+      env.clock,
+      registry};
   server::WaitingRequests waiting;
   server::ProgressMonitor progress{env, UsedDirectories(config())};
-  server::RecordWorkers record_workers{env.blocking_pool, config().dohle.io_threads};
+  server::RecordWorkers record_workers{env.blocking_pool, config().dohle_io_threads};
   std::unique_ptr<server::AdminEndpoint> admin;
   Listeners controller_listeners;
   Listeners broker_listeners;
@@ -184,13 +183,12 @@ Broker::~Broker() = default;
 void Broker::SetPingExecutor(env::Executor& executor) { parts_->ping_executor = &executor; }
 
 Status Broker::Parts::ListenForAdmin() {
-  const server::DohleConfig& own = config().dohle;
-  if (own.metrics_port < 0) return OkStatus();
+  if (config().metrics_port < 0) return OkStatus();
   http::HttpLimits limits;
   limits.connections =
       static_cast<int>(std::min<int64_t>(limits.connections, ShareDescriptors(env.file_system).http));
   auto endpoint = server::AdminEndpoint::Listen(
-      env, {own.metrics_host, static_cast<uint16_t>(own.metrics_port)}, kVersion, limits);
+      env, {config().metrics_host, static_cast<uint16_t>(config().metrics_port)}, kVersion, limits);
   // A file that was written for Apache Kafka does not ask for this port, so the port must not stop the node.
   if (!endpoint.ok() && live_config.startup_config().values.Set("metrics.port") == nullptr) {
     log::Warning("server", "{} This node runs without the endpoint.", Message(endpoint.status()));
@@ -206,8 +204,7 @@ Status Broker::Parts::OpenStorage() {
   // Check the metadata directory first, because opening a log directory removes its clean shutdown marker.
   DOHLE_ASSIGN_OR_RETURN(metadata_directory,
                          OpenMetadataDirectory(env.file_system, live_config.startup_config()));
-  DOHLE_ASSIGN_OR_RETURN(logs,
-                         storage::LogRegistry::Open(env.file_system, env.random, config().logs.log_dirs));
+  DOHLE_ASSIGN_OR_RETURN(logs, storage::LogRegistry::Open(env.file_system, env.random, config().log_dirs));
   CopyMetaProperties(env.file_system, StorageDirectories(config()));
   const storage::MetaProperties& properties = metadata_directory.properties;
   cluster_id = properties.cluster_id;
@@ -243,7 +240,6 @@ void Broker::Parts::MakeComponents() {
   options.cluster_id = cluster_id;
   options.incarnation_id = env.random.NextUuid();
   options.rules = rules.controller;
-  options.tokens = ToDelegationTokenConfig(live_config.startup_config().values);
   control = std::make_unique<ControlPlane>(std::move(options), live_config, *metadata_log, server_metrics,
                                            env, security.controller_env());
   data = std::make_unique<DataPlane>(
@@ -266,7 +262,7 @@ void Broker::Parts::MakeComponents() {
                                                transactions->coordinator(), registry, rules.replication);
 
   fetch_sessions = std::make_unique<server::FetchSessionCache>(
-      static_cast<size_t>(config().network.max_incremental_fetch_session_cache_slots), env.clock, env.random,
+      static_cast<size_t>(config().max_incremental_fetch_session_cache_slots), env.clock, env.random,
       server_metrics.fetch_session_evictions);
 }
 
@@ -299,9 +295,8 @@ server::ApiTable Broker::Parts::MakeApiTable() {
                              [this] { return registration->ReportCordonedDirectories(); });
   server::AddClientQuotaApis(table, control->controller, cache, record_workers);
   server::AddSecurityApis(table, control->controller, cache, record_workers);
-  server::AddDelegationTokenApis(table, forwarder,
-                                 {control->controller, cache, record_workers,
-                                  ToDelegationTokenConfig(startup_config.values).secret_key});
+  server::AddDelegationTokenApis(
+      table, forwarder, {control->controller, cache, record_workers, config().delegation_token_secret_key});
   server::AddAclApis(table, control->controller, record_workers);
   server::AddControllerApis(table, control->controller, control->failures, cache);
   server::AddQuorumApis(table, *metadata_log);
@@ -343,7 +338,7 @@ void Broker::Parts::OfferQuorumRecovery() {
 }
 
 void Broker::Parts::StartPings() {
-  if (!config().controller.pings_enabled) return;
+  if (!config().pings_enabled) return;
   const std::vector<std::string>& names = config().listeners.controller_listener_names;
   server::PingSenderOptions options{config().node_id, cluster_id, names.empty() ? "" : names.front(),
                                     ping_executor};
@@ -381,10 +376,9 @@ env::Task<Status> Broker::Parts::Register() {
     }
     return cordoned;
   };
-  options.heartbeat_interval = absl::Milliseconds(config().controller.broker_heartbeat_interval_ms);
-  options.registration_timeout =
-      absl::Milliseconds(config().controller.initial_broker_registration_timeout_ms);
-  options.controlled_shutdown = config().controller.controlled_shutdown_enable;
+  options.heartbeat_interval = absl::Milliseconds(config().broker_heartbeat_interval_ms);
+  options.registration_timeout = absl::Milliseconds(config().initial_broker_registration_timeout_ms);
+  options.controlled_shutdown = config().controlled_shutdown_enable;
   options.on_registered = [this] { env::Spawn(*env.executors.front(), data->fetchers().WakeAll()); };
   options.replicas = &data->replicas();
   options.progress = &progress;
@@ -444,7 +438,7 @@ env::Task<Status> Broker::Parts::Start() {
     env::Spawn(*env.executors.front(), authorization.MarkLoadedWhenCaughtUp(*metadata_log));
   }
   progress.Start([this](const std::string& directory) {
-    return directory != config().metadata_log.dir &&
+    return directory != config().metadata_log_dir &&
            std::ranges::count(data->replicas().directories().offline()->paths, directory) > 0;
   });
   ServeMetrics();

@@ -75,11 +75,12 @@ void ExportKerberosConfig() {
   if (!path.empty()) setenv("KRB5_CONFIG", path.c_str(), /*replace=*/1);
 }
 
-void SetUpLog(const server::DohleConfig& config) {
-  if (config.log_format == "json") log::SetFormat(log::Format::kJson);
-  if (config.log_level == "debug") log::SetLevel(log::Level::kDebug);
-  if (config.log_level == "warn" || config.log_level == "warning") log::SetLevel(log::Level::kWarning);
-  if (config.log_level == "error") log::SetLevel(log::Level::kError);
+void SetUpLog(const server::BrokerConfig& config) {
+  if (config.dohle_log_format == "json") log::SetFormat(log::Format::kJson);
+  if (config.dohle_log_level == "debug") log::SetLevel(log::Level::kDebug);
+  if (config.dohle_log_level == "warn" || config.dohle_log_level == "warning")
+    log::SetLevel(log::Level::kWarning);
+  if (config.dohle_log_level == "error") log::SetLevel(log::Level::kError);
 }
 
 // Starts the broker on the first executor while the main thread waits for a termination signal. Startup may
@@ -210,15 +211,15 @@ int Main(int argc, char** argv, char** variables) {
   }
   auto config = LoadConfig(for_files.env().file_system, *line, variables);
   if (!config.ok()) return Fail(config.status());
-  SetUpLog(config->config.dohle);
+  SetUpLog(config->config);
   for (const std::string& warning : config->warnings) log::Warning("config", "{}", warning);
   if (line->command == CommandLine::Command::kRecoverQuorum) {
     const Status recovered = RunRecoverQuorum(*line, *config);
     return recovered.ok() ? 0 : Fail(recovered);
   }
-  const server::DohleConfig& own = config->config.dohle;
-  env::PosixEnv posix({.event_loops = own.event_loops,
-                       .io_threads = own.io_threads > 0 ? own.io_threads : 8,
+  const server::BrokerConfig& own = config->config;
+  env::PosixEnv posix({.event_loops = own.dohle_event_loops,
+                       .io_threads = own.dohle_io_threads > 0 ? own.dohle_io_threads : 8,
                        .background_loop = true});
   if (serve) return Serve(posix, std::move(*config), {argv, argv + argc});
   Status done = line->command == CommandLine::Command::kStorageFormat

@@ -4,7 +4,6 @@
 #include <cstdio>
 
 #include "broker/metadata/quorum_recovery.h"
-#include "broker/server/config/host_port.h"
 #include "broker/startup/recovery_file.h"
 #include "broker/storage/registry/meta_properties.h"
 #include "lib/base/text_list.h"
@@ -12,6 +11,7 @@
 #include "lib/env/posix/standard_streams.h"
 #include "lib/env/run_and_wait.h"
 #include "lib/env/sleep.h"
+#include "lib/kafka/settings/host_port.h"
 #include "lib/recovery/proposal.h"
 #include "lib/recovery/report_client.h"
 
@@ -37,14 +37,14 @@ class RecoverCommand {
 
   Status Run(const CommandLine& line) {
     for (const std::string_view node : NonEmptyParts(line.nodes)) {
-      const std::optional<env::Endpoint> endpoint = server::ParseHostPort(node);
+      const std::optional<env::Endpoint> endpoint = kafka::ParseHostPort(node);
       if (!endpoint) return MakeStatus(StatusCode::kInvalidArgument, "--nodes {}: expected HOST:PORT", node);
       nodes_.push_back(*endpoint);
     }
     DOHLE_ASSIGN_OR_RETURN(identity_,
-                           storage::ReadMetaProperties(env_.file_system, config_.metadata_log.dir));
+                           storage::ReadMetaProperties(env_.file_system, config_.metadata_log_dir));
     DOHLE_ASSIGN_OR_RETURN(const int64_t own,
-                           metadata::StoredGeneration(env_.file_system, config_.metadata_log.dir));
+                           metadata::StoredGeneration(env_.file_system, config_.metadata_log_dir));
     const std::vector<Report> reports = ReportsAfter(absl::ZeroDuration());
     for (const Report& node : reports) {
       if (node.leads && node.generation() > own) return Rejoin(node.generation());

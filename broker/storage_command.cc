@@ -45,7 +45,7 @@ Status RunStorageFormat(env::Env& env, const CommandLine& line, const server::Br
   options.cluster_id = line.cluster_id;
   options.node_id = config.node_id;
   options.log_dirs = StorageDirectories(config);
-  options.metadata_log_dir = config.metadata_log.dir;
+  options.metadata_log_dir = config.metadata_log_dir;
   DOHLE_RETURN_IF_ERROR(ChooseVoters(line, config, host_name, &options));
   options.features = line.features;
   options.ignore_formatted = line.ignore_formatted;

@@ -239,7 +239,7 @@ TEST_F(ActiveControllerTest, BrokerRegistersImmediatelyAfterControlledShutdown) 
 }
 
 TEST_F(ActiveControllerTest, RebalancesLeadersPeriodically) {
-  cluster.config.leader_imbalance_check_interval_ms = 5000;
+  cluster.config.leader_imbalance_check_interval_seconds = 5;
   cluster.AddBrokers({1, 2});
   cluster.AddTopic("demo", {Ids({1, 2})});
   Begin();
@@ -254,8 +254,8 @@ TEST_F(ActiveControllerTest, RebalancesLeadersPeriodically) {
 }
 
 TEST_F(ActiveControllerTest, DoesNotRebalanceLeadersWhenDisabled) {
-  cluster.config.leader_imbalance_check_interval_ms = 5000;
-  cluster.config.auto_leader_rebalance = false;
+  cluster.config.leader_imbalance_check_interval_seconds = 5;
+  cluster.config.auto_leader_rebalance_enable = false;
   cluster.AddBrokers({1, 2});
   cluster.AddTopic("demo", {Ids({1, 2})});
   Begin();
@@ -290,7 +290,7 @@ TEST_F(ActiveControllerTest, EnablingUncleanElectionsTriggersElection) {
 
 TEST_F(ActiveControllerTest, RunsUncleanElectionsPeriodically) {
   cluster.config.unclean_leader_election_interval_ms = 3000;
-  cluster.config.unclean_leader_election = true;
+  cluster.config.topic_defaults.unclean_leader_election_enable = true;
   cluster.AddBrokers({1});
   cluster.AddTopic("demo", {Ids({1})});
   PartitionRegistration partition = cluster.Partition("demo");

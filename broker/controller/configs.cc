@@ -11,6 +11,7 @@
 #include "broker/controller/user_registry_rules.h"
 #include "broker/metadata/user_registry_record.h"
 #include "lib/base/text_list.h"
+#include "lib/kafka/settings/config_def.h"
 
 namespace dohle::controller {
 namespace {
@@ -101,8 +102,8 @@ ApiError Validate(const DecisionContext& context, const ConfigResource& resource
   return newly_created ? ApiError() : CheckExists(context.image, resource);
 }
 
-ApiError NewValue(const DecisionContext& context, const ConfigResource& resource,
-                  const ConfigOperation& operation, std::optional<std::string>* value) {
+ApiError NewValue(const ConfigResource& resource, const ConfigOperation& operation,
+                  std::optional<std::string>* value) {
   switch (operation.type) {
     case ConfigOperation::Type::kSet:
       *value = operation.value;
@@ -115,12 +116,14 @@ ApiError NewValue(const DecisionContext& context, const ConfigResource& resource
       break;
   }
   const bool append = operation.type == ConfigOperation::Type::kAppend;
-  if (!context.validator.IsList(resource.type, operation.name)) {
+  // Both enumerations use the numbers of the Kafka protocol.
+  const kafka::ConfigKey* key =
+      kafka::FindKey(static_cast<kafka::ConfigResource>(resource.type), operation.name);
+  if (key == nullptr || key->type != kafka::ConfigType::kList) {
     return MakeApiError(ErrorCode::kInvalidConfig, "Can't {} to key {} because its type is not LIST.",
                         append ? "APPEND" : "SUBTRACT", operation.name);
   }
-  const std::string before =
-      value->has_value() ? **value : context.validator.Default(resource.type, operation.name);
+  const std::string before = value->value_or(kafka::DefaultOf(*key).value_or(""));
   *value = append ? ListWith(before, operation.value) : ListWithout(before, operation.value);
   return ApiError();
 }
@@ -258,7 +261,7 @@ ApiError AlterResource(const DecisionContext& context, const ConfigResource& res
     std::optional<std::string> current;
     if (const auto found = existing.find(operation.name); found != existing.end()) current = found->second;
     std::optional<std::string> value = current;
-    DOHLE_RETURN_IF_API_ERROR(NewValue(context, resource, operation, &value));
+    DOHLE_RETURN_IF_API_ERROR(NewValue(resource, operation, &value));
     // A broker's setting is written even if it is unchanged, so that the broker reloads files such as key
     // stores (KAFKA-14136).
     if (value != current || resource.type == ConfigResourceType::kBroker) {

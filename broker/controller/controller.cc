@@ -92,7 +92,7 @@ Controller::Controller(ControllerConfig config, metadata::MetadataLog& log, cons
     : config_(std::move(config)),
       log_(log),
       runner_(std::make_unique<DecisionRunner>(config_, log, validator, env)),
-      sessions_(std::make_unique<BrokerSessions>(config_.session_timeout_ms)),
+      sessions_(std::make_unique<BrokerSessions>(config_.broker_session_timeout_ms)),
       periodic_tasks_(std::make_unique<PeriodicTasks>()) {}
 
 Controller::~Controller() = default;
@@ -100,7 +100,7 @@ Controller::~Controller() = default;
 env::Task<Status> Controller::Activate(LeaderEpoch epoch, NodeId former) {
   DecisionRunner::Decide first = [this, former](const DecisionContext& context) {
     // The state of an earlier term as the active controller is out of date.
-    sessions_->Reset(context.image, context.now_ms, former, config_.quorum_fetch_timeout_ms);
+    sessions_->Reset(context.image, context.now_ms, former, config_.controller_quorum_fetch_timeout_ms);
     periodic_tasks_->Reset(context);
     Changes changes;
     AppendOwnRegistration(context, &changes.records);

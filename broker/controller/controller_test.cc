@@ -25,7 +25,7 @@ using testing::TestNode;
 class ControllerTest : public ::testing::Test {
  protected:
   void SetUp() override {
-    node.config.max_idle_interval_ms = 0;
+    node.config.metadata_max_idle_interval_ms = 0;
     ASSERT_TRUE(node.Format().ok());
     const Status begun = node.Begin();
     ASSERT_TRUE(begun.ok()) << begun;

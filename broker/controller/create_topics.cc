@@ -129,10 +129,10 @@ class TopicCreation {
 
  private:
   int32_t PartitionCount(const CreatableTopic& topic) const {
-    return topic.num_partitions == -1 ? context_.config.default_num_partitions : topic.num_partitions;
+    return topic.num_partitions == -1 ? context_.config.num_partitions : topic.num_partitions;
   }
   int16_t ReplicationFactor(const CreatableTopic& topic) const {
-    return topic.replication_factor == -1 ? context_.config.default_replication_factor
+    return topic.replication_factor == -1 ? static_cast<int16_t>(context_.config.default_replication_factor)
                                           : topic.replication_factor;
   }
 

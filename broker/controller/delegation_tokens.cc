@@ -35,7 +35,7 @@ VersionedRecord RemovalOf(const TokenRecord& token) {
 }
 
 ErrorCode CheckTokensEnabled(const DecisionContext& context) {
-  if (context.config.tokens.secret_key.empty()) return ErrorCode::kDelegationTokenAuthDisabled;
+  if (context.config.delegation_token_secret_key.empty()) return ErrorCode::kDelegationTokenAuthDisabled;
   if (context.metadata_version() < metadata::kFirstMetadataVersionWithTokens)
     return ErrorCode::kUnsupportedVersion;
   return ErrorCode::kNone;
@@ -88,14 +88,14 @@ Decision<kafka::CreateDelegationTokenResponse> CreateDelegationToken(
   response.error_code = kafka::ToCode(error);
   if (error != ErrorCode::kNone) return decision;
 
-  const DelegationTokenConfig& config = context.config.tokens;
+  const ControllerConfig& config = context.config;
   response.issue_timestamp_ms = token.issue_timestamp = context.wall_ms;
-  response.max_timestamp_ms = token.max_timestamp =
-      TimeAfter(context.wall_ms, LimitedPeriod(request.max_lifetime_ms, config.max_lifetime_ms));
+  response.max_timestamp_ms = token.max_timestamp = TimeAfter(
+      context.wall_ms, LimitedPeriod(request.max_lifetime_ms, config.delegation_token_max_lifetime_ms));
   response.expiry_timestamp_ms = token.expiration_timestamp =
-      std::min(token.max_timestamp, TimeAfter(context.wall_ms, config.expiry_time_ms));
+      std::min(token.max_timestamp, TimeAfter(context.wall_ms, config.delegation_token_expiry_time_ms));
   response.token_id = token.token_id = ToString(context.random.NextUuid());
-  response.hmac = kafka::DelegationTokenHmac(config.secret_key, token.token_id);
+  response.hmac = kafka::DelegationTokenHmac(config.delegation_token_secret_key, token.token_id);
   decision.records.push_back({std::move(token), 0});
   return decision;
 }
@@ -129,7 +129,8 @@ Decision<TokenChangeResult> ChangeDelegationToken(const DecisionContext& context
   }
   if (expired) return refuse(ErrorCode::kDelegationTokenExpired);
   const int64_t period_ms =
-      renews ? LimitedPeriod(change.period_ms, context.config.tokens.expiry_time_ms) : change.period_ms;
+      renews ? LimitedPeriod(change.period_ms, context.config.delegation_token_expiry_time_ms)
+             : change.period_ms;
   decision.response.expiry_timestamp_ms = token->expiration_timestamp =
       std::min(token->max_timestamp, TimeAfter(context.wall_ms, period_ms));
   decision.records.push_back({*std::move(token), 0});

@@ -9,8 +9,10 @@ namespace {
 class DelegationTokensTest : public ::testing::Test {
  protected:
   DelegationTokensTest() {
-    cluster_.config.tokens = {"key", /*expiry_time_ms=*/100, /*max_lifetime_ms=*/250,
-                              /*expiry_check_interval_ms=*/10};
+    cluster_.config.delegation_token_secret_key = "key";
+    cluster_.config.delegation_token_expiry_time_ms = 100;
+    cluster_.config.delegation_token_max_lifetime_ms = 250;
+    cluster_.config.delegation_token_expiry_check_interval_ms = 10;
     cluster_.wall_ms = 1000;
   }
 
@@ -64,7 +66,7 @@ TEST_F(DelegationTokensTest, PeriodicallyRemovesOnlyExpiredTokens) {
 TEST_F(DelegationTokensTest, RefusesLargeTokensAndNeedsASecretKey) {
   EXPECT_EQ(Create(std::string(kMaxTokenPrincipalsBytes, 'r')).error_code,
             kafka::ToCode(ErrorCode::kPolicyViolation));
-  cluster_.config.tokens.secret_key = "";
+  cluster_.config.delegation_token_secret_key = "";
   EXPECT_EQ(Create().error_code, kafka::ToCode(ErrorCode::kDelegationTokenAuthDisabled));
   EXPECT_TRUE(cluster_.image().others.empty());
 }

@@ -212,7 +212,7 @@ RecordList ElrSafetyRecords(const DecisionContext& context) {
   RecordList records;
   const auto& configs = context.image.configs;
   if (!configs.Find(metadata::ConfigResourceType::kBroker, "").contains(kMinIsrProperty)) {
-    const std::string min_isr = std::to_string(context.config.default_min_insync_replicas);
+    const std::string min_isr = std::to_string(context.config.topic_defaults.min_insync_replicas);
     records.push_back(ConfigChange({metadata::ConfigResourceType::kBroker, ""}, kMinIsrProperty, min_isr));
   }
   for (const auto& [key, values] : configs.by_resource) {

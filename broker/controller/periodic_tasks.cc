@@ -13,7 +13,7 @@
 namespace dohle::controller {
 
 void PeriodicTasks::Reset(const DecisionContext& context) {
-  next_balance_ms_ = context.now_ms + context.config.leader_imbalance_check_interval_ms;
+  next_balance_ms_ = context.now_ms + context.config.leader_imbalance_check_interval_seconds * 1000;
   next_leaderless_ms_ = context.now_ms + context.config.unclean_leader_election_interval_ms;
   last_token_sweep_ms_ = context.now_ms;
   logged_waits_.clear();
@@ -51,8 +51,9 @@ Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& contex
     return !decision.records.empty();
   };
   const ControllerConfig& config = context.config;
-  if (config.auto_leader_rebalance && now_ms >= next_balance_ms_ &&
-      elect(ElectPreferred(context), config.leader_imbalance_check_interval_ms, &next_balance_ms_)) {
+  if (config.auto_leader_rebalance_enable && now_ms >= next_balance_ms_ &&
+      elect(ElectPreferred(context), config.leader_imbalance_check_interval_seconds * 1000,
+            &next_balance_ms_)) {
     return decision;
   }
   if (now_ms >= next_leaderless_ms_ &&
@@ -60,7 +61,7 @@ Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& contex
     return decision;
   }
   // The sweep needs no timer of its own, because this function runs at least once per session timeout.
-  if (now_ms - last_token_sweep_ms_ >= config.tokens.expiry_check_interval_ms) {
+  if (now_ms - last_token_sweep_ms_ >= config.delegation_token_expiry_check_interval_ms) {
     Changes removals = RemoveExpiredTokens(context);
     if (!removals.more) last_token_sweep_ms_ = now_ms;
     decision.records = std::move(removals.records);
@@ -68,8 +69,8 @@ Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& contex
   }
   LogWaitingPartitions(context);
   // A session that begins during the wait cannot expire before a full session timeout has passed.
-  int64_t next_ms = std::min(now_ms + config.session_timeout_ms, next_leaderless_ms_);
-  if (config.auto_leader_rebalance) next_ms = std::min(next_ms, next_balance_ms_);
+  int64_t next_ms = std::min(now_ms + config.broker_session_timeout_ms, next_leaderless_ms_);
+  if (config.auto_leader_rebalance_enable) next_ms = std::min(next_ms, next_balance_ms_);
   if (const auto expiry_ms = sessions.NextExpiryMs(context.image)) {
     DOHLE_CHECK(*expiry_ms > now_ms);  // An expired session was handled above.
     next_ms = std::min(next_ms, *expiry_ms);

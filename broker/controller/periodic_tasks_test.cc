@@ -10,7 +10,7 @@ namespace {
 TEST(PeriodicTasks, RunsOneTaskAtATimeAndThenWaitsForTheNextSession) {
   testing::TestCluster cluster;
   cluster.AddBrokers({1, 2});
-  BrokerSessions sessions(cluster.config.session_timeout_ms);
+  BrokerSessions sessions(cluster.config.broker_session_timeout_ms);
   sessions.Reset(cluster.image(), 0);
   PeriodicTasks tasks;
   tasks.Reset(cluster.Context());
@@ -20,7 +20,7 @@ TEST(PeriodicTasks, RunsOneTaskAtATimeAndThenWaitsForTheNextSession) {
     return decision.response;
   };
   sessions.Touch(NodeId(2), 0, 500);
-  cluster.now_ms = cluster.config.session_timeout_ms;
+  cluster.now_ms = cluster.config.broker_session_timeout_ms;
   EXPECT_TRUE(run_next().timed_out);
   EXPECT_TRUE(cluster.image().cluster.Broker(NodeId(1))->fenced);
   EXPECT_EQ(run_next().wait_ms, 0);

@@ -18,7 +18,7 @@ TEST_P(ConsumerScenario, MatchesTranscript) {
     GroupConfig config;
     for (const std::string& word : Split(line, ' ')) {
       const std::string value = word.substr(word.find('=') + 1);
-      if (word.starts_with("max-size=")) config.consumer_max_size = std::stoi(value);
+      if (word.starts_with("max-size=")) config.group_consumer_max_size = std::stoi(value);
       if (word.starts_with("member-bytes=")) config.max_member_bytes_per_group = std::stoul(value);
       if (word.starts_with("retention-minutes=")) config.offsets_retention_minutes = std::stoi(value);
     }

@@ -146,7 +146,7 @@ GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
       budget_(std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
       shards_(std::make_unique<GroupShards>(
           ShardParts{parts.clock, parts.blocking_pool, parts.log, "__consumer_offsets",
-                     config.offsets_topic_compression_codec,
+                     static_cast<kafka::Codec>(config.offsets_topic_compression_codec),
                      static_cast<size_t>(config.offsets_load_buffer_size)},
           std::move(parts.executors),
           // A driver can outlive the coordinator, so it has its own copy of the configuration.

@@ -325,7 +325,7 @@ bool GroupOffsets::IsExpired(const CommittedOffset& offset, const Group& group) 
       group.protocol_type() && group.Is(GroupState::kEmpty) && group.state_timestamp_ms() != -1;
   const int64_t since_ms = since_empty ? group.state_timestamp_ms() : offset.commit_timestamp_ms;
   // `since_ms` can be any value from the log, so subtracting it could overflow.
-  return since_ms <= now_ms - core_.config.offsets_retention_minutes * 60'000;
+  return since_ms <= now_ms - core_.config.offsets_retention_minutes * int64_t{60'000};
 }
 
 // Erases the expired offsets of `group`. Returns true if the group has no offsets left.

@@ -25,7 +25,7 @@ GroupConfig ConfigFrom(const std::string& line) {
     }
     const int value = std::stoi(word.substr(equals + 1));
     if (key == "max-size") config.group_max_size = value;
-    if (key == "consumer-max-size") config.consumer_max_size = value;
+    if (key == "consumer-max-size") config.group_consumer_max_size = value;
     if (key == "delay") config.group_initial_rebalance_delay_ms = value;
     if (key == "retention-minutes") config.offsets_retention_minutes = value;
     if (key == "metadata-max") config.offset_metadata_max_bytes = value;

@@ -108,7 +108,7 @@ TEST_F(ShardDriverTest, AWriteThatIsTooLargeFailsAlone) {
 
 // Groups with many members produce such large records.
 TEST_F(ShardDriverTest, CompressionLetsLargeWriteFit) {
-  config_.offsets_topic_compression_codec = kafka::Codec::kZstd;
+  config_.offsets_topic_compression_codec = static_cast<int32_t>(kafka::Codec::kZstd);
   Start();
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));

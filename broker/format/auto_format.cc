@@ -62,7 +62,7 @@ Directories FindUnformatted(env::FileSystem& file_system, const server::BrokerCo
 // requires other nodes from which the log can be fetched. If another directory has the log, a path is wrong.
 bool MayBeAdded(env::FileSystem& file_system, const Directories& found, const server::BrokerConfig& config,
                 const std::string& host_name) {
-  if (std::ranges::count(found.unformatted, config.metadata_log.dir) == 0) return true;
+  if (std::ranges::count(found.unformatted, config.metadata_log_dir) == 0) return true;
   return !IsQuorumOfOne(config, host_name) &&
          std::ranges::none_of(found.all, [&](const std::string& directory) {
            return file_system.Exists(env::JoinPath(directory, metadata::kMetadataLogDirectory));
@@ -72,7 +72,7 @@ bool MayBeAdded(env::FileSystem& file_system, const Directories& found, const se
 // Returns the voters in dohle.initial.controllers. The set is empty if this node is not one of them, and the
 // node then finds the quorum through the bootstrap servers.
 StatusOr<raft::VoterSet> FirstVoters(const server::LoadedConfig& loaded) {
-  const std::string given = loaded.values.String("dohle.initial.controllers");
+  const std::string& given = loaded.config.dohle_initial_controllers;
   raft::VoterSet voters;
   if (given.empty()) return voters;
   const server::BrokerConfig& config = loaded.config;
@@ -89,7 +89,7 @@ StatusOr<raft::VoterSet> FirstVoters(const server::LoadedConfig& loaded) {
 }
 
 StatusOr<int16_t> FirstMetadataVersion(const server::LoadedConfig& loaded) {
-  const std::string release = loaded.values.String("dohle.release.version");
+  const std::string& release = loaded.config.dohle_release_version;
   if (release.empty()) return metadata::kLatestMetadataVersion;
   const std::optional<int16_t> level = metadata::MetadataVersionByName(release);
   if (!level) {
@@ -103,8 +103,8 @@ StatusOr<int16_t> FirstMetadataVersion(const server::LoadedConfig& loaded) {
 
 Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, const std::string& host_name) {
   const server::BrokerConfig& config = loaded.config;
-  const std::string given_id = loaded.values.String("dohle.cluster.id");
-  if (!given_id.empty() && loaded.values.Bool("dohle.cluster.id.enforced"))
+  const std::string& given_id = loaded.config.dohle_cluster_id;
+  if (!given_id.empty() && loaded.config.dohle_cluster_id_enforced)
     DOHLE_RETURN_IF_ERROR(
         EnforceIdentity(env.file_system, StorageDirectories(config), given_id, config.node_id));
   const Directories found = FindUnformatted(env.file_system, config);
@@ -122,12 +122,12 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
   options.cluster_id = given_id.empty() ? ToString(env.random.NextUuid()) : given_id;
   options.node_id = config.node_id;
   options.log_dirs = found.all;
-  options.metadata_log_dir = config.metadata_log.dir;
+  options.metadata_log_dir = config.metadata_log_dir;
   options.ignore_formatted = !all;  // The formatted directories must have the same cluster id.
   DOHLE_ASSIGN_OR_RETURN(options.initial_controllers, FirstVoters(loaded));
   if (!all) options.initial_controllers = {};  // The node has run before, so it needs a new directory id.
   DOHLE_ASSIGN_OR_RETURN(options.metadata_version, FirstMetadataVersion(loaded));
-  const bool chosen = !loaded.values.String("dohle.initial.controllers").empty();
+  const bool chosen = !loaded.config.dohle_initial_controllers.empty();
   // Only a standalone node makes itself the first voter. With controller.quorum.voters, the voters are not
   // stored in the log, and the voters of a larger dynamic quorum are unknown here.
   if (!chosen && config.quorum.voters.empty() && IsQuorumOfOne(config, host_name)) {

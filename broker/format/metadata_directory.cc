@@ -11,7 +11,7 @@ namespace dohle {
 namespace {
 
 bool HasSeparateMetadataDirectory(const server::BrokerConfig& config) {
-  return std::ranges::count(config.logs.log_dirs, config.metadata_log.dir) == 0;
+  return std::ranges::count(config.log_dirs, config.metadata_log_dir) == 0;
 }
 
 Status CheckDataDirectory(env::FileSystem& file_system, const std::string& path,
@@ -38,9 +38,9 @@ Status CheckDataDirectory(env::FileSystem& file_system, const std::string& path,
 Status CheckMetadataLogIsNotMissing(env::FileSystem& file_system, const server::BrokerConfig& config) {
   const bool only_voter =
       config.quorum.standalone || (config.controller_role && config.quorum.voters.size() == 1);
-  if (!only_voter || file_system.Exists(env::JoinPath(config.metadata_log.dir, storage::kMetadataPartition)))
+  if (!only_voter || file_system.Exists(env::JoinPath(config.metadata_log_dir, storage::kMetadataPartition)))
     return OkStatus();
-  for (const std::string& path : config.logs.log_dirs) {
+  for (const std::string& path : config.log_dirs) {
     const auto entries = file_system.List(path);
     if (!entries.ok()) continue;
     for (const env::DirectoryEntry& entry : *entries) {
@@ -48,7 +48,7 @@ Status CheckMetadataLogIsNotMissing(env::FileSystem& file_system, const server::
       return MakeStatus(StatusCode::kFailedPrecondition,
                         "{} holds partitions, but {} holds no metadata log. Set metadata.log.dir to the "
                         "directory that contains {}.",
-                        path, config.metadata_log.dir, storage::kMetadataPartition);
+                        path, config.metadata_log_dir, storage::kMetadataPartition);
     }
   }
   return OkStatus();
@@ -57,23 +57,23 @@ Status CheckMetadataLogIsNotMissing(env::FileSystem& file_system, const server::
 }  // namespace
 
 std::vector<std::string> StorageDirectories(const server::BrokerConfig& config) {
-  std::vector<std::string> directories = config.logs.log_dirs;
+  std::vector<std::string> directories = config.log_dirs;
   // If formatting is interrupted, the next start can add data directories, but not the metadata directory.
-  if (HasSeparateMetadataDirectory(config)) directories.insert(directories.begin(), config.metadata_log.dir);
+  if (HasSeparateMetadataDirectory(config)) directories.insert(directories.begin(), config.metadata_log_dir);
   return directories;
 }
 
 StatusOr<MetadataDirectory> OpenMetadataDirectory(env::FileSystem& file_system,
                                                   const server::LoadedConfig& loaded) {
   const server::BrokerConfig& config = loaded.config;
-  const std::string& path = config.metadata_log.dir;
+  const std::string& path = config.metadata_log_dir;
   MetadataDirectory directory;
   DOHLE_ASSIGN_OR_RETURN(directory.properties, storage::ReadMetaProperties(file_system, path));
   if (directory.properties.node_id != config.node_id) {
     return MakeStatus(StatusCode::kFailedPrecondition, "{} belongs to node.id {}, not to {}", path,
                       directory.properties.node_id.value(), config.node_id.value());
   }
-  for (const std::string& data_path : config.logs.log_dirs) {
+  for (const std::string& data_path : config.log_dirs) {
     if (data_path != path)
       DOHLE_RETURN_IF_ERROR(CheckDataDirectory(file_system, data_path, path, directory.properties));
   }
@@ -81,7 +81,7 @@ StatusOr<MetadataDirectory> OpenMetadataDirectory(env::FileSystem& file_system,
   if (HasSeparateMetadataDirectory(config)) {
     DOHLE_ASSIGN_OR_RETURN(directory.lock, file_system.Lock(env::JoinPath(path, storage::kLockFile)));
   }
-  const std::string configured_id = loaded.values.String("dohle.cluster.id");
+  const std::string& configured_id = loaded.config.dohle_cluster_id;
   if (!configured_id.empty() && configured_id != server::kDefaultImageClusterId &&
       configured_id != directory.properties.cluster_id) {
     log::Warning(

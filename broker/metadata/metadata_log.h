@@ -33,28 +33,13 @@
 #include "broker/storage/flush_times.h"
 #include "lib/base/metrics.h"
 #include "lib/env/env.h"
+#include "lib/kafka/settings/settings.h"
 
 namespace dohle::metadata {
 
 class QuorumApi;
 
 inline constexpr std::string_view kMetadataLogDirectory = "__cluster_metadata-0";
-
-// Each field corresponds to the Kafka property that its comment names.
-struct MetadataLogConfig {
-  int64_t segment_bytes = 1 << 30;                     // metadata.log.segment.bytes
-  int64_t segment_ms = int64_t{7} * 24 * 3600 * 1000;  // metadata.log.segment.ms
-  // metadata.log.max.record.bytes.between.snapshots
-  int64_t max_record_bytes_between_snapshots = int64_t{20} << 20;
-  // metadata.log.max.snapshot.interval.ms. The value 0 disables time-based snapshots.
-  int64_t max_snapshot_interval_ms = 3'600'000;
-  // metadata.max.retention.bytes. The value -1 means no limit.
-  int64_t max_retention_bytes = int64_t{100} << 20;
-  // metadata.max.retention.ms. The value -1 means no limit.
-  int64_t max_retention_ms = int64_t{7} * 24 * 3600 * 1000;
-  // metadata.max.idle.interval.ms. The value 0 disables NoOp records.
-  int64_t max_idle_interval_ms = 500;
-};
 
 // The metrics that the log records. The default-constructed members discard their samples.
 struct MetadataLogMetrics {
@@ -89,7 +74,7 @@ struct MetadataLogOptions {
   // The value of controller.quorum.bootstrap.servers, or else the addresses of the static voters.
   std::vector<env::Endpoint> bootstrap_servers;
   raft::RaftTimeouts timeouts;
-  MetadataLogConfig config;
+  kafka::BrokerSettings config;  // The log reads the settings of its segments, snapshots and retention.
   // Called once, on any thread, when the log fails permanently. It may be empty.
   std::function<void(const Status&)> on_fatal;
   // If set, Open() calls it once with the result of all records on this node's disk. The last of those records

@@ -75,7 +75,7 @@ StatusOr<LocalNode> InspectLocalNode(env::Env& env, const server::ConfigSources&
   const server::BrokerConfig config =
       loaded.ok() ? loaded->config : server::CheckBrokerConfig(std::move(file)).loaded.config;
   if (!config.broker_role) return node;
-  for (const std::string& log_dir : config.logs.log_dirs) {
+  for (const std::string& log_dir : config.log_dirs) {
     const Status status = FindOldRecords(env.file_system, log_dir, node);
     if (status.ok() || !loaded.ok()) continue;
     return MakeStatus(

@@ -10,7 +10,6 @@
 #include "broker/server/config/authorizer_config.h"
 #include "broker/server/config/config_issues.h"
 #include "broker/server/config/config_providers.h"
-#include "broker/server/config/oauth_keys.h"
 #include "broker/server/config/sasl_config.h"
 #include "broker/server/config/setting_effect.h"
 #include "broker/server/config/ssl_config.h"

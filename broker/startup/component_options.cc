@@ -17,10 +17,10 @@ std::vector<metadata::ListenerEndpoint> ToEndpoints(const std::vector<server::Li
 metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& config,
                                                   const std::vector<metadata::ListenerEndpoint>& endpoints) {
   metadata::MetadataLogOptions options;
-  options.log_dir = config.metadata_log.dir;
+  options.log_dir = config.metadata_log_dir;
   options.node_id = config.node_id;
   options.is_controller = config.controller_role;
-  options.auto_join = config.quorum.auto_join_enable;
+  options.auto_join = config.controller_quorum_auto_join_enable;
   for (const metadata::ListenerEndpoint& endpoint : endpoints) {
     options.controller_endpoints.push_back({endpoint.name, endpoint.host, endpoint.port});
   }
@@ -36,44 +36,20 @@ metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& co
   }
   std::sort(options.static_voters.voters.begin(), options.static_voters.voters.end(),
             [](const raft::Voter& a, const raft::Voter& b) { return a.key.id < b.key.id; });
-  const server::QuorumConfig& quorum = config.quorum;
-  options.timeouts.election_timeout_ms = quorum.election_timeout_ms;
-  options.timeouts.election_backoff_max_ms = quorum.election_backoff_max_ms;
-  options.timeouts.fetch_timeout_ms = quorum.fetch_timeout_ms;
-  options.timeouts.request_timeout_ms = quorum.request_timeout_ms;
-  options.timeouts.retry_backoff_ms = quorum.retry_backoff_ms;
-  const server::MetadataLogConfig& log = config.metadata_log;
-  options.config.segment_bytes = log.segment_bytes;
-  options.config.segment_ms = log.segment_ms;
-  options.config.max_record_bytes_between_snapshots = log.max_record_bytes_between_snapshots;
-  options.config.max_snapshot_interval_ms = log.max_snapshot_interval_ms;
-  options.config.max_retention_bytes = log.max_retention_bytes;
-  options.config.max_retention_ms = log.max_retention_ms;
-  options.config.max_idle_interval_ms = log.max_idle_interval_ms;
+  options.timeouts.election_timeout_ms = config.controller_quorum_election_timeout_ms;
+  options.timeouts.election_backoff_max_ms = config.controller_quorum_election_backoff_max_ms;
+  options.timeouts.fetch_timeout_ms = config.controller_quorum_fetch_timeout_ms;
+  options.timeouts.request_timeout_ms = config.controller_quorum_request_timeout_ms;
+  options.timeouts.retry_backoff_ms = config.controller_quorum_retry_backoff_ms;
+  options.config = config;
   return options;
-}
-
-controller::DelegationTokenConfig ToDelegationTokenConfig(const server::EffectiveValues& values) {
-  return {values.OptionalString("delegation.token.secret.key").value_or(""),
-          values.Int("delegation.token.expiry.time.ms"), values.Int("delegation.token.max.lifetime.ms"),
-          values.Int("delegation.token.expiry.check.interval.ms")};
 }
 
 controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& config,
                                                 std::vector<metadata::ListenerEndpoint> endpoints) {
-  controller::ControllerConfig options;
+  controller::ControllerConfig options{config};
   options.node_id = config.node_id;
-  options.log_dir = config.metadata_log.dir;
-  options.default_num_partitions = config.num_partitions;
-  options.default_replication_factor = static_cast<int16_t>(config.default_replication_factor);
-  options.default_min_insync_replicas = config.topic_defaults.min_insync_replicas;
-  options.session_timeout_ms = config.controller.broker_session_timeout_ms;
-  options.quorum_fetch_timeout_ms = config.quorum.fetch_timeout_ms;
-  options.unclean_leader_election = config.topic_defaults.unclean_leader_election_enable;
-  options.unclean_leader_election_interval_ms = config.controller.unclean_leader_election_interval_ms;
-  options.auto_leader_rebalance = config.controller.auto_leader_rebalance_enable;
-  options.leader_imbalance_check_interval_ms =
-      config.controller.leader_imbalance_check_interval_seconds * 1000;
+  options.log_dir = config.metadata_log_dir;
   options.endpoints = std::move(endpoints);
   return options;
 }
@@ -82,25 +58,13 @@ server::ControllerChannelOptions ToChannelOptions(const server::BrokerConfig& co
   server::ControllerChannelOptions options;
   options.client_id = fmt::format("{}", config.node_id.value());
   options.listener_names = config.listeners.controller_listener_names;
-  options.request_timeout = absl::Milliseconds(config.controller.controller_socket_timeout_ms);
+  options.request_timeout = absl::Milliseconds(config.controller_socket_timeout_ms);
   return options;
 }
 
 coordinator::GroupConfig ToGroupConfig(const server::BrokerConfig& config) {
-  coordinator::GroupConfig groups;
-  groups.offsets_topic_num_partitions = config.groups.offsets_topic.num_partitions;
-  groups.offsets_topic_compression_codec =
-      static_cast<kafka::Codec>(config.groups.offsets_topic_compression_codec);
-  groups.offset_metadata_max_bytes = config.groups.offset_metadata_max_bytes;
-  groups.offsets_retention_minutes = config.groups.offsets_retention_minutes;
-  groups.offsets_retention_check_interval_ms = config.groups.offsets_retention_check_interval_ms;
-  groups.offsets_commit_timeout_ms = config.groups.offsets_commit_timeout_ms;
-  groups.group_min_session_timeout_ms = config.groups.min_session_timeout_ms;
-  groups.group_max_session_timeout_ms = config.groups.max_session_timeout_ms;
-  groups.group_initial_rebalance_delay_ms = config.groups.initial_rebalance_delay_ms;
-  groups.group_max_size = config.groups.max_size;
+  coordinator::GroupConfig groups{config};
   const server::ConsumerGroupsConfig& consumer = config.consumer_groups;
-  groups.consumer_max_size = consumer.max_size;
   groups.consumer_assignors = consumer.assignors;
   using enum coordinator::MigrationPolicy;
   if (consumer.may_upgrade) {
@@ -116,65 +80,62 @@ replica::ReplicaSetOptions ToReplicaSetOptions(const server::BrokerConfig& confi
   options.node_id = config.node_id;
   // By default, one core has no executor, and recovery should use that core too.
   options.recovery_threads =
-      std::max(config.logs.num_recovery_threads_per_data_dir, static_cast<int32_t>(executors) + 1);
+      std::max(config.num_recovery_threads_per_data_dir, static_cast<int32_t>(executors) + 1);
   return options;
 }
 
 uint64_t CleanerMemoryBytes(const server::BrokerConfig& config) {
-  const int64_t cleaners = std::max<int64_t>(1, config.logs.log_cleaner_threads);
-  return static_cast<uint64_t>(config.logs.log_cleaner_dedupe_buffer_size / cleaners);
+  const int64_t cleaners = std::max<int64_t>(1, config.log_cleaner_threads);
+  return static_cast<uint64_t>(config.log_cleaner_dedupe_buffer_size / cleaners);
 }
 
 replica::FetcherOptions ToFetcherOptions(const server::BrokerConfig& config) {
-  const server::ReplicationConfig& replication = config.replication;
   replica::FetcherOptions options;
   options.plan.node_id = config.node_id;
-  options.plan.partition_max_bytes = replication.replica_fetch_max_bytes;
-  options.plan.response_max_bytes = replication.replica_fetch_response_max_bytes;
-  options.plan.min_bytes = replication.replica_fetch_min_bytes;
-  options.plan.max_wait_ms = replication.replica_fetch_wait_max_ms;
-  options.plan.backoff_ms = replication.replica_fetch_backoff_ms;
-  options.fetchers_per_leader = replication.num_replica_fetchers;
-  options.socket_timeout = absl::Milliseconds(replication.replica_socket_timeout_ms);
-  options.max_batch_bytes = static_cast<uint64_t>(config.network.socket_request_max_bytes);
+  options.plan.partition_max_bytes = config.replica_fetch_max_bytes;
+  options.plan.response_max_bytes = config.replica_fetch_response_max_bytes;
+  options.plan.min_bytes = config.replica_fetch_min_bytes;
+  options.plan.max_wait_ms = config.replica_fetch_wait_max_ms;
+  options.plan.backoff_ms = config.replica_fetch_backoff_ms;
+  options.fetchers_per_leader = config.num_replica_fetchers;
+  options.socket_timeout = absl::Milliseconds(config.replica_socket_timeout_ms);
+  options.max_batch_bytes = static_cast<uint64_t>(config.socket_request_max_bytes);
   return options;
 }
 
 replica::MaintenanceOptions ToMaintenanceOptions(const server::BrokerConfig& config) {
   replica::MaintenanceOptions options;
-  options.retention_check_interval = absl::Milliseconds(config.logs.log_retention_check_interval_ms);
-  options.checkpoint_interval = absl::Milliseconds(config.logs.log_flush_offset_checkpoint_interval_ms);
-  options.initial_delay = absl::Milliseconds(config.logs.log_initial_task_delay_ms);
-  options.producer_expiration_interval =
-      absl::Milliseconds(config.transactions.producer_id_expiration_check_interval_ms);
-  options.clean_logs = config.logs.log_cleaner_enable;
-  options.follower_check_interval = absl::Milliseconds(config.replication.replica_lag_time_max_ms) / 2;
+  options.retention_check_interval = absl::Milliseconds(config.log_retention_check_interval_ms);
+  options.checkpoint_interval = absl::Milliseconds(config.log_flush_offset_checkpoint_interval_ms);
+  options.initial_delay = absl::Milliseconds(config.log_initial_task_delay_ms);
+  options.producer_expiration_interval = absl::Milliseconds(config.producer_id_expiration_check_interval_ms);
+  options.clean_logs = config.log_cleaner_enable;
+  options.follower_check_interval = absl::Milliseconds(config.replica_lag_time_max_ms) / 2;
   return options;
 }
 
-server::KafkaServerOptions ToServerOptions(const server::LoadedConfig& config,
+server::KafkaServerOptions ToServerOptions(const server::BrokerConfig& config,
                                            const std::vector<server::ListenerConfig>& listeners) {
   server::KafkaServerOptions options;
   for (const server::ListenerConfig& listener : listeners) {
     options.listeners.push_back({listener.name, listener.endpoint, listener.protocol});
   }
-  const server::NetworkConfig& network = config.config.network;
-  options.max_frame_bytes = static_cast<size_t>(network.socket_request_max_bytes);
-  options.send_buffer_bytes = config.values.Int32("socket.send.buffer.bytes");
-  options.receive_buffer_bytes = config.values.Int32("socket.receive.buffer.bytes");
-  options.max_idle_time = absl::Milliseconds(network.connections_max_idle_ms);
-  options.inter_broker_listener = config.config.listeners.inter_broker_listener;
+  options.max_frame_bytes = static_cast<size_t>(config.socket_request_max_bytes);
+  options.send_buffer_bytes = config.socket_send_buffer_bytes;
+  options.receive_buffer_bytes = config.socket_receive_buffer_bytes;
+  options.max_idle_time = absl::Milliseconds(config.connections_max_idle_ms);
+  options.inter_broker_listener = config.listeners.inter_broker_listener;
   return options;
 }
 
 server::ConnectionLimits ToConnectionLimits(const server::BrokerConfig& config,
                                             const std::vector<server::ListenerConfig>& listeners) {
   server::ConnectionLimits limits;
-  limits.all = config.network.max_connections;
-  limits.per_address = config.network.max_connections_per_ip;
-  limits.per_address_overrides = config.network.max_connections_per_ip_overrides;
-  limits.creation_rate = config.network.max_connection_creation_rate;
-  limits.windows = {config.quotas.client.num, absl::Seconds(config.quotas.client.size_seconds)};
+  limits.all = config.max_connections;
+  limits.per_address = config.max_connections_per_ip;
+  limits.per_address_overrides = config.max_connections_per_ip_overrides;
+  limits.creation_rate = config.max_connection_creation_rate;
+  limits.windows = {config.quota_window_num, absl::Seconds(config.quota_window_size_seconds)};
   for (const server::ListenerConfig& listener : listeners) {
     const server::ListenerConfig* now = &listener;
     for (const auto* all : {&config.listeners.broker, &config.listeners.controller}) {

@@ -22,8 +22,7 @@ std::vector<metadata::ListenerEndpoint> ToEndpoints(const std::vector<server::Li
 // The caller must add the environment, the cluster id, the directory id and the metrics.
 metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& config,
                                                   const std::vector<metadata::ListenerEndpoint>& endpoints);
-controller::DelegationTokenConfig ToDelegationTokenConfig(const server::EffectiveValues& values);
-// The caller must add the cluster id, the incarnation id and the settings of delegation tokens.
+// The caller must add the cluster id and the incarnation id.
 controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& config,
                                                 std::vector<metadata::ListenerEndpoint> endpoints);
 server::ControllerChannelOptions ToChannelOptions(const server::BrokerConfig& config);
@@ -36,7 +35,7 @@ uint64_t CleanerMemoryBytes(const server::BrokerConfig& config);
 replica::FetcherOptions ToFetcherOptions(const server::BrokerConfig& config);
 replica::MaintenanceOptions ToMaintenanceOptions(const server::BrokerConfig& config);
 // The caller must add the metrics and the limits.
-server::KafkaServerOptions ToServerOptions(const server::LoadedConfig& config,
+server::KafkaServerOptions ToServerOptions(const server::BrokerConfig& config,
                                            const std::vector<server::ListenerConfig>& listeners);
 // Returns the limits that the current `config` sets for a server with these listeners.
 server::ConnectionLimits ToConnectionLimits(const server::BrokerConfig& config,

@@ -50,7 +50,7 @@ TEST(PartOptions, GroupConfigHasTheSettingsOfConsumerGroups) {
     const coordinator::GroupConfig config = ToGroupConfig(loaded->config);
     EXPECT_EQ(config.consumer_migration_policy, policy) << text;
     EXPECT_THAT(config.consumer_assignors, ElementsAre("range"));
-    EXPECT_EQ(config.consumer_max_size, 7);
+    EXPECT_EQ(config.group_consumer_max_size, 7);
   }
 }
 

@@ -4,7 +4,7 @@
 
 #include "broker/metadata/endpoint_of.h"
 #include "broker/server/adapters/replication_context.h"
-#include "broker/server/config/cordoned_log_dirs.h"
+#include "broker/server/config/broker_config.h"
 #include "broker/server/dynamic_config/topic_log_config.h"
 #include "broker/startup/component_options.h"
 
@@ -37,7 +37,7 @@ void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
   options.replication = &replication_;
   options.flush_times = {&env_.clock, components_.metrics.log_flush_time_us};
   options.cordoned = [this] {
-    std::vector<std::string> cordoned = config_.logs.log_dirs;
+    std::vector<std::string> cordoned = config_.log_dirs;
     const std::shared_ptr<const server::LoadedConfig> now = components_.live_config.Current();
     std::erase_if(cordoned, [&](const std::string& path) { return !server::IsCordoned(now->config, path); });
     return cordoned;
@@ -46,7 +46,7 @@ void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
     return CleanerMemoryBytes(components_.live_config.Current()->config);
   };
   options.cleaner_rate = [this] {
-    return components_.live_config.Current()->config.logs.log_cleaner_io_max_bytes_per_second;
+    return components_.live_config.Current()->config.log_cleaner_io_max_bytes_per_second;
   };
   replicas_ = std::make_unique<replica::ReplicaSet>(
       std::move(options), env_, components_.logs, partitions_,
@@ -58,18 +58,17 @@ void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
 void DataPlane::MakeMaintenance() {
   replica::PeerReaderOptions peers;
   peers.node_id = config_.node_id;
-  peers.max_batch_bytes = static_cast<uint64_t>(config_.network.socket_request_max_bytes);
+  peers.max_batch_bytes = static_cast<uint64_t>(config_.socket_request_max_bytes);
   peers.endpoint_of = [this](NodeId peer) { return InterBrokerEndpoint(peer); };
   repairer_ = std::make_unique<replica::ReplicaRepairer>(config_.node_id, env_, partitions_, [this, peers] {
     return replica::MakePeerReader(peers, env_.transport, *env_.executors.front());
   });
   scrubber_ = std::make_unique<replica::LogScrubber>(env_, partitions_, [this] {
-    return static_cast<double>(
-        components_.live_config.Current()->values.Int("dohle.log.scrub.bytes.per.second"));
+    return static_cast<double>(components_.live_config.Current()->config.dohle_log_scrub_bytes_per_second);
   });
   replica::MaintenanceOptions options = ToMaintenanceOptions(config_);
   options.cleaning_interval = [this] {
-    return absl::Milliseconds(components_.live_config.Current()->config.logs.log_cleaner_backoff_ms);
+    return absl::Milliseconds(components_.live_config.Current()->config.log_cleaner_backoff_ms);
   };
   maintenance_ =
       std::make_unique<replica::MaintenanceScheduler>(std::move(options), *replicas_, *repairer_, *scrubber_);

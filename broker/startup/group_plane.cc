@@ -40,7 +40,6 @@ GroupPlane::GroupPlane(env::Env& env, Components components, const Uuid& incarna
       publisher(StartupConfigOf(components).node_id, incarnation_id, groups),
       marker_writer(server::LocalPartitions(StartupConfigOf(components).node_id, components.partitions,
                                             components.cache),
-                    groups, env.clock,
-                    absl::Milliseconds(StartupConfigOf(components).network.request_timeout_ms)) {}
+                    groups, env.clock, absl::Milliseconds(StartupConfigOf(components).request_timeout_ms)) {}
 
 }  // namespace dohle

@@ -23,7 +23,7 @@ Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& secur
   const std::vector<server::ListenerConfig>& listeners =
       for_controller() ? config_.config.listeners.controller : config_.config.listeners.broker;
   if (listeners.empty()) return OkStatus();
-  server::KafkaServerOptions options = ToServerOptions(config_, listeners);
+  server::KafkaServerOptions options = ToServerOptions(config_.config, listeners);
   for (server::ListenerOptions& listener : options.listeners) {
     listener.authentication = security.authentication().FindListener(listener.name);
     listener.secure = security.tls().AcceptorFor(listener.name);
@@ -43,11 +43,11 @@ Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& secur
   } else {
     options.max_descriptors = shares.broker_listeners;
     options.throttle_address = [&quotas](std::string_view host) { return quotas.AdmitConnection(host); };
-    const int64_t configured_bytes = config_.values.Int("queued.max.request.bytes");
+    const int64_t configured_bytes = config_.config.queued_max_request_bytes;
     if (configured_bytes > 0) options.memory_budget_bytes = configured_bytes;
   }
   // A dynamic limit could otherwise close the controller listener, which is needed to remove that limit.
-  const bool locked = for_controller() && config_.values.Bool("dohle.listeners.locked");
+  const bool locked = for_controller() && config_.config.dohle_listeners_locked;
   options.connection_limits = [this, &listeners, locked] {
     if (locked) return ToConnectionLimits(config_.config, listeners);
     const std::shared_ptr<const server::LoadedConfig> now = live_config_.Current();
@@ -59,7 +59,7 @@ Status Listeners::Bind(const server::ServerMetrics& metrics, NodeSecurity& secur
 
 void Listeners::Serve(const server::ApiTable& apis, server::RequestMetricsTable& request_metrics) {
   if (server_ == nullptr) return;
-  const bool metrics_enabled = config_.config.dohle.metrics_port >= 0;
+  const bool metrics_enabled = config_.config.metrics_port >= 0;
   dispatcher_ = apis.MakeDispatcher(role_, metrics_enabled ? &request_metrics : nullptr);
   server_->Serve(*dispatcher_);
 }

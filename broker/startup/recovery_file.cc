@@ -7,8 +7,8 @@
 namespace dohle {
 
 std::string RecoveryFilePath(const server::LoadedConfig& loaded) {
-  const std::string path = loaded.values.String("dohle.quorum.recovery.file");
-  return path.empty() ? env::JoinPath(loaded.config.metadata_log.dir, "quorum-recovery") : path;
+  const std::string& path = loaded.config.dohle_quorum_recovery_file;
+  return path.empty() ? env::JoinPath(loaded.config.metadata_log_dir, "quorum-recovery") : path;
 }
 
 Status RecoveryFile::Apply(const metadata::MetadataLogOptions& options) {

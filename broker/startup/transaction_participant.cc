@@ -4,12 +4,12 @@ namespace dohle {
 namespace {
 
 server::TransactionVerifier::Options ToVerifierOptions(const server::LiveConfig& live_config, bool verifies) {
-  const auto& transactions = live_config.startup_config().config.transactions;
+  const server::BrokerConfig& config = live_config.startup_config().config;
   const auto enabled = [&live_config, verifies] {
-    return verifies && live_config.Current()->config.transactions.partition_verification_enable;
+    return verifies && live_config.Current()->config.transaction_partition_verification_enable;
   };
-  return {enabled, absl::Milliseconds(transactions.add_partitions_to_txn_retry_backoff_ms),
-          absl::Milliseconds(transactions.add_partitions_to_txn_retry_backoff_max_ms)};
+  return {enabled, absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_ms),
+          absl::Milliseconds(config.add_partitions_to_txn_retry_backoff_max_ms)};
 }
 
 }  // namespace

@@ -77,11 +77,12 @@ struct RecordChecks {
     }
   }
 
-  int64_t oldest = config.timestamp_before_max_ms > now_ms + (INT64_MAX >> 1)
+  int64_t oldest = config.message_timestamp_before_max_ms > now_ms + (INT64_MAX >> 1)
                        ? INT64_MIN
-                       : now_ms - config.timestamp_before_max_ms;
-  int64_t newest =
-      config.timestamp_after_max_ms > INT64_MAX - now_ms ? INT64_MAX : now_ms + config.timestamp_after_max_ms;
+                       : now_ms - config.message_timestamp_before_max_ms;
+  int64_t newest = config.message_timestamp_after_max_ms > INT64_MAX - now_ms
+                       ? INT64_MAX
+                       : now_ms + config.message_timestamp_after_max_ms;
 };
 
 void Fail(ValidationResult& result, ErrorCode error, std::string message) {

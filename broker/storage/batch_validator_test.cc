@@ -99,8 +99,8 @@ TEST_F(BatchValidatorTest, CountsRecordErrorsThatAreNotListed) {
 }
 
 TEST_F(BatchValidatorTest, BoundsTimestamps) {
-  config_.timestamp_before_max_ms = 1000;
-  config_.timestamp_after_max_ms = 500;
+  config_.message_timestamp_before_max_ms = 1000;
+  config_.message_timestamp_after_max_ms = 500;
   EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow - 1000)), kafka::ErrorCode::kNone);
   EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow - 1001)), kafka::ErrorCode::kInvalidTimestamp);
   EXPECT_EQ(ErrorOf(SimpleBatch(1, kNow + 500)), kafka::ErrorCode::kNone);

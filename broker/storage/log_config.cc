@@ -5,7 +5,7 @@
 namespace dohle::storage {
 
 Status CheckLogIsLocal(const LogConfig& config) {
-  if (!config.remote_storage) return OkStatus();
+  if (!config.remote_storage_enable) return OkStatus();
   return MakeStatus(StatusCode::kUnimplemented,
                     "the topic has remote.storage.enable=true, and Dohle cannot read the records in Apache "
                     "Kafka's remote storage. Start Apache Kafka on this node again, and follow the advice of "
@@ -15,11 +15,12 @@ Status CheckLogIsLocal(const LogConfig& config) {
 int CompressionLevel(const LogConfig& config, kafka::Codec codec) {
   switch (codec) {
     case kafka::Codec::kGzip:
-      return config.gzip_level < 0 ? kafka::kDefaultCompressionLevel : config.gzip_level;
+      return config.compression_gzip_level < 0 ? kafka::kDefaultCompressionLevel
+                                               : config.compression_gzip_level;
     case kafka::Codec::kLz4:
-      return config.lz4_level;
+      return config.compression_lz4_level;
     case kafka::Codec::kZstd:
-      return config.zstd_level;
+      return config.compression_zstd_level;
     default:
       return kafka::kDefaultCompressionLevel;
   }

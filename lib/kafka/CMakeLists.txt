@@ -63,7 +63,7 @@ add_dependencies(kafka_encoding kafka_protocol)
 dohle_library(kafka
   SRCS compression.cc compression_streams.cc control_record.cc error_code.cc record.cc record_batch.cc record_batch_builder.cc
     compressor.cc crc32.cc group_partition.cc acl.cc user_registry.cc partition_history.cc
-  DEPS kafka_messages PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB ${SNAPPY_LIBRARY})
+  DEPS kafka_messages kafka_settings PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB ${SNAPPY_LIBRARY})
 
 dohle_library(kafka_scram PROFILE plain
   SRCS scram.cc
@@ -83,3 +83,4 @@ dohle_fuzz(kafka_messages_fuzz SRCS messages_fuzz.cc DEPS kafka_inspection)
 dohle_fuzz(kafka_record_batch_fuzz SRCS record_batch_fuzz.cc DEPS kafka)
 add_subdirectory(client)
 add_subdirectory(lag)
+add_subdirectory(settings)

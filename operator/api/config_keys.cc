@@ -7,51 +7,11 @@
 #include <vector>
 
 #include "absl/strings/ascii.h"
+#include "lib/kafka/settings/config_def.h"
 #include "operator/api/nearest_name.h"
 
 namespace dohle::api {
 namespace {
-
-constexpr std::string_view kBrokerKeys[] = {
-#include "operator/api/broker_keys.inc"
-};
-
-constexpr TopicKey kTopicKeys[] = {
-    {"cleanup.policy", "log.cleanup.policy"},
-    {"compression.gzip.level", "compression.gzip.level"},
-    {"compression.lz4.level", "compression.lz4.level"},
-    {"compression.type", "compression.type"},
-    {"compression.zstd.level", "compression.zstd.level"},
-    {"delete.retention.ms", "log.cleaner.delete.retention.ms"},
-    {"file.delete.delay.ms", "log.segment.delete.delay.ms"},
-    {"flush.messages", "log.flush.interval.messages"},
-    {"flush.ms", "log.flush.interval.ms"},
-    {"follower.replication.throttled.replicas", ""},
-    {"index.interval.bytes", "log.index.interval.bytes"},
-    {"internal.segment.bytes", ""},
-    {"leader.replication.throttled.replicas", ""},
-    {"local.retention.bytes", "log.local.retention.bytes"},
-    {"local.retention.ms", "log.local.retention.ms"},
-    {"max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"},
-    {"max.message.bytes", "message.max.bytes"},
-    {"message.timestamp.after.max.ms", "log.message.timestamp.after.max.ms"},
-    {"message.timestamp.before.max.ms", "log.message.timestamp.before.max.ms"},
-    {"message.timestamp.type", "log.message.timestamp.type"},
-    {"min.cleanable.dirty.ratio", "log.cleaner.min.cleanable.ratio"},
-    {"min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms"},
-    {"min.insync.replicas", "min.insync.replicas"},
-    {"preallocate", "log.preallocate"},
-    {"remote.log.copy.disable", ""},
-    {"remote.log.delete.on.disable", ""},
-    {"remote.storage.enable", ""},
-    {"retention.bytes", "log.retention.bytes"},
-    {"retention.ms", "log.retention.ms"},
-    {"segment.bytes", "log.segment.bytes"},
-    {"segment.index.bytes", "log.index.size.max.bytes"},
-    {"segment.jitter.ms", "log.roll.jitter.ms"},
-    {"segment.ms", "log.roll.ms"},
-    {"unclean.leader.election.enable", "unclean.leader.election.enable"},
-};
 
 constexpr std::string_view kListenerPrefix = "listener.name.";
 
@@ -69,7 +29,7 @@ std::optional<ListenerOverride> ParseOverride(std::string_view key) {
   return ListenerOverride{key.substr(0, dot), key.substr(dot + 1)};
 }
 
-bool IsBrokerKey(std::string_view key) { return std::ranges::binary_search(kBrokerKeys, key); }
+bool IsBrokerKey(std::string_view key) { return FindKey(kafka::ConfigResource::kBroker, key) != nullptr; }
 
 bool HasListener(std::span<const std::string> listeners, std::string_view name) {
   const std::string lower = absl::AsciiStrToLower(std::string(name));
@@ -93,41 +53,31 @@ std::string InPropertyStyle(std::string_view key) {
 
 // Returns the broker property or topic property that is most similar to `key`, or an empty string.
 std::string_view NearestProperty(std::string_view key, bool prefer_topic_keys) {
-  std::vector<std::string_view> names(std::begin(kBrokerKeys), std::end(kBrokerKeys));
-  for (const TopicKey& topic_key : kTopicKeys) {
+  std::vector<std::string_view> names;
+  for (const kafka::ConfigKey& broker_key : KeysOf(kafka::ConfigResource::kBroker))
+    names.push_back(broker_key.name);
+  for (const kafka::ConfigKey& topic_key : KeysOf(kafka::ConfigResource::kTopic)) {
     names.insert(prefer_topic_keys ? names.begin() : names.end(), topic_key.name);
   }
   return NearestName(InPropertyStyle(key), names);
 }
 
-const TopicKey* FindTopicKey(std::string_view name) {
-  const auto* found = std::ranges::find(kTopicKeys, name, &TopicKey::name);
-  return found == std::end(kTopicKeys) ? nullptr : found;
-}
-
 std::string_view SuggestBrokerKey(std::string_view key) {
   const std::string_view nearest = NearestProperty(key, false);
-  const TopicKey* topic_key = FindTopicKey(nearest);
-  return topic_key == nullptr || IsBrokerKey(nearest) ? nearest : topic_key->broker_key;
+  if (IsBrokerKey(nearest)) return nearest;
+  const std::vector<std::string_view> synonyms = kafka::BrokerSynonymsOfTopicKey(nearest);
+  return synonyms.empty() ? std::string_view() : synonyms.front();
 }
 
 std::string_view SuggestTopicKey(std::string_view key) {
-  std::string nearest(NearestProperty(key, true));
-  if (nearest.empty()) return {};
-  // Only brokers accept durations in other units than milliseconds.
-  if (nearest.ends_with(".hours") || nearest.ends_with(".minutes")) {
-    nearest = nearest.substr(0, nearest.rfind('.')) + ".ms";
-  }
-  for (const TopicKey& topic_key : kTopicKeys) {
-    if (topic_key.name == nearest || topic_key.broker_key == nearest) return topic_key.name;
+  const std::string_view nearest = NearestProperty(key, true);
+  for (const kafka::ConfigKey& topic_key : KeysOf(kafka::ConfigResource::kTopic)) {
+    if (topic_key.name == nearest || kafka::ListContains(topic_key.synonyms, nearest)) return topic_key.name;
   }
   return {};
 }
 
 }  // namespace
-
-std::span<const std::string_view> BrokerKeys() { return kBrokerKeys; }
-std::span<const TopicKey> TopicKeys() { return kTopicKeys; }
 
 bool IsKnownBrokerKey(std::string_view key, std::span<const std::string> listeners) {
   const std::optional<ListenerOverride> parts = ParseOverride(key);
@@ -142,7 +92,7 @@ std::string ExplainUnknownBrokerKey(std::string_view key, std::span<const std::s
                        parts->listener, fmt::join(listeners, ", "));
   }
   const std::string_view property = parts ? parts->property : key;
-  std::string text = FindTopicKey(property) != nullptr
+  std::string text = FindKey(kafka::ConfigResource::kTopic, property) != nullptr
                          ? fmt::format("{} is a topic property, not a broker property.", key)
                          : fmt::format("{} is not a known broker property.", key);
   if (const std::string_view suggestion = SuggestBrokerKey(property); !suggestion.empty()) {

@@ -1,6 +1,5 @@
 // The configuration keys that the brokers of this release know, and suggestions for keys that they do not
-// know. The operator does not link broker code, so tests/operator/config_keys_test.cc compares these lists
-// with the broker's. All functions are pure and may be called on any thread.
+// know. All functions are pure and may be called on any thread.
 #pragma once
 
 #include <span>
@@ -8,17 +7,6 @@
 #include <string_view>
 
 namespace dohle::api {
-
-// Returns the names of all broker properties in sorted order.
-std::span<const std::string_view> BrokerKeys();
-
-// A topic property, and the broker property that provides its default.
-struct TopicKey {
-  std::string_view name;
-  std::string_view broker_key;  // Empty if there is no such broker property.
-};
-// Returns all topic properties, sorted by name.
-std::span<const TopicKey> TopicKeys();
 
 // Returns whether `key` has a meaning for a broker with the given listeners, whose names are in lower case.
 // That is true for a broker property, and for `listener.name.LISTENER.[MECHANISM.]PROPERTY` if the listener

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <map>
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -18,9 +17,8 @@ using ConfigValues = std::map<std::string, std::string>;
 // object.
 inline constexpr std::string_view kLiveConfigAnnotation = "dohle.dev/live-config";
 
-// Returns the names of these properties in sorted order. Replication throttles are excluded, because they are
-// managed automatically.
-std::span<const std::string_view> DynamicConfigKeys();
+// Returns whether `key` is such a property. Replication throttles are excluded, because they are managed
+// automatically.
 bool IsDynamicConfigKey(std::string_view key);
 // Returns the dynamic properties in spec.config.
 ConfigValues LiveConfig(const api::ClusterSpec& spec);

@@ -7,6 +7,7 @@
 
 #include "absl/strings/numbers.h"
 #include "lib/base/text_list.h"
+#include "lib/kafka/settings/config_def.h"
 #include "operator/api/config_keys.h"
 #include "operator/api/owned_config.h"
 #include "operator/k8s/object.h"
@@ -24,45 +25,7 @@ constexpr std::string_view kTieredStorage[] = {"remote.", "local.retention.", "l
 constexpr std::string_view kPlugins[] = {"alter.config.policy.", "client.quota.callback.",
                                          "config.providers",     "create.topic.policy.",
                                          "kafka.metrics.",       "metric.reporters"};
-constexpr std::string_view kInternals[] = {"alter.log.dirs.replication.quota.",
-                                           "background.threads",
-                                           "controller.performance.",
-                                           "controller.quorum.append.",
-                                           "controller.quorum.fetch.max.",
-                                           "controller.quorum.fetch.snapshot.",
-                                           "cruise.control.",
-                                           "delete.records.purgatory.",
-                                           "fetch.purgatory.",
-                                           "group.consumer.regex.refresh.",
-                                           "group.coordinator.append.",
-                                           "group.coordinator.background.",
-                                           "group.coordinator.cached.",
-                                           "group.coordinator.threads",
-                                           "internal.metadata.delete.",
-                                           "internal.metadata.max.batch.",
-                                           "log.cleaner.io.buffer.",
-                                           "log.cleaner.threads",
-                                           "log.dir.failure.",
-                                           "log.flush.start.offset.",
-                                           "log.preallocate",
-                                           "metrics.num.",
-                                           "metrics.recording.",
-                                           "metrics.sample.",
-                                           "num.io.threads",
-                                           "num.network.threads",
-                                           "num.replica.alter.log.dirs.",
-                                           "offsets.load.",
-                                           "preallocate",
-                                           "producer.purgatory.",
-                                           "queued.max.requests",
-                                           "replica.high.watermark.",
-                                           "replica.socket.receive.",
-                                           "replication.quota.",
-                                           "server.max.startup.",
-                                           "socket.connection.setup.",
-                                           "socket.listen.",
-                                           "telemetry.",
-                                           "unstable."};
+constexpr std::string_view kCruiseControl[] = {"cruise.control."};
 constexpr std::string_view kRemovedFromKafka[] = {
     "inter.broker.protocol.version", "log.message.format.version", "message.format.version", "zookeeper."};
 
@@ -71,6 +34,9 @@ struct Gap {
   Outcome outcome;
   std::string_view advice;
 };
+// This gap also covers every key without effect that has none of the prefixes.
+constexpr Gap kMissingPart = {kCruiseControl, Outcome::kNotNeeded,
+                              "This property tunes a part of Apache Kafka that Dohle does not have."};
 constexpr Gap kGaps[] = {
     {kTwoPhaseCommit, Outcome::kNotConverted,
      "Dohle does not support two-phase commit. Check that no client uses it."},
@@ -80,7 +46,7 @@ constexpr Gap kGaps[] = {
      "Dohle has no tiered storage. Make the volumes large enough for all retained records."},
     {kPlugins, Outcome::kNotConverted,
      "Dohle cannot load Java plugins. Check whether you depend on this one."},
-    {kInternals, Outcome::kNotNeeded, "This property tunes a part of Apache Kafka that Dohle does not have."},
+    kMissingPart,
     {kRemovedFromKafka, Outcome::kNotNeeded,
      "This property does not exist in Kafka 4, which Dohle follows."}};
 
@@ -99,8 +65,12 @@ bool NamesCustomAssignor(const Json& value) {
 }
 
 const Gap* FindGap(std::string_view key) {
+  const kafka::ConfigKey* row = FindKey(kafka::ConfigResource::kBroker, key);
+  if (row == nullptr) row = FindKey(kafka::ConfigResource::kTopic, key);
+  if (row != nullptr && row->treatment == kafka::Treatment::kHonoured) return nullptr;
   const auto* gap = std::ranges::find_if(kGaps, [&](const Gap& g) { return StartsWithAny(key, g.prefixes); });
-  return gap == std::end(kGaps) ? nullptr : gap;
+  if (gap != std::end(kGaps)) return gap;
+  return row == nullptr ? nullptr : &kMissingPart;
 }
 
 // Copies a scalar, or a list of strings in the form that Kafka expects. Other values stay unsettled.
@@ -169,7 +139,7 @@ void ConvertTopicConfig(const Field& config, Json& spec) {
       property.Report(gap->outcome, gap->advice);
     } else if (key.ends_with(".replication.throttled.replicas")) {
       property.Report(Outcome::kNotNeeded, "The operator throttles its reassignments itself.");
-    } else if (std::ranges::count(api::TopicKeys(), key, &api::TopicKey::name) == 0) {
+    } else if (FindKey(kafka::ConfigResource::kTopic, key) == nullptr) {
       property.Report(
           Outcome::kNotConverted,
           "This is not a topic property of Kafka 4, which Dohle follows. Look up its replacement.");
@@ -187,7 +157,5 @@ std::optional<int32_t> DefaultPartitions(Source& kafka) {
   int32_t count = 0;
   return absl::SimpleAtoi(text, &count) ? std::optional(count) : std::nullopt;
 }
-
-bool LacksEffect(std::string_view key) { return FindGap(key) != nullptr; }
 
 }  // namespace dohle::strimzi

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string_view>
 
 #include "operator/strimzi/source.h"
 
@@ -17,11 +16,5 @@ void ConvertTopicConfig(const Field& config, Json& spec);
 // Returns the number of partitions that the brokers of the Kafka resource give a topic by default, or nothing
 // if its num.partitions is not a number.
 std::optional<int32_t> DefaultPartitions(Source& kafka);
-
-// Returns true if `key` belongs to a known group of broker or topic properties that Dohle's brokers ignore or
-// refuse. A false result does not mean that the property takes effect: the function does not check for
-// unknown keys, keys that the operator owns, or properties for security (see security.h).
-// tests/operator/config_keys_test.cc compares this with the broker's tables.
-bool LacksEffect(std::string_view key);
 
 }  // namespace dohle::strimzi

@@ -1,9 +1,9 @@
 set(DOHLE_PROFILE operator)
 
-# Compares the operator's lists of broker settings with the broker's own tables.
+# Checks that the operator and the broker agree on the settings that need a restart.
 dohle_test(operator_live_config_test
-  SRCS config_keys_test.cc live_config_test.cc
-  DEPS operator_resources operator_strimzi broker_config)
+  SRCS live_config_test.cc
+  DEPS operator_resources broker_config)
 
 # The base fixtures.
 dohle_library(operator_api_fixture

@@ -1,11 +1,7 @@
-// Compares the operator's list of settings that can change without a restart with the broker's own table.
+// Checks that the operator and the broker agree on the settings that can change without a restart.
 #include "operator/resources/live_config.h"
 
 #include <gtest/gtest.h>
-
-#include <algorithm>
-#include <string>
-#include <vector>
 
 #include "broker/server/config/config_def.h"
 #include "broker/server/config/setting_effect.h"
@@ -20,19 +16,15 @@ bool IsThrottle(std::string_view key) {
 }
 
 TEST(LiveConfigTest, MatchesDynamicBrokerKeys) {
-  std::vector<std::string> expected;
-  for (const server::ConfigKey& key : server::KeysOf(server::ConfigResource::kBroker)) {
+  for (const server::ConfigKey& key : kafka::KeysOf(server::ConfigResource::kBroker)) {
     const bool live =
         key.mode == server::UpdateMode::kClusterWide && key.treatment != server::Treatment::kRefused;
     const bool needs_restart = !server::IgnoredStaticSettingReason(key.name) &&
                                server::IgnoredStoredSettingReason(server::ConfigResource::kBroker, key.name);
-    if (live && !needs_restart && !IsThrottle(key.name)) expected.emplace_back(key.name);
+    EXPECT_EQ(resources::IsDynamicConfigKey(key.name), live && !needs_restart && !IsThrottle(key.name))
+        << key.name;
   }
-  std::sort(expected.begin(), expected.end());
-  const std::vector<std::string> keys(resources::DynamicConfigKeys().begin(),
-                                      resources::DynamicConfigKeys().end());
-  EXPECT_EQ(keys, expected);
-  for (const std::string& key : expected) EXPECT_TRUE(resources::IsDynamicConfigKey(key)) << key;
+  EXPECT_TRUE(resources::IsDynamicConfigKey("message.max.bytes"));
   EXPECT_FALSE(resources::IsDynamicConfigKey("log.retention.hours"));
   EXPECT_FALSE(resources::IsDynamicConfigKey("num.replica.fetchers"));
 }

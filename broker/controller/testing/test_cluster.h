@@ -44,8 +44,6 @@ class AnyConfig : public ConfigValidator {
                     const metadata::ConfigMap&) const override {
     return ApiError();
   }
-  bool IsList(metadata::ConfigResourceType, std::string_view) const override { return false; }
-  std::string Default(metadata::ConfigResourceType, std::string_view) const override { return ""; }
 };
 
 class TestCluster {

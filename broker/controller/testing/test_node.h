@@ -33,10 +33,6 @@ class AcceptingValidator : public ConfigValidator {
       return ApiError(ErrorCode::kInvalidConfig, "Unknown topic config name: bogus");
     return ApiError();
   }
-  bool IsList(metadata::ConfigResourceType, std::string_view name) const override {
-    return name == "cleanup.policy";
-  }
-  std::string Default(metadata::ConfigResourceType, std::string_view) const override { return "delete"; }
 };
 
 // Stores all published updates.
@@ -92,7 +88,7 @@ class TestNode {
     return metadata::FormatStorage(env().file_system, env().random, env().clock, options).status();
   }
 
-  metadata::MetadataLogConfig config;
+  kafka::BrokerSettings config;
 
   // Opens and starts the log, and activates the controller.
   Status Begin() {
@@ -120,7 +116,7 @@ class TestNode {
     controller_config.cluster_id = meta->cluster_id;
     controller_config.log_dir = log_dir_;
     // The tests run in real time, and a slow disk or a busy machine must not end a broker's session.
-    controller_config.session_timeout_ms = 3'600'000;
+    controller_config.broker_session_timeout_ms = 3'600'000;
     controller_config.incarnation_id = env().random.NextUuid();
     controller_config.endpoints = {{"CONTROLLER", "localhost", 19093, 0}};
     controller_ = std::make_unique<Controller>(controller_config, *log_, validator_, env());

@@ -65,7 +65,7 @@ std::optional<ConsumerError> ConsumerMembership::Admit(const Call& call, Group& 
                                                        std::string_view member_id,
                                                        const ConsumerMemberMetadata& metadata) {
   const ConsumerGroup& state = *group.consumer();
-  const int32_t max_size = core_.config.consumer_max_size;
+  const int32_t max_size = core_.config.group_consumer_max_size;
   if (existing == nullptr && state.size() >= static_cast<size_t>(max_size)) {
     return ConsumerError{
         ErrorCode::kGroupMaxSizeReached,

@@ -39,7 +39,7 @@ std::string_view UpgradeObstacle(const Group& group, const GroupConfig& config) 
   if (policy != MigrationPolicy::kBidirectional && policy != MigrationPolicy::kUpgrade)
     return "online upgrade is disabled.";
   if (!group.UsesConsumerProtocol()) return "the group does not use the consumer embedded protocol.";
-  if (group.members().size() > static_cast<size_t>(config.consumer_max_size))
+  if (group.members().size() > static_cast<size_t>(config.group_consumer_max_size))
     return "the group size exceeds the consumer group maximum size.";
   return {};
 }

@@ -1,4 +1,4 @@
-// The broker properties for consumer groups, with the defaults of GroupCoordinatorConfig in Kafka 4.3.1.
+// The configuration of the group coordinator.
 #pragma once
 
 #include <cstddef>
@@ -9,6 +9,7 @@
 
 #include "broker/coordinator/state/transaction_rules.h"
 #include "lib/kafka/compression.h"
+#include "lib/kafka/settings/settings.h"
 
 namespace dohle::coordinator {
 
@@ -33,24 +34,12 @@ struct ConsumerGroupRules {
 // The directions in which a group that has members may be converted. An upgrade leads to the consumer protocol.
 enum class MigrationPolicy : uint8_t { kBidirectional, kUpgrade, kDowngrade, kDisabled };
 
-struct GroupConfig {
-  // offsets.topic.num.partitions. It applies only until the topic exists.
-  int32_t offsets_topic_num_partitions = 50;
-  kafka::Codec offsets_topic_compression_codec = kafka::Codec::kNone;  // offsets.topic.compression.codec
-  int32_t offset_metadata_max_bytes = 4096;                            // offset.metadata.max.bytes
-  int64_t offsets_retention_minutes = int64_t{7} * 24 * 60;            // offsets.retention.minutes
-  int64_t offsets_retention_check_interval_ms = 600'000;               // offsets.retention.check.interval.ms
-  // offsets.commit.timeout.ms, the longest time that a request waits for its write.
-  int32_t offsets_commit_timeout_ms = 5'000;
+// The inherited `offsets_topic_num_partitions` applies only until the topic exists.
+struct GroupConfig : kafka::BrokerSettings {
   // offsets.load.buffer.size, the number of bytes per read while a partition is loaded. The broker accepts
   // this property but does not apply it, so only tests change the value.
   int32_t offsets_load_buffer_size = 5 * 1024 * 1024;
-  int32_t group_min_session_timeout_ms = 6'000;      // group.min.session.timeout.ms
-  int32_t group_max_session_timeout_ms = 1'800'000;  // group.max.session.timeout.ms
-  int32_t group_initial_rebalance_delay_ms = 3'000;  // group.initial.rebalance.delay.ms
-  int32_t group_max_size = INT32_MAX;                // group.max.size
 
-  int32_t consumer_max_size = INT32_MAX;  // group.consumer.max.size
   // group.consumer.assignors. The list must not be empty, and its first entry is the default.
   std::vector<std::string> consumer_assignors = {"uniform", "range"};
   // group.consumer.migration.policy

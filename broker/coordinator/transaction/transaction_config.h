@@ -1,27 +1,18 @@
-// The broker properties of the transaction coordinator, with the defaults of Kafka 4.3.1.
+// The configuration of the transaction coordinator.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 
 #include "broker/coordinator/state/transaction_rules.h"
+#include "lib/kafka/settings/settings.h"
 
 namespace dohle::coordinator {
 
-struct TransactionConfig {
-  // transaction.state.log.num.partitions. It applies only until the topic exists.
-  int32_t num_partitions = 50;
-  int32_t load_buffer_bytes = 5 * 1024 * 1024;  // transaction.state.log.load.buffer.size
-  int32_t max_timeout_ms = 900'000;             // transaction.max.timeout.ms
-  int32_t id_expiration_ms = 604'800'000;       // transactional.id.expiration.ms
-  // transaction.abort.timed.out.transaction.cleanup.interval.ms
-  int32_t timeout_check_interval_ms = 10'000;
-  // transaction.remove.expired.transaction.cleanup.interval.ms
-  int32_t expiration_check_interval_ms = 3'600'000;
-  // add.partitions.to.txn.retry.backoff.max.ms. A request waits this long for the markers of the previous
-  // transaction before it gets CONCURRENT_TRANSACTIONS.
-  int32_t max_concurrent_wait_ms = 100;
-
+// The inherited `transaction_state_log_num_partitions` applies only until the topic exists. A request waits for
+// the markers of the previous transaction for `add_partitions_to_txn_retry_backoff_max_ms` before it gets
+// CONCURRENT_TRANSACTIONS.
+struct TransactionConfig : kafka::BrokerSettings {
   // The following settings have no counterpart in Kafka and no configuration key.
   //
   // A request waits this long for its record to be replicated before it gets COORDINATOR_NOT_AVAILABLE.

@@ -153,7 +153,7 @@ env::Task<kafka::InitProducerIdResponse> TransactionCoordinator::InitProducerId(
   DOHLE_CHECK(request.transactional_id.has_value());
   TransactionResult result;
   if (request.transaction_timeout_ms <= 0 ||
-      request.transaction_timeout_ms > runtime_->config().max_timeout_ms)
+      request.transaction_timeout_ms > runtime_->config().transaction_max_timeout_ms)
     result.error = ErrorCode::kInvalidTransactionTimeout;
   if (request.transactional_id->empty()) result.error = ErrorCode::kInvalidRequest;
   if (result.error == ErrorCode::kNone) {

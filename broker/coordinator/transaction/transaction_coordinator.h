@@ -3,7 +3,7 @@
 // match those of Apache Kafka 4.3.1, with the exceptions in transaction_transitions.h.
 //
 // A request that arrives while the markers of the previous transaction are being written waits for them. It
-// gets CONCURRENT_TRANSACTIONS only after TransactionConfig::max_concurrent_wait_ms.
+// gets CONCURRENT_TRANSACTIONS only after add.partitions.to.txn.retry.backoff.max.ms.
 //
 // Any request can get the following errors, after which the client retries:
 // - COORDINATOR_LOAD_IN_PROGRESS means that the shard is loading, or that no producer id is available.

@@ -48,7 +48,7 @@ class TransactionCoordinatorTest : public testing::Test {
 
   TransactionCoordinatorTest() {
     TransactionConfig config;
-    config.num_partitions = 1;
+    config.transaction_state_log_num_partitions = 1;
     env::Env& env = node_.env();
     coordinator_ = std::make_unique<TransactionCoordinator>(
         config,

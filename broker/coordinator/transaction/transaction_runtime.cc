@@ -34,13 +34,14 @@ TransactionRuntime::TransactionRuntime(const TransactionConfig& config, Transact
       parts_(std::move(parts)),
       budget_(std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
       // A driver can outlive this object. It is then stopped, and no longer calls its shard or its factory.
-      shards_(ShardParts{parts_.clock, parts_.blocking_pool, parts_.log, "__transaction_state",
-                         kafka::Codec::kNone, static_cast<size_t>(config.load_buffer_bytes),
-                         /*reload_on_divergence=*/true},
-              parts_.executors, [config, this, budget = budget_] {
-                return std::make_unique<TransactionShard>(config, *this, budget);
-              }) {
-  shards_.Resize(config.num_partitions);
+      shards_(
+          ShardParts{parts_.clock, parts_.blocking_pool, parts_.log, "__transaction_state",
+                     kafka::Codec::kNone, static_cast<size_t>(config.transaction_state_log_load_buffer_size),
+                     /*reload_on_divergence=*/true},
+          parts_.executors, [config, this, budget = budget_] {
+            return std::make_unique<TransactionShard>(config, *this, budget);
+          }) {
+  shards_.Resize(config.transaction_state_log_num_partitions);
 }
 
 env::Task<void> TransactionRuntime::Stop() {

@@ -34,6 +34,14 @@ void MakeWriteError(TransactionResult& result, ErrorCode error) {
 // Ids come from clients and can be long.
 std::string_view ShortId(std::string_view id) { return id.substr(0, 200); }
 
+absl::Duration TimeoutScanInterval(const TransactionConfig& config) {
+  return absl::Milliseconds(config.transaction_abort_timed_out_transaction_cleanup_interval_ms);
+}
+
+absl::Duration ExpiryScanInterval(const TransactionConfig& config) {
+  return absl::Milliseconds(config.transaction_remove_expired_transaction_cleanup_interval_ms);
+}
+
 }  // namespace
 
 TransactionShard::TransactionShard(const TransactionConfig& config, TransactionHost& host,
@@ -59,11 +67,10 @@ Status TransactionShard::Replay(Offset, ProducerId, std::string_view key,
 
 TransactionShard::Effects TransactionShard::OnLoaded(Instant now) {
   loaded_at_ = now.monotonic;
-  expiry_scan_.due = now.monotonic + absl::Milliseconds(config_.expiration_check_interval_ms);
+  expiry_scan_.due = now.monotonic + ExpiryScanInterval(config_);
   // Completing a transaction changes the index.
   const std::vector<std::string_view> open(table_.open_ids().begin(), table_.open_ids().end());
-  if (!open.empty())
-    timeout_scan_.due = now.monotonic + absl::Milliseconds(config_.timeout_check_interval_ms);
+  if (!open.empty()) timeout_scan_.due = now.monotonic + TimeoutScanInterval(config_);
   for (const std::string_view id : open) {
     if (!table_.Latest(id)->is_prepared()) continue;
     if (config_.rules.resend_markers_after_load) {
@@ -83,7 +90,9 @@ TransactionShard::Effects TransactionShard::OnUnloaded() {
 
 TransactionShard::Effects TransactionShard::Handle(RequestId request, TransactionCall call, Instant now) {
   DOHLE_CHECK(!call.transactional_id.empty());
-  Decide({request, now.monotonic + absl::Milliseconds(config_.max_concurrent_wait_ms), std::move(call)}, now);
+  Decide({request, now.monotonic + absl::Milliseconds(config_.add_partitions_to_txn_retry_backoff_max_ms),
+          std::move(call)},
+         now);
   return writes_.TakeEffects();
 }
 
@@ -153,7 +162,7 @@ ErrorCode TransactionShard::Store(std::string_view id, std::optional<Transaction
   }
   if (open && (latest == nullptr || !latest->is_open())) next->started_at = now.monotonic;
   if (open && timeout_scan_.due == env::MonotonicTime::Max())
-    timeout_scan_.due = now.monotonic + absl::Milliseconds(config_.timeout_check_interval_ms);
+    timeout_scan_.due = now.monotonic + TimeoutScanInterval(config_);
   table_.Set(id, std::move(next), change.position);
   std::vector<Record> records;
   records.push_back(std::move(record));
@@ -283,8 +292,7 @@ void TransactionShard::ScanForTimeouts(Instant now) {
   }
   // A failed write can only turn a completed transaction into a prepared one, which needs no scan.
   timeout_scan_ = {};
-  if (!open.empty())
-    timeout_scan_.due = now.monotonic + absl::Milliseconds(config_.timeout_check_interval_ms);
+  if (!open.empty()) timeout_scan_.due = now.monotonic + TimeoutScanInterval(config_);
 }
 
 void TransactionShard::ScanForExpiredIds(Instant now) {
@@ -294,10 +302,11 @@ void TransactionShard::ScanForExpiredIds(Instant now) {
   for (size_t count = 0; next != entries.end() && count < kMaxIdsPerTurn; ++next, ++count) {
     const TransactionState* state = next->second.state.Latest();
     if (state == nullptr || state->is_open() || next->second.uncommitted_writes > 0) continue;
-    if (state->update_ms <= now.wall_ms - config_.id_expiration_ms) Store(next->first, std::nullopt, now);
+    if (state->update_ms <= now.wall_ms - config_.transactional_id_expiration_ms)
+      Store(next->first, std::nullopt, now);
   }
   if (next == entries.end()) {
-    expiry_scan_ = {now.monotonic + absl::Milliseconds(config_.expiration_check_interval_ms), ""};
+    expiry_scan_ = {now.monotonic + ExpiryScanInterval(config_), ""};
   } else {
     // The pause keeps the tombstones from filling the write queue.
     expiry_scan_ = {now.monotonic + absl::Milliseconds(20), next->first};

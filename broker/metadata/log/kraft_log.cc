@@ -92,7 +92,7 @@ env::Task<Status> KraftLog::Start() {
   }
   member_.StartTimers();
   env::Spawn(*options_.executor, follower_.Run(member_.tasks().Take()));
-  if (options_.config.max_idle_interval_ms > 0)
+  if (options_.config.metadata_max_idle_interval_ms > 0)
     env::Spawn(*options_.executor, NoOpLoop(member_.tasks().Take()));
   env::Spawn(*options_.executor, SnapshotLoop(member_.tasks().Take()));
   if (!options_.is_controller) env::Spawn(*options_.executor, ProgressLoop(member_.tasks().Take()));
@@ -371,7 +371,7 @@ env::Task<void> KraftLog::SyncLoop(Hold) {
 }
 
 env::Task<void> KraftLog::NoOpLoop(Hold) {
-  const int64_t interval_ms = options_.config.max_idle_interval_ms;
+  const int64_t interval_ms = options_.config.metadata_max_idle_interval_ms;
   while (!co_await stop_.SleepFor(absl::Milliseconds(interval_ms))) {
     if (!leader()->is_local) continue;
     Decide no_op = [this, interval_ms](const WriteContext& context) {

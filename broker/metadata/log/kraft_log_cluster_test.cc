@@ -125,8 +125,8 @@ TEST(KraftLogCluster, LaggingNodeFetchesSnapshot) {
   env::SimWorld world(6);
   TestQuorumOptions options;
   options.observers = 1;
-  options.config.max_retention_bytes = 0;
-  options.config.segment_bytes = 2000;
+  options.config.metadata_max_retention_bytes = 0;
+  options.config.metadata_log_segment_bytes = 2000;
   TestQuorum quorum(world, options);
   for (size_t i = 0; i < 3; ++i) quorum.Start(i);
   ASSERT_TRUE(quorum.RunUntilAcknowledged(5));
@@ -380,9 +380,9 @@ void RunFaults(uint64_t seed) {
   options.voters = random.Chance(0.3) ? 5 : 3;
   options.observers = static_cast<int>(random.Below(2));
   options.static_voters = random.Chance(0.2);
-  options.config.max_record_bytes_between_snapshots = random.Chance(0.5) ? 5'000 : 1'000'000;
-  options.config.max_retention_bytes = random.Chance(0.5) ? 0 : 100'000;
-  options.config.segment_bytes = 4'000;
+  options.config.metadata_log_max_record_bytes_between_snapshots = random.Chance(0.5) ? 5'000 : 1'000'000;
+  options.config.metadata_max_retention_bytes = random.Chance(0.5) ? 0 : 100'000;
+  options.config.metadata_log_segment_bytes = 4'000;
   options.writers = 1 + static_cast<int>(random.Below(4));
   TestQuorum quorum(world, options);
   if (random.Chance(0.3)) world.network().set_loss_chance(0.02);

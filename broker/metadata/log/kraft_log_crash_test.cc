@@ -71,7 +71,7 @@ void RunSeed(uint64_t seed) {
     options.log_dir = dir;
     options.node_id = NodeId(1);
     options.directory_id = meta->directory_id;
-    options.config.max_idle_interval_ms = 50;
+    options.config.metadata_max_idle_interval_ms = 50;
     auto opened = MetadataLog::Open(std::move(options));
     ASSERT_TRUE(opened.ok()) << opened.status();
     std::unique_ptr<MetadataLog> log = *std::move(opened);

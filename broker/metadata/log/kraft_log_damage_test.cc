@@ -60,8 +60,14 @@ class KraftLogDamageTest : public ::testing::TestWithParam<bool> {
     return quorum.RunUntilLeaderElected(absl::Seconds(20));
   }
 
+  static testing::TestQuorumOptions WithSmallSegments() {
+    testing::TestQuorumOptions options{.static_voters = GetParam()};
+    options.config.metadata_log_segment_bytes = 1500;
+    return options;
+  }
+
   env::SimWorld world{41};
-  testing::TestQuorum quorum{world, {.static_voters = GetParam(), .config = {.segment_bytes = 1500}}};
+  testing::TestQuorum quorum{world, WithSmallSegments()};
 };
 
 TEST_P(KraftLogDamageTest, ANewQuorumWaitsForAllVoters) {

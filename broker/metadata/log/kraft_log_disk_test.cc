@@ -144,8 +144,8 @@ class KraftLogSnapshotTest : public ::testing::Test {
   static TestQuorumOptions Options() {
     TestQuorumOptions options;
     options.observers = 1;
-    options.config.max_retention_bytes = 0;
-    options.config.segment_bytes = 2000;
+    options.config.metadata_max_retention_bytes = 0;
+    options.config.metadata_log_segment_bytes = 2000;
     return options;
   }
   void SetUp() override {

@@ -6,7 +6,9 @@ namespace dohle::metadata {
 namespace {
 
 TEST(SnapshotScheduleTest, IsDueBySizeOrByAgeOfNewRecords) {
-  const MetadataLogConfig config{.max_record_bytes_between_snapshots = 100, .max_snapshot_interval_ms = 1000};
+  kafka::BrokerSettings config;
+  config.metadata_log_max_record_bytes_between_snapshots = 100;
+  config.metadata_log_max_snapshot_interval_ms = 1000;
   SnapshotSchedule schedule(config, 0);
   EXPECT_FALSE(schedule.IsDue(99, 999));
   EXPECT_FALSE(schedule.IsDue(0, 1000));

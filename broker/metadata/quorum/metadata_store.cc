@@ -14,10 +14,10 @@ namespace {
 constexpr std::string_view kPartitionMetadata = "partition.metadata";
 constexpr std::string_view kQuorumState = "quorum-state";
 
-std::shared_ptr<const storage::LogConfig> LogConfigOf(const MetadataLogConfig& config) {
+std::shared_ptr<const storage::LogConfig> LogConfigOf(const kafka::BrokerSettings& config) {
   auto log_config = std::make_shared<storage::LogConfig>();
-  log_config->segment_bytes = static_cast<int32_t>(std::min<int64_t>(config.segment_bytes, INT32_MAX));
-  log_config->segment_ms = config.segment_ms;
+  log_config->segment_bytes = config.metadata_log_segment_bytes;
+  log_config->segment_ms = config.metadata_log_segment_ms;
   log_config->retention_bytes = -1;  // Segments are deleted only when a snapshot covers them.
   log_config->retention_ms = -1;
   log_config->max_message_bytes = INT32_MAX;
@@ -31,7 +31,7 @@ bool IsTransientDiskError(const Status& status) {
   return absl::IsResourceExhausted(status) || absl::IsPermissionDenied(status);
 }
 
-Status MetadataStore::Open(const MetadataLogConfig& config, int64_t now_ms) {
+Status MetadataStore::Open(const kafka::BrokerSettings& config, int64_t now_ms) {
   DOHLE_CHECK(log_ == nullptr);
   if (!file_system_.Exists(directory_))
     DOHLE_RETURN_IF_ERROR(CreateDirectoryDurably(file_system_, directory_));
@@ -160,18 +160,18 @@ Status MetadataStore::ResetLogToLatestSnapshot() {
   return log_->AssignEpochStart(latest.epoch, latest.offset);
 }
 
-Status MetadataStore::DeleteOld(const std::vector<SnapshotFile>& snapshots, const MetadataLogConfig& config,
-                                Offset high_watermark, int64_t now_ms) {
+Status MetadataStore::DeleteOld(const std::vector<SnapshotFile>& snapshots,
+                                const kafka::BrokerSettings& config, Offset high_watermark, int64_t now_ms) {
   DOHLE_CHECK(std::ranges::is_sorted(snapshots, {}, &SnapshotFile::id));
   uint64_t size = log_->size_bytes();
   for (const SnapshotFile& file : snapshots) size += file.size_bytes;
   for (size_t i = 0; i + 1 < snapshots.size(); ++i) {
-    const bool too_large =
-        config.max_retention_bytes >= 0 && size > static_cast<uint64_t>(config.max_retention_bytes);
+    const bool too_large = config.metadata_max_retention_bytes >= 0 &&
+                           size > static_cast<uint64_t>(config.metadata_max_retention_bytes);
     bool too_old = false;
-    if (config.max_retention_ms >= 0) {
+    if (config.metadata_max_retention_ms >= 0) {
       DOHLE_ASSIGN_OR_RETURN(const int64_t written_ms, file_system_.ModifiedTimeMs(snapshots[i].path));
-      too_old = now_ms - written_ms > config.max_retention_ms;
+      too_old = now_ms - written_ms > config.metadata_max_retention_ms;
     }
     if (!too_large && !too_old) break;
     DOHLE_RETURN_IF_ERROR(file_system_.Remove(snapshots[i].path));

@@ -18,10 +18,9 @@
 #include "broker/storage/log.h"
 #include "lib/env/file_system.h"
 #include "lib/kafka/record_batch.h"
+#include "lib/kafka/settings/settings.h"
 
 namespace dohle::metadata {
-
-struct MetadataLogConfig;
 
 // The module name in the log messages about the metadata log.
 inline constexpr std::string_view kLogModule = "metadata";
@@ -37,7 +36,7 @@ class MetadataStore final : public raft::LogView {
 
   // Opens the directory, and creates it if necessary. It must run on an I/O thread. Returns kDataLoss if no
   // snapshot covers the records before the start of the log.
-  Status Open(const MetadataLogConfig& config, int64_t now_ms);
+  Status Open(const kafka::BrokerSettings& config, int64_t now_ms);
 
   const std::string& directory() const { return directory_; }
   storage::Log& log() { return *log_; }
@@ -74,7 +73,7 @@ class MetadataStore final : public raft::LogView {
   // Deletes the snapshots that exceed the retention limits in `config`, and the log segments before the
   // oldest remaining snapshot. The newest snapshot is always kept. `snapshots` must be sorted oldest first.
   // This method blocks on the disk.
-  Status DeleteOld(const std::vector<SnapshotFile>& snapshots, const MetadataLogConfig& config,
+  Status DeleteOld(const std::vector<SnapshotFile>& snapshots, const kafka::BrokerSettings& config,
                    Offset high_watermark, int64_t now_ms);
 
   // These methods read and write the file quorum-state. Both block on the disk. ReadElection() returns the

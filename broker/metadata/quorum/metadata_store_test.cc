@@ -16,7 +16,7 @@ TEST(MetadataStoreTest, IgnoresSnapshotsOlderThanFetchedSnapshot) {
   env::FileSystem& files = world.AddNode("node").env().file_system;
   ASSERT_TRUE(files.CreateDirectories("/data").ok());
   MetadataStore store(files, "/data/__cluster_metadata-0");
-  ASSERT_TRUE(store.Open(MetadataLogConfig(), 0).ok());
+  ASSERT_TRUE(store.Open(kafka::BrokerSettings(), 0).ok());
   const raft::OffsetAndEpoch own{Offset(10), LeaderEpoch(3)}, fetched{Offset(30), LeaderEpoch(6)};
   store.AddSnapshot(own);
   EXPECT_EQ(store.EarliestSnapshot(), own);

@@ -40,7 +40,7 @@ struct TestQuorumOptions {
   bool auto_join = false;        // If true, those controllers add themselves to the voters.
   int writers = 1;               // The number of concurrent writers on each node.
   size_t name_bytes = 0;         // The minimum length of a topic name.
-  MetadataLogConfig config;
+  kafka::BrokerSettings config;
 };
 
 class TestQuorum {

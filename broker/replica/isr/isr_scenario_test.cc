@@ -117,7 +117,7 @@ class IsrScenario : public LeadTest,
       brokers_[NodeId(command.Number("id"))] = {command.Number("fenced") == 0, false,
                                                 BrokerEpoch(command.Number("epoch"))};
     } else if (verb == "config") {
-      config_.min_in_sync_replicas = command.Number("min-isr");
+      config_.min_insync_replicas = command.Number("min-isr");
       env::Spawn(*context_.executor, partition_->SetConfig(std::make_shared<storage::LogConfig>(config_)));
     } else if (verb == "produce") {
       produces_[++produce_count_] = Begin(Produce(partition_, command.Number("records"), absl::Hours(1)));

@@ -7,7 +7,7 @@ namespace dohle::replica {
 LeaderView LeaderState::View() const {
   const storage::Log& log = local_.log();
   DOHLE_CHECK(local_.high_watermark() <= log.log_end_offset());
-  return {log.log_end_offset(), local_.high_watermark(), log.config().min_in_sync_replicas, context_.NowMs()};
+  return {log.log_end_offset(), local_.high_watermark(), log.config().min_insync_replicas, context_.NowMs()};
 }
 
 bool LeaderState::ShouldWaitForEarlierBatch(ProducerId producer) {

@@ -131,7 +131,7 @@ TEST_F(PartitionLeadTest, DeletionAndDiskFailureWakeWaitingProducers) {
 }
 
 TEST_F(PartitionLeadTest, TooFewReplicasInSyncRefuseAcksAll) {
-  config_.min_in_sync_replicas = 2;
+  config_.min_insync_replicas = 2;
   auto partition = Open(1);
   Lead(*partition, {1});
   EXPECT_TRUE(absl::IsUnavailable(Run(Produce(partition, 1))));
@@ -139,7 +139,7 @@ TEST_F(PartitionLeadTest, TooFewReplicasInSyncRefuseAcksAll) {
   EXPECT_TRUE(Run(AppendTo(partition, 1, false)).ok());
   EXPECT_EQ(HighWatermark(*partition), Offset(0)) << "KIP-966";
   auto fewer = std::make_shared<storage::LogConfig>(config_);
-  fewer->min_in_sync_replicas = 1;
+  fewer->min_insync_replicas = 1;
   Result<bool> done =
       Begin([](std::shared_ptr<Partition> p, std::shared_ptr<const storage::LogConfig> c) -> env::Task<bool> {
         co_await p->SetConfig(std::move(c));
@@ -151,7 +151,7 @@ TEST_F(PartitionLeadTest, TooFewReplicasInSyncRefuseAcksAll) {
 }
 
 TEST_F(PartitionLeadTest, ReturnsAbortedWhenCommittedByTooFewReplicas) {
-  config_.min_in_sync_replicas = 2;
+  config_.min_insync_replicas = 2;
   auto partition = Open(1);
   Lead(*partition, {1, 2});
   auto appended = Run(AppendTo(partition, 1, true));

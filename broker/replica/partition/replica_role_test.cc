@@ -64,7 +64,7 @@ TEST_F(ReplicaRoleTest, ToleratesAnIsrThatIsNoSubsetOfTheReplicas) {
 }
 
 TEST_F(ReplicaRoleTest, TakesItsRulesFromTheContext) {
-  config_.min_in_sync_replicas = 2;
+  config_.min_insync_replicas = 2;
   local_.log().set_config(std::make_shared<const storage::LogConfig>(config_));
   const Leadership shrunk{NodeId(1), LeaderEpoch(0), PartitionEpoch(0), {NodeId(1)}, {NodeId(1), NodeId(2)}};
   Notifications notifications;

@@ -20,7 +20,7 @@ replica::ReplicationContext MakeReplicationContext(env::Env& env, const BrokerCo
     if (broker == nullptr) return replica::BrokerState{};
     return replica::BrokerState{!broker->fenced, broker->in_controlled_shutdown, broker->epoch};
   };
-  context.max_lag_ms = config.replication.replica_lag_time_max_ms;
+  context.max_lag_ms = config.replica_lag_time_max_ms;
   context.isr_expands = metrics.isr_expands;
   context.isr_shrinks = metrics.isr_shrinks;
   context.failed_isr_updates = metrics.failed_isr_updates;

@@ -10,12 +10,10 @@
 namespace dohle::server {
 
 NodeAuthentication::NodeAuthentication(env::Env& env, const LoadedConfig& config)
-    : env_(env),
-      config_(config),
-      accounts_(env, config.values.OptionalString("delegation.token.secret.key").value_or("")) {}
+    : env_(env), config_(config), accounts_(env, config.config.delegation_token_secret_key) {}
 
 StatusOr<sasl::JaasFile> NodeAuthentication::ReadJaasFile() const {
-  const std::string path = config_.values.String("dohle.sasl.jaas.file");
+  const std::string& path = config_.config.dohle_sasl_jaas_file;
   if (path.empty()) return sasl::JaasFile();
   const StatusOr<std::string> text = env_.file_system.ReadFileToString(path);
   StatusOr<sasl::JaasFile> file = text.ok() ? sasl::ParseJaasFile(*text) : text.status();
@@ -30,7 +28,7 @@ Status NodeAuthentication::AddListener(const std::string& name, const sasl::Jaas
   if (config.max_receive_bytes > 0)
     listener.max_request_bytes = std::min<size_t>(listener.max_request_bytes, config.max_receive_bytes);
   listener.failure_delay = absl::Milliseconds(config.failed_authentication_delay_ms);
-  const std::string refused = config_.values.String("dohle.sasl.refused.users");
+  const std::string& refused = config_.config.dohle_sasl_refused_users;
   for (const std::string_view user : NonEmptyParts(refused, ';'))
     listener.refused_users.emplace(Trimmed(user));
   for (const SaslMechanismConfig& mechanism : config.mechanisms) {
@@ -127,7 +125,7 @@ Status NodeAuthentication::AttachMetadata(const metadata::MetadataLog& log, std:
     return OkStatus();
   }
   DOHLE_ASSIGN_OR_RETURN(const std::vector<std::string> records,
-                         metadata::ReadBootstrapRecords(env_.file_system, config_.config.metadata_log.dir));
+                         metadata::ReadBootstrapRecords(env_.file_system, config_.config.metadata_log_dir));
   accounts_.Attach(log.cache(), cluster_id, records, controller_scram_login_);
   return OkStatus();
 }

@@ -1,11 +1,11 @@
 dohle_library(broker_config PROFILE compact
-  SRCS broker_config.cc broker_config_read.cc config_alter.cc config_def.cc config_value.cc config_view.cc effective_values.cc
-       config_providers.cc listener_config.cc properties.cc topic_config.cc config_sources.cc host_port.cc kafka_environment.cc setting_effect.cc
+  SRCS broker_config.cc config_alter.cc config_view.cc effective_values.cc
+       config_providers.cc listener_config.cc properties.cc topic_config.cc config_sources.cc kafka_environment.cc setting_effect.cc
        authorizer_config.cc consumer_group_config.cc sasl_config.cc ssl_config.cc
-  DEPS base env sasl PkgConfig::RE2)
+  DEPS base env kafka_settings sasl PkgConfig::RE2)
 
 dohle_test(broker_config_test
-  SRCS broker_config_test.cc config_alter_test.cc config_value_test.cc config_view_test.cc properties_test.cc
+  SRCS broker_config_test.cc config_alter_test.cc config_view_test.cc properties_test.cc
        config_sources_test.cc consumer_group_config_test.cc sasl_config_test.cc setting_effect_test.cc ssl_config_test.cc
   DEPS broker_config)
 

@@ -7,6 +7,7 @@
 
 #include "absl/strings/ascii.h"
 #include "lib/base/java_text.h"
+#include "lib/base/text_list.h"
 
 namespace dohle::server {
 namespace {
@@ -20,12 +21,9 @@ constexpr char kEarlyStartKey[] = "early.start.listeners";
 std::set<std::string> SuperUsers(const EffectiveValues& values) {
   std::set<std::string> users;
   const std::string* list = values.Set(kSuperUsersKey);
-  for (std::string_view rest = list == nullptr ? std::string_view() : *list; !rest.empty();) {
-    const size_t end = std::min(rest.find(';'), rest.size());
-    const std::string_view user = JavaTrim(rest.substr(0, end));
-    if (!user.empty()) users.emplace(user);
-    rest.remove_prefix(std::min(end + 1, rest.size()));
-  }
+  if (list == nullptr) return users;
+  for (const std::string_view user : NonEmptyParts(*list, ';')) users.emplace(JavaTrim(user));
+  users.erase("");
   return users;
 }
 

@@ -6,23 +6,22 @@
 #include <set>
 
 #include "broker/server/config/authorizer_config.h"
-#include "broker/server/config/broker_config_internal.h"
 #include "broker/server/config/config_issues.h"
 #include "broker/server/config/config_providers.h"
 #include "lib/base/java_text.h"
+#include "lib/base/text_list.h"
 #include "lib/env/address_bytes.h"
+#include "lib/kafka/settings/host_port.h"
 
 namespace dohle::server {
 namespace {
 
-using internal::kLeaderSelector;
-using internal::kRackAwareSelector;
+constexpr std::string_view kRackAwareSelector = "org.apache.kafka.common.replica.RackAwareReplicaSelector";
+constexpr std::string_view kLeaderSelector = "org.apache.kafka.common.replica.LeaderSelector";
 
 bool Has(const std::vector<std::string>& items, std::string_view item) {
   return std::find(items.begin(), items.end(), item) != items.end();
 }
-
-bool IsSet(const ConfigMap& values, std::string_view key) { return values.find(key) != values.end(); }
 
 bool IsStandalone(const ConfigMap& values) {
   const auto empty = [&](std::string_view key) {
@@ -37,11 +36,11 @@ bool IsStandalone(const ConfigMap& values) {
 // replication factor of 1 for the internal topics, which it could not create otherwise.
 void AddOwnDefaults(ConfigMap& values) {
   const auto add = [&](std::string_view key, std::string_view value) { values.emplace(key, value); };
-  if (IsSet(values, "broker.id")) add("node.id", values.find("broker.id")->second);
+  if (values.contains("broker.id")) add("node.id", values.find("broker.id")->second);
   add("node.id", "1");
   add("broker.id", values.find("node.id")->second);
   add("process.roles", "broker,controller");
-  if (!IsSet(values, "log.dir")) add("log.dirs", "./dohle-data");
+  if (!values.contains("log.dir")) add("log.dirs", "./dohle-data");
   if (!IsStandalone(values)) return;
   add("listeners", "PLAINTEXT://localhost:9092");
   add("offsets.topic.replication.factor", "1");
@@ -172,7 +171,7 @@ void CheckSizes(const EffectiveValues& v, ConfigIssues& errors) {
 
 void CheckDirectories(const BrokerConfig& config, ConfigIssues& errors) {
   if (!config.broker_role) return;
-  const std::vector<std::string>& cordoned = config.logs.cordoned_log_dirs;
+  const std::vector<std::string>& cordoned = config.cordoned_log_dirs;
   if (cordoned.size() > 1 && Has(cordoned, std::string("*"))) {
     errors.push_back(
         {{"cordoned.log.dirs"},
@@ -181,7 +180,7 @@ void CheckDirectories(const BrokerConfig& config, ConfigIssues& errors) {
   }
   std::vector<std::string> missing;
   for (const std::string& directory : cordoned) {
-    if (directory != "*" && !Has(config.logs.log_dirs, directory)) missing.push_back(directory);
+    if (directory != "*" && !Has(config.log_dirs, directory)) missing.push_back(directory);
   }
   if (missing.empty()) return;
   errors.push_back(
@@ -219,7 +218,7 @@ void CheckNodeAndQuorum(const EffectiveValues& v, const BrokerConfig& config, Co
                   [](const QuorumVoter& voter) { return voter.endpoint.host == "0.0.0.0"; })) {
     fail("controller.quorum.voters cannot use the address 0.0.0.0, to which no node can connect.");
   }
-  if (config.quorum.auto_join_enable && !config.controller_role) {
+  if (config.controller_quorum_auto_join_enable && !config.controller_role) {
     fail(
         "controller.quorum.auto.join.enable is only supported when process.roles contains the 'controller' "
         "role.");
@@ -229,7 +228,7 @@ void CheckNodeAndQuorum(const EffectiveValues& v, const BrokerConfig& config, Co
   }
 }
 
-void ReadConnectionOverrides(const EffectiveValues& v, NetworkConfig& network, ConfigIssues& errors) {
+void ReadConnectionOverrides(const EffectiveValues& v, BrokerConfig& config, ConfigIssues& errors) {
   const std::string key = "max.connections.per.ip.overrides";
   for (const std::string& entry : SplitList(v.String(key))) {
     if (entry.empty()) continue;
@@ -242,11 +241,11 @@ void ReadConnectionOverrides(const EffectiveValues& v, NetworkConfig& network, C
            fmt::format("Invalid value {} for configuration {}: each entry must have the form host:count",
                        entry, key)});
     } else if (const auto address = AddressOf(entry)) {
-      network.max_connections_per_ip_overrides[*address] = std::max(0, *count);
+      config.max_connections_per_ip_overrides[*address] = std::max(0, *count);
     }
   }
   // With these values, no client and no other broker could connect.
-  if (network.max_connections_per_ip == 0 && network.max_connections_per_ip_overrides.empty()) {
+  if (config.max_connections_per_ip == 0 && config.max_connections_per_ip_overrides.empty()) {
     errors.push_back({{"max.connections.per.ip", key},
                       "requirement failed: max.connections.per.ip can be set to zero only if "
                       "max.connections.per.ip.overrides property is set."});
@@ -266,31 +265,63 @@ void ReadListeners(const EffectiveValues& values, BrokerConfig& config, ConfigIs
        std::string(Message(listeners.status()))});
 }
 
+// Returns whether two paths differ only in redundant slashes and "." components.
+bool IsSamePath(std::string_view a, std::string_view b) {
+  const auto components = [](std::string_view path) {
+    std::vector<std::string_view> parts = NonEmptyParts(path, '/');
+    std::erase(parts, ".");
+    return parts;
+  };
+  return a.starts_with('/') == b.starts_with('/') && components(a) == components(b);
+}
+
+void ResolveDirectories(const EffectiveValues& values, BrokerConfig& config) {
+  if (config.log_dirs.empty()) config.log_dirs = values.List("log.dir");
+  if (config.metadata_log_dir.empty()) config.metadata_log_dir = config.log_dirs.front();
+  // Other code compares the paths as text to find out whether the metadata has a directory of its own.
+  for (const std::string& directory : config.log_dirs) {
+    if (IsSamePath(directory, config.metadata_log_dir)) config.metadata_log_dir = directory;
+  }
+}
+
+QuorumConfig ReadQuorum(const EffectiveValues& v) {
+  QuorumConfig c;
+  for (const std::string& text : v.List("controller.quorum.voters")) {
+    const size_t at = text.find('@');
+    QuorumVoter voter;
+    voter.id = NodeId(*ParseJavaInt(std::string_view(text).substr(0, at)));
+    voter.endpoint = *kafka::ParseHostPort(std::string_view(text).substr(at + 1));
+    // If an id is repeated, Apache Kafka uses its last address.
+    std::erase_if(c.voters, [&](const QuorumVoter& earlier) { return earlier.id == voter.id; });
+    c.voters.push_back(std::move(voter));
+  }
+  for (const std::string& text : v.List("controller.quorum.bootstrap.servers")) {
+    c.bootstrap_servers.push_back(*kafka::ParseHostPort(text));
+  }
+  c.standalone =
+      c.voters.empty() && c.bootstrap_servers.empty() && Has(v.List("process.roles"), "controller");
+  return c;
+}
+
 // Converts the values, and appends an error for each rule between them that is broken.
 BrokerConfig ReadBrokerConfig(const EffectiveValues& values, ConfigIssues& errors) {
   BrokerConfig config;
+  for (const auto& [name, value] : values.parsed()) config.Set(name, value);
+  if (const auto bytes = values.Text("internal.metadata.log.segment.bytes"))
+    config.Set("metadata.log.segment.bytes", *bytes);
   config.node_id = NodeId(values.Int32("node.id"));
   config.broker_role = Has(values.List("process.roles"), "broker");
   config.controller_role = Has(values.List("process.roles"), "controller");
   config.rack = values.OptionalString("broker.rack");
   if (config.rack == "") config.rack.reset();  // Templates set an empty value if there is no rack.
-  config.num_partitions = values.Int32("num.partitions");
-  config.default_replication_factor = values.Int32("default.replication.factor");
-  config.auto_create_topics_enable = values.Bool("auto.create.topics.enable");
-  config.delete_topic_enable = values.Bool("delete.topic.enable");
+  config.rack_aware_replica_selector = values.Text("replica.selector.class") == kRackAwareSelector;
+  config.pings_enabled =
+      !values.Set("broker.session.timeout.ms") && !values.Set("controller.quorum.fetch.timeout.ms");
   config.topic_defaults = DefaultTopicConfig(values);
-  config.network = internal::ReadNetwork(values);
-  ReadConnectionOverrides(values, config.network, errors);
-  config.logs = internal::ReadLogs(values);
-  config.replication = internal::ReadReplication(values);
-  config.quorum = internal::ReadQuorum(values);
-  config.metadata_log = internal::ReadMetadataLog(values, config.logs);
-  config.controller = internal::ReadController(values);
-  config.groups = internal::ReadGroups(values);
+  ReadConnectionOverrides(values, config, errors);
+  ResolveDirectories(values, config);
+  config.quorum = ReadQuorum(values);
   config.consumer_groups = ReadConsumerGroups(values, errors);
-  config.transactions = internal::ReadTransactions(values);
-  config.quotas = internal::ReadQuotas(values);
-  config.dohle = internal::ReadDohle(values);
   CheckTimes(values, errors);
   CheckSizes(values, errors);
   CheckDirectories(config, errors);
@@ -319,6 +350,10 @@ Status JoinErrors(const ConfigIssues& errors) {
 }
 
 }  // namespace
+
+bool IsCordoned(const BrokerConfig& config, const std::string& directory) {
+  return Has(config.cordoned_log_dirs, "*") || Has(config.cordoned_log_dirs, directory);
+}
 
 StatusOr<BrokerConfig> MakeBrokerConfig(const EffectiveValues& values) {
   ConfigIssues errors;

@@ -26,18 +26,18 @@ TEST(BrokerConfig, StartsWithoutAnyFile) {
   EXPECT_EQ(config.node_id, NodeId(1));
   EXPECT_TRUE(config.controller_role);
   EXPECT_TRUE(config.quorum.standalone);
-  EXPECT_THAT(config.logs.log_dirs, ElementsAre("./dohle-data"));
-  EXPECT_EQ(config.metadata_log.dir, "./dohle-data");
+  EXPECT_THAT(config.log_dirs, ElementsAre("./dohle-data"));
+  EXPECT_EQ(config.metadata_log_dir, "./dohle-data");
   ASSERT_EQ(config.listeners.broker.size(), 1u);
   EXPECT_EQ(config.listeners.broker[0].name, "PLAINTEXT");
   EXPECT_EQ(ToString(config.listeners.broker[0].endpoint), "localhost:9092");
   EXPECT_TRUE(config.listeners.controller.empty());
   EXPECT_EQ(config.listeners.inter_broker_listener, "PLAINTEXT");
-  EXPECT_EQ(config.groups.offsets_topic.replication_factor, 1);
-  EXPECT_EQ(config.groups.offsets_topic.num_partitions, 50);
-  EXPECT_EQ(loaded->values.Int("transaction.state.log.min.isr"), 1);
-  EXPECT_EQ(config.topic_defaults, TopicConfig());
-  EXPECT_EQ(config.dohle.metrics_port, 9404);
+  EXPECT_EQ(config.offsets_topic_replication_factor, 1);
+  EXPECT_EQ(config.offsets_topic_num_partitions, 50);
+  EXPECT_EQ(loaded->config.transaction_state_log_min_isr, 1);
+  EXPECT_EQ(config.topic_defaults, kafka::TopicSettings());
+  EXPECT_EQ(config.metrics_port, 9404);
   EXPECT_EQ(loaded->static_values.at("broker.id"), "1");
 }
 
@@ -77,8 +77,8 @@ TEST(BrokerConfig, Listeners) {
   EXPECT_EQ(listeners.inter_broker_listener, "INTERNAL");
   EXPECT_FALSE(loaded->config.quorum.standalone);
   EXPECT_EQ(ToString(loaded->config.quorum.bootstrap_servers[1]), "[::1]:9093");
-  EXPECT_EQ(loaded->config.groups.offsets_topic.replication_factor, 3);
-  EXPECT_THAT(loaded->config.logs.log_dirs, ElementsAre("/a", "/b"));
+  EXPECT_EQ(loaded->config.offsets_topic_replication_factor, 3);
+  EXPECT_THAT(loaded->config.log_dirs, ElementsAre("/a", "/b"));
 }
 
 TEST(BrokerConfig, ControllerOnly) {
@@ -115,7 +115,7 @@ TEST(BrokerConfig, AutoJoinRequiresControllerRole) {
   properties["listeners"] = "PLAINTEXT://:9092,CONTROLLER://:9093";
   const auto loaded = LoadBrokerConfig(properties);
   ASSERT_TRUE(loaded.ok()) << loaded.status();
-  EXPECT_TRUE(loaded->config.quorum.auto_join_enable);
+  EXPECT_TRUE(loaded->config.controller_quorum_auto_join_enable);
 }
 
 TEST(BrokerConfig, RejectsInconsistentListeners) {
@@ -182,7 +182,7 @@ TEST(BrokerConfig, ParsesPerIpConnectionOverrides) {
       LoadBrokerConfig({{"max.connections.per.ip", "0"},
                         {"max.connections.per.ip.overrides", "10.0.0.1:5, ::1:6,[::2]:7,proxy.example:8"}});
   ASSERT_TRUE(loaded.ok()) << loaded.status();
-  EXPECT_THAT(loaded->config.network.max_connections_per_ip_overrides,
+  EXPECT_THAT(loaded->config.max_connections_per_ip_overrides,
               UnorderedElementsAre(Pair(env::AddressBytes("10.0.0.1"), 5), Pair(env::AddressBytes("::1"), 6),
                                    Pair(env::AddressBytes("::2"), 7)));
   EXPECT_THAT(loaded->warnings, ElementsAre(HasSubstr("proxy.example:8")));
@@ -213,9 +213,9 @@ TEST(BrokerConfig, AControllerDoesNotAdvertiseTheWildcardAddress) {
 }
 
 TEST(BrokerConfig, RecognisesALogDirectoryInAnotherSpelling) {
-  EXPECT_EQ(LoadBrokerConfig({{"log.dirs", "/a,/b"}, {"metadata.log.dir", "/./b/"}})->config.metadata_log.dir,
+  EXPECT_EQ(LoadBrokerConfig({{"log.dirs", "/a,/b"}, {"metadata.log.dir", "/./b/"}})->config.metadata_log_dir,
             "/b");
-  EXPECT_EQ(LoadBrokerConfig({{"log.dirs", "/a,/b"}, {"metadata.log.dir", "b"}})->config.metadata_log.dir,
+  EXPECT_EQ(LoadBrokerConfig({{"log.dirs", "/a,/b"}, {"metadata.log.dir", "b"}})->config.metadata_log_dir,
             "b");
 }
 
@@ -227,25 +227,24 @@ TEST(TopicConfig, DefaultsComeFromTheBroker) {
                                         {"message.max.bytes", "1000"},
                                         {"log.flush.scheduler.interval.ms", "9"}});
   ASSERT_TRUE(loaded.ok()) << loaded.status();
-  const TopicConfig& config = loaded->config.topic_defaults;
+  const kafka::TopicSettings& config = loaded->config.topic_defaults;
   EXPECT_EQ(config.retention_ms, 120000);
   EXPECT_EQ(config.segment_ms, 77);
   EXPECT_TRUE(config.cleanup_compact);
   EXPECT_TRUE(config.cleanup_delete);
   EXPECT_EQ(config.max_message_bytes, 1000);
   EXPECT_EQ(config.flush_ms, 9);
-  const TopicConfig own = WithOverrides(config, {{"retention.ms", "-1"},
-                                                 {"cleanup.policy", ""},
-                                                 {"internal.segment.bytes", "500"},
-                                                 {"message.timestamp.type", "LogAppendTime"},
-                                                 {"leader.replication.throttled.replicas", "0:1,1:2"},
-                                                 {"flush.ms", "not a number"}});
+  const kafka::TopicSettings own = WithOverrides(config, {{"retention.ms", "-1"},
+                                                          {"cleanup.policy", ""},
+                                                          {"internal.segment.bytes", "500"},
+                                                          {"message.timestamp.type", "LogAppendTime"},
+                                                          {"segment.bytes", "2000000"},
+                                                          {"flush.ms", "not a number"}});
   EXPECT_EQ(own.retention_ms, -1);
   EXPECT_FALSE(own.cleanup_compact);
   EXPECT_FALSE(own.cleanup_delete);
   EXPECT_EQ(own.segment_bytes, 500);
-  EXPECT_TRUE(own.message_timestamp_log_append_time);
-  EXPECT_THAT(own.leader_replication_throttled_replicas, ElementsAre("0:1", "1:2"));
+  EXPECT_EQ(own.timestamp_type, kafka::TimestampType::kLogAppendTime);
   EXPECT_EQ(own.flush_ms, 9);
 }
 
@@ -253,7 +252,7 @@ TEST(TopicConfig, ValidatesAsKafkaDoes) {
   const auto loaded = LoadBrokerConfig({});
   ASSERT_TRUE(loaded.ok());
   const auto said = [&](const ConfigMap& overrides) {
-    const Status status = ValidateTopicOverrides(overrides, loaded->values);
+    const Status status = ValidateTopicOverrides(overrides, loaded->config.topic_defaults);
     return status.ok() ? "OK" : std::string(Message(status));
   };
   EXPECT_EQ(said({{"retention.ms", "5"}}), "OK");

@@ -160,17 +160,6 @@ ConfigError ValidateClientMetrics(const ConfigMap& overrides) {
   return {};
 }
 
-// These keys can only be changed dynamically with a listener prefix (SslConfigs.RECONFIGURABLE_CONFIGS).
-constexpr std::string_view kByListenerOnly[] = {"ssl.key.password",
-                                                "ssl.keystore.certificate.chain",
-                                                "ssl.keystore.key",
-                                                "ssl.keystore.location",
-                                                "ssl.keystore.password",
-                                                "ssl.keystore.type",
-                                                "ssl.truststore.certificates",
-                                                "ssl.truststore.location",
-                                                "ssl.truststore.password",
-                                                "ssl.truststore.type"};
 constexpr std::string_view kClusterWideListenerKeys[] = {"max.connections", "max.connection.creation.rate",
                                                          "num.network.threads"};
 
@@ -184,11 +173,6 @@ ConfigError RefuseNames(const ConfigMap& values, std::string_view message, Predi
   return InvalidRequest(fmt::format("{}: [{}]", message, fmt::join(names, ", ")));
 }
 
-template <typename Range>
-bool In(const Range& range, std::string_view name) {
-  return std::find(std::begin(range), std::end(range), name) != std::end(range);
-}
-
 // Performs the checks of Apache Kafka's DynamicBrokerConfig.validateConfigs().
 ConfigError CheckDynamicNamesAndTypes(const ConfigMap& values, bool cluster_default) {
   ConfigError error =
@@ -197,11 +181,11 @@ ConfigError CheckDynamicNamesAndTypes(const ConfigMap& values, bool cluster_defa
         return key != nullptr && key->read_only();
       });
   if (!error.ok()) return error;
-  error =
-      RefuseNames(values,
-                  "These security configs can be dynamically updated only per-listener using the listener "
-                  "prefix",
-                  [](std::string_view name) { return In(kByListenerOnly, name); });
+  error = RefuseNames(
+      values,
+      "These security configs can be dynamically updated only per-listener using the listener "
+      "prefix",
+      [](std::string_view name) { return HasTrait(ConfigResource::kBroker, name, ConfigKey::kKeyStore); });
   if (!error.ok()) return error;
   for (const auto& [name, value] : values) {
     const ConfigKey* key = FindBrokerKey(name);
@@ -217,7 +201,7 @@ ConfigError CheckDynamicNamesAndTypes(const ConfigMap& values, bool cluster_defa
                      "Cannot update these configs at default cluster level, broker id must be specified",
                      [](std::string_view name) {
                        if (const auto base = ListenerOverrideOf(name)) {
-                         return !In(kClusterWideListenerKeys, *base);
+                         return std::ranges::count(kClusterWideListenerKeys, *base) == 0;
                        }
                        const ConfigKey* key = FindKey(ConfigResource::kBroker, name);
                        return key != nullptr && key->mode == UpdateMode::kPerBroker;
@@ -269,11 +253,11 @@ ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource
 }
 
 ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource_name,
-                              const ConfigMap& overrides, const EffectiveValues& broker) {
+                              const ConfigMap& overrides, const LoadedConfig& broker) {
   switch (resource) {
     case ConfigResource::kTopic: {
       if (resource_name.empty()) return InvalidRequest("Default topic resources are not allowed.");
-      const Status status = ValidateTopicOverrides(overrides, broker);
+      const Status status = ValidateTopicOverrides(overrides, broker.config.topic_defaults);
       return status.ok() ? ConfigError() : InvalidConfig(std::string(Message(status)));
     }
     case ConfigResource::kBroker: {
@@ -284,7 +268,7 @@ ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource
     }
     case ConfigResource::kGroup:
       if (resource_name.empty()) return InvalidRequest("Default group resources are not allowed.");
-      return ValidateGroup(overrides, broker);
+      return ValidateGroup(overrides, broker.values);
     case ConfigResource::kClientMetrics:
       if (resource_name.empty()) return InvalidRequest("Subscription name can't be empty");
       return ValidateClientMetrics(overrides);

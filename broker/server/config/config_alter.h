@@ -48,7 +48,7 @@ ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource
 // of the controller's own node. For a BROKER resource, only the name is checked, because the receiving broker
 // has validated the values. A BROKER_LOGGER resource is always rejected, because log levels are not stored.
 ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource_name,
-                              const ConfigMap& overrides, const EffectiveValues& broker);
+                              const ConfigMap& overrides, const LoadedConfig& broker);
 
 // Validates a change of a BROKER resource on the broker that received it. `current` holds the stored dynamic
 // settings of that resource, and `cluster_default` is true if the resource is the cluster-wide default. The

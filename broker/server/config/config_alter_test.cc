@@ -22,13 +22,13 @@ std::string Text(const ConfigError& error) {
 
 class ConfigAlter : public ::testing::Test {
  protected:
-  ConfigAlter() : view_(LoadBrokerConfig({})->static_values, {}, {}) {}
+  ConfigAlter() : view_(loaded_.static_values, {}, {}) {}
 
   // Validates the stored settings together with a new one, and stores that if they are valid.
   std::string OnController(ConfigResource resource, const std::string& name, std::string value) {
     ConfigMap overrides = stored_;
     overrides[name] = std::move(value);
-    const ConfigError error = ValidateOverrides(resource, "x", overrides, view_.values());
+    const ConfigError error = ValidateOverrides(resource, "x", overrides, loaded_);
     if (error.ok()) stored_ = std::move(overrides);
     return Text(error);
   }
@@ -46,6 +46,7 @@ class ConfigAlter : public ::testing::Test {
     return Text(CheckBrokerChange(view_, cluster, {&change, 1}, {}));
   }
 
+  const LoadedConfig loaded_ = *LoadBrokerConfig({});
   ConfigView view_;
   ConfigMap stored_;
 };
@@ -66,7 +67,7 @@ TEST_F(ConfigAlter, TopicMessages) {
   EXPECT_EQ(Topic("max.compaction.lag.ms", "5"), "OK");
   EXPECT_EQ(Topic("min.compaction.lag.ms", "50"),
             "40: conflict topic config setting min.compaction.lag.ms (50) > max.compaction.lag.ms (5)");
-  EXPECT_EQ(Text(ValidateOverrides(ConfigResource::kTopic, "", {}, view_.values())),
+  EXPECT_EQ(Text(ValidateOverrides(ConfigResource::kTopic, "", {}, loaded_)),
             "42: Default topic resources are not allowed.");
 }
 
@@ -90,7 +91,7 @@ TEST_F(ConfigAlter, GroupMessages) {
             "group.share.min.record.lock.duration.ms");
   EXPECT_EQ(Group("share.isolation.level", "read_committed"), "OK");
   EXPECT_EQ(Group("streams.heartbeat.interval.ms", "15000"), "OK");
-  EXPECT_EQ(Text(ValidateOverrides(ConfigResource::kGroup, "", {}, view_.values())),
+  EXPECT_EQ(Text(ValidateOverrides(ConfigResource::kGroup, "", {}, loaded_)),
             "42: Default group resources are not allowed.");
 }
 

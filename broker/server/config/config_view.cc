@@ -17,10 +17,6 @@ constexpr std::string_view kMechanismKeys[] = {"sasl.jaas.config", "sasl.login.c
                                                "sasl.login.class", "sasl.server.callback.handler.class",
                                                "connections.max.reauth.ms"};
 
-std::vector<std::string> Strings(std::initializer_list<std::string_view> names) {
-  return {names.begin(), names.end()};
-}
-
 ConfigEntry Described(const ConfigKey* key, std::string_view name) {
   ConfigEntry entry;
   entry.name = std::string(name);
@@ -35,16 +31,23 @@ ConfigEntry Described(const ConfigKey* key, std::string_view name) {
 }
 
 // Apache Kafka describes the keys that exist only dynamically without a default and without documentation.
-bool IsDynamicOnly(const ConfigKey& key) { return key.internal && key.mode == UpdateMode::kClusterWide; }
+bool IsDynamicOnly(const ConfigKey& key) {
+  return key.Has(ConfigKey::kStoredOnly) && key.mode == UpdateMode::kClusterWide;
+}
 
 void TakeSource(ConfigEntry& entry) {
   entry.source = entry.synonyms.empty() ? ConfigSource::kDefault : entry.synonyms.front().source;
 }
 
-// Returns the canonical form of a stored value, or the value unchanged if it is invalid.
-std::string CanonicalOrRaw(const ConfigKey& key, const std::string& value) {
-  auto parsed = ParseConfigValue(key, value);
-  return parsed.ok() ? std::move(*parsed) : value;
+// Replaces the inherited value in `entry` if `stored` sets `key`. An invalid value is shown as it is stored.
+ConfigEntry WithStoredValue(ConfigEntry entry, const ConfigKey& key, const ConfigMap& stored,
+                            ConfigSource source) {
+  if (const auto own = stored.find(key.name); own != stored.end()) {
+    entry.value = ParseConfigValue(key, own->second).value_or(own->second);
+    entry.synonyms.insert(entry.synonyms.begin(), {entry.name, entry.value, source});
+  }
+  TakeSource(entry);
+  return entry;
 }
 
 // Returns the dynamic settings without the invalid and the refused ones.
@@ -58,30 +61,26 @@ ConfigMap Allowed(const ConfigMap& static_values, const ConfigMap& dynamic) {
   return allowed;
 }
 
-}  // namespace
-
-std::vector<std::string> BrokerSynonyms(std::string_view name, bool listener) {
-  if (name == "log.roll.ms" || name == "log.roll.hours") return Strings({"log.roll.ms", "log.roll.hours"});
-  if (name == "log.roll.jitter.ms" || name == "log.roll.jitter.hours") {
-    return Strings({"log.roll.jitter.ms", "log.roll.jitter.hours"});
-  }
-  if (name == "log.flush.interval.ms") {
-    return Strings({"log.flush.interval.ms", "log.flush.scheduler.interval.ms"});
-  }
-  if (name == "log.retention.ms" || name == "log.retention.minutes" || name == "log.retention.hours") {
-    return Strings({"log.retention.ms", "log.retention.minutes", "log.retention.hours"});
-  }
+// Returns the broker keys that are synonyms of `name`, including `name`, in order of decreasing precedence.
+// If `listener` is true and `name` has a listener prefix, the key without the prefix is the second element.
+std::vector<std::string_view> BrokerSynonyms(std::string_view name, bool listener) {
+  const ConfigKey* key = FindKey(ConfigResource::kBroker, name);
+  // In Apache Kafka, the scheduler's interval is a synonym of log.flush.interval.ms, but not the reverse.
+  if (key != nullptr && !key->synonyms.empty() && name != "log.flush.scheduler.interval.ms")
+    return key->Synonyms();
   const auto base = ListenerOverrideOf(name);
-  if (!listener || !base) return Strings({name});
+  if (!listener || !base) return {name};
   for (const std::string_view mechanism : kMechanismKeys) {
-    if (base->ends_with(mechanism)) return Strings({name, mechanism});
+    if (base->ends_with(mechanism)) return {name, mechanism};
   }
-  return Strings({name, *base});
+  return {name, *base};
 }
+
+}  // namespace
 
 void OverlayDynamic(const ConfigMap& dynamic, ConfigMap& base) {
   for (const auto& [name, value] : dynamic) {
-    for (const std::string& synonym : BrokerSynonyms(name, false)) base.erase(synonym);
+    for (const std::string_view synonym : BrokerSynonyms(name, false)) base.erase(std::string(synonym));
     base[name] = value;
   }
 }
@@ -100,21 +99,21 @@ ConfigView::ConfigView(ConfigMap static_values, ConfigMap dynamic_broker, Config
   topic_defaults_ = TopicDefaults(values_);
 }
 
-std::vector<ConfigSynonym> ConfigView::Synonyms(std::string_view name, const std::vector<std::string>& names,
-                                                bool sensitive) const {
+std::vector<ConfigSynonym> ConfigView::Synonyms(std::string_view name, bool sensitive) const {
+  const std::vector<std::string_view> names = BrokerSynonyms(name, true);
   std::vector<ConfigSynonym> synonyms;
-  const auto add = [&](const std::string& synonym, const std::string& value, ConfigSource source) {
-    synonyms.push_back({synonym, sensitive ? std::nullopt : std::optional(value), source});
+  const auto add = [&](std::string_view synonym, const std::string& value, ConfigSource source) {
+    synonyms.push_back({std::string(synonym), sensitive ? std::nullopt : std::optional(value), source});
   };
   const auto add_all = [&](const ConfigMap& map, ConfigSource source) {
-    for (const std::string& synonym : names) {
+    for (const std::string_view synonym : names) {
       if (const auto found = map.find(synonym); found != map.end()) add(synonym, found->second, source);
     }
   };
   add_all(dynamic_broker_, ConfigSource::kDynamicBroker);
   add_all(dynamic_cluster_, ConfigSource::kDynamicDefaultBroker);
   add_all(static_, ConfigSource::kStaticBroker);
-  for (const std::string& synonym : names) {
+  for (const std::string_view synonym : names) {
     const ConfigKey* key = FindKey(ConfigResource::kBroker, synonym);
     if (key == nullptr || IsDynamicOnly(*key)) continue;
     if (const auto value = DefaultOf(*key)) add(synonym, *value, ConfigSource::kDefault);
@@ -127,14 +126,14 @@ std::vector<ConfigSynonym> ConfigView::Synonyms(std::string_view name, const std
 
 ConfigEntry ConfigView::DescribeBrokerKey(std::string_view name, std::optional<std::string> value) const {
   const ConfigKey* exact = FindKey(ConfigResource::kBroker, name);
-  const std::vector<std::string> names = BrokerSynonyms(name, true);
+  const std::vector<std::string_view> names = BrokerSynonyms(name, true);
   // A key with a listener prefix has the type of the key that it overrides, but no documentation.
   ConfigEntry entry =
       Described(exact != nullptr ? exact : FindKey(ConfigResource::kBroker, names.back()), name);
   if (exact == nullptr || IsDynamicOnly(*exact)) entry.documentation = {};
   entry.read_only = exact == nullptr || exact->read_only();
   if (!entry.sensitive) entry.value = std::move(value);
-  entry.synonyms = Synonyms(name, names, entry.sensitive);
+  entry.synonyms = Synonyms(name, entry.sensitive);
   TakeSource(entry);
   return entry;
 }
@@ -142,10 +141,10 @@ ConfigEntry ConfigView::DescribeBrokerKey(std::string_view name, std::optional<s
 std::vector<ConfigEntry> ConfigView::DescribeBroker(bool with_unset_dohle_keys) const {
   std::vector<ConfigEntry> entries;
   for (const ConfigKey& key : KeysOf(ConfigResource::kBroker)) {
-    const bool hidden = key.internal || (!with_unset_dohle_keys && IsDohleKey(key.name));
+    const bool hidden =
+        key.Has(ConfigKey::kInternal) || (!with_unset_dohle_keys && key.Has(ConfigKey::kDohleOnly));
     if (hidden && values_.Set(key.name) == nullptr) continue;
-    const auto text = values_.Text(key.name);
-    entries.push_back(DescribeBrokerKey(key.name, text ? std::optional<std::string>(*text) : std::nullopt));
+    entries.push_back(DescribeBrokerKey(key.name, values_.OptionalString(key.name)));
   }
   for (const auto& [name, value] : values_.set()) {
     if (FindKey(ConfigResource::kBroker, name) == nullptr) entries.push_back(DescribeBrokerKey(name, value));
@@ -171,23 +170,12 @@ std::vector<ConfigEntry> ConfigView::DescribeClusterDefault() const {
 std::vector<ConfigEntry> ConfigView::DescribeTopic(const ConfigMap& overrides) const {
   std::vector<ConfigEntry> entries;
   for (const ConfigKey& key : KeysOf(ConfigResource::kTopic)) {
-    const auto own = overrides.find(key.name);
-    if (key.internal && own == overrides.end()) continue;
+    if (key.Has(ConfigKey::kInternal) && !overrides.contains(key.name)) continue;
     ConfigEntry entry = Described(&key, key.name);
-    if (own != overrides.end()) {
-      entry.value = CanonicalOrRaw(key, own->second);
-    } else if (const auto found = topic_defaults_.find(key.name); found != topic_defaults_.end()) {
+    if (const auto found = topic_defaults_.find(key.name); found != topic_defaults_.end())
       entry.value = found->second;
-    }
-    const auto broker_keys = BrokerSynonymsOfTopicKey(key.name);
-    if (!broker_keys.empty()) {
-      entry.synonyms = Synonyms(broker_keys[0], BrokerSynonyms(broker_keys[0], true), false);
-    }
-    if (own != overrides.end()) {
-      entry.synonyms.insert(entry.synonyms.begin(), {entry.name, entry.value, ConfigSource::kTopic});
-    }
-    TakeSource(entry);
-    entries.push_back(std::move(entry));
+    if (!key.synonyms.empty()) entry.synonyms = Synonyms(key.Synonyms().front(), false);
+    entries.push_back(WithStoredValue(std::move(entry), key, overrides, ConfigSource::kTopic));
   }
   return entries;
 }
@@ -195,27 +183,16 @@ std::vector<ConfigEntry> ConfigView::DescribeTopic(const ConfigMap& overrides) c
 std::vector<ConfigEntry> ConfigView::DescribeGroup(const ConfigMap& overrides) const {
   std::vector<ConfigEntry> entries;
   for (const ConfigKey& key : KeysOf(ConfigResource::kGroup)) {
-    const auto own = overrides.find(key.name);
     const std::string broker_key = fmt::format("group.{}", key.name);
-    const bool has_broker_key = FindKey(ConfigResource::kBroker, broker_key) != nullptr;
     ConfigEntry entry = Described(&key, key.name);
-    if (own != overrides.end()) {
-      entry.value = CanonicalOrRaw(key, own->second);
-    } else if (has_broker_key) {
+    if (FindKey(ConfigResource::kBroker, broker_key) != nullptr) {
       entry.value = values_.String(broker_key);
+      entry.synonyms = Synonyms(broker_key, false);
     } else {
       entry.value = DefaultOf(key);
+      entry.synonyms.push_back({entry.name, entry.value, ConfigSource::kDefault});
     }
-    if (has_broker_key) {
-      entry.synonyms = Synonyms(broker_key, {broker_key}, false);
-    } else {
-      entry.synonyms.push_back({entry.name, DefaultOf(key), ConfigSource::kDefault});
-    }
-    if (own != overrides.end()) {
-      entry.synonyms.insert(entry.synonyms.begin(), {entry.name, entry.value, ConfigSource::kGroup});
-    }
-    TakeSource(entry);
-    entries.push_back(std::move(entry));
+    entries.push_back(WithStoredValue(std::move(entry), key, overrides, ConfigSource::kGroup));
   }
   return entries;
 }
@@ -225,25 +202,15 @@ std::vector<ConfigEntry> ConfigView::DescribeClientMetrics(const ConfigMap& subs
   for (const ConfigKey& key : KeysOf(ConfigResource::kClientMetrics)) {
     ConfigEntry entry = Described(&key, key.name);
     entry.value = DefaultOf(key);
-    if (const auto own = subscription.find(key.name); own != subscription.end()) {
-      entry.value = CanonicalOrRaw(key, own->second);
-      entry.synonyms.push_back({entry.name, entry.value, ConfigSource::kClientMetrics});
-    }
-    TakeSource(entry);
-    entries.push_back(std::move(entry));
+    entries.push_back(WithStoredValue(std::move(entry), key, subscription, ConfigSource::kClientMetrics));
   }
   return entries;
 }
 
 std::vector<ConfigEntry> ConfigView::DescribeLoggers(const ConfigMap& levels) {
   std::vector<ConfigEntry> entries;
-  for (const auto& [name, level] : levels) {
-    ConfigEntry entry;
-    entry.name = name;
-    entry.value = level;
-    entry.source = ConfigSource::kDynamicBrokerLogger;
-    entries.push_back(std::move(entry));
-  }
+  for (const auto& [name, level] : levels)
+    entries.push_back({name, level, ConfigSource::kDynamicBrokerLogger});
   return entries;
 }
 

@@ -72,8 +72,7 @@ class ConfigView {
   static std::vector<ConfigEntry> DescribeLoggers(const ConfigMap& levels);
 
  private:
-  std::vector<ConfigSynonym> Synonyms(std::string_view name, const std::vector<std::string>& names,
-                                      bool sensitive) const;
+  std::vector<ConfigSynonym> Synonyms(std::string_view name, bool sensitive) const;
   ConfigEntry DescribeBrokerKey(std::string_view name, std::optional<std::string> value) const;
 
   ConfigMap static_;
@@ -86,9 +85,5 @@ class ConfigView {
 // Copies the settings of `dynamic` into `base`. As in Apache Kafka, the synonyms of each dynamic key are
 // removed from `base` first.
 void OverlayDynamic(const ConfigMap& dynamic, ConfigMap& base);
-
-// Returns the broker keys that are synonyms of `name`, including `name`, in order of decreasing precedence.
-// If `listener` is true and `name` has a listener prefix, the key without the prefix is the second element.
-std::vector<std::string> BrokerSynonyms(std::string_view name, bool listener);
 
 }  // namespace dohle::server

@@ -61,7 +61,6 @@ ConsumerGroupsConfig ReadConsumerGroups(const EffectiveValues& values, std::vect
   config.heartbeat_interval_ms = ReadBounded(values, "heartbeat.interval.ms");
   config.assignment_interval_ms = ReadBounded(values, "assignment.interval.ms");
   config.assignment_interval_is_set = values.Set("group.consumer.assignment.interval.ms") != nullptr;
-  config.max_size = values.Int32("group.consumer.max.size");
   config.assignors = ReadAssignors(values, errors);
   const std::string policy = values.String("group.consumer.migration.policy");
   const bool bidirectional = absl::EqualsIgnoreCase(policy, "bidirectional");

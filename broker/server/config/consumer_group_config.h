@@ -30,7 +30,6 @@ struct ConsumerGroupsConfig {
   Bounded heartbeat_interval_ms;
   Bounded assignment_interval_ms;
   bool assignment_interval_is_set = false;  // True if the key is set, even to its default.
-  int32_t max_size = 0;
   std::vector<std::string> assignors;  // Distinct results of ServerAssignorName(). The first is the default.
   // Whether group.consumer.migration.policy lets a group with members change from the classic protocol to the
   // consumer protocol (upgrade), and back (downgrade).

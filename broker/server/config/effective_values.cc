@@ -1,9 +1,7 @@
 #include "broker/server/config/effective_values.h"
 
-#include <charconv>
-#include <cstdlib>
-
 #include "lib/base/check.h"
+#include "lib/base/java_text.h"
 
 namespace dohle::server {
 
@@ -37,9 +35,8 @@ std::optional<std::string_view> EffectiveValues::Text(std::string_view name) con
 std::optional<int64_t> EffectiveValues::OptionalInt(std::string_view name) const {
   const auto text = Text(name);
   if (!text) return std::nullopt;
-  int64_t value = 0;
-  const auto [end, error] = std::from_chars(text->data(), text->data() + text->size(), value);
-  DOHLE_CHECK(error == std::errc() && end == text->data() + text->size());
+  const std::optional<int64_t> value = ParseJavaLong(*text);
+  DOHLE_CHECK(value.has_value());
   return value;
 }
 
@@ -47,10 +44,6 @@ int64_t EffectiveValues::Int(std::string_view name) const {
   const auto value = OptionalInt(name);
   DOHLE_CHECK(value.has_value());
   return *value;
-}
-
-double EffectiveValues::Double(std::string_view name) const {
-  return std::strtod(String(name).c_str(), nullptr);
 }
 
 bool EffectiveValues::Bool(std::string_view name) const { return String(name) == "true"; }

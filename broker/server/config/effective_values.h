@@ -1,4 +1,5 @@
-// The parsed values of all broker keys. A key that is not set has its default value.
+// The parsed values of all broker keys. A key that is not set has its default value. Prefer the fields of
+// BrokerConfig, and use this class for the keys that have no field or whose names are computed.
 //
 // The class is immutable, and may be used on any thread.
 #pragma once
@@ -26,7 +27,6 @@ class EffectiveValues {
   // the value is not an integer.
   int64_t Int(std::string_view name) const;
   int32_t Int32(std::string_view name) const { return static_cast<int32_t>(Int(name)); }
-  double Double(std::string_view name) const;
   bool Bool(std::string_view name) const;
   std::string String(std::string_view name) const;
   // These accessors return nullopt or an empty list if the value is null.
@@ -37,10 +37,12 @@ class EffectiveValues {
   // Returns the value exactly as it was passed to Parse(), or null if the key was not set.
   const std::string* Set(std::string_view name) const;
   const ConfigMap& set() const { return set_; }
+  // Returns the canonical form of the known keys in set().
+  const ConfigMap& parsed() const { return parsed_; }
 
  private:
   ConfigMap set_;
-  ConfigMap parsed_;  // The canonical form of the known keys in `set_`.
+  ConfigMap parsed_;
 };
 
 }  // namespace dohle::server

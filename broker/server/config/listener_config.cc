@@ -6,25 +6,17 @@
 #include <charconv>
 #include <optional>
 
-#include "broker/server/config/host_port.h"
+#include "absl/strings/ascii.h"
+#include "broker/server/config/ssl_config.h"
 #include "lib/base/java_text.h"
+#include "lib/kafka/settings/host_port.h"
 
 namespace dohle::server {
 namespace {
 
 using ProtocolMap = std::map<std::string, SecurityProtocol, std::less<>>;
 
-std::string Upper(std::string_view text) {
-  std::string upper(text);
-  for (char& c : upper) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c;
-  return upper;
-}
-
-std::string LowerCase(std::string_view text) {
-  std::string lower(text);
-  for (char& c : lower) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c;
-  return lower;
-}
+std::string Upper(std::string_view text) { return absl::AsciiStrToUpper(std::string(text)); }
 
 std::optional<SecurityProtocol> ProtocolNamed(std::string_view name) {
   for (const auto protocol : {SecurityProtocol::kPlaintext, SecurityProtocol::kSsl,
@@ -115,7 +107,7 @@ StatusOr<std::vector<ListenerConfig>> ParseListenerList(const EffectiveValues& v
 
 // Returns the value of "listener.name.<listener>.<key>", or the value of `key` if that is not set.
 int64_t OverriddenInt(const EffectiveValues& values, const std::string& listener, std::string_view key) {
-  const std::string* own = values.Set(fmt::format("listener.name.{}.{}", LowerCase(listener), key));
+  const std::string* own = values.Set(SslPrefixOf(listener) + std::string(key));
   if (own == nullptr) return values.Int(key);
   const auto text = ParseConfigValue(*FindKey(ConfigResource::kBroker, key), *own);
   return text.ok() ? std::strtoll(text->c_str(), nullptr, 10) : values.Int(key);
@@ -177,7 +169,7 @@ void ReplaceControllerWildcards(const EffectiveValues& values, ListenersConfig& 
     for (const std::string& voter : values.List("controller.quorum.voters")) {
       const size_t at = voter.find('@');
       if (ParseJavaInt(voter.substr(0, at)) == values.Int32("node.id"))
-        listener.endpoint = *ParseHostPort(voter.substr(at + 1));
+        listener.endpoint = *kafka::ParseHostPort(voter.substr(at + 1));
     }
   }
 }
@@ -194,17 +186,12 @@ Status ChooseInterBroker(const EffectiveValues& values, ListenersConfig& config)
     config.inter_broker_listener = values.String("security.inter.broker.protocol");
   }
   if (Named(config.advertised, config.inter_broker_listener) == nullptr) {
+    std::vector<std::string> names;
+    for (const ListenerConfig& listener : config.advertised) names.push_back(listener.name);
     return MakeStatus(StatusCode::kInvalidArgument,
                       "inter.broker.listener.name must be a listener name defined in advertised.listeners. "
                       "The valid options based on currently configured listeners are {}, and {} is not one",
-                      fmt::join(
-                          [&] {
-                            std::vector<std::string> names;
-                            for (const auto& listener : config.advertised) names.push_back(listener.name);
-                            return names;
-                          }(),
-                          ","),
-                      config.inter_broker_listener);
+                      fmt::join(names, ","), config.inter_broker_listener);
   }
   return OkStatus();
 }

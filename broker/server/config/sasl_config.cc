@@ -8,26 +8,10 @@
 
 #include "absl/strings/ascii.h"
 #include "broker/server/config/kafka_environment.h"
-#include "broker/server/config/oauth_keys.h"
 #include "lib/base/java_text.h"
 
 namespace dohle::server {
 namespace {
-
-constexpr std::string_view kSaslListenerKeys[] = {"connection.failed.authentication.delay.ms",
-                                                  "connections.max.reauth.ms",
-                                                  "sasl.enabled.mechanisms",
-                                                  "sasl.mechanism.controller.protocol",
-                                                  "sasl.mechanism.inter.broker.protocol",
-                                                  "sasl.server.max.receive.size"};
-constexpr std::string_view kSaslClassKeys[] = {"sasl.client.callback.handler.class",
-                                               "sasl.login.callback.handler.class", "sasl.login.class",
-                                               "sasl.server.callback.handler.class"};
-
-constexpr std::string_view kKerberosKeys[] = {
-    "sasl.kerberos.min.time.before.relogin", "sasl.kerberos.principal.to.local.rules",
-    "sasl.kerberos.service.name", "sasl.kerberos.ticket.renew.jitter",
-    "sasl.kerberos.ticket.renew.window.factor"};
 
 // The login modules of each supported mechanism. An earlier row is preferred. PLAIN and SCRAM read the same
 // options, so Apache Kafka works with the module of either.
@@ -160,16 +144,13 @@ StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, c
   DOHLE_RETURN_IF_ERROR(ChooseJaasEntry(entries, config));
   DOHLE_ASSIGN_OR_RETURN(config.max_reauth_ms,
                          SaslNumber(values, "connections.max.reauth.ms", listener, mechanism));
-  for (const std::string_view key : kOauthKeys) {
-    if (mechanism != "OAUTHBEARER") break;
-    DOHLE_ASSIGN_OR_RETURN(config.oauth[std::string(key)], SaslValue(values, key, listener, mechanism));
-  }
-  for (const std::string_view key : kKerberosKeys) {
-    DOHLE_ASSIGN_OR_RETURN(config.kerberos[std::string(key)], SaslValue(values, key, listener, mechanism));
-  }
-  for (const std::string_view key : kSaslClassKeys) {
-    DOHLE_ASSIGN_OR_RETURN(std::string name, SaslValue(values, key, listener, mechanism));
-    if (!name.empty()) config.classes.emplace(key, std::move(name));
+  for (const ConfigKey& key : KeysOf(ConfigResource::kBroker)) {
+    const bool oauth = key.Has(ConfigKey::kOauth) && mechanism == "OAUTHBEARER";
+    if (!oauth && !key.Has(ConfigKey::kKerberos) && !key.Has(ConfigKey::kSaslClass)) continue;
+    DOHLE_ASSIGN_OR_RETURN(const std::string value, SaslValue(values, key.name, listener, mechanism));
+    if (oauth) config.oauth.emplace(key.name, value);
+    if (key.Has(ConfigKey::kKerberos)) config.kerberos.emplace(key.name, value);
+    if (key.Has(ConfigKey::kSaslClass) && !value.empty()) config.classes.emplace(key.name, value);
   }
   return config;
 }
@@ -178,15 +159,18 @@ StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, c
 
 bool IsSaslKey(std::string_view name) {
   const std::optional<std::string_view> base = ListenerOverrideOf(name);
-  if (std::ranges::count(kSaslListenerKeys, base.value_or(name)) > 0) return true;
-  if (std::ranges::count(kOauthKeys, base.value_or(name)) > 0) return true;
-  if (std::ranges::any_of(kKerberosKeys, [&](auto key) { return base.value_or(name).ends_with(key); }))
+  if (HasTrait(ConfigResource::kBroker, base.value_or(name), ConfigKey::kSaslListener)) return true;
+  if (HasTrait(ConfigResource::kBroker, base.value_or(name), ConfigKey::kOauth)) return true;
+  static const auto kerberos_keys = KeysWithTrait(ConfigResource::kBroker, ConfigKey::kKerberos);
+  if (std::ranges::any_of(kerberos_keys, [&](auto key) { return base.value_or(name).ends_with(key); }))
     return true;
   if (!base) return false;
   const std::string_view after_mechanism = base->substr(base->find('.') + 1);
-  if (base->starts_with("oauthbearer.") && std::ranges::count(kOauthKeys, after_mechanism) > 0) return true;
+  if (base->starts_with("oauthbearer.") &&
+      HasTrait(ConfigResource::kBroker, after_mechanism, ConfigKey::kOauth))
+    return true;
   return after_mechanism == "sasl.jaas.config" || after_mechanism == "connections.max.reauth.ms" ||
-         std::ranges::count(kSaslClassKeys, after_mechanism) > 0;
+         HasTrait(ConfigResource::kBroker, after_mechanism, ConfigKey::kSaslClass);
 }
 
 StatusOr<SaslListenerConfig> ReadSaslListener(const EffectiveValues& values, const sasl::JaasFile& file,

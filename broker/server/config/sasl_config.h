@@ -19,6 +19,8 @@ inline constexpr std::string_view kPlainLoginModule =
     "org.apache.kafka.common.security.plain.PlainLoginModule";
 inline constexpr std::string_view kScramLoginModule =
     "org.apache.kafka.common.security.scram.ScramLoginModule";
+inline constexpr std::string_view kOauthLoginModule =
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule";
 inline constexpr std::string_view kKrb5LoginModule = "com.sun.security.auth.module.Krb5LoginModule";
 
 // The settings of one mechanism on one listener.
@@ -31,7 +33,7 @@ struct SaslMechanismConfig {
   int64_t max_reauth_ms = 0;  // The value of connections.max.reauth.ms. It limits sessions if it is positive.
   // The Java classes that the keys ending in ".class" name, by the plain key. Keys that are not set are omitted.
   ConfigMap classes;
-  ConfigMap oauth;  // For OAUTHBEARER, the value of each key in oauth_keys.h. A null value is empty.
+  ConfigMap oauth;  // For OAUTHBEARER, the value of each kOauth key. A null value is empty.
 };
 
 struct SaslListenerConfig {

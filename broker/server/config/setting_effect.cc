@@ -5,31 +5,13 @@
 #include <algorithm>
 
 #include "absl/strings/match.h"
+#include "broker/server/config/authorizer_config.h"
 #include "broker/server/config/sasl_config.h"
 #include "broker/server/config/ssl_config.h"
-#include "broker/server/config/topic_config.h"
 #include "lib/base/java_text.h"
 
 namespace dohle::server {
 namespace {
-
-constexpr std::string_view kRetentionTopicKeys[] = {
-    "cleanup.policy",        "delete.retention.ms", "max.compaction.lag.ms", "min.cleanable.dirty.ratio",
-    "min.compaction.lag.ms", "retention.bytes",     "retention.ms"};
-
-// Apache Kafka can change these keys while it runs, but Dohle reads them only from its static configuration.
-constexpr std::string_view kStaticOnlyKeys[] = {"config.providers", "listener.security.protocol.map",
-                                                "listeners", "num.recovery.threads.per.data.dir",
-                                                "num.replica.fetchers"};
-
-// These keys are read only from the metadata.
-constexpr std::string_view kStoredOnlyKeys[] = {
-    "dohle.restart.permit.until.ms", "follower.replication.throttled.rate",
-    "leader.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second"};
-
-// Only these keys and the ssl.* keys take effect with the prefix "listener.name.<listener>.".
-constexpr std::string_view kPerListenerKeys[] = {"dohle.ssl.mode", "max.connection.creation.rate",
-                                                 "max.connections"};
 
 // Returns the reason if `name` has no effect wherever it is set.
 std::optional<std::string> IgnoredKeyReason(ConfigResource resource, std::string_view name) {
@@ -43,7 +25,7 @@ std::optional<std::string> IgnoredKeyReason(ConfigResource resource, std::string
     if (base->starts_with("ssl.") && FindKey(resource, *base) != nullptr &&
         !IgnoredKeyReason(resource, *base))
       return std::nullopt;
-    if (std::ranges::count(kPerListenerKeys, *base) > 0) return std::nullopt;
+    if (HasTrait(ConfigResource::kBroker, *base, ConfigKey::kPerListener)) return std::nullopt;
     return fmt::format("{} is ignored, because Dohle does not support this setting for a single listener.",
                        name);
   }
@@ -67,9 +49,9 @@ bool IsLockedSetting(const ConfigMap& static_values, std::string_view name) {
 }
 
 bool IsStaticOnlyKey(std::string_view name) {
-  // The authorizer defines these two keys, so the tables do not list them.
-  if (name == "super.users" || name == "allow.everyone.if.no.acl.found") return true;
-  return IsSaslKey(name) || std::ranges::count(kStaticOnlyKeys, name) > 0 ||
+  // The authorizer defines its own keys, so the tables do not list them.
+  if (IsAuthorizerKey(name)) return true;
+  return IsSaslKey(name) || HasTrait(ConfigResource::kBroker, name, ConfigKey::kStaticOnly) ||
          name.starts_with("config.providers.") || ListenerOverrideOf(name) == "dohle.ssl.mode";
 }
 
@@ -97,7 +79,7 @@ std::optional<std::string> DynamicSettingRefusal(const ConfigMap& static_values,
 }
 
 std::optional<std::string> IgnoredStaticSettingReason(std::string_view name) {
-  if (std::ranges::count(kStoredOnlyKeys, name) > 0) {
+  if (HasTrait(ConfigResource::kBroker, name, ConfigKey::kStoredOnly)) {
     return fmt::format("{} is ignored, because it can only be set dynamically.", name);
   }
   return IgnoredKeyReason(ConfigResource::kBroker, name);
@@ -138,14 +120,6 @@ std::optional<std::string> StoredSettingError(ConfigResource resource, std::stri
   return std::nullopt;
 }
 
-bool IsRetentionKey(ConfigResource resource, std::string_view name) {
-  return std::ranges::any_of(kRetentionTopicKeys, [&](std::string_view topic_key) {
-    if (resource == ConfigResource::kTopic) return topic_key == name;
-    return resource == ConfigResource::kBroker &&
-           std::ranges::count(BrokerSynonymsOfTopicKey(topic_key), name) > 0;
-  });
-}
-
 bool UsesRemoteStorage(const ConfigMap& topic) {
   const auto found = topic.find("remote.storage.enable");
   if (found == topic.end()) return false;
@@ -155,13 +129,14 @@ bool UsesRemoteStorage(const ConfigMap& topic) {
 }
 
 bool MustKeepAllRecords(const ConfigMap& topic, const ConfigMap& this_broker, const ConfigMap& all_brokers) {
-  return std::ranges::any_of(kRetentionTopicKeys, [&](std::string_view topic_key) {
-    if (const auto found = topic.find(topic_key); found != topic.end()) {
-      return StoredSettingError(ConfigResource::kTopic, topic_key, found->second).has_value();
+  return std::ranges::any_of(KeysOf(ConfigResource::kTopic), [&](const ConfigKey& key) {
+    if (!key.Has(ConfigKey::kRetention)) return false;
+    if (const auto found = topic.find(key.name); found != topic.end()) {
+      return StoredSettingError(ConfigResource::kTopic, key.name, found->second).has_value();
     }
     for (const ConfigMap* defaults : {&this_broker, &all_brokers}) {
       if (defaults->empty()) continue;
-      for (const std::string_view broker_key : BrokerSynonymsOfTopicKey(topic_key)) {
+      for (const std::string_view broker_key : key.Synonyms()) {
         const auto found = defaults->find(broker_key);
         if (found == defaults->end()) continue;
         return StoredSettingError(ConfigResource::kBroker, broker_key, found->second).has_value();

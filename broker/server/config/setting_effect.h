@@ -32,9 +32,6 @@ std::optional<std::string> DynamicSettingRefusal(const ConfigMap& static_values,
 std::optional<std::string> StoredSettingError(ConfigResource resource, std::string_view name,
                                               std::string_view value);
 
-// Returns whether the topic or broker key `name` decides when records are deleted or compacted.
-bool IsRetentionKey(ConfigResource resource, std::string_view name);
-
 // Returns whether the stored settings of a topic enable Apache Kafka's tiered storage (KIP-405).
 bool UsesRemoteStorage(const ConfigMap& topic);
 

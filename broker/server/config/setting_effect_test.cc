@@ -13,14 +13,14 @@ TEST(SettingEffect, AnInvalidRetentionSettingOfATopicKeepsItsRecords) {
         "max.compaction.lag.ms", "min.cleanable.dirty.ratio"}) {
     ConfigMap overrides = {{"cleanup.policy", "compact,delete"}};
     overrides[key] = "forever";
-    const TopicConfig config = WithOverrides(TopicConfig(), overrides);
+    const kafka::TopicSettings config = WithOverrides(kafka::TopicSettings(), overrides);
     EXPECT_FALSE(config.cleanup_delete || config.cleanup_compact) << key;
     for (const std::string_view broker_key : BrokerSynonymsOfTopicKey(key)) {
       EXPECT_TRUE(MustKeepAllRecords({}, {}, {{std::string(broker_key), "forever"}})) << broker_key;
-      EXPECT_TRUE(IsRetentionKey(ConfigResource::kBroker, broker_key)) << broker_key;
+      EXPECT_TRUE(HasTrait(ConfigResource::kBroker, broker_key, ConfigKey::kRetention)) << broker_key;
     }
   }
-  EXPECT_TRUE(WithOverrides(TopicConfig(), {{"flush.ms", "never"}}).cleanup_delete);
+  EXPECT_TRUE(WithOverrides(kafka::TopicSettings(), {{"flush.ms", "never"}}).cleanup_delete);
 }
 
 TEST(SettingEffect, OnlyTheSettingThatAppliesCounts) {

@@ -12,11 +12,6 @@
 namespace dohle::server {
 namespace {
 
-// The cast is safe, because both enumerations use the numbers of the Kafka protocol.
-ConfigResource ToResource(metadata::ConfigResourceType type) {
-  return static_cast<ConfigResource>(static_cast<int8_t>(type));
-}
-
 // A broker resource accepts unknown keys, and every DescribeConfigs request copies its settings.
 constexpr size_t kMaxBrokerSettings = 2000;
 constexpr size_t kMaxBrokerSettingsBytes = size_t{1} << 20;
@@ -38,7 +33,8 @@ bool GrowsBeyondLimits(const metadata::ConfigMap& configs, const metadata::Confi
 controller::ApiError ServerConfigValidator::Validate(const metadata::ConfigResource& resource,
                                                      const metadata::ConfigMap& configs,
                                                      const metadata::ConfigMap& existing) const {
-  const ConfigResource type = ToResource(resource.type);
+  // The cast is safe, because both enumerations use the numbers of the Kafka protocol.
+  const auto type = static_cast<ConfigResource>(resource.type);
   if (type == ConfigResource::kBroker && GrowsBeyondLimits(configs, existing)) {
     return controller::ApiError(kafka::ErrorCode::kInvalidConfig,
                                 fmt::format("A broker can have at most {} dynamic settings with {} bytes in "
@@ -60,20 +56,9 @@ controller::ApiError ServerConfigValidator::Validate(const metadata::ConfigResou
     return existing.contains(entry.first) && FindKey(type, entry.first) == nullptr;
   });
   const auto current = live_.Current();
-  const ConfigError error = ValidateOverrides(type, resource.name, checked, current->values);
+  const ConfigError error = ValidateOverrides(type, resource.name, checked, *current);
   if (error.ok()) return controller::ApiError();
   return controller::ApiError(error.code, Abbreviate(error.message));
-}
-
-bool ServerConfigValidator::IsList(metadata::ConfigResourceType type, std::string_view name) const {
-  const ConfigKey* key = FindKey(ToResource(type), name);
-  return key != nullptr && key->type == ConfigType::kList;
-}
-
-std::string ServerConfigValidator::Default(metadata::ConfigResourceType type, std::string_view name) const {
-  const ConfigKey* key = FindKey(ToResource(type), name);
-  if (key == nullptr) return "";
-  return DefaultOf(*key).value_or("");
 }
 
 }  // namespace dohle::server

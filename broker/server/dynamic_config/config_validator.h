@@ -5,9 +5,6 @@
 // This class is thread-safe.
 #pragma once
 
-#include <string>
-#include <string_view>
-
 #include "broker/controller/controller.h"
 #include "broker/server/dynamic_config/live_config.h"
 
@@ -23,9 +20,6 @@ class ServerConfigValidator : public controller::ConfigValidator {
   // broker, the function checks only the resource name and the number and total size of the settings.
   controller::ApiError Validate(const metadata::ConfigResource& resource, const metadata::ConfigMap& configs,
                                 const metadata::ConfigMap& existing) const override;
-  bool IsList(metadata::ConfigResourceType type, std::string_view name) const override;
-  // Returns the built-in default of the key, or an empty string if the key is unknown or has no default.
-  std::string Default(metadata::ConfigResourceType type, std::string_view name) const override;
 
  private:
   const LiveConfig& live_;

@@ -77,8 +77,9 @@ void StoredConfigMonitor::Examine(const metadata::ConfigResource& resource,
       if (++reports->invalid > kMaxReportsPerUpdate) continue;
       log::Error("config", "The stored configuration of {} is invalid: {}. {} Correct or delete the setting.",
                  DescribeResource(resource), Abbreviate(*error),
-                 IsRetentionKey(type, name) ? "Records to which it applies are neither deleted nor compacted."
-                                            : "The default is used instead.");
+                 HasTrait(type, name, ConfigKey::kRetention)
+                     ? "Records to which it applies are neither deleted nor compacted."
+                     : "The default is used instead.");
     } else if (const auto reason = IgnoredStoredSettingReason(type, name)) {
       if (++reports->ignored > kMaxReportsPerUpdate) continue;
       log::Warning("config", "In the configuration of {}, {}", DescribeResource(resource),

@@ -1,4 +1,4 @@
-// Converts the configuration of a topic into the configuration of its logs. The functions are pure.
+// Converts the configuration of a topic into the configuration of its logs. The function is pure.
 #pragma once
 
 #include <memory>
@@ -16,8 +16,5 @@ namespace dohle::server {
 std::shared_ptr<const storage::LogConfig> LogConfigOf(const LoadedConfig& broker,
                                                       const metadata::MetadataImage& image,
                                                       std::string_view topic);
-
-// Copies the settings that affect a log from `topic` and `broker`.
-storage::LogConfig ToLogConfig(const TopicConfig& topic, const BrokerConfig& broker);
 
 }  // namespace dohle::server

@@ -152,8 +152,7 @@ bool ChangesOperatorState(const metadata::MetadataImage& image, const ResourceCh
 // authorizer can create a SCRAM user with any name.
 ConfigError CheckOperatorListener(const RequestContext& context, const AlterConfigComponents& components,
                                   const ResourceChange& resource) {
-  const std::string listener =
-      components.live_config.startup_config().values.String("dohle.operator.listener");
+  const std::string& listener = components.live_config.startup_config().config.dohle_operator_listener;
   if (listener.empty() || absl::EqualsIgnoreCase(listener, context.connection.listener_name) ||
       !ChangesOperatorState(*components.metadata.Current(), resource))
     return {};

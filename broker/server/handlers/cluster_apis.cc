@@ -109,7 +109,7 @@ env::Task<ApiVersionsResponse> HandleApiVersions(RequestContext& context, const 
                                                  const BrokerConfig& config, const std::string& cluster_id,
                                                  PingMonitor& pings) {
   ApiVersionsResponse response;
-  if (config.controller.pings_enabled && AcceptPing(context, request, cluster_id, pings)) co_return response;
+  if (config.pings_enabled && AcceptPing(context, request, cluster_id, pings)) co_return response;
   if (context.api_version >= kFirstVersionWithSoftwareName) {
     const std::string_view name = request.client_software_name.view();
     const std::string_view version = request.client_software_version.view();
@@ -291,8 +291,7 @@ env::Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(
   if (!AdmitEntries(context, request.topics.size())) co_return response;
   if (request.cursor && request.cursor->partition_index < 0) co_return RefuseAllTopics(request);
   const metadata::ImagePtr image = metadata.Current();
-  int32_t room =
-      std::clamp(request.response_partition_limit, 1, config.network.max_request_partition_size_limit);
+  int32_t room = std::clamp(request.response_partition_limit, 1, config.max_request_partition_size_limit);
   const std::set<std::string_view> names = co_await TopicsToDescribe(context, *image, request, &response);
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (const std::string_view name : names) {

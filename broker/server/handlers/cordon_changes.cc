@@ -37,7 +37,7 @@ env::Task<void> AwaitCordon(const std::vector<std::string>& directories, const L
   constexpr int kMaxChecks = 250;
   constexpr absl::Duration kCheckInterval = absl::Milliseconds(20);
   for (int check = 0; check < kMaxChecks; ++check) {
-    if (live_config.Current()->config.logs.cordoned_log_dirs == directories && report()) break;
+    if (live_config.Current()->config.cordoned_log_dirs == directories && report()) break;
     co_await env::Sleep(kCheckInterval);
   }
 }

@@ -53,7 +53,7 @@ FetchReader ReaderOf(const RequestContext& context, const FetchComponents& compo
     return reader;
   }
   reader.only_from_leader = context.api_version < kFirstVersionWithReadReplicas;
-  const bool chooses = components.config.replication.rack_aware_replica_selector;
+  const bool chooses = components.config.rack_aware_replica_selector;
   if (chooses && !reader.only_from_leader) reader.rack = request.rack_id.view();
   return reader;
 }
@@ -256,7 +256,7 @@ absl::Duration PollTimeout(const FetchComponents& components, const FetchRequest
 
 int64_t MaxResponseBytes(const RequestContext& context, const FetchComponents& components,
                          const FetchRequest& request) {
-  const int64_t bytes = std::min<int64_t>(request.max_bytes, components.config.network.fetch_max_bytes);
+  const int64_t bytes = std::min<int64_t>(request.max_bytes, components.config.fetch_max_bytes);
   return context.quota == nullptr ? bytes : std::min(bytes, context.quota->MaxFetchBytes());
 }
 

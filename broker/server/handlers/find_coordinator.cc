@@ -62,7 +62,7 @@ Coordinator Locate(const RequestContext& context, const metadata::MetadataImage&
 // controllers are down. In that case the followers still fetch, so the partition commits its records.
 env::Task<bool> IsIsolatedLeader(std::shared_ptr<replica::Partition> partition, const BrokerConfig& config,
                                  const ControllerChannel& controller) {
-  const absl::Duration session_timeout = absl::Milliseconds(config.controller.broker_session_timeout_ms);
+  const absl::Duration session_timeout = absl::Milliseconds(config.broker_session_timeout_ms);
   if (partition == nullptr || controller.TimeSinceLastResponse() <= session_timeout) co_return false;
   const replica::PartitionSummary summary = co_await partition->Summarize();
   co_return summary.leader&& summary.high_watermark < summary.log_end_offset;

@@ -9,7 +9,7 @@
 #include "broker/metadata/image.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
-#include "broker/server/config/cordoned_log_dirs.h"
+#include "broker/server/config/broker_config.h"
 #include "broker/storage/files/partition_directory.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/alter_replica_log_dirs_request.h"

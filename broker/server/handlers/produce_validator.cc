@@ -31,7 +31,8 @@ ValidationPlan PlanValidation(const ProduceValidator::Batch& batch) {
   size_t max_bytes = source == kafka::Codec::kNone ? kMaxInlineUncompressedBytes : kMaxInlineCompressedBytes;
   if (target != source && target != kafka::Codec::kNone) {
     plan.cost_factor = kRecompressionCostFactor;
-    const bool slow = target == kafka::Codec::kZstd && batch.config.zstd_level > kMaxInlineZstdLevel;
+    const bool slow =
+        target == kafka::Codec::kZstd && batch.config.compression_zstd_level > kMaxInlineZstdLevel;
     max_bytes = slow ? 0 : kMaxInlineDecompressedBytes / kRecompressionCostFactor;
   }
   plan.try_inline = batch.records.size() <= max_bytes;

@@ -80,7 +80,7 @@ TEST_F(ReplicationHandlersTest, LostLeadershipReturnsNewLeaderEndpoint) {
 
 TEST_F(ReplicationHandlersTest, AnIsrBelowTheMinimumRefusesAcksAll) {
   auto config = std::make_shared<storage::LogConfig>();
-  config->min_in_sync_replicas = 2;
+  config->min_insync_replicas = 2;
   bool done = false;
   env::Spawn(*env_.executors.front(),
              [](std::shared_ptr<replica::Partition> partition, std::shared_ptr<const storage::LogConfig> to,

@@ -111,7 +111,7 @@ env::Task<CreateTopicsResponse> HandleCreateTopics(RequestContext& context,
   }
   TopicMutations mutations(context);
   if (mutations.limited()) {
-    mutations.Admit(metadata.Current()->topics, live_config.Current()->values.Int("num.partitions"),
+    mutations.Admit(metadata.Current()->topics, live_config.Current()->config.num_partitions,
                     permitted ? *permitted : permitted.emplace(request), refused);
   }
   const CreateTopicsRequest& served = permitted ? *permitted : request;

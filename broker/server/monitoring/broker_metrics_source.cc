@@ -332,7 +332,7 @@ env::Task<std::vector<PartitionSample>> SamplePartitions(const replica::Partitio
   for (const auto& partition : partitions) {
     if (slice.IsOver()) co_await slice.Pause();
     replica::PartitionSummary summary = co_await partition->Summarize();
-    samples.push_back({std::move(summary), partition->config()->min_in_sync_replicas});
+    samples.push_back({std::move(summary), partition->config()->min_insync_replicas});
     if (const PartitionTraffic* traffic = TopicMetricsTable::TrafficOf(*partition)) {
       samples.back().bytes_in = traffic->bytes_in.load(std::memory_order_relaxed);
       samples.back().bytes_out = traffic->bytes_out.load(std::memory_order_relaxed);
@@ -374,13 +374,13 @@ env::Task<std::string> BrokerMetricsSource::Scrape(metrics::Registry& registry) 
   WriteTransactions(transactions, env_.clock.WallTimeMs(), out);
   // The remaining metrics read files, or their number grows with the number of partitions.
   co_await replica::OnIoThread(env_.blocking_pool, [&] {
-    WriteDisks(env_.file_system, logs, config_.metadata_log.dir, out);
+    WriteDisks(env_.file_system, logs, config_.metadata_log_dir, out);
     if (config_.controller_role) WriteClusterCounts(*image, out);
     const int64_t now_ms = env_.clock.WallTimeMs();
     registry.Collect(now_ms, out);
     WriteFetchers(logs.fetchers, out);
     WriteLag(groups, out);
-    WritePartitionMetrics(partitions, *image, now_ms, config_.transactions.max_timeout_ms, out);
+    WritePartitionMetrics(partitions, *image, now_ms, config_.transaction_max_timeout_ms, out);
     WriteProcessMetrics(env_.file_system, out);
     WriteMetric(out, "dohle_scrape_partitions", partitions.size());
     WriteMetric(out, "dohle_scrape_duration_seconds", absl::ToDoubleSeconds(env_.clock.Now() - started));

@@ -149,7 +149,7 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     options.directory = directory_.path() + "/t-" + std::to_string(index);
     options.partition = {"t", PartitionIndex(index)};
     storage::LogConfig config;
-    config.min_in_sync_replicas = 2;
+    config.min_insync_replicas = 2;
     options.config = std::make_shared<const storage::LogConfig>(config);
     EXPECT_TRUE(directory_.file_system().CreateDirectories(options.directory).ok());
     storage::LoadedLog loaded;

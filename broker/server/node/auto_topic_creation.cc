@@ -33,22 +33,22 @@ void AddConfig(std::string_view name, std::string value, CreateTopicsRequest::Cr
 }
 
 // Applies Apache Kafka's settings for __consumer_offsets (GroupCoordinatorService.groupMetadataTopicConfigs).
-void MakeOffsetsTopic(const InternalTopicConfig& config, CreateTopicsRequest::CreatableTopic* topic) {
-  topic->num_partitions = config.num_partitions;
-  topic->replication_factor = config.replication_factor;
+void MakeOffsetsTopic(const BrokerConfig& config, CreateTopicsRequest::CreatableTopic* topic) {
+  topic->num_partitions = config.offsets_topic_num_partitions;
+  topic->replication_factor = config.offsets_topic_replication_factor;
   AddConfig("cleanup.policy", "compact", topic);
-  AddConfig("segment.bytes", std::to_string(config.segment_bytes), topic);
+  AddConfig("segment.bytes", std::to_string(config.offsets_topic_segment_bytes), topic);
   AddConfig("compression.type", "producer", topic);
 }
 
 // Applies Apache Kafka's settings for __transaction_state (TransactionStateManager.transactionTopicConfigs).
-void MakeTransactionTopic(const TransactionsConfig& config, CreateTopicsRequest::CreatableTopic* topic) {
-  topic->num_partitions = config.state_log.num_partitions;
-  topic->replication_factor = config.state_log.replication_factor;
+void MakeTransactionTopic(const BrokerConfig& config, CreateTopicsRequest::CreatableTopic* topic) {
+  topic->num_partitions = config.transaction_state_log_num_partitions;
+  topic->replication_factor = config.transaction_state_log_replication_factor;
   AddConfig("cleanup.policy", "compact", topic);
-  AddConfig("segment.bytes", std::to_string(config.state_log.segment_bytes), topic);
+  AddConfig("segment.bytes", std::to_string(config.transaction_state_log_segment_bytes), topic);
   AddConfig("compression.type", "uncompressed", topic);
-  AddConfig("min.insync.replicas", std::to_string(config.state_log_min_isr), topic);
+  AddConfig("min.insync.replicas", std::to_string(config.transaction_state_log_min_isr), topic);
   AddConfig("unclean.leader.election.enable", "false", topic);
 }
 
@@ -105,8 +105,8 @@ env::Task<Status> CreateMissingTopics(const LoadedConfig& startup_config, Contro
     topic.num_partitions = values.Set("num.partitions") ? config.num_partitions : kBrokerDefault;
     topic.replication_factor = static_cast<int16_t>(
         values.Set("default.replication.factor") ? config.default_replication_factor : kBrokerDefault);
-    if (name == kConsumerOffsetsTopic) MakeOffsetsTopic(config.groups.offsets_topic, &topic);
-    if (name == kTransactionStateTopic) MakeTransactionTopic(config.transactions, &topic);
+    if (name == kConsumerOffsetsTopic) MakeOffsetsTopic(config, &topic);
+    if (name == kTransactionStateTopic) MakeTransactionTopic(config, &topic);
     partitions += std::max(1, topic.num_partitions);
     if (partitions > kMaxPartitionsPerRequest && !request.topics.empty()) break;
     request.topics.push_back(std::move(topic));

@@ -32,7 +32,7 @@ NodeTls::NodeTls(env::Env& env, const LiveConfig& config)
       live_config_(config),
       config_(config.startup_config().config),
       workers_(
-          std::make_shared<FairWorkerPool>(env.blocking_pool, HandshakeThreads(config_.dohle.io_threads))) {
+          std::make_shared<FairWorkerPool>(env.blocking_pool, HandshakeThreads(config_.dohle_io_threads))) {
   const ListenersConfig& listeners = config_.listeners;
   for (const std::vector<ListenerConfig>* role : {&listeners.broker, &listeners.controller}) {
     for (const ListenerConfig& listener : *role) {

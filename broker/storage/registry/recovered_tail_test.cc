@@ -18,6 +18,7 @@ constexpr int kRecords = 3;
 class RecoveredTailTest : public ::testing::Test {
  protected:
   RecoveredTailTest() {
+    config_.flush_messages = 1;
     EXPECT_TRUE(file_system().CreateDirectories("/d").ok());
     EXPECT_TRUE(file_system().SyncDirectory("/").ok());
   }
@@ -69,7 +70,7 @@ class RecoveredTailTest : public ::testing::Test {
 
   env::SimWorld world_{1};
   env::SimNode& node_ = world_.AddNode("node-1");
-  LogConfig config_{.flush_messages = 1};
+  LogConfig config_;
   std::vector<std::unique_ptr<Log>> logs_;
 };
 

@@ -7,26 +7,17 @@
 #include <string>
 
 #include "absl/strings/numbers.h"
+#include "lib/base/java_text.h"
+#include "lib/kafka/settings/config_def.h"
+#include "lib/kafka/settings/settings.h"
 #include "operator/resources/broker_config.h"
 
 namespace dohle::reconcile {
 namespace {
 
-// A key whose value is a duration, and the largest value that Kafka's default does not reduce.
-struct RetentionKey {
-  std::string_view name;
-  int64_t default_value = 0;
-};
-
-constexpr int64_t kDefaultLogRetentionMs = 604'800'000;
-// These keys are three spellings of one setting. The first one that is set takes precedence.
-constexpr RetentionKey kLogRetentionKeys[] = {{"log.retention.ms", kDefaultLogRetentionMs},
-                                              {"log.retention.minutes", 10'080},
-                                              {"log.retention.hours", 168}};
 // `log.retention.bytes` is missing, because its default is unlimited.
-constexpr RetentionKey kOtherRetentionKeys[] = {{"log.cleaner.delete.retention.ms", 86'400'000},
-                                                {"log.cleaner.min.compaction.lag.ms", 0},
-                                                {"offsets.retention.minutes", 10'080}};
+constexpr std::string_view kOtherRetentionKeys[] = {
+    "log.cleaner.delete.retention.ms", "log.cleaner.min.compaction.lag.ms", "offsets.retention.minutes"};
 constexpr std::string_view kCleanupPolicyKey = "log.cleanup.policy";
 // The defaults of these keys depend on the number of brokers (resources::DefaultConfig).
 constexpr std::string_view kReplicationKeys[] = {
@@ -40,31 +31,31 @@ std::optional<int64_t> IntegerAt(const resources::ConfigValues& values, std::str
   return number;
 }
 
-bool IsLogRetentionKey(std::string_view key) {
-  return std::ranges::count(kLogRetentionKeys, key, &RetentionKey::name) > 0;
-}
+// These keys are three spellings of one setting. The first one that is set takes precedence.
+std::vector<std::string_view> LogRetentionKeys() { return kafka::BrokerSynonymsOfTopicKey("retention.ms"); }
+
+bool IsLogRetentionKey(std::string_view key) { return std::ranges::count(LogRetentionKeys(), key) > 0; }
 
 double LogRetentionMs(const resources::ConfigValues& values) {
-  for (const RetentionKey& key : kLogRetentionKeys) {
-    const std::optional<int64_t> value = IntegerAt(values, key.name);
+  for (const std::string_view key : LogRetentionKeys()) {
+    const std::optional<int64_t> value = IntegerAt(values, key);
     if (!value) continue;
     // A negative value retains records forever.
     if (*value < 0) return std::numeric_limits<double>::infinity();
-    const int64_t unit_ms = kDefaultLogRetentionMs / key.default_value;
-    return static_cast<double>(*value) * static_cast<double>(unit_ms);
+    return static_cast<double>(*value) * static_cast<double>(kafka::SynonymFactor(key));
   }
-  return kDefaultLogRetentionMs;
+  return static_cast<double>(kafka::TopicSettings().retention_ms);
 }
 
 // Returns true if the earlier log retention must stay in effect, because `spec` would shorten it without
 // asking for that. Adding or changing a retention key counts as asking, but leaving one in place does not.
 bool KeepsLogRetention(const resources::ConfigValues& earlier, const api::ClusterSpec& spec) {
   const resources::ConfigValues stated(spec.config.begin(), spec.config.end());
-  const auto is_requested = [&](const RetentionKey& key) {
-    const std::optional<int64_t> value = IntegerAt(stated, key.name);
-    return value && value != IntegerAt(earlier, key.name);
+  const auto is_requested = [&](const std::string_view key) {
+    const std::optional<int64_t> value = IntegerAt(stated, key);
+    return value && value != IntegerAt(earlier, key);
   };
-  return std::ranges::none_of(kLogRetentionKeys, is_requested) &&
+  return std::ranges::none_of(LogRetentionKeys(), is_requested) &&
          LogRetentionMs(stated) < LogRetentionMs(earlier);
 }
 
@@ -73,9 +64,8 @@ bool DefaultWouldReduce(const std::string& key, const resources::ConfigValues& e
   if (IsLogRetentionKey(key)) return KeepsLogRetention(earlier, spec);
   if (key == kCleanupPolicyKey) return earlier.at(key).find("delete") == std::string::npos;
   const int64_t value = IntegerAt(earlier, key).value_or(0);
-  for (const RetentionKey& retention : kOtherRetentionKeys) {
-    if (key == retention.name) return value > retention.default_value;
-  }
+  if (std::ranges::count(kOtherRetentionKeys, key) > 0)
+    return value > ParseJavaLong(kafka::FindBrokerKey(key)->default_value).value();
   return std::ranges::count(kReplicationKeys, key) > 0 && value <= spec.brokers &&
          value > IntegerAt(resources::DefaultConfig(spec), key).value_or(1);
 }
@@ -84,8 +74,7 @@ bool DefaultWouldReduce(const std::string& key, const resources::ConfigValues& e
 
 bool MayBeKept(std::string_view key) {
   return IsLogRetentionKey(key) || key == kCleanupPolicyKey ||
-         std::ranges::count(kReplicationKeys, key) > 0 ||
-         std::ranges::count(kOtherRetentionKeys, key, &RetentionKey::name) > 0;
+         std::ranges::count(kReplicationKeys, key) > 0 || std::ranges::count(kOtherRetentionKeys, key) > 0;
 }
 
 api::StringPairs KeptConfig(const resources::ConfigValues& earlier, const api::ClusterSpec& spec) {

@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "lib/base/check.h"
+#include "lib/kafka/settings/config_def.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -18,29 +19,15 @@ constexpr std::string_view kCleanupPolicyKey = "cleanup.policy";
 // Tiered storage has no broker default. Turning it off deletes the remote segments or is refused.
 constexpr std::string_view kRemoteStorageKey = "remote.storage.enable";
 
-// A topic property that decides when records are deleted, and a broker property that supplies its default.
-struct RetentionProperty {
-  std::string_view topic_key;
-  const char* broker_key;
-  int64_t factor = 1;  // Converts the broker property to the unit of the topic property.
-};
-
-// If several rows have the same topic property, the first one with a value takes effect.
-constexpr RetentionProperty kRetentionProperties[] = {
-    {kCleanupPolicyKey, "log.cleanup.policy"},
-    {"retention.ms", "log.retention.ms"},
-    {"retention.ms", "log.retention.minutes", 60'000},
-    {"retention.ms", "log.retention.hours", 3'600'000},
-    {"retention.bytes", "log.retention.bytes"},
-    {"delete.retention.ms", "log.cleaner.delete.retention.ms"},
-    {"min.compaction.lag.ms", "log.cleaner.min.compaction.lag.ms"},
-    {"max.compaction.lag.ms", "log.cleaner.max.compaction.lag.ms"},
-};
-
-bool IsRetentionKey(std::string_view key) {
-  return std::ranges::find(kRetentionProperties, key, &RetentionProperty::topic_key) !=
-         std::end(kRetentionProperties);
+// Returns the topic properties that decide which records may be deleted.
+std::vector<std::string_view> TopicRetentionKeys() {
+  std::vector<std::string_view> keys =
+      KeysWithTrait(kafka::ConfigResource::kTopic, kafka::ConfigKey::kRetention);
+  std::erase(keys, "min.cleanable.dirty.ratio");  // It only decides how often a log is compacted.
+  return keys;
 }
+
+bool IsRetentionKey(std::string_view key) { return std::ranges::count(TopicRetentionKeys(), key) > 0; }
 
 // The code that throttles reassignments owns these properties.
 bool IsThrottleKey(std::string_view key) {
@@ -93,7 +80,9 @@ bool RemovalMayDeleteRecords(const std::string& key, const std::string& value,
 
 std::vector<std::string> BrokerConfigKeys() {
   std::vector<std::string> keys = {kDefaultReplicationFactorKey};
-  for (const RetentionProperty& property : kRetentionProperties) keys.emplace_back(property.broker_key);
+  for (const std::string_view key : TopicRetentionKeys()) {
+    for (const std::string_view synonym : kafka::BrokerSynonymsOfTopicKey(key)) keys.emplace_back(synonym);
+  }
   return keys;
 }
 
@@ -105,12 +94,16 @@ int32_t DefaultReplicationFactor(const BrokerConfig& broker) {
 
 kafka::client::TopicConfigs InheritedRetention(const BrokerConfig& broker) {
   kafka::client::TopicConfigs inherited;
-  for (const RetentionProperty& property : kRetentionProperties) {
-    const auto value = broker.find(property.broker_key);
-    if (value == broker.end()) continue;
-    int32_t count = 0;  // Kafka's minutes and hours have 32 bits, so the product cannot overflow.
-    const bool converts = property.factor != 1 && absl::SimpleAtoi(value->second, &count) && count >= 0;
-    inherited.emplace(property.topic_key, converts ? std::to_string(count * property.factor) : value->second);
+  for (const std::string_view key : TopicRetentionKeys()) {
+    // The first synonym that has a value takes effect.
+    for (const std::string_view synonym : kafka::BrokerSynonymsOfTopicKey(key)) {
+      const auto value = broker.find(std::string(synonym));
+      if (value == broker.end()) continue;
+      const int64_t factor = kafka::SynonymFactor(synonym);
+      int32_t count = 0;  // Kafka's minutes and hours have 32 bits, so the product cannot overflow.
+      const bool converts = factor != 1 && absl::SimpleAtoi(value->second, &count) && count >= 0;
+      inherited.emplace(key, converts ? std::to_string(count * factor) : value->second);
+    }
   }
   return inherited;
 }

@@ -1,13 +1,12 @@
 // Prints Dohle's configuration keys, one per line, in the same format as ConfigDump.java.
 #include <fmt/format.h>
 
-#include "broker/server/config/config_def.h"
-#include "broker/server/config/topic_config.h"
+#include "lib/kafka/settings/config_def.h"
 
-namespace dohle::server {
+namespace dohle::kafka {
 namespace {
 
-std::string Text(const Validator& validator) {
+std::string Printed(const Validator& validator) {
   switch (validator.kind) {
     case Validator::Kind::kAny:
       return "any";
@@ -37,7 +36,7 @@ std::string Text(const Validator& validator) {
   return "";
 }
 
-std::string_view Text(UpdateMode mode) {
+std::string_view Printed(UpdateMode mode) {
   switch (mode) {
     case UpdateMode::kReadOnly:
       return "read-only";
@@ -51,7 +50,7 @@ std::string_view Text(UpdateMode mode) {
   return "";
 }
 
-std::string_view Text(Importance importance) {
+std::string_view Printed(Importance importance) {
   switch (importance) {
     case Importance::kHigh:
       return "HIGH";
@@ -65,25 +64,25 @@ std::string_view Text(Importance importance) {
 
 void Dump(std::string_view resource, ConfigResource kind) {
   for (const ConfigKey& key : KeysOf(kind)) {
-    if (kind == ConfigResource::kBroker && IsDohleKey(key.name)) continue;
+    if (key.Has(ConfigKey::kDohleOnly)) continue;
     const std::string value = DefaultOf(key).value_or(key.required ? "<required>" : "<null>");
     fmt::print("{}\t{}\t{}\t{}\t{}\t{}\t{}\t{}\n", resource, key.name, Name(key.type), value,
-               Text(key.importance), Text(key.mode), key.internal ? "internal" : "public",
-               Text(key.validator));
+               Printed(key.importance), Printed(key.mode),
+               key.Has(ConfigKey::kInternal) ? "internal" : "public", Printed(key.validator));
   }
 }
 
 }  // namespace
-}  // namespace dohle::server
+}  // namespace dohle::kafka
 
 int main() {
-  using dohle::server::ConfigResource;
-  dohle::server::Dump("BROKER", ConfigResource::kBroker);
-  dohle::server::Dump("TOPIC", ConfigResource::kTopic);
-  dohle::server::Dump("GROUP", ConfigResource::kGroup);
-  dohle::server::Dump("CLIENT_METRICS", ConfigResource::kClientMetrics);
-  for (const auto& key : dohle::server::KeysOf(ConfigResource::kTopic)) {
-    const auto synonyms = dohle::server::BrokerSynonymsOfTopicKey(key.name);
+  using dohle::kafka::ConfigResource;
+  dohle::kafka::Dump("BROKER", ConfigResource::kBroker);
+  dohle::kafka::Dump("TOPIC", ConfigResource::kTopic);
+  dohle::kafka::Dump("GROUP", ConfigResource::kGroup);
+  dohle::kafka::Dump("CLIENT_METRICS", ConfigResource::kClientMetrics);
+  for (const auto& key : dohle::kafka::KeysOf(ConfigResource::kTopic)) {
+    const auto synonyms = dohle::kafka::BrokerSynonymsOfTopicKey(key.name);
     if (!synonyms.empty()) fmt::print("SYNONYMS\t{}\t{}\n", key.name, fmt::join(synonyms, ","));
   }
 }

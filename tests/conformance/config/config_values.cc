@@ -27,9 +27,9 @@ std::string CompareValue(ConfigResource resource, const std::string& name, const
   if (!expected) return actual.ok() && key->type != ConfigType::kClass ? "accepted as " + *actual : "";
   if (!actual.ok()) return std::string(Message(actual.status()));
   // Java does not always print the shortest form of a double.
-  const bool same =
-      *actual ==
-      (key->type == ConfigType::kDouble ? JavaDouble(std::strtod(expected->c_str(), nullptr)) : *expected);
+  const bool same = *actual == (key->type == ConfigType::kDouble
+                                    ? kafka::JavaDouble(std::strtod(expected->c_str(), nullptr))
+                                    : *expected);
   return same ? "" : "understood as " + *actual;
 }
 
@@ -42,7 +42,7 @@ std::string CompareServer(ConfigMap properties, const std::optional<std::string>
     const std::string message(Message(loaded.status()));
     return message.find("cannot be honoured") != std::string::npos ? "" : message;
   }
-  const TopicConfig& topic = loaded->config.topic_defaults;
+  const kafka::TopicSettings& topic = loaded->config.topic_defaults;
   const std::string actual =
       fmt::format("{} {} {} {} {} {} {} {} {}", topic.retention_ms, topic.retention_bytes,
                   topic.cleanup_delete, topic.cleanup_compact, topic.delete_retention_ms,

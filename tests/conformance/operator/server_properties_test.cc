@@ -80,14 +80,14 @@ TEST(ServerPropertiesTest, BrokerLoadsGeneratedConfiguration) {
   EXPECT_EQ(config.num_partitions, 3);
   EXPECT_FALSE(config.auto_create_topics_enable);
   EXPECT_EQ(config.default_replication_factor, 1);
-  EXPECT_EQ(config.groups.offsets_topic.replication_factor, 1);
+  EXPECT_EQ(config.offsets_topic_replication_factor, 1);
   EXPECT_EQ(loaded->static_values.at("transaction.state.log.replication.factor"), "1");
-  EXPECT_THAT(config.logs.log_dirs, ElementsAre("/var/lib/dohle/a/log", "/var/lib/dohle/b/log"));
+  EXPECT_THAT(config.log_dirs, ElementsAre("/var/lib/dohle/a/log", "/var/lib/dohle/b/log"));
   EXPECT_THAT(Texts(config.listeners.broker), ElementsAre("INTERNAL  9092", "OUTSIDE  9094"));
   EXPECT_THAT(Texts(config.listeners.advertised),
               ElementsAre("INTERNAL demo-broker-0.demo-brokers.kafka.svc 9092", "OUTSIDE 192.0.2.1 31000"));
   EXPECT_EQ(config.listeners.inter_broker_listener, "INTERNAL");
-  EXPECT_EQ(config.dohle.metrics_port, 9404);
+  EXPECT_EQ(config.metrics_port, 9404);
 }
 
 TEST(ServerPropertiesTest, BrokerBindsToPodIpWithoutKubernetes) {
@@ -96,7 +96,7 @@ TEST(ServerPropertiesTest, BrokerBindsToPodIpWithoutKubernetes) {
   EXPECT_THAT(loaded->warnings, IsEmpty());
   EXPECT_THAT(Texts(loaded->config.listeners.broker), ElementsAre("INTERNAL 127.0.1.7 9092"));
   EXPECT_THAT(Texts(loaded->config.listeners.advertised), ElementsAre("INTERNAL 127.0.1.7 9092"));
-  EXPECT_EQ(loaded->config.dohle.metrics_host, "127.0.1.7");
+  EXPECT_EQ(loaded->config.metrics_host, "127.0.1.7");
 }
 
 TEST(ServerPropertiesTest, SeveralBrokersHaveOneQuorum) {
@@ -108,7 +108,7 @@ TEST(ServerPropertiesTest, SeveralBrokersHaveOneQuorum) {
     const server::BrokerConfig& config = loaded->config;
     EXPECT_TRUE(config.broker_role);
     EXPECT_EQ(config.controller_role, id < 3);
-    EXPECT_EQ(loaded->values.String("dohle.cluster.id"), quorum.cluster_id);
+    EXPECT_EQ(loaded->config.dohle_cluster_id, quorum.cluster_id);
     ASSERT_EQ(config.quorum.voters.size(), 3U);
     EXPECT_EQ(config.quorum.voters[2].id, NodeId(2));
     EXPECT_EQ(ToString(config.quorum.voters[2].endpoint), "demo-broker-2.demo-brokers.kafka.svc:9093");

@@ -100,7 +100,8 @@ class TransactionHarness::Arguments {
 
 TransactionHarness::TransactionHarness(const std::string& config_line) {
   const Arguments arguments(config_line);
-  config_.id_expiration_ms = static_cast<int32_t>(arguments.Number("expiration", config_.id_expiration_ms));
+  config_.transactional_id_expiration_ms =
+      static_cast<int32_t>(arguments.Number("expiration", config_.transactional_id_expiration_ms));
   const auto max_bytes = static_cast<size_t>(arguments.Number("max-bytes", 1 << 30));
   budget_ = std::make_shared<GroupBudget>(max_bytes, max_bytes);
   Move();

@@ -1,4 +1,4 @@
-#include "broker/server/config/host_port.h"
+#include "lib/kafka/settings/host_port.h"
 
 #include <algorithm>
 #include <string>
@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "lib/base/java_text.h"
 
-namespace dohle::server {
+namespace dohle::kafka {
 namespace {
 
 bool IsAlphanumericOr(std::string_view text, std::string_view others) {
@@ -35,4 +35,4 @@ std::optional<env::Endpoint> ParseHostPort(std::string_view text) {
   return env::Endpoint{std::string(host), static_cast<uint16_t>(*port)};
 }
 
-}  // namespace dohle::server
+}  // namespace dohle::kafka

@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "broker/server/config/config_def.h"
+#include "lib/kafka/settings/config_def.h"
 
-namespace dohle::server {
+namespace dohle::kafka {
 namespace {
 
 std::string Said(ConfigResource resource, std::string_view name, std::string_view value) {
@@ -172,4 +172,4 @@ TEST(ConfigDef, ListenerOverrides) {
 }
 
 }  // namespace
-}  // namespace dohle::server
+}  // namespace dohle::kafka

@@ -10,11 +10,11 @@
 #include <utility>
 
 #include "absl/strings/str_replace.h"
-#include "broker/server/config/config_def.h"
-#include "broker/server/config/host_port.h"
 #include "lib/base/java_text.h"
+#include "lib/kafka/settings/config_def.h"
+#include "lib/kafka/settings/host_port.h"
 
-namespace dohle::server {
+namespace dohle::kafka {
 namespace {
 
 // Java's comparisons without case also treat the long s and the dotless i as ASCII letters.
@@ -76,11 +76,6 @@ std::string Spaced(std::string_view values) {
   return fmt::format("{}", fmt::join(SplitPlain(values, ','), ", "));
 }
 
-bool IsOneOf(std::string_view value, std::string_view values) {
-  const auto parts = SplitPlain(values, ',');
-  return std::find(parts.begin(), parts.end(), value) != parts.end();
-}
-
 Status CheckList(const ConfigKey& key, const std::vector<std::string>& items) {
   const Validator& rule = key.validator;
   if (items.empty() && !rule.may_be_empty) {
@@ -96,7 +91,7 @@ Status CheckList(const ConfigKey& key, const std::vector<std::string>& items) {
   }
   if (rule.a.empty()) return OkStatus();
   for (const std::string& item : items) {
-    if (!IsOneOf(item, rule.a)) return Invalid(key, item, "String must be one of: " + Spaced(rule.a));
+    if (!ListContains(rule.a, item)) return Invalid(key, item, "String must be one of: " + Spaced(rule.a));
   }
   return OkStatus();
 }
@@ -191,10 +186,11 @@ StatusOr<std::string> ParseStringValue(const ConfigKey& key, std::string_view ra
   const Validator& rule = key.validator;
   switch (rule.kind) {
     case Validator::Kind::kOneOf:
-      if (!IsOneOf(value, rule.a)) return Invalid(key, value, "String must be one of: " + Spaced(rule.a));
+      if (!ListContains(rule.a, value))
+        return Invalid(key, value, "String must be one of: " + Spaced(rule.a));
       break;
     case Validator::Kind::kOneOfAnyCase:
-      if (!IsOneOf(Lower(value), Lower(rule.a))) {
+      if (!ListContains(Lower(rule.a), Lower(value))) {
         return Invalid(key, value, "String must be one of (case insensitive): " + Spaced(rule.a));
       }
       break;
@@ -268,6 +264,10 @@ std::vector<std::string> SplitList(std::string_view text) {
   return items;
 }
 
+bool ListContains(std::string_view text, std::string_view item) {
+  return std::ranges::count(SplitList(text), item) > 0;
+}
+
 std::string JavaDouble(double value) {
   if (std::isnan(value)) return "NaN";
   if (std::isinf(value)) return value > 0 ? "Infinity" : "-Infinity";
@@ -285,4 +285,4 @@ std::string JavaDouble(double value) {
   return fmt::format("{}E{}", mantissa, std::atoi(text.c_str() + e + 1));
 }
 
-}  // namespace dohle::server
+}  // namespace dohle::kafka

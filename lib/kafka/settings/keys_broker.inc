@@ -1,0 +1,12 @@
+// All tables of Apache Kafka's broker keys. The rows of keys_topic.inc add the broker's defaults for topics.
+#include "lib/kafka/settings/keys_dynamic.inc"
+#include "lib/kafka/settings/keys_general.inc"
+#include "lib/kafka/settings/keys_group.inc"
+#include "lib/kafka/settings/keys_kraft.inc"
+#include "lib/kafka/settings/keys_log.inc"
+#include "lib/kafka/settings/keys_network.inc"
+#include "lib/kafka/settings/keys_remote.inc"
+#include "lib/kafka/settings/keys_replica.inc"
+#include "lib/kafka/settings/keys_security.inc"
+#include "lib/kafka/settings/keys_share.inc"
+#include "lib/kafka/settings/keys_transaction.inc"
