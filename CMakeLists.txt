@@ -1,12 +1,15 @@
 cmake_minimum_required(VERSION 3.25)
 
-# Clang compiles this tree faster than g++ does. Set CXX to use another compiler.
+# Clang 19 is the only compiler that Dohle is tested with.
 if(NOT DEFINED CMAKE_CXX_COMPILER AND NOT DEFINED ENV{CXX})
   find_program(DOHLE_CLANG NAMES clang++-19 clang++)
   if(DOHLE_CLANG)
     set(CMAKE_CXX_COMPILER ${DOHLE_CLANG} CACHE FILEPATH "The C++ compiler")
   endif()
 endif()
+
+# CMake's default for releases is -O3, whereas Dohle is tested and measured with -O2.
+set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG" CACHE STRING "The compiler options of release builds")
 
 project(dohle VERSION 0.1.0 LANGUAGES CXX)
 

@@ -5,7 +5,7 @@ SHELL := /bin/bash
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure image package push manifests clean help
 .PHONY: test test-all unit unit-all conformance robustness local interop chaos soak e2e install-tests sanitizers fuzz sim bench
-.PHONY: format format-check tidy
+.PHONY: format format-check compile-commands self-contained tidy
 .PHONY: docs screenshots
 
 JOBS ?= $(shell nproc)
@@ -20,8 +20,14 @@ CTEST = ctest --output-on-failure --no-tests=error -j $(JOBS)
 # Scenarios mostly wait for brokers and clients, so two of them run on each core.
 SCENARIO_JOBS ?= $(shell echo $$(($(JOBS) < 6 ? 2 * $(JOBS) : 12)))
 
+# The processor time of a first build on a slow core, as docs/building.md reports it.
+PROGRAM_MINUTES = 20
+TEST_MINUTES = 14
+ANNOUNCE = echo "The first build of $(1) takes about $$((($(2)) / $(JOBS) + 1)) minutes with $(JOBS) jobs."
+
 # Configures build/ without the tests, unless it is configured already. The programs need no test libraries.
-CONFIGURE_PROGRAMS = [[ -e build/build.ninja ]] || cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=OFF
+CONFIGURE_PROGRAMS = [[ -e build/build.ninja ]] || { $(call ANNOUNCE,the programs,$(PROGRAM_MINUTES)); \
+  cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=OFF; }
 
 ## Running
 run: deps-build  ## Builds and starts the cluster that ./dohle-local describes, at first the quickstart (ARGS=--plain)
@@ -49,7 +55,8 @@ build: configure  ## Builds the programs and the tests into build/bin
 configure:
 	@cmake/install_dependencies.sh build test
 	@[[ -e build/build.ninja ]] && grep -q '^DOHLE_TESTS:BOOL=ON' build/CMakeCache.txt || \
-	  cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=ON
+	  { $(call ANNOUNCE,the tests,$(TEST_MINUTES) + $(if $(wildcard build/bin/dohle-operator),0,$(PROGRAM_MINUTES))); \
+	    cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=ON; }
 
 image: programs  ## Writes OCI images of the broker and the operator to build/image
 	@for program in dohle-broker dohle-operator; do \
@@ -138,7 +145,14 @@ format: deps-check  ## Formats every C++ file
 format-check: deps-check  ## Lists the C++ files that are not formatted
 	@$(SOURCES) | xargs -r -P $(JOBS) -n 100 clang-format-19 --dry-run -Werror
 
-tidy: build deps-check  ## Checks the layers and the style, and runs clang-tidy on FILES (default: the changed files)
+compile-commands: deps-build deps-test  ## Writes the compilation database for clangd and clang-tidy
+	@cmake --preset separate -Wno-dev --log-level=WARNING >/dev/null
+	@$(NINJA) -C build-separate kafka_protocol
+
+self-contained: compile-commands  ## Checks that every source compiles without batches and precompiled headers
+	@tests/tidy/clang_tidy --parse-all
+
+tidy: compile-commands deps-check  ## Checks the layers and the style, and runs clang-tidy on FILES (default: the changed lines)
 	@tests/tidy/run
 	@tests/tidy/clang_tidy $(FILES)
 

@@ -3,6 +3,12 @@ option(DOHLE_TESTS "Build the tests, which need GoogleTest, RapidCheck and jemal
 # The tree is free of warnings with Clang 19. A warning from another compiler must not stop a user's build.
 string(REGEX MATCH "^Clang 19" tested_compiler "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}")
 string(COMPARE NOTEQUAL "${tested_compiler}" "" is_tested_compiler)
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+  message(FATAL_ERROR "GCC ${CMAKE_CXX_COMPILER_VERSION} miscompiles coroutines, so the broker could damage data. "
+    "Install Clang 19, unset CXX, delete ${CMAKE_BINARY_DIR}, and build again.")
+elseif(NOT is_tested_compiler)
+  message(WARNING "Dohle is tested only with Clang 19. Run `make test-all` before you trust the programs of this compiler.")
+endif()
 option(DOHLE_WERROR "Treat warnings as errors" ${is_tested_compiler})
 option(DOHLE_HARDEN "Build with a stack protector, checked library calls and control-flow protection" ON)
 option(DOHLE_FUZZ "Build the fuzz targets (Clang only)" OFF)
@@ -18,14 +24,8 @@ add_library(dohle_options INTERFACE)
 target_include_directories(dohle_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/generated)
 target_compile_options(dohle_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor
   -Woverloaded-virtual -Wno-missing-field-initializers -fno-omit-frame-pointer)
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  # g++ 12 reports these warnings wrongly inside coroutine frames, std::optional, std::string and batches.
-  target_compile_options(dohle_options INTERFACE -Wno-maybe-uninitialized -Wno-restrict -Wno-subobject-linkage
-    -Wno-array-bounds -Wno-stringop-overflow)
-else()
-  # std::stable_sort in libstdc++ 12 calls a function that the same library has deprecated.
-  target_compile_options(dohle_options INTERFACE -Wno-deprecated-declarations)
-endif()
+# std::stable_sort in libstdc++ 12 calls a function that the same library has deprecated.
+target_compile_options(dohle_options INTERFACE -Wno-deprecated-declarations)
 if(DOHLE_WERROR)
   target_compile_options(dohle_options INTERFACE -Werror)
 endif()
@@ -60,9 +60,12 @@ if(DOHLE_MOLD)
     "${CMAKE_CXX_LINK_EXECUTABLE}")
 endif()
 
-# Every compilation goes through compile.py, which handles batches and calls ccache if it is installed.
+# Every compilation goes through compile.py, which handles batches and then calls the user's own launcher or ccache.
 # The system's Python is preferred, because the wrappers of version managers start slowly.
 find_program(DOHLE_PYTHON python3 HINTS /usr/bin REQUIRED)
 find_program(DOHLE_CCACHE ccache)
+if(DOHLE_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${DOHLE_CCACHE})
+endif()
 set(CMAKE_CXX_COMPILER_LAUNCHER ${DOHLE_PYTHON} -I -S ${CMAKE_SOURCE_DIR}/cmake/compile.py ${CMAKE_SOURCE_DIR}
-  $<IF:$<BOOL:${DOHLE_CCACHE}>,${DOHLE_CCACHE},none>)
+  ${CMAKE_CXX_COMPILER_LAUNCHER} --)

@@ -1,6 +1,6 @@
 # The functions that define libraries, programs, tests and fuzzers. docs/building.md explains the design.
 
-set(DOHLE_BATCH_BYTES 36000 CACHE STRING "Sources of this total size are compiled as one unit; 0 compiles each alone")
+set(DOHLE_BATCH_BYTES 140000 CACHE STRING "Sources of about this total size are compiled as one unit; 0 compiles each alone")
 option(DOHLE_PRECOMPILE "Use precompiled headers" ON)
 
 # A profile is a set of compiler options with a precompiled header. A directory selects the profile of its targets by
@@ -42,12 +42,19 @@ endfunction()
 # The broker is optimised for speed. Code that mostly waits for the network, such as the operator, is optimised for
 # size, which compiles faster. Optimising a test would take longer than running it.
 #
-# Exceptions are enabled only for code that calls a third-party library that throws them. `plain` is for such code
-# outside the operator, and `tool` is for code that only the build or the tests run.
+# Exceptions add a quarter to the compiler's time, so production code has them only where it calls a library that throws.
+# `plain` is for such adapters, and `tool` is for code that only the build or the tests run.
 dohle_profile(common HEADERS common NO_EXCEPTIONS)
 dohle_profile(broker HEADERS common broker NO_EXCEPTIONS AFTER kafka_protocol)
 dohle_profile(compact HEADERS common client OPTIMIZE -Oz NO_EXCEPTIONS AFTER kafka_protocol)
-dohle_profile(operator HEADERS common client operator OPTIMIZE -Oz AFTER kafka_protocol)
+dohle_profile(operator HEADERS common client operator OPTIMIZE -Oz NO_EXCEPTIONS AFTER kafka_protocol)
+# Without exceptions, a misuse of nlohmann-json would abort the program without any message.
+target_compile_options(operator_profile INTERFACE "-DJSON_THROW_USER(error)=std::__throw_logic_error(__PRETTY_FUNCTION__)")
+# LLVM's fast instruction selector saves a sixth of the operator's build, and makes its code one percent larger.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND NOT DOHLE_BATCH_BYTES EQUAL 0)
+  target_compile_options(operator_profile INTERFACE "SHELL:-mllvm -fast-isel")
+  target_compile_options(compact_profile INTERFACE "SHELL:-mllvm -fast-isel")
+endif()
 dohle_profile(plain OPTIMIZE -Oz)
 dohle_profile(tool OPTIMIZE -O0)
 if(DOHLE_TESTS)
@@ -68,30 +75,32 @@ endfunction()
 # Adds the sources to the target in batches (see compile.py), and applies the profile. A source with an absolute path is
 # compiled alone.
 function(dohle_add_sources target profile)
-  set(batches 0)
-  set(batch_bytes 0)
-  set(batch_0)
+  set(batched)
+  set(total_bytes 0)
   foreach(source IN LISTS ARGN)
     if(IS_ABSOLUTE ${source} OR DOHLE_BATCH_BYTES EQUAL 0)
       target_sources(${target} PRIVATE ${source})
-      continue()
+    else()
+      file(SIZE ${CMAKE_CURRENT_SOURCE_DIR}/${source} bytes)
+      list(APPEND batched ${source})
+      set(start_of_${source} ${total_bytes})
+      math(EXPR total_bytes "${total_bytes} + ${bytes}")
     endif()
-    file(SIZE ${CMAKE_CURRENT_SOURCE_DIR}/${source} bytes)
-    math(EXPR batch_bytes "${batch_bytes} + ${bytes}")
-    if(batches EQUAL 0 OR batch_bytes GREATER DOHLE_BATCH_BYTES)
-      math(EXPR batches "${batches} + 1")
-      set(batch_bytes ${bytes})
-    endif()
-    file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${source})
-    list(APPEND batch_${batches} ${path})
   endforeach()
-  if(batches GREATER 0)
-    foreach(number RANGE 1 ${batches})
-      set(file ${CMAKE_CURRENT_BINARY_DIR}/${target}_${number}.batch.cc)
-      dohle_write_includes(${file} ${batch_${number}})
-      target_sources(${target} PRIVATE ${file})
-    endforeach()
-  endif()
+  # The batches of a target have about the same size, so that they finish together.
+  set(numbers)
+  foreach(source IN LISTS batched)
+    math(EXPR number "1 + (1 + ${total_bytes} / ${DOHLE_BATCH_BYTES}) * ${start_of_${source}} / (${total_bytes} + 1)")
+    file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${source})
+    list(APPEND batch_${number} ${path})
+    list(APPEND numbers ${number})
+  endforeach()
+  list(REMOVE_DUPLICATES numbers)
+  foreach(number IN LISTS numbers)
+    set(file ${CMAKE_CURRENT_BINARY_DIR}/${target}_${number}.batch.cc)
+    dohle_write_includes(${file} ${batch_${number}})
+    target_sources(${target} PRIVATE ${file})
+  endforeach()
 
   target_link_libraries(${target} PRIVATE ${profile}_profile)
   if(TARGET ${profile}_precompiled)
@@ -99,16 +108,17 @@ function(dohle_add_sources target profile)
   endif()
 endfunction()
 
-# dohle_library(name SRCS file ... [LARGE_SRCS file ...] DEPS target ... [PROFILE name])
-# Defines a static library. It is built only if a program or a test needs it. LARGE_SRCS names sources that take as long
-# to compile as a whole batch. They are compiled alone, so that a change to them or to a neighbour is tested sooner.
+# dohle_library(name SRCS file ... [THROWING_SRCS file ...] DEPS target ... [PROFILE name])
+# Defines a static library. It is built only if a program or a test needs it. THROWING_SRCS names the sources that call a
+# library which throws. They are compiled alone and with exceptions, and no exception may leave them.
 function(dohle_library name)
-  cmake_parse_arguments(ARG "" "PROFILE" "SRCS;LARGE_SRCS;DEPS" PROFILE ${DOHLE_PROFILE} ${ARGN})
-  list(TRANSFORM ARG_LARGE_SRCS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
-  if(ARG_SRCS OR ARG_LARGE_SRCS)
+  cmake_parse_arguments(ARG "" "PROFILE" "SRCS;THROWING_SRCS;DEPS" PROFILE ${DOHLE_PROFILE} ${ARGN})
+  list(TRANSFORM ARG_THROWING_SRCS PREPEND ${CMAKE_CURRENT_SOURCE_DIR}/)
+  if(ARG_SRCS OR ARG_THROWING_SRCS)
     add_library(${name} STATIC EXCLUDE_FROM_ALL)
     target_link_libraries(${name} PUBLIC dohle_options ${ARG_DEPS})
-    dohle_add_sources(${name} ${ARG_PROFILE} ${ARG_LARGE_SRCS} ${ARG_SRCS})
+    dohle_add_sources(${name} ${ARG_PROFILE} ${ARG_THROWING_SRCS} ${ARG_SRCS})
+    set_source_files_properties(${ARG_THROWING_SRCS} PROPERTIES COMPILE_OPTIONS -fexceptions SKIP_PRECOMPILE_HEADERS ON)
   else()
     add_library(${name} INTERFACE)
     target_link_libraries(${name} INTERFACE dohle_options ${ARG_DEPS})

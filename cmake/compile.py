@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """The compiler launcher: compiles a batch of sources, and keeps their private names from conflicting.
 
-    compile.py TOP CCACHE COMPILER ARGUMENT...
+    compile.py TOP [LAUNCHER...] -- COMPILER ARGUMENT...
 
-TOP is the top directory of the source tree. CCACHE is the path of ccache, or "none".
+TOP is the top directory of the source tree. LAUNCHER is a command such as ccache.
 
 Most of the work on a C++ source is spent on templates that its neighbours instantiate, too. DohleTargets.cmake
 therefore writes batch files that include several sources of a directory, which halves the build time. The sources of a
@@ -11,10 +11,11 @@ batch would see each other's private names, so this launcher splits a batch when
 
 - If a source mentions a name that an earlier source declares privately, the two are compiled apart. Otherwise the
   compiler could silently choose an overload from the wrong file.
-- If a batch still does not compile, its sources are compiled one by one, and only their errors are reported.
+- A source with a private operator is compiled after the others, because a call does not name its operator.
+- If the compiler still reports a conflict of names, the batch is halved.
 
-The linker then merges the parts into the one object file that the build expects. The scan does not recognise private
-operators, or functions that only a template calls. Configure with DOHLE_BATCH_BYTES=0 to compile each source alone.
+The linker then merges the parts into the one object file that the build expects. The scan cannot see a
+function that only a template calls, so released programs are built without batches, by the preset `dist`.
 """
 
 import hashlib
@@ -30,7 +31,8 @@ _UNQUALIFIED_NAME = re.compile(r"(?<![\w.])(?<!->)(?<!\w::)[A-Za-z_]\w*")
 _TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>|\[\[.*?\]\]")
 _DECLARED_NAME = re.compile(r"(\w+)(?: final)?\s*(?:[(={;\[]|: )")
 _TEMPORARY_SOURCE = re.compile(r"\.o\.\d+\.cc$")
-_OPERATOR = re.compile(r"\boperator\b")
+_OPERATOR = re.compile(r"(?<!::)\boperator\b")
+_NAME_CONFLICT = re.compile(rb"error: .*(redefinition|redeclar|ambiguous|shadows|conflict|overloaded).*")
 
 
 class Source:
@@ -42,7 +44,7 @@ class Source:
     def __init__(self, path, text):
         self.path = path
         code = _COMMENT_OR_LITERAL.sub("", text)
-        self.mentioned = set(_UNQUALIFIED_NAME.findall(code))
+        self.mentioned = set(_UNQUALIFIED_NAME.findall(code)) | {"operator"}  # Every source uses operators.
         self.aliases = {}  # Maps each name that `using` or `namespace a = b` introduces to its declaration.
         self.private = set()
         namespaces = []  # For each open namespace, whether it is anonymous.
@@ -77,7 +79,7 @@ def _first_column_lines(text):
 
 def _declared_name(line):
     if _OPERATOR.search(line):
-        return None  # The types of its operands select an operator, and its name is never written in a call.
+        return "operator"
     count = 1
     while count:
         line, count = _TEMPLATE_ARGUMENTS.subn("", line)
@@ -119,9 +121,9 @@ def _prerequisites(dependency_file):
 class Command:
     """One compiler command line as CMake writes it."""
 
-    def __init__(self, top, ccache, arguments):
+    def __init__(self, top, launcher, arguments):
         self.top = top
-        self.launcher = [] if ccache == "none" else [ccache]
+        self.launcher = launcher
         # ccache makes most paths relative itself, but not those of the precompiled header, which follow -Xclang.
         self.arguments = [os.path.relpath(word) if previous == "-Xclang" and os.path.isabs(word) else word
                           for previous, word in zip([None, *arguments], arguments)]
@@ -154,10 +156,8 @@ class Command:
         paths = re.findall(r'#include "(.*)"', _read(self.source))
         sources = [Source(path, _read(os.path.join(self.top, path))) for path in paths]
         objects = []
-        for part in partition(sources):
-            if not self._compile_part(part, objects):
-                if len(part) == 1 or not all([self._compile_part([source], objects) for source in part]):
-                    return 1
+        if not all([self._compile_part(part, objects) for part in partition(sources)]):
+            return 1
         # The temporary sources are written after this command has started, so Ninja would always find them too new.
         prerequisites = dict.fromkeys(path for name in objects for path in _prerequisites(name + ".d")
                                       if not _TEMPORARY_SOURCE.search(path))
@@ -168,31 +168,32 @@ class Command:
         return subprocess.call(["ld", "--relocatable", "-o", self.output, *objects])
 
     def _compile_part(self, part, objects):
-        """Compiles the sources as one unit and appends its object file to `objects`. Returns whether it succeeded.
-
-        Errors in a unit of several sources are not printed, because the combination may have caused them.
-        """
+        """Compiles the sources and appends the object files to `objects`. Returns whether it succeeded."""
         source = f"{self.output}.{len(objects)}.cc"
         output = f"{self.output}.{len(objects)}.o"
         _write(source, "".join(f'#include "{member.path}"\n' for member in part))
         replacements = {self.source: source, self.output: output, self.dependency_file: output + ".d"}
         result = subprocess.run(self.launcher + [replacements.get(word, word) for word in self.arguments],
                                 stderr=subprocess.PIPE, check=False)
-        if result.returncode == 0 or len(part) == 1:
-            sys.stderr.buffer.write(result.stderr)
+        if result.returncode != 0 and len(part) > 1 and (conflict := _NAME_CONFLICT.search(result.stderr)):
+            print(f"Compiling the batch of {part[0].path} in pieces, which is slower: {conflict[0][7:].decode()}")
+            middle = len(part) // 2
+            return all([self._compile_part(half, objects) for half in (part[:middle], part[middle:])])
+        sys.stderr.buffer.write(result.stderr)
         if result.returncode != 0:
             return False
         objects.append(output)
         return True
 
 
-def main(top, ccache, *arguments):
+def main(top, *words):
     # ccache needs the sloppiness for precompiled headers. In depend mode it does not run the preprocessor separately.
     os.environ.update(CCACHE_SLOPPINESS="pch_defines,time_macros", CCACHE_BASEDIR=top, CCACHE_DEPEND="1",
                       CCACHE_PCH_EXTSUM="1")
     # Huge pages and fewer requests for memory make the compiler almost a tenth faster in a virtual machine.
     os.environ.setdefault("GLIBC_TUNABLES", f"glibc.malloc.hugetlb=1:glibc.malloc.top_pad={64 << 20}")
-    return Command(top, ccache, list(arguments)).run()
+    separator = words.index("--")
+    return Command(top, list(words[:separator]), list(words[separator + 1:])).run()
 
 
 if __name__ == "__main__":

@@ -27,7 +27,7 @@ class BatchTest(unittest.TestCase):
         (self.top / "first.cc").write_text(first)
         (self.top / "second.cc").write_text(second)
         (self.top / "x.batch.cc").write_text('#include "first.cc"\n#include "second.cc"\n')
-        return subprocess.run([sys.executable, LAUNCHER, self.top, "none", COMPILER, "-I", self.top, "-Wshadow", "-MD", "-MT", "x.o",
+        return subprocess.run([sys.executable, LAUNCHER, self.top, "--", COMPILER, "-I", self.top, "-Wshadow", "-MD", "-MT", "x.o",
                                "-MF", "x.o.d", "-o", "x.o", "-c", "x.batch.cc"], cwd=self.top, capture_output=True, text=True)
 
     def assert_returns_1_and_2(self, first, second, units):
@@ -63,6 +63,12 @@ class BatchTest(unittest.TestCase):
                                     source("using other::Value;", "First", "Value(0)"),
                                     "namespace app {\ninline int Value(long) { return 2; }\n}  // namespace app\n" +
                                     source("", "Second", "Value(0)"), units=1)
+
+    def test_an_operator_from_another_source_is_not_chosen(self):
+        (self.top / "kind.h").write_text("#pragma once\nenum Kind { kLow, kHigh };\n")
+        reverse = "bool operator<(Kind a, Kind b) { return +a > +b; }"
+        self.assert_returns_1_and_2('#include "kind.h"\n' + source(reverse, "First", "kHigh < kLow"),
+                                    '#include "kind.h"\n' + source("", "Second", "1 + (kLow < kHigh)"), units=1)
 
     def test_a_macro_does_not_leak(self):
         self.assert_returns_1_and_2("#define VALUE 1\n" + source("", "First", "VALUE"),

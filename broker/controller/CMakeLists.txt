@@ -5,7 +5,7 @@ dohle_library(broker_controller
        partition_change.cc periodic_tasks.cc placement.cc producer_ids.cc reassignments.cc registrations.cc request_limits.cc
        restart_permits.cc user_registry_rules.cc scram_credentials.cc delegation_tokens.cc
        unclean_recovery.cc
-  LARGE_SRCS controller.cc
+       controller.cc
   DEPS broker_metadata kafka_scram)
 
 dohle_test(broker_controller_test

@@ -9,7 +9,6 @@
 #include "broker/replica/partition/partition_registry.h"
 #include "broker/replica/replica_set.h"
 #include "broker/server/api/api_table.h"
-#include "broker/server/api/error_mapping.h"
 #include "broker/server/config/broker_config.h"
 #include "broker/server/network/dispatcher.h"
 #include "broker/server/network/request_context.h"

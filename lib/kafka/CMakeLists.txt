@@ -25,12 +25,12 @@ add_custom_command(
 
 add_custom_target(kafka_protocol DEPENDS ${message_sources} ${message_headers})
 
-# Replaces the generated sources in the list with files that include 30 of them each. Their names never conflict.
+# Replaces the generated sources in the list with files that include 60 of them each. Their names never conflict.
 function(join_messages list)
   list(TRANSFORM ${list} REPLACE "^.*/generated/" "" OUTPUT_VARIABLE sources)
   set(units)
   while(sources)
-    list(SUBLIST sources 0 30 members)
+    list(SUBLIST sources 0 60 members)
     list(REMOVE_ITEM sources ${members})
     list(LENGTH units number)
     dohle_write_includes(${CMAKE_CURRENT_BINARY_DIR}/${list}_${number}.cc ${members})
@@ -38,6 +38,13 @@ function(join_messages list)
   endwhile()
   set(${list} ${units} PARENT_SCOPE)
 endfunction()
+
+# No program uses these messages, so they are compiled only for the tests that compare all schemas with Apache Kafka's.
+set(unused "/[a-z_]*(share_|streams_group|telemetry|remote_|producer_snapshot|quorum_state_data)[a-z_]*\\.cc$")
+set(unused_messages ${message_sources})
+list(FILTER unused_messages INCLUDE REGEX ${unused})
+list(FILTER message_sources EXCLUDE REGEX ${unused})
+join_messages(unused_messages)
 
 # Only the messages that are frequent or large are optimised for speed.
 set(frequent "/(api_keys|(produce|fetch|metadata|offset_commit|alter_partition)_re[a-z]+|[a-z]+_header|(topic|partition[a-z_]*)_record)\\.cc$")
@@ -71,7 +78,7 @@ dohle_library(kafka_scram PROFILE plain
 
 # Prints messages and finds them by name (message_registry.h). Only tests and tools need this library.
 dohle_library(kafka_inspection PROFILE tool
-  SRCS printer.cc ${inspection_sources}
+  SRCS printer.cc ${inspection_sources} ${unused_messages}
   DEPS kafka)
 
 dohle_test(kafka_test

@@ -2,8 +2,9 @@ dohle_library(operator_api
   SRCS cluster_fields.cc cluster_status_fields.cc condition.cc config_keys.cc config_value.cc controller_fields.cc crd.cc
        decode.cc encode.cc fields.cc kinds.cc nearest_name.cc owned_config.cc quantity.cc reader.cc reference.cc
        regular_expression.cc schema_writer.cc storage_fields.cc string_formats.cc time_text.cc topic_fields.cc validate.cc
-       external_access.cc kubernetes_types.cc maintenance_fields.cc pod_template.cc security_checks.cc security_fields.cc writer.cc yaml.cc
+       external_access.cc kubernetes_types.cc maintenance_fields.cc pod_template.cc security_checks.cc security_fields.cc writer.cc
        user_fields.cc
+  THROWING_SRCS yaml.cc
   DEPS env kafka_settings k8s nlohmann_json::nlohmann_json absl::int128 absl::function_ref yaml-cpp PkgConfig::RE2)
 
 dohle_test(operator_api_test

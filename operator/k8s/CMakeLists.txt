@@ -4,9 +4,9 @@ dohle_library(k8s
 
 # This library is separate, so that only the programs that connect to a real API server link cpprestsdk.
 dohle_library(k8s_rest
-  SRCS credential_plugin.cc credentials.cc kubeconfig.cc line_buffer.cc request_path.cc rest_client.cc
+  SRCS credential_plugin.cc credentials.cc line_buffer.cc request_path.cc rest_client.cc
        rest_watch.cc
-  LARGE_SRCS rest_client_http.cc
+  THROWING_SRCS kubeconfig.cc rest_client_http.cc
   DEPS k8s yaml-cpp)
 target_link_libraries(k8s_rest PRIVATE cpprestsdk::cpprest OpenSSL::SSL OpenSSL::Crypto)
 # Debian's cpprestsdk hides the type information that the vptr sanitizer compares.

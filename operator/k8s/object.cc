@@ -132,6 +132,15 @@ bool LooksLikeTime(std::string_view text) {
   return text.find_first_not_of("0123456789.:+-Z", kForm.size()) == std::string_view::npos;
 }
 
+// Without exceptions, nlohmann-json reports the cause of a syntax error only to a SAX handler.
+struct ParseErrorFinder : nlohmann::detail::json_sax_acceptor<Json> {
+  bool parse_error(size_t /*position*/, const std::string& /*token*/, const Json::exception& error) {
+    message = error.what();
+    return false;
+  }
+  std::string message;
+};
+
 }  // namespace
 
 std::string_view ObjectMeta::Label(std::string_view key) const { return Value(labels, key); }
@@ -250,14 +259,14 @@ StatusOr<Json> ParseJson(std::string_view text) {
     return MakeStatus(StatusCode::kInvalidArgument, "the JSON text is nested deeper than {} levels",
                       kMaxNesting);
   }
-  try {
-    return Json::parse(text);
-  } catch (const Json::exception& e) {
-    // Remove the prefix from a message like "[json.exception.parse_error.101] parse error at line 1, ...".
-    std::string_view what = e.what();
-    if (const size_t end = what.find("] "); end != std::string_view::npos) what.remove_prefix(end + 2);
-    return MakeStatus(StatusCode::kInvalidArgument, "{}", what.substr(0, kMaxMessageBytes));
-  }
+  Json json = ReadJson(text);
+  if (!json.is_discarded()) return json;
+  ParseErrorFinder finder;
+  Json::sax_parse(text, &finder);
+  // Remove the prefix from a message like "[json.exception.parse_error.101] parse error at line 1, ...".
+  std::string_view what = finder.message;
+  if (const size_t end = what.find("] "); end != std::string_view::npos) what.remove_prefix(end + 2);
+  return MakeStatus(StatusCode::kInvalidArgument, "{}", what.substr(0, kMaxMessageBytes));
 }
 
 std::map<std::string, std::string> DecodedSecretData(const Json& secret) {

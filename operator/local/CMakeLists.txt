@@ -3,7 +3,8 @@ dohle_library(operator_local
        deletion_request.cc field_ownership.cc file_set.cc garbage_collector.cc kinds.cc manifest_directory.cc object_fields.cc
        object_follower.cc object_log.cc object_registry.cc object_store.cc pod_plan.cc pod_runner.cc schema.cc
        schema_validator.cc secret_files.cc secret_rules.cc selector.cc service_proxy.cc store_watch.cc
-       yaml_builder.cc yaml_document.cc yaml_scalar.cc
+       yaml_document.cc yaml_scalar.cc
+  THROWING_SRCS yaml_builder.cc
   DEPS k8s operator_api http nlohmann_json::nlohmann_json yaml-cpp)
 
 dohle_test(operator_local_test

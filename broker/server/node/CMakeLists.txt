@@ -4,7 +4,7 @@ dohle_library(broker_node
        awaited_heartbeats.cc controller_lifecycle.cc
        departed_brokers.cc failure_detector.cc ping.cc ping_monitor.cc ping_sender.cc producer_id_allocator.cc
        progress_monitor.cc registration.cc silence_timer.cc suspected_brokers.cc
-  LARGE_SRCS controller_channel.cc
+       controller_channel.cc
   DEPS broker_config broker_metrics broker_controller broker_replica kafka_client)
 
 dohle_test(broker_node_test
