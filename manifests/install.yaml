@@ -2440,7 +2440,7 @@ spec:
                 type: integer
               origin:
                 description: Whether this resource created the topic or adopted it.
-                  It is absent if an earlier version of the operator did so.
+                 
                 type: string
               partitions:
                 description: The last known number of partitions.

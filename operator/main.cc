@@ -236,11 +236,6 @@ int ServeLocally(env::PosixEnv& posix, const OperatorCommand& command) {
   options.directory = env::AbsolutePath(*command.local_directory);
   options.data_directory = DataDirectory(command, options.directory);
   options.program_directory = env::ParentPath(env::OwnProgramPath());
-  // An earlier version created these paths with wider permissions, and they now receive credentials.
-  for (const char* path : {"objects", "objects/objects.log", "pods"}) {
-    const Status made_private = env::MakePrivate(env::JoinPath(options.data_directory, path));
-    if (!made_private.ok()) return Fail(made_private);
-  }
   const bool table = !command.plain && env::StandardOutputIsTerminal();
   if (table) log::SetLevel(log::Level::kError);
   env::PosixProcessLauncher launcher;

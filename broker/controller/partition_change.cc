@@ -226,7 +226,7 @@ class Builder {
     if (after != before) record_.directories = std::move(after);
   }
 
-  // Checks what the record adds to the partition. Apache Kafka or an older release may have written the
+  // Checks what the record adds to the partition. Apache Kafka may have written the
   // previous state, so a rule is not checked if that state already breaks it.
   void CheckInvariants() const {
     // A negative broker ID could be mistaken for kNoNode or kKeepLeader.

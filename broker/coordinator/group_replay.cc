@@ -44,7 +44,6 @@ Status RestoreGroup(std::string_view value_bytes, Group* group) {
                  CopyOptional(value.leader), value.current_state_timestamp,
                  value.members.empty() ? GroupState::kEmpty : GroupState::kStable);
   for (const auto& written : value.members) {
-    // Earlier versions of Dohle truncated long member ids, which could make them equal.
     if (group->FindMember(written.member_id) != nullptr ||
         (written.group_instance_id && group->StaticMemberId(*written.group_instance_id) != nullptr)) {
       return MakeStatus(StatusCode::kDataLoss, "two members have the same member id or instance id");

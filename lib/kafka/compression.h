@@ -41,11 +41,6 @@ absl::StatusOr<std::string> Compress(Codec codec, std::string_view data,
 // kResourceExhausted if the result would exceed `max_size` bytes.
 absl::StatusOr<std::string> Decompress(Codec codec, std::string_view data, size_t max_size);
 
-// Recompresses an LZ4 frame with dependent blocks into one with independent blocks. Dependent blocks are
-// valid LZ4, but neither Java nor Decompress() can read them. Returns nullopt if `frame` has independent
-// blocks, is malformed, or decompresses to more than `max_size` bytes.
-std::optional<std::string> RewriteDependentLz4(std::string_view frame, size_t max_size);
-
 // Decompresses data incrementally. `data` must outlive the object, which is not thread-safe. It needs memory
 // for the codec's window. For zstd that is at most 128 MiB, of which only the used part is touched. For
 // snappy it is one block of at most `max_block_size` bytes.

@@ -10,7 +10,6 @@
 #include "lib/base/status.h"
 #include "lib/kafka/compression.h"
 #include "lib/kafka/compression_internal.h"
-#include "lib/kafka/compressor.h"
 #include "lib/kafka/endian.h"
 
 namespace dohle::kafka {
@@ -170,8 +169,7 @@ constexpr int kIndependentBlocks = 0x20;  // A bit in the flag byte that follows
 // are ignored.
 class Lz4 : public Decompressor {
  public:
-  explicit Lz4(std::string_view data, bool dependent_blocks = false)
-      : data_(data), dependent_blocks_(dependent_blocks) {}
+  explicit Lz4(std::string_view data) : data_(data) {}
   Lz4(const Lz4&) = delete;
   Lz4& operator=(const Lz4&) = delete;
   ~Lz4() override { LZ4F_freeDecompressionContext(context_); }
@@ -199,15 +197,13 @@ class Lz4 : public Decompressor {
     if (data_.size() <= kLz4Magic.size()) return Malformed("lz4", "truncated input");
     if (!data_.starts_with(kLz4Magic)) return Malformed("lz4", "missing frame header");
     const int flags = data_[kLz4Magic.size()];
-    if ((flags & kIndependentBlocks) == 0 && !dependent_blocks_)
-      return Malformed("lz4", "dependent blocks are not supported");
+    if ((flags & kIndependentBlocks) == 0) return Malformed("lz4", "dependent blocks are not supported");
     if ((flags & kReservedFlags) != 0) return Malformed("lz4", "reserved flags are set");
     frame_begun_ = true;
     return OkStatus();
   }
 
   std::string_view data_;
-  const bool dependent_blocks_;  // Whether dependent blocks are accepted as well.
   LZ4F_dctx* context_ = nullptr;
   bool frame_begun_ = false;
   bool frame_ended_ = false;
@@ -271,25 +267,6 @@ StatusOr<std::unique_ptr<Decompressor>> Decompressor::Open(Codec codec, std::str
       return Opened<Zstd>(data);
   }
   return MakeStatus(StatusCode::kInvalidArgument, "unknown codec {}", static_cast<int>(codec));
-}
-
-std::optional<std::string> RewriteDependentLz4(std::string_view frame, size_t max_size) {
-  if (frame.size() <= kLz4Magic.size() || !frame.starts_with(kLz4Magic)) return std::nullopt;
-  if ((frame[kLz4Magic.size()] & kIndependentBlocks) != 0) return std::nullopt;
-  Lz4 stream(frame, /*dependent_blocks=*/true);
-  if (!stream.Open()) return std::nullopt;
-  Compressor compressor(Codec::kLz4, kDefaultCompressionLevel);
-  std::string piece(size_t{64} << 10, '\0');
-  for (size_t total = 0;;) {
-    const StatusOr<size_t> n = stream.Read(piece.data(), piece.size());
-    if (!n.ok() || *n > max_size - total) return std::nullopt;
-    if (*n == 0) break;
-    total += *n;
-    compressor.Write({piece.data(), *n});
-  }
-  StatusOr<std::string> rewritten = compressor.Finish();
-  if (!rewritten.ok()) return std::nullopt;
-  return *std::move(rewritten);
 }
 
 }  // namespace dohle::kafka

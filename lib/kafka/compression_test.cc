@@ -130,12 +130,6 @@ TEST(CompressionTest, ReadsLz4NoFurtherThanJavaDoes) {
     frame.resize(LZ4F_compressFrame(frame.data(), frame.size(), data.data(), data.size(), &preferences));
     const auto back = Decompress(Codec::kLz4, frame, kMax);
     EXPECT_EQ(back.ok(), mode == LZ4F_blockIndependent) << back.status();
-    const auto rewritten = RewriteDependentLz4(frame, kMax);
-    ASSERT_EQ(rewritten.has_value(), mode == LZ4F_blockLinked);
-    if (!rewritten) continue;
-    EXPECT_EQ(*Decompress(Codec::kLz4, *rewritten, kMax), data);
-    EXPECT_FALSE(RewriteDependentLz4(frame.substr(0, frame.size() / 2), kMax));
-    EXPECT_FALSE(RewriteDependentLz4(frame, data.size() - 1));
   }
 }
 

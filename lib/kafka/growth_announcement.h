@@ -7,7 +7,7 @@
 //   partition index   kGrowthPartitionIndex
 //   committed offset  the number of partitions that the topic is going to have
 //
-// The partition index never exists. Apache Kafka and older versions of Dohle therefore store nothing and
+// The partition index never exists. The brokers of Apache Kafka therefore store nothing and
 // return UNKNOWN_TOPIC_OR_PARTITION. A broker that supports announcements never returns that error for one.
 #pragma once
 

@@ -93,7 +93,7 @@ struct TopicStatus {
   std::string cluster_id;  // The id of the Kafka cluster that the Topic's address last led to.
   std::string topic_name;
   std::string topic_id;  // Empty unless this Topic manages the topic. It has 22 characters of base64.
-  std::optional<TopicOrigin> origin;              // Unset if an earlier operator version took the topic.
+  std::optional<TopicOrigin> origin;              // Unset until the resource manages a topic.
   std::optional<DeletionPolicy> deletion_policy;  // The policy in effect, which outlives the spec's field.
   StringPairs kept_config;  // Overrides that the spec omits but whose removal would shorten retention.
   // The last known shape of the topic, with which a lost topic is created again. Both are 0, and absent from

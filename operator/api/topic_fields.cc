@@ -232,9 +232,7 @@ void DescribeOwnership(FieldVisitor& v, TopicStatus& s) {
   v.PlainText({.name = "topicName", .doc = "The name of the topic in Kafka."}, s.topic_name);
   v.PlainText({.name = "topicId", .doc = "The id of the topic, if this resource manages the topic."},
               s.topic_id);
-  v.OptionalEnumChoice({.name = "origin",
-                        .doc = "Whether this resource created the topic or adopted it. It is absent if an "
-                               "earlier version of the operator did so."},
+  v.OptionalEnumChoice({.name = "origin", .doc = "Whether this resource created the topic or adopted it."},
                        kTopicOrigins, s.origin);
   v.OptionalEnumChoice({.name = "deletionPolicy", .doc = "The deletion policy that is in effect."},
                        DeletionPolicyNames(), s.deletion_policy);

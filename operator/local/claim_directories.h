@@ -40,8 +40,8 @@ class ClaimDirectories {
   // Marks a claim whose StorageClass does not exist as Pending, and checks it again later.
   env::Task<void> AwaitClass(k8s::ObjectName name, std::shared_ptr<const k8s::Json> object);
   env::Task<void> Release(k8s::ObjectName name, std::string uid);
-  // Removes the directory of a claim that has disappeared. That is necessary for claims of older operators,
-  // which have no finalizer.
+  // Removes the directory of a claim that has disappeared. That is necessary if the claim was deleted before
+  // it got its finalizer, or if the finalizer was removed by hand.
   env::Task<void> Forget(k8s::ObjectName name);
   env::Task<Status> RemoveDirectory(k8s::ObjectName name);
   // Waits until no Pod uses the claim. Returns true if Stop() was called in the meantime.

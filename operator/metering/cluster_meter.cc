@@ -45,10 +45,8 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
   co_await env::ForEachBounded(metrics_pages.size(), kConcurrentPages, read_page);
 
   std::vector<reconcile::BrokerCounters> counters;
-  reconcile::PartialLag published;
   for (Page& page : pages) {
     counters.push_back(std::move(page.counters));
-    published.merge(page.info.partial_lag);
     // Only the coordinator knows when a group has joined.
     for (kafka::lag::ConsumerGroup& group : groups) {
       const auto found = page.info.start_offsets.find(group.id);
@@ -64,7 +62,6 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
     results_.groups_known = status.ok() || ++measurements_ >= kMeasurementsToAwaitCoordinators;
   }
   results_.largest_lags = reconcile::LargestLags(*lag);
-  results_.unpublished_lags = reconcile::UnpublishedLags(*lag, published);
   results_.throughput.Add(began_ms, lag->topics, std::move(counters));
   if (client != nullptr) co_await ReadStoredBytes(client.get());
 }

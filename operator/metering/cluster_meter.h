@@ -23,10 +23,6 @@ class ClusterMeter {
   struct Results {
     std::shared_ptr<const kafka::lag::LagSnapshot> lag;    // Null until the cluster has responded once.
     StringMap<std::optional<api::TopicLag>> largest_lags;  // See reconcile::LargestLags().
-    // The part of `lag` that older brokers omit from their metrics, so that the operator must publish it. For
-    // the groups that it coordinates, such a broker publishes only the partitions that it leads and that have
-    // a committed offset. This snapshot holds the other partitions of those groups.
-    kafka::lag::LagSnapshot unpublished_lags;
     reconcile::TopicThroughput throughput;
     // The size of all replicas of each topic. It is empty if the sizes cannot be read.
     StringMap<int64_t> stored_bytes;

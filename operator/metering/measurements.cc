@@ -12,8 +12,6 @@
 namespace dohle {
 namespace {
 
-using kafka::lag::LagSeries;
-
 constexpr absl::Duration kActivityCheckInterval = absl::Milliseconds(250);
 // A rate needs two measurements, so the second measurement of a cluster follows soon after the first.
 constexpr absl::Duration kSecondMeasurementDelay = absl::Seconds(1);
@@ -195,22 +193,15 @@ void Measurements::Collect(runtime::MetricSink& sink) const {
 
 void Measurements::CollectKafkaSeries(runtime::MetricSink& sink) const {
   std::vector<const Cluster*> clusters = MeasuredClusters();
+  std::erase_if(clusters, [](const Cluster* cluster) { return cluster->managed; });
   const kafka::lag::SampleVisitor write = [&sink](const runtime::MetricLabels& labels, double value) {
     sink.Sample(labels, value);
   };
   for (const kafka::lag::LagFamily& family : kafka::lag::LagFamilies()) {
     sink.Gauge(family.name, family.help);
-    const LagSeries series = family.series;
-    const bool is_lag =
-        series == LagSeries::kLag || series == LagSeries::kLagSeconds || series == LagSeries::kLagSum;
-    for (const Cluster* cluster : clusters) {
-      if (cluster->managed && !is_lag) continue;
-      const ClusterMeter::Results& results = cluster->results();
-      kafka::lag::VisitSamples(cluster->managed ? results.unpublished_lags : *results.lag, series,
-                               ClusterLabels(cluster->key), write);
-    }
+    for (const Cluster* cluster : clusters)
+      kafka::lag::VisitSamples(*cluster->results().lag, family.series, ClusterLabels(cluster->key), write);
   }
-  std::erase_if(clusters, [](const Cluster* cluster) { return cluster->managed; });
   sink.Gauge("kafka_topic_partition_current_offset", "The high watermark of the partition.");
   for (const Cluster* cluster : clusters) {
     SampleOffsets(cluster->key, *cluster->results().lag, &kafka::lag::LogBounds::end, sink);

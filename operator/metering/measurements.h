@@ -3,8 +3,7 @@
 //
 // A Kafka cluster is identified by its cluster id. It is measured and published once, however many addresses
 // lead to it, and only by the operator that leads. The brokers of a Cluster resource publish the kafka_*
-// series themselves, so the operator publishes those series for other clusters. For a Cluster resource, it
-// adds only the lags that older brokers omit (see reconcile::UnpublishedLags()).
+// series themselves, so the operator publishes those series only for other clusters.
 #pragma once
 
 #include <functional>

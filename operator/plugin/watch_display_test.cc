@@ -38,7 +38,7 @@ TEST_F(WatchDisplayTest, AStatusIsStaleIfItsGenerationOrItsHeartbeatIsOld) {
   EXPECT_THAT(StalenessWarnings(cluster_, 120'000), IsEmpty());
   EXPECT_THAT(StalenessWarnings(cluster_, 121'000), ElementsAre(HasSubstr("since 1970-01-01T00:00:00Z")));
   cluster_["metadata"]["generation"] = 3;
-  cluster_["status"].erase("lastHeartbeatTime");  // An older operator writes no heartbeat.
+  cluster_["status"].erase("lastHeartbeatTime");
   EXPECT_THAT(StalenessWarnings(cluster_, 999'000), ElementsAre(HasSubstr("not processed generation 3")));
   cluster_.erase("status");
   EXPECT_THAT(StalenessWarnings(cluster_, 0), ElementsAre(HasSubstr("No operator has reported")));

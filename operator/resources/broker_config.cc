@@ -78,15 +78,6 @@ std::string LogDirs(const api::ClusterSpec& spec, Role role) {
   return fmt::format("{}", fmt::join(directories, ","));
 }
 
-std::string QuorumVoters(const ClusterContext& subject) {
-  std::vector<std::string> voters;
-  for (int32_t id = 0; id < subject.quorum.controllers; ++id) {
-    voters.push_back(
-        fmt::format("{}@{}:{}", id, PodHost(subject.name(), subject.ns(), id), api::kControllerPort));
-  }
-  return fmt::format("{}", fmt::join(voters, ","));
-}
-
 std::string InitialControllers(const ClusterContext& subject) {
   std::vector<std::string> voters;
   for (const int32_t id : subject.quorum.initial_voters) {
@@ -150,16 +141,12 @@ std::string ServerProperties(const ClusterContext& subject) {
     protocols.push_back(fmt::format("{}:{}", KafkaListenerName(listener), SecurityProtocolOf(listener)));
   }
   if (subject.has_inter_broker_port()) protocols.push_back(fmt::format("{}:SSL", kInterBrokerListenerName));
-  if (subject.quorum.standalone()) {
-    properties["process.roles"] = "broker,controller";
-  } else {
-    if (subject.quorum.dynamic()) properties["process.roles"] = "broker,controller";
-    protocols.push_back(
-        fmt::format("{}:{}", kControllerListenerName, subject.has_inter_broker_port() ? "SSL" : "PLAINTEXT"));
-    properties["controller.listener.names"] = kControllerListenerName;
-    properties["dohle.cluster.id"] = subject.quorum.cluster_id;
-    properties["dohle.cluster.id.enforced"] = "true";
-  }
+  properties["process.roles"] = "broker,controller";
+  protocols.push_back(
+      fmt::format("{}:{}", kControllerListenerName, subject.has_inter_broker_port() ? "SSL" : "PLAINTEXT"));
+  properties["controller.listener.names"] = kControllerListenerName;
+  properties["dohle.cluster.id"] = subject.quorum.cluster_id;
+  properties["dohle.cluster.id.enforced"] = "true";
   properties["listener.security.protocol.map"] = fmt::format("{}", fmt::join(protocols, ","));
   properties["inter.broker.listener.name"] = subject.connects_with_tls()
                                                  ? std::string(kInterBrokerListenerName)

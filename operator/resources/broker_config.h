@@ -45,8 +45,6 @@ ConfigValues DefaultConfig(const api::ClusterSpec& spec);
 // with.
 std::string ServerProperties(const ClusterContext& subject);
 
-// Returns controller.quorum.voters for a static quorum, as "0@POD.SERVICE.NAMESPACE.svc:9093,...".
-std::string QuorumVoters(const ClusterContext& subject);
 // Returns dohle.initial.controllers for an initial voter, as
 // "0@POD.SERVICE.NAMESPACE.svc:9093:DIRECTORY,...".
 std::string InitialControllers(const ClusterContext& subject);

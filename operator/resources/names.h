@@ -25,16 +25,14 @@ inline constexpr std::string_view kRevisionAnnotation = "dohle.dev/revision";
 // On Pods: the settings that the Pod was created with (see pod_settings.h).
 inline constexpr std::string_view kPodSettingsAnnotation = "dohle.dev/pod-settings";
 
-// The next four annotations are on claims. They describe the metadata quorum that the data belongs to (see
+// The next three annotations are on claims. They describe the metadata quorum that the data belongs to (see
 // quorum.h).
 //
-// The number of voters in a static quorum, such as "3" for brokers 0 to 2. A dynamic quorum does not set it.
-inline constexpr std::string_view kControllersAnnotation = "dohle.dev/controllers";
 // Kafka's cluster id.
 inline constexpr std::string_view kClusterIdAnnotation = "dohle.dev/cluster-id";
-// The node ids of the initial voters of a dynamic quorum, such as "0,1,2".
+// The node ids of the initial voters of the quorum, such as "0,1,2".
 inline constexpr std::string_view kInitialVotersAnnotation = "dohle.dev/initial-voters";
-// The value is "true" once a dynamic quorum has responded to the operator for the first time. A node whose
+// The value is "true" once the quorum has responded to the operator for the first time. A node whose
 // claims are created after that never formats its storage as an initial voter.
 inline constexpr std::string_view kFormedAnnotation = "dohle.dev/formed";
 // On claims: "true" if the brokers lack the controller role, because the Cluster has dedicated controllers.

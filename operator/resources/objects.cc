@@ -16,7 +16,7 @@ namespace {
 
 using k8s::Json;
 
-// This ConfigMap exists for users, and for Pods that an older operator created.
+// This ConfigMap has a fixed name, so that users and the operator can look up the current settings.
 DesiredObject BuildConfigMap(const ClusterContext& subject) {
   Json body = NewClusterObject(subject, k8s::kConfigMaps, ConfigMapName(subject.name()));
   body["data"][std::string(kPropertiesFile)] = ServerProperties(subject);
@@ -72,7 +72,7 @@ std::string_view TextOf(Removal removal) {
 
 // Returns the annotations that record the quorum and the state of `member` on a claim.
 Json ClaimAnnotations(const ClusterContext& subject, const Member& member) {
-  Json annotations = subject.quorum.standalone() ? Json::object() : QuorumAnnotations(subject.quorum);
+  Json annotations = QuorumAnnotations(subject.quorum);
   if (member.initial_voter) annotations[std::string(kIsInitialVoterAnnotation)] = "true";
   if (const auto& recorded = subject.internal_tls.recorded)
     annotations[std::string(kInternalTlsAnnotation)] = *recorded ? "true" : "false";

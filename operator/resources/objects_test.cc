@@ -30,7 +30,7 @@ struct Case {
   std::string spec;
   Addressing addressing = Addressing::kDns;
   ServiceAddressesByName services;
-  Quorum quorum = {};
+  Quorum quorum = {"AAAAAAAAQACAAAAAAAAAAQ", {0}};
   std::vector<Member> members = {};
 };
 
@@ -64,22 +64,22 @@ const std::vector<Case>& Cases() {
                       {"matchExpressions":[{"key":"disk","operator":"Exists"}]}]}}},"tolerations":[{"operator":"Exists"}],
                    "nodeSelector":{"disk":"ssd"},"priorityClassName":"high",
                    "terminationGracePeriodSeconds":30}}})"},
-      // A static quorum. The last broker was added later and has no controller role.
+      // The last broker was added later and has no node port yet.
       {.name = "four_brokers",
        .spec =
            R"({"brokers":4,"listeners":[{"name":"internal"},{"name":"outside","port":9094,"type":"NodePort"}]})",
        .services = {{"demo-outside-0", {.node_port = 30000}},
                     {"demo-outside-1", {.node_port = 30001}},
                     {"demo-outside-2", {.node_port = 30002}}},
-       .quorum = {3, "AAAAAAAAQACAAAAAAAAAAQ"}},
+       .quorum = {"AAAAAAAAQACAAAAAAAAAAQ", {0, 1, 2}, true}},
       {.name = "three_without_kubernetes",
        .spec = R"({"brokers":3})",
        .addressing = Addressing::kPodIp,
-       .quorum = {3, "AAAAAAAAQACAAAAAAAAAAQ"}},
+       .quorum = {"AAAAAAAAQACAAAAAAAAAAQ", {0, 1, 2}, true}},
       // A dynamic quorum with an initial voter, a later broker that is being drained, and a stopped broker.
       {.name = "dynamic_quorum",
        .spec = R"({"brokers":3})",
-       .quorum = {0, "AAAAAAAAQACAAAAAAAAAAQ", {0, 1, 2}, true},
+       .quorum = {"AAAAAAAAQACAAAAAAAAAAQ", {0, 1, 2}, true},
        .members = {{.id = 0, .initial_voter = true},
                    {.id = 3, .removal = Removal::kDraining},
                    {.id = 5, .runs = false, .marked = true}}},
@@ -89,7 +89,7 @@ const std::vector<Case>& Cases() {
            R"({"controllers":{"mode":"Dedicated","replicas":3,"storage":{"size":"2Gi","storageClassName":"fast"},
                    "resources":{"limits":{"memory":"256Mi"}}},"serviceMetadata":{"annotations":{"n":"o"}},
                    "podTemplate":{"metadata":{"labels":{"team":"x"}},"spec":{"tolerations":[{"operator":"Exists"}]}}})",
-       .quorum = {0, "AAAAAAAAQACAAAAAAAAAAQ", {1000, 1001, 1002}, true, true, true},
+       .quorum = {"AAAAAAAAQACAAAAAAAAAAQ", {1000, 1001, 1002}, true, true, true},
        .members = {{.id = 0},
                    {.id = 1000, .initial_voter = true},
                    {.id = 1002},
@@ -98,11 +98,11 @@ const std::vector<Case>& Cases() {
       {.name = "dedicated_without_kubernetes",
        .spec = R"({"controllers":{"mode":"Dedicated","replicas":1}})",
        .addressing = Addressing::kPodIp,
-       .quorum = {0, "AAAAAAAAQACAAAAAAAAAAQ", {0}, true}},
+       .quorum = {"AAAAAAAAQACAAAAAAAAAAQ", {0}, true}},
       {.name = "dynamic_without_kubernetes",
        .spec = R"({})",
        .addressing = Addressing::kPodIp,
-       .quorum = {0, "AAAAAAAAQACAAAAAAAAAAQ", {0}, false}}};
+       .quorum = {"AAAAAAAAQACAAAAAAAAAAQ", {0}, false}}};
   return kCases;
 }
 

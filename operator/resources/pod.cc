@@ -96,16 +96,11 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
     arguments.push_back(fmt::format("{}={}", key, value));
   };
   add("node.id", fmt::format("$({})", IdVariable(member)));
-  if (member.role() == Role::kController || subject.quorum.dynamic()) {
-    if (member.role() == Role::kController) add("process.roles", "controller");
-    if (!controller) add("process.roles", "broker");
-    add("controller.quorum.bootstrap.servers", QuorumBootstrap(subject));
-    add("dohle.quorum.recovery.file", fmt::format("{}/{}", kPodInfoMountPath, kQuorumRecoveryFile));
-    if (IsFounder(subject, member)) add("dohle.initial.controllers", "$(INITIAL_CONTROLLERS)");
-  } else if (!subject.quorum.standalone()) {
-    add("process.roles", controller ? "broker,controller" : "broker");
-    add("controller.quorum.voters", QuorumVoters(subject));
-  }
+  if (member.role() == Role::kController) add("process.roles", "controller");
+  if (!controller) add("process.roles", "broker");
+  add("controller.quorum.bootstrap.servers", QuorumBootstrap(subject));
+  add("dohle.quorum.recovery.file", fmt::format("{}/{}", kPodInfoMountPath, kQuorumRecoveryFile));
+  if (IsFounder(subject, member)) add("dohle.initial.controllers", "$(INITIAL_CONTROLLERS)");
   add("listeners", fmt::format("{}", fmt::join(listeners, ",")));
   add("advertised.listeners", advertised);
   add("log.dirs", LogDirs(subject.spec, member.role()));

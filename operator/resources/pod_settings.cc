@@ -87,9 +87,7 @@ Json ListenerPart(const ClusterContext& subject, const api::Listener& listener, 
 }
 
 Json QuorumPart(const Quorum& quorum, const Member& member) {
-  if (quorum.standalone()) return {{"kind", "alone"}};
-  Json part = {{"kind", quorum.dynamic() ? "dynamic" : "static"}, {"id", quorum.cluster_id}};
-  if (!quorum.dynamic()) part["voters"] = quorum.controllers;
+  Json part = {{"id", quorum.cluster_id}};
   if (member.initial_voter) part["founders"] = IdsText(quorum.initial_voters);
   if (quorum.dedicated || IsDedicated(member.id)) part["roles"] = ComponentOf(member.id);
   return part;

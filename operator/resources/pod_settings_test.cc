@@ -51,7 +51,7 @@ constexpr char kFirstDefault[] = R"(
   "podTemplate.spec.affinity":null,"podTemplate.spec.nodeSelector":null,
   "podTemplate.spec.priorityClassName":null,"podTemplate.spec.terminationGracePeriodSeconds":60,
   "podTemplate.spec.tolerations":null,"podTemplate.spec.topologySpreadConstraints":null,
-  "quorum":{"founders":"0","id":"AAAAAAAAQACAAAAAAAAAAQ","kind":"dynamic"},"rack.topologyKey":null,
+  "quorum":{"founders":"0","id":"AAAAAAAAQACAAAAAAAAAAQ"},"rack.topologyKey":null,
   "resources":{"requests":{"cpu":"100m","memory":"128Mi"}},"roll":"",
   "storage.volumes":[{"name":"data"}]})";
 constexpr char kFirstRich[] = R"(
@@ -65,14 +65,14 @@ constexpr char kFirstRich[] = R"(
   "podTemplate.spec.affinity":null,"podTemplate.spec.nodeSelector":{"disk":"ssd"},
   "podTemplate.spec.priorityClassName":"high","podTemplate.spec.terminationGracePeriodSeconds":30,
   "podTemplate.spec.tolerations":[{"operator":"Exists"}],
-  "podTemplate.spec.topologySpreadConstraints":null,"quorum":{"id":"AAAAAAAAQACAAAAAAAAAAQ",
-  "kind":"static","voters":3},"rack.topologyKey":"zone","resources":{"limits":{"memory":"1Gi"}},
+  "podTemplate.spec.topologySpreadConstraints":null,"quorum":{"id":"AAAAAAAAQACAAAAAAAAAAQ"},
+  "rack.topologyKey":"zone","resources":{"limits":{"memory":"1Gi"}},
   "roll":"","storage.volumes":[{"name":"data"},{"name":"more"}]})";
 
 TEST(PodSettingsTest, RecordsOfOldestFormatCauseNoRestart) {
-  const Json plain = Made("{}", {}, {0, "AAAAAAAAQACAAAAAAAAAAQ", {0}, true});
+  const Json plain = Made("{}", {}, {"AAAAAAAAQACAAAAAAAAAAQ", {0}, true});
   EXPECT_EQ(ChangesSince(kFirstDefault, plain), "") << k8s::WriteJson(plain);
-  const Json rich = Made(kRich, {}, {3, "AAAAAAAAQACAAAAAAAAAAQ"});
+  const Json rich = Made(kRich, {}, {"AAAAAAAAQACAAAAAAAAAAQ"});
   EXPECT_EQ(ChangesSince(kFirstRich, rich), "") << k8s::WriteJson(rich);
   EXPECT_NE(ChangesSince(kFirstDefault, rich), "");
 }
@@ -106,7 +106,7 @@ constexpr char kFirstController[] = R"(
   "podTemplate.spec.nodeSelector":null,"podTemplate.spec.priorityClassName":null,
   "podTemplate.spec.terminationGracePeriodSeconds":60,"podTemplate.spec.tolerations":null,
   "podTemplate.spec.topologySpreadConstraints":null,"quorum":{"founders":"1000",
-  "id":"AAAAAAAAQACAAAAAAAAAAQ","kind":"dynamic","roles":"controller"},
+  "id":"AAAAAAAAQACAAAAAAAAAAQ","roles":"controller"},
   "resources":{"limits":{"memory":"256Mi"}},"roll":""})";
 
 Json ControllerMade(const std::string& spec) {
@@ -117,8 +117,8 @@ Json ControllerMade(const std::string& spec) {
   Member member;
   member.id = 1000;
   member.initial_voter = true;
-  return PodSettings({meta, decoded.value, options, {0, "AAAAAAAAQACAAAAAAAAAAQ", {1000}, true, true}},
-                     member, {});
+  return PodSettings({meta, decoded.value, options, {"AAAAAAAAQACAAAAAAAAAAQ", {1000}, true, true}}, member,
+                     {});
 }
 
 TEST(PodSettingsTest, ControllerRestartsOnlyForItsOwnSettings) {
@@ -142,7 +142,7 @@ TEST(PodSettingsTest, ControllerRestartsOnlyForItsOwnSettings) {
 }
 
 TEST(PodSettingsTest, ChangeOfBrokerRolesRequiresRestart) {
-  const Quorum both{0, "AAAAAAAAQACAAAAAAAAAAQ", {0}, true};
+  const Quorum both{"AAAAAAAAQACAAAAAAAAAAQ", {0}, true};
   Quorum brokers_only = both;
   brokers_only.dedicated = true;
   EXPECT_EQ(Changes(Made("{}", {}, both), Made("{}", {}, brokers_only)), "quorum");

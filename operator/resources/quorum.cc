@@ -118,24 +118,16 @@ std::optional<Quorum> ReadQuorum(const k8s::ObjectMeta& claim) {
   quorum.cluster_id = claim.Annotation(kClusterIdAnnotation);
   if (!Uuid::Parse(quorum.cluster_id)) return std::nullopt;
   quorum.initial_voters = ParseIds(claim.Annotation(kInitialVotersAnnotation));
+  if (quorum.initial_voters.empty()) return std::nullopt;
   quorum.formed = claim.Annotation(kFormedAnnotation) == "true";
   const std::string_view dedicated = claim.Annotation(kDedicatedAnnotation);
   quorum.dedicated = dedicated == "true";
   quorum.dedicated_recorded = !dedicated.empty();
-  if (quorum.dynamic()) return quorum;
-  const std::vector<int32_t> controllers = ParseIds(claim.Annotation(kControllersAnnotation));
-  if (controllers.size() != 1 || controllers.front() < 1 || controllers.front() > api::kMaxBrokers)
-    return std::nullopt;
-  quorum.controllers = controllers.front();
   return quorum;
 }
 
 k8s::Json QuorumAnnotations(const Quorum& quorum) {
   k8s::Json annotations = {{std::string(kClusterIdAnnotation), quorum.cluster_id}};
-  if (!quorum.dynamic()) {
-    annotations[std::string(kControllersAnnotation)] = fmt::format("{}", quorum.controllers);
-    return annotations;
-  }
   annotations[std::string(kInitialVotersAnnotation)] = IdsText(quorum.initial_voters);
   if (quorum.formed) annotations[std::string(kFormedAnnotation)] = "true";
   if (quorum.dedicated || quorum.dedicated_recorded)

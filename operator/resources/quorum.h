@@ -1,7 +1,7 @@
 // The configuration of a Cluster's metadata quorum, and the annotations that store it. The functions are pure
 // and may be called on any thread.
 //
-// A new Cluster has a dynamic quorum (KIP-853). Every broker also has the controller role. Some brokers are
+// A Cluster has a dynamic quorum (KIP-853). Every broker also has the controller role. Some brokers are
 // voters, as chosen by reconcile/membership/voters.h, and the others are observers.
 //
 // The initial voters ("founders") are fixed when the first claims are created, and the nodes with those
@@ -15,10 +15,6 @@
 // In the mode Dedicated, only the dedicated controllers are voters. The brokers have no controller
 // role, either from the start or from the time at which no broker is a voter any more. The claims record that
 // state, because a broker that is still a voter must not restart without the controller role.
-//
-// Clusters that an older operator created differ. If they have several brokers, they have a static quorum
-// (controller.quorum.voters, kraft.version 0) of the brokers with the lowest ids. If they have one broker,
-// their claims have no annotations, and the broker formats itself as a standalone quorum.
 #pragma once
 
 #include <cstdint>
@@ -34,22 +30,16 @@
 namespace dohle::resources {
 
 struct Quorum {
-  int32_t controllers = 0;  // In a static quorum, brokers 0 to controllers - 1 vote. Otherwise 0.
-  std::string cluster_id;   // Kafka's cluster id. Empty if a standalone broker chooses it.
-  // The sorted ids of the initial voters. Empty unless the quorum is dynamic.
-  std::vector<int32_t> initial_voters;
-  bool formed = false;     // True once the dynamic quorum has responded.
-  bool dedicated = false;  // True if the brokers have no controller role.
+  std::string cluster_id;               // Kafka's cluster id.
+  std::vector<int32_t> initial_voters;  // The sorted ids of the initial voters.
+  bool formed = false;                  // True once the quorum has responded.
+  bool dedicated = false;               // True if the brokers have no controller role.
   // True if the claims carry kDedicatedAnnotation, with either value. If `dedicated` is false,
   // QuorumAnnotations() then sets that annotation to "false" instead of omitting it.
   bool dedicated_recorded = false;
 
-  bool dynamic() const { return !initial_voters.empty(); }
-  bool standalone() const { return controllers == 0 && !dynamic(); }
   // Returns true if the node `id` has the controller role.
-  bool IsController(int32_t id) const {
-    return dynamic() ? !dedicated || id >= api::kFirstControllerId : id < controllers;
-  }
+  bool IsController(int32_t id) const { return !dedicated || id >= api::kFirstControllerId; }
   bool IsInitialVoter(int32_t id) const;
   friend bool operator==(const Quorum&, const Quorum&) = default;
 };
@@ -64,7 +54,7 @@ Quorum NewQuorum(const std::string& cluster_uid, int32_t voters, int32_t first =
 
 // Reads the quorum from the annotations of a claim. Returns nothing if they are missing or invalid.
 std::optional<Quorum> ReadQuorum(const k8s::ObjectMeta& claim);
-// Returns the annotations that record `quorum` on a claim. The quorum must not be standalone.
+// Returns the annotations that record `quorum` on a claim.
 k8s::Json QuorumAnnotations(const Quorum& quorum);
 
 // Returns the directory id with which an initial voter formats its metadata directory. It is deterministic,

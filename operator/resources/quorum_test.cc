@@ -22,15 +22,12 @@ TEST(QuorumTest, ChoosesOneThreeOrFiveVoters) {
   EXPECT_EQ(DefaultVoterCount(100), 5);
 }
 
-TEST(QuorumTest, NewQuorumIsDynamicAndAllBrokersAreControllers) {
+TEST(QuorumTest, AllBrokersOfANewQuorumAreControllers) {
   const Quorum quorum = NewQuorum(kUid, 3);
   EXPECT_EQ(quorum.initial_voters, (std::vector<int32_t>{0, 1, 2}));
-  EXPECT_TRUE(quorum.dynamic() && !quorum.standalone() && !quorum.formed);
+  EXPECT_FALSE(quorum.formed);
   EXPECT_TRUE(quorum.IsController(7));
   EXPECT_FALSE(quorum.IsInitialVoter(3));
-  const Quorum fixed{3, quorum.cluster_id, {}, false};
-  EXPECT_TRUE(fixed.IsController(2) && !fixed.IsController(3) && !fixed.dynamic() && !fixed.standalone());
-  EXPECT_TRUE(Quorum{}.standalone());
 }
 
 TEST(QuorumTest, InitialVotersHaveDistinctDirectoryIds) {
@@ -82,14 +79,7 @@ TEST(QuorumTest, RoundTripsThroughAnnotationsAndRejectsInvalidOnes) {
   dedicated.dedicated = false;
   EXPECT_EQ(read(QuorumAnnotations(dedicated)), dedicated);
   EXPECT_TRUE(dedicated.IsController(1000) && dedicated.IsController(0));
-  const Quorum fixed{3, quorum.cluster_id, {}, false};
-  EXPECT_EQ(read(QuorumAnnotations(fixed)), fixed);
-  for (const char* controllers : {"", "0", "1000", "-1", "3x", "101", "99999999999999", "1,2"}) {
-    k8s::Json annotations = QuorumAnnotations(fixed);
-    annotations[std::string(kControllersAnnotation)] = controllers;
-    EXPECT_EQ(read(annotations), std::nullopt) << controllers;
-  }
-  EXPECT_EQ(read({{std::string(kControllersAnnotation), "3"}}), std::nullopt);
+  EXPECT_EQ(read({{std::string(kClusterIdAnnotation), quorum.cluster_id}}), std::nullopt);
   EXPECT_EQ(read({{std::string(kInitialVotersAnnotation), "0,1,2"}}), std::nullopt);
   EXPECT_EQ(read(k8s::Json::object()), std::nullopt);
 }

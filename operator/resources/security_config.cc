@@ -167,11 +167,11 @@ std::string_view SecurityProtocolOf(const api::Listener& listener) {
 ConfigValues SecurityProperties(const ClusterContext& subject, Role role) {
   const InternalTlsStage stage = subject.internal_tls.stage;
   ConfigValues properties;
-  if (stage != InternalTlsStage::kDisabled && !subject.quorum.standalone()) {
+  if (stage != InternalTlsStage::kDisabled) {
     ConfigValues controller = InternalListenerProperties();
     // The controller port must serve both protocols for a while, because the quorum's endpoints cannot change.
     if (stage != InternalTlsStage::kRequired)
-      controller[std::string(kTlsModeProperty)] = stage == InternalTlsStage::kAllowed ? "allow" : "prefer";
+      controller["dohle.ssl.mode"] = stage == InternalTlsStage::kAllowed ? "allow" : "prefer";
     AddListenerProperties("controller", controller, properties);
   }
   if (subject.spec.authorization) AddAuthorizerProperties(subject, properties);

@@ -25,9 +25,6 @@ inline constexpr std::string_view kInterBrokerPortName = "inter-broker";
 // The names of the operator's Secret volumes begin with this prefix.
 inline constexpr std::string_view kSecretVolumePrefix = "dohle-secret-";
 
-// The broker property that lets a TLS listener also accept plaintext. Older brokers do not have it.
-inline constexpr std::string_view kTlsModeProperty = "dohle.ssl.mode";
-
 // Returns PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.
 std::string_view SecurityProtocolOf(const api::Listener& listener);
 

@@ -204,12 +204,10 @@ DesiredObject BuildHeadlessService(const ClusterContext& subject, Role role) {
   }
   if (brokers && subject.has_inter_broker_port())
     ports.push_back(Port({.name = std::string(kInterBrokerPortName), .port = api::kReplicationPort}));
-  if (!brokers || !subject.quorum.standalone()) {
-    ports.push_back({{"name", "controller"},
-                     {"port", api::kControllerPort},
-                     {"targetPort", "controller"},
-                     {"protocol", "TCP"}});
-  }
+  ports.push_back({{"name", "controller"},
+                   {"port", api::kControllerPort},
+                   {"targetPort", "controller"},
+                   {"protocol", "TCP"}});
   ports.push_back(
       {{"name", "metrics"}, {"port", api::kMetricsPort}, {"targetPort", "metrics"}, {"protocol", "TCP"}});
   // Nodes must resolve each other's names before they are ready.

@@ -108,8 +108,6 @@ def test_controllers_rolled(world):
           f"not all controllers were restarted: the process ids were {before} and are now {after}")
     check(min(seen) >= 2, f"only {min(seen)} controllers were ready at some point")
     equal(brokers, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers")
-    events = [e for e in world.objects("Event") if e["reason"] == "RestartWithoutPermit"]
-    equal([], events, "the events about restarts without a permit")
 
 
 def test_controllers_fenced(world):

@@ -50,18 +50,6 @@ def _check_required(world):
                   f"whether port {port} of {pod['metadata']['name']} answers a node, an anonymous TLS client and a plaintext client")
 
 
-def _retained_claims(world, brokers, annotations):
-    """Creates the claims that an older operator has left behind."""
-    world.write("claims.yaml", *({
-        "apiVersion": "v1", "kind": "PersistentVolumeClaim",
-        "metadata": {"name": f"data-main-{broker}", "annotations": annotations,
-                     "labels": {"app.kubernetes.io/managed-by": "dohle-operator", "dohle.dev/cluster": "main", "dohle.dev/broker-id": str(broker)}},
-        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}}} for broker in range(brokers)))
-    world.start()
-    world.until("PersistentVolumeClaim", f"data-main-{brokers - 1}", bool, "the claims exist")
-    world.stop()
-
-
 def _up_with_stream(world, **spec):
     world.up(topic("orders", partitions=PARTITIONS), **spec)
     equal("Disabled", world.get("Cluster", "main")["status"]["internalTls"], "the initial stage")
@@ -92,22 +80,11 @@ class TestDedicatedControllers:
         finish_stream(world, stream, "orders", PARTITIONS)
 
 
-class TestStaticQuorum:
-    def test_switch(self, world):
-        """A Cluster of an older operator keeps plaintext until the field is set. Broker 3 is not a controller."""
-        _retained_claims(world, 4, {"dohle.dev/controllers": "3", "dohle.dev/cluster-id": "AAAAAAAAQACAAAAAAAAAAQ"})
-        stream = _up_with_stream(world, brokers=4)
-        _change(world, brokers=4, internalTls=True)
-        _check_required(world)
-        finish_stream(world, stream, "orders", PARTITIONS)
-
-
 @pytest.mark.story
-class TestStandaloneNode:
+class TestSingleBroker:
     def test_switch(self, module_world):
         world = module_world
-        _retained_claims(world, 1, {})
-        world.up()
+        world.up(internalTls=False)
         world.produce("books", range(20))
         _change(world, internalTls=True)
         _check_required(world)

@@ -70,7 +70,6 @@ def test_credentials_are_private_and_survive_a_restart(secured):
     check("PRIVATE KEY" not in public, "a key is visible to other users")
     secured.stop()
     log = secured.state / "objects/objects.log"
-    log.chmod(0o644)  # Earlier versions created the file with this mode.
     secured.start_again()
     equal(0o600, stat.S_IMODE(log.stat().st_mode), "the mode of the stored objects")
     secured.ready("Cluster", "main", LONG)

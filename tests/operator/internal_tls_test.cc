@@ -92,27 +92,6 @@ TEST_P(InternalTlsTest, HibernationFinishesTheSwitch) {
   ExpectSettled(true, {0, 1, 2});
 }
 
-TEST_P(InternalTlsTest, OldBrokersAreNotRestartedUntilTheirImageChanges) {
-  StartOperator();
-  kafka_.has_new_properties = false;
-  ApplyTls(3, false, {{"image", "old"}});
-  ExpectSettled(false, {0, 1, 2});
-  ApplyTls(3, true, {{"image", "old"}});
-  ASSERT_TRUE(AwaitPhase("Degraded", {0, 1, 2}));
-  EXPECT_NE(k8s::WriteJson(Cluster()).find("BrokerTooOld"), std::string::npos);
-  // Neither the operator's restart nor the loss of all Pods may give the old image TLS.
-  ApplyTls(3, true, {{"image", "old"}, {"hibernated", true}});
-  ASSERT_TRUE(AwaitPhase("Hibernated", {}));
-  StartOperator();
-  ApplyTls(3, true, {{"image", "old"}});
-  ASSERT_TRUE(AwaitPhase("Degraded", {0, 1, 2}));
-  world_.RunFor(absl::Minutes(1));
-  for (const auto& [name, stage] : stages_) EXPECT_EQ(stage, 0) << name;
-  ApplyTls(3, true, {{"image", "new"}});
-  kafka_.has_new_properties = true;
-  ExpectSettled(true, {0, 1, 2});
-}
-
 INSTANTIATE_TEST_SUITE_P(Seeds, InternalTlsTest, testing::ValuesIn(Seeds(1, 8)));
 
 }  // namespace

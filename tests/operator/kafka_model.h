@@ -78,11 +78,6 @@ class KafkaModel : public reconcile::KafkaControl {
   env::Task<reconcile::Features> DescribeFeatures(reconcile::KafkaAddress) override { co_return features_; }
   env::Task<reconcile::CanaryResult> RunCanaryProbe(reconcile::KafkaAddress bootstrap,
                                                     int32_t brokers) override;
-  env::Task<StatusOr<bool>> HasProperty(reconcile::KafkaAddress, NodeId, std::string) override {
-    co_return has_new_properties;
-  }
-
-  bool has_new_properties = true;  // If false, the brokers behave like those of an older image.
 
  private:
   struct Broker {

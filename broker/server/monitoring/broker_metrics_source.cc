@@ -119,8 +119,6 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
 }
 
 void WriteLag(const GroupsSample& groups, Exposition& out) {
-  // The operator uses this metric family to recognize a scrape that contains the complete lag. The family
-  // must precede the lag metrics.
   WriteMetric(out, "dohle_group_coordinator_partitions", groups.offsets_partitions);
   BeginFamily(out, "dohle_group_coordinator_partition_loaded");
   for (const int32_t partition : groups.loaded_partitions) {

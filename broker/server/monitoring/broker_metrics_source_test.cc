@@ -250,7 +250,6 @@ TEST_F(BrokerMetricsSourceTest, ReportsLagInRecordsAndSeconds) {
   EXPECT_NEAR(Value("kafka_consumergroup_lag_seconds" + known), 50, 10);
   EXPECT_TRUE(std::isnan(Value("kafka_consumergroup_lag" + unknown)));
   EXPECT_TRUE(std::isnan(Value("kafka_consumergroup_lag_seconds" + unknown)));
-  EXPECT_LT(page_.find("\ndohle_group_coordinator_partitions "), page_.find("\nkafka_consumergroup_"));
   EXPECT_EQ(Value("kafka_coordinator_group_groupmetadatamanager_numgroups"), 1);
   EXPECT_EQ(Value("kafka_coordinator_group_groupmetadatamanager_numgroupsempty"), 1);
   EXPECT_EQ(Value("kafka_coordinator_group_groupmetadatamanager_numoffsets"), 2);

@@ -3,7 +3,7 @@
 // (ping_monitor.h).
 //
 // A ping is an ApiVersions request with a reserved software name, and its client id is the cluster id. A voter
-// acknowledges it with an empty list of APIs. Apache Kafka and older versions of Dohle return their usual list,
+// acknowledges it with an empty list of APIs. Apache Kafka returns its usual list,
 // so a ping does them no harm and reveals that they do not take part. A voter also returns its usual list if its
 // pings are turned off, or if the sender is not allowed to send the heartbeats of a broker.
 #pragma once

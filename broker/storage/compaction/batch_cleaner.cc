@@ -32,19 +32,6 @@ Status Corrupt(const BatchHeader& header, const Status& cause) {
 
 }  // namespace
 
-std::string_view ReadableBatch(std::string_view batch, std::string& rewritten) {
-  const kafka::RecordBatchView view(batch);
-  if (view.codec() != kafka::Codec::kLz4) return batch;
-  const auto payload = kafka::RewriteDependentLz4(view.payload(), kMaxDecompressedBytes);
-  if (!payload || !BatchCrcMatches(batch)) return batch;
-  rewritten = batch.substr(0, kBatchHeaderBytes);
-  rewritten += *payload;
-  kafka::StoreBigEndian<int32_t>(rewritten.data() + 8,
-                                 static_cast<int32_t>(rewritten.size() - kBatchOverheadBytes));
-  kafka::StoreBigEndian<uint32_t>(rewritten.data() + 17, kafka::RecordBatchView(rewritten).ComputeCrc());
-  return rewritten;
-}
-
 bool BatchCleaner::Keeps(const BatchHeader& header, const kafka::Record& record) const {
   if (header.control() || record.offset > round_.latest_offset) return true;
   if (!record.key) return false;

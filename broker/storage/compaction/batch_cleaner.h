@@ -35,12 +35,6 @@ using LastRecords = absl::flat_hash_map<ProducerId, LastRecord>;
 // exceeds the limit is corrupt.
 inline constexpr size_t kMaxDecompressedBytes = INT32_MAX;
 
-// Returns `batch`, or an equivalent batch if `batch` uses LZ4 with dependent blocks. Earlier versions of the
-// broker accepted that format from producers, although neither the Java client nor RecordReader can read it.
-// The equivalent batch is stored in `rewritten`, and the result then points into that string. A corrupt batch is
-// returned unchanged.
-std::string_view ReadableBatch(std::string_view batch, std::string& rewritten);
-
 // Filters the batches of a log, which the caller passes in offset order. This class is not thread-safe.
 class BatchCleaner {
  public:

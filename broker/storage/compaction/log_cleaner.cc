@@ -134,7 +134,6 @@ StatusOr<bool> LogCleaner::VisitBatches(size_t end_segment, uint64_t max_bytes, 
                                         absl::FunctionRef<StatusOr<bool>(std::string_view batch)> visit) {
   DOHLE_CHECK(cursor_->segment <= end_segment && end_segment <= segments_.size());
   step_bytes_ = 0;
-  std::string rewritten;
   for (; cursor_->segment < end_segment; cursor_ = Cursor{cursor_->segment + 1}) {
     const SegmentToClean& segment = segments_[cursor_->segment];
     DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file, OpenSegment(segment));
@@ -156,7 +155,7 @@ StatusOr<bool> LogCleaner::VisitBatches(size_t end_segment, uint64_t max_bytes, 
       step_bytes_ += batch.size();
       cursor_->position = reader.position();
       cursor_->next_offset = reader.next_offset();
-      DOHLE_ASSIGN_OR_RETURN(const bool continues, visit(ReadableBatch(batch, rewritten)));
+      DOHLE_ASSIGN_OR_RETURN(const bool continues, visit(batch));
       if (!continues) return true;
     }
   }

@@ -47,28 +47,6 @@ TEST_F(LogCleanerTest, KeepsLastRecordOfEachKey) {
   EXPECT_EQ(Records().size(), 6u);
 }
 
-// Returns an LZ4 batch whose frame declares dependent blocks. The frame has a single uncompressed block.
-std::string DependentLz4(std::vector<testing::TestRecord> records) {
-  testing::TestBatch batch;
-  batch.attributes = static_cast<int16_t>(kafka::Codec::kLz4);
-  batch.records = std::move(records);
-  const std::string data = testing::EncodeRecords(batch);
-  const std::string head = "\x04\x22\x4d\x18\x40\x40\xc0";
-  const std::string size = {static_cast<char>(data.size()), '\0', '\0', '\x80'};
-  return testing::Assemble(batch, head + size + data + std::string(4, '\0'));
-}
-
-TEST_F(LogCleanerTest, RewritesLz4WithDependentBlocks) {
-  Append(DependentLz4({{"a", "1"}, {"b", "1"}}));
-  Append(DependentLz4({{"c", "1"}}));
-  Put("a", "2");
-  Roll();
-  Put("x", "1");
-  Clean();
-  EXPECT_EQ(Records(), (Strings{"1 b=1", "2 c=1", "3 a=2", "4 x=1"}));
-  EXPECT_EQ(DecodeBatchHeader(Batches()[1].data()).codec(), 3);
-}
-
 TEST_F(LogCleanerTest, DistinguishesLostTailFromCompactionGap) {
   for (int i = 0; i < 4; ++i) Put("a", "1");
   Roll();

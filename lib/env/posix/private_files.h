@@ -2,17 +2,10 @@
 // program.
 #pragma once
 
-#include <string>
-
-#include "lib/base/status.h"
-
 namespace dohle::env {
 
 // Gives all files that this process and its children create from now on the mode 0600, and all directories
 // the mode 0700. A file is therefore never readable by others, not even for a moment.
 void CreateFilesPrivately();
-
-// Removes all permissions of the group and of others from `path`. Succeeds if `path` does not exist.
-Status MakePrivate(const std::string& path);
 
 }  // namespace dohle::env

@@ -40,7 +40,7 @@ BalanceSteps Balancer::Plan(const BalancerInput& input) {
   const Membership& membership = input.membership;
   const bool stable = IsStable(input);
   BalanceSteps planned{.status = cluster.status.balance};
-  if (input.topology != nullptr && !cluster.spec.hibernated && !membership.quorum.standalone()) {
+  if (input.topology != nullptr && !cluster.spec.hibernated) {
     const ThrottleState throttle = ThrottleStateOf(input);
     BalanceGoals goals = GoalsOf(membership, *input.topology);
     goals.window_blocker = input.window_blocker;
@@ -58,8 +58,8 @@ BalanceSteps Balancer::Plan(const BalancerInput& input) {
     DOHLE_CHECK(stable || drains || std::ranges::none_of(planned.steps, MovesReplicasOrLeaders));
   }
   if (!stable) planned.status = cluster.status.balance;
-  // No throttle will be set in these cases, so topics must not wait for one.
-  if (cluster.spec.paused || membership.quorum.standalone()) planned.permitted = input.requested_topics;
+  // No throttle will be set for a paused Cluster, so topics must not wait for one.
+  if (cluster.spec.paused) planned.permitted = input.requested_topics;
   DOHLE_CHECK(std::ranges::includes(input.requested_topics, planned.permitted));
   return planned;
 }

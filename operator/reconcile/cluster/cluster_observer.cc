@@ -10,9 +10,7 @@
 #include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/restore/volume_identity.h"
 #include "operator/reconcile/state/claim_state.h"
-#include "operator/reconcile/upgrading/upgrade_steps.h"
 #include "operator/reconcile/volumes/unbound_claims.h"
-#include "operator/resources/security_config.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -25,13 +23,6 @@ bool LacksControllerMajority(const ClusterResource& cluster, const LiveObjects& 
   const std::span<const PodState> controllers = WithRole(pods, Role::kController);
   const auto ready = std::ranges::count(controllers, true, &PodState::ready);
   return !controllers.empty() && 2 * ready <= std::ssize(controllers);
-}
-
-// Returns the answer of the brokers that an earlier operator process has left in the status.
-SwitchSupport SwitchSupportIn(const api::ClusterStatus& status) {
-  const api::Condition* pending = api::FindCondition(status.conditions, kSecurityPendingCondition);
-  return pending != nullptr && pending->reason == kReasonBrokerTooOld ? SwitchSupport::kUnsupported
-                                                                      : SwitchSupport::kUnknown;
 }
 
 // Returns the HTTP addresses of `pods` if their reports about the quorum are needed, and otherwise none.
@@ -65,7 +56,6 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   observation.cluster = cluster.get();
   const std::vector<PodState> pods = LiveBrokerPods(*cluster, dependencies_.live(name));
   co_await ObserveKafka(cluster, pods, security, &observation);
-  const SwitchSupport support = co_await SupportsSwitch(cluster, &observation);
   const std::vector<PodState> with_version = LivePods(*cluster, dependencies_.live(name));
   const std::vector<std::string> versions = co_await versions_.Get(name, with_version);
   for (size_t i = 0; i < with_version.size(); ++i) observation.versions[with_version[i].id] = versions[i];
@@ -88,7 +78,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   observation.membership =
       ComputeMembership(*cluster, observed.live, observation.observed_topology(), &observed.storage);
   LearnClusterId(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.membership);
-  observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live), support);
+  observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live));
   observation.pods = NodePods(*cluster, observation.membership, observed.live);
   observation.listeners =
       ListenerAddresses(*cluster, observed.live, dependencies_.options, observation.membership.internal_tls);
@@ -100,30 +90,6 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   }
   observation.node_states = observed.nodes.by_name;
   co_return observed;
-}
-
-env::Task<SwitchSupport> ClusterObserver::SupportsSwitch(std::shared_ptr<const ClusterResource> cluster,
-                                                         const ClusterObservation* observation) {
-  const LiveObjects live = dependencies_.live(cluster->meta.name);
-  std::optional<SwitchSupport>& known = histories_[cluster->meta.name].switch_support;
-  if (!cluster->errors.empty()) co_return SwitchSupport::kUnknown;
-  // A denial stays valid while no broker responds, so that a restarted old broker is not given TLS.
-  if (!known) known = SwitchSupportIn(cluster->status);
-  const bool needed = ReadInternalTls(*cluster, live).NeedsConfirmation();
-  if (!needed || known == SwitchSupport::kSupported) known = SwitchSupport::kUnknown;
-  if (!needed || !observation->observe_status.ok()) co_return *known;
-  const std::vector<PodState> pods = LivePods(*cluster, live);
-  const std::span<const PodState> brokers = WithRole(pods, Role::kBroker);
-  const auto ready = std::ranges::find(brokers, true, &PodState::ready);
-  const std::string image = BrokerImage(*cluster, brokers, dependencies_.options);
-  // One broker can answer for all nodes only if they run the same image as their successors will.
-  if (ready == brokers.end() || std::ranges::count(pods, image, &PodState::image) != std::ssize(pods))
-    co_return *known;
-  const std::string key(resources::kTlsModeProperty);
-  const StatusOr<bool> supported =
-      co_await dependencies_.kafka.HasProperty(observation->bootstrap, ready->id, key);
-  if (supported.ok()) known = *supported ? SwitchSupport::kSupported : SwitchSupport::kUnsupported;
-  co_return *known;
 }
 
 env::Task<StorageState> ClusterObserver::ObserveStorageIfNeeded(const ClusterObservation* observation) {

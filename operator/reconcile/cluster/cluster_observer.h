@@ -68,17 +68,12 @@ class ClusterObserver {
     // True if the previous pass set the condition RoutesReady, which the cached status may not show yet.
     bool had_routes = false;
     bool may_retain_volumes = true;  // False once no retained PersistentVolume is known to be left.
-    // The last answer to SupportsSwitch(). It is unset until this process has observed the Cluster.
-    std::optional<SwitchSupport> switch_support;
   };
 
   // Asks the ready brokers among `pods` in turn, until one of them describes the Kafka cluster.
   env::Task<void> ObserveKafka(std::shared_ptr<const ClusterResource> cluster, std::vector<PodState> pods,
                                std::shared_ptr<const ClientSecurity> security,
                                ClusterObservation* observation);
-  // Asks the brokers whether they can switch to internal TLS, if that switch is about to begin.
-  env::Task<SwitchSupport> SupportsSwitch(std::shared_ptr<const ClusterResource> cluster,
-                                          const ClusterObservation* observation);
 
   // Calls ObserveStorage() if the planners need its result.
   env::Task<StorageState> ObserveStorageIfNeeded(const ClusterObservation* observation);

@@ -271,8 +271,7 @@ RecoveryState ClusterPlanner::PlanRecovery(const ClusterSnapshot& observed) {
                       .now_ms = MonotonicMs()};
   for (const resources::Member& member : membership.members) input.members.insert(member.id);
   for (const recovery::Report& report : observed.quorum_reports) {
-    if (membership.quorum.dynamic() && report.cluster_id == membership.quorum.cluster_id)
-      input.reports.push_back(report);
+    if (report.cluster_id == membership.quorum.cluster_id) input.reports.push_back(report);
   }
   return recovery_.Update(input);
 }

@@ -150,7 +150,7 @@ env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, cons
   }
   DOHLE_CHECK(step.deletion() != nullptr);
   if (step.restart() != nullptr) {
-    const Status prepared = co_await PrepareRestart(cluster, bootstrap, step);
+    const Status prepared = co_await PrepareRestart(bootstrap, *step.restart());
     DOHLE_CO_RETURN_IF_ERROR(prepared);
   }
   co_return co_await Delete(*step.deletion());
@@ -209,9 +209,7 @@ env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, 
       key.resource.kind);
 }
 
-env::Task<Status> StepExecutor::PrepareRestart(const ClusterResource& cluster, const KafkaAddress& bootstrap,
-                                               const PlannedStep& step) {
-  const RestartNode& restart = *step.restart();
+env::Task<Status> StepExecutor::PrepareRestart(const KafkaAddress& bootstrap, const RestartNode& restart) {
   // Validate the new Pod before requesting the permit, because a permit blocks the restart of other nodes.
   if (restart.replacement != nullptr) {
     const Status tried = co_await DryRunPod(&dependencies_.client, restart.replacement);
@@ -221,16 +219,7 @@ env::Task<Status> StepExecutor::PrepareRestart(const ClusterResource& cluster, c
   }
   if (!restart.permit) co_return OkStatus();
   const KafkaAction permit = *restart.permit;
-  const Status permitted = co_await Send(bootstrap, permit);
-  // Older brokers cannot forward a permit request for a controller, so the observed quorum has to suffice.
-  const bool unknown = resources::IsDedicated(restart.node.value()) &&
-                       kafka::client::KafkaError(permitted) == kafka::ErrorCode::kInvalidRequest;
-  if (!unknown) co_return permitted;
-  dependencies_.events.Normal(k8s::kClusters, cluster.meta, "RestartWithoutPermit", step.description.action,
-                              fmt::format("Restarting {} without the active controller's permit, because the "
-                                          "brokers are too old to forward the request: {}",
-                                          step.description.object, Message(permitted)));
-  co_return OkStatus();
+  co_return co_await Send(bootstrap, permit);
 }
 
 env::Task<Status> StepExecutor::Delete(const DeleteObject& deletion) {

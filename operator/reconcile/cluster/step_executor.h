@@ -50,8 +50,7 @@ class StepExecutor {
   // Returns kAlreadyExists for a Pod or a claim of this Cluster, which must not be applied again.
   env::Task<Status> CheckNameIsFree(const ClusterResource& cluster, const ApplyObject& apply);
   // Validates the replacement Pod of a restart and obtains its permit.
-  env::Task<Status> PrepareRestart(const ClusterResource& cluster, const KafkaAddress& bootstrap,
-                                   const PlannedStep& step);
+  env::Task<Status> PrepareRestart(const KafkaAddress& bootstrap, const RestartNode& restart);
   env::Task<Status> Delete(const DeleteObject& deletion);
   env::Task<Status> Send(KafkaAddress bootstrap, KafkaAction request);
 

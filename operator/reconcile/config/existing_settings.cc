@@ -163,12 +163,7 @@ void UpdateControllerSettings(const ClusterResource& cluster, const LiveObjects&
     settings->erase("controllers");
     return;
   }
-  if (nodes.controllers.empty()) {
-    // A fixed quorum refuses dedicated controllers, and the user must be able to withdraw the request.
-    const std::optional<resources::Quorum> quorum = ReadClaims(cluster, live).quorum;
-    if (!nodes.brokers.empty() && !(quorum && quorum->dynamic())) settings->erase("controllers");
-    return;
-  }
+  if (nodes.controllers.empty()) return;
   const int64_t rounded_up_to_odd = std::ssize(nodes.controllers) | 1;
   Json& controllers = (*settings)["controllers"];
   controllers["replicas"] = std::max(k8s::FindInt(controllers, "replicas", 0), rounded_up_to_odd);
@@ -190,6 +185,19 @@ void RequireVolumeOrder(const ExistingNodes& nodes, ClusterResource* cluster) {
                    fmt::join(names, ", "))});
 }
 
+// Such a claim must not be mistaken for one without annotations, for which a new quorum would be configured.
+void RefuseStaticQuorum(const LiveObjects& live, ClusterResource* cluster) {
+  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
+    if (claim->meta.Annotation("dohle.dev/controllers").empty()) continue;
+    cluster->errors.push_back(
+        {"spec.storage",
+         fmt::format("cannot use the claim {}, which belongs to a static quorum. The operator "
+                     "runs only dynamic quorums. Create a Cluster with another name",
+                     name.name)});
+    return;
+  }
+}
+
 }  // namespace
 
 ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects& live) {
@@ -204,6 +212,7 @@ ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects&
   // Stopping a Pod would erase the volume of its deleted claim, and the replacement needs all other nodes.
   if (!FindDeletedClaims(cluster, live).empty()) cluster.spec.hibernated = false;
   if (!recorded) RequireVolumeOrder(nodes, &cluster);
+  RefuseStaticQuorum(live, &cluster);
   const InternalTlsState tls = ReadInternalTls(cluster, live);
   cluster.spec.internal_tls = tls.wanted;
   if (cluster.errors.empty()) cluster.errors = CheckSecurityChange(cluster.spec, tls);

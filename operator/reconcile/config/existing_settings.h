@@ -1,6 +1,6 @@
 // Resolves a Cluster's omitted fields against its claims and its ConfigMap. `status.effective` records only
-// the requested values, and it is missing if an older operator ran the Cluster, or if the Cluster was deleted
-// and created again on its retained claims. The function is pure and may be called on any thread.
+// the requested values, and it is missing if the Cluster was deleted and created again on its retained
+// claims. The function is pure and may be called on any thread.
 #pragma once
 
 #include "operator/reconcile/plan/object_steps.h"

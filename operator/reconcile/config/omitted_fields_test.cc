@@ -169,5 +169,15 @@ TEST_F(OmittedFieldsTest, AnInvalidSpecDoesNotChangeWhatIsRemembered) {
   ExpectLargeCluster(Apply("{}"));
 }
 
+TEST_F(OmittedFieldsTest, RefusesTheClaimsOfAStaticQuorum) {
+  const ClusterResource cluster = TestCluster();
+  LiveObjects live = ConvergedObjects(cluster);
+  EXPECT_TRUE(WithExistingSettings(cluster, live).errors.empty());
+  Store(live, k8s::kPersistentVolumeClaims, *live["persistentvolumeclaims"].begin()->second->body,
+        k8s::ReadJson(R"({"metadata":{"annotations":{"dohle.dev/controllers":"3"}}})"));
+  EXPECT_NE(api::ToString(WithExistingSettings(cluster, live).errors).find("static quorum"),
+            std::string::npos);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile

@@ -316,17 +316,6 @@ env::Task<Features> KafkaAdminControl::DescribeFeatures(KafkaAddress bootstrap) 
   co_return features;
 }
 
-env::Task<StatusOr<bool>> KafkaAdminControl::HasProperty(KafkaAddress bootstrap, NodeId broker,
-                                                         std::string key) {
-  const auto cluster = clusters_.Get(bootstrap);
-  if (!cluster.ok()) co_return cluster.status();
-  const std::shared_ptr<KafkaClient> kafka = *cluster;
-  std::vector<std::string> keys(1, key);
-  const auto values = co_await kafka->cluster_admin.DescribeBrokerValues(broker, std::move(keys));
-  if (!values.ok()) co_return values.status();
-  co_return values->contains(key);
-}
-
 env::Task<CanaryResult> KafkaAdminControl::RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) {
   const auto cluster = clusters_.Get(bootstrap);
   if (!cluster.ok()) co_return CanaryResult{cluster.status(), absl::ZeroDuration()};

@@ -30,7 +30,6 @@ class KafkaAdminControl : public KafkaControl {
   env::Task<StatusOr<Topology>> Observe(KafkaAddress bootstrap) override;
   env::Task<Status> Execute(KafkaAddress bootstrap, KafkaAction action) override;
   env::Task<Features> DescribeFeatures(KafkaAddress bootstrap) override;
-  env::Task<StatusOr<bool>> HasProperty(KafkaAddress bootstrap, NodeId broker, std::string key) override;
   env::Task<CanaryResult> RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) override;
 
  private:

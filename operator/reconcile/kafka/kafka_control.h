@@ -38,12 +38,6 @@ class KafkaControl {
   virtual env::Task<Status> Execute(KafkaAddress bootstrap, KafkaAction action) = 0;
   // Returns the feature levels of the cluster, or an empty map if they cannot be fetched.
   virtual env::Task<Features> DescribeFeatures(KafkaAddress /*bootstrap*/) { co_return Features{}; }
-  // Returns whether the configuration of `broker` has the property `key`, which must have a default. An older
-  // broker lacks the newer properties. The default implementation always returns true.
-  virtual env::Task<StatusOr<bool>> HasProperty(KafkaAddress /*bootstrap*/, NodeId /*broker*/,
-                                                std::string /*key*/) {
-    co_return true;
-  }
   // Runs one canary probe (see canary.h) on a cluster of `brokers` brokers. The default implementation always
   // reports success.
   virtual env::Task<CanaryResult> RunCanaryProbe(KafkaAddress /*bootstrap*/, int32_t /*brokers*/) {

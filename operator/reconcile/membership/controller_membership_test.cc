@@ -214,23 +214,6 @@ TEST(ControllerMembershipTest, BrokersBecomeVotersAfterRestartWithControllerRole
   EXPECT_EQ(scale(), "AddVoter Broker/1: the quorum has 0 of the 3 voters that it needs\n");
 }
 
-TEST(ControllerMembershipTest, RefusesDedicatedControllersForStaticQuorum) {
-  LiveObjects fixed;
-  const ClusterResource three = MakeCluster(0);
-  const resources::Quorum voters{3, "AAAAAAAAQACAAAAAAAAAAQ", {}, false};
-  for (const DesiredObject& object : resources::BuildObjects({three.meta, three.spec, {}, voters}, {}))
-    Store(fixed, object.resource, object.body);
-  const auto refused = [](const ClusterResource& cluster, const LiveObjects& live) {
-    return ToText(RefusedControllers(cluster, ComputeMembership(cluster, live, nullptr)));
-  };
-  EXPECT_EQ(refused(MakeCluster(3), fixed),
-            "DedicateControllers Cluster/quickstart: spec.controllers is set | blocked: an older "
-            "operator created this cluster with a static quorum, whose voters cannot change; remove "
-            "spec.controllers, or create a new Cluster\n");
-  EXPECT_EQ(Controllers(MakeCluster(3), fixed), "both");
-  EXPECT_EQ(refused(three, fixed), "");
-}
-
 TEST(ControllerMembershipTest, GrowsClaimButDoesNotReplaceOnlyVolume) {
   const ClusterResource before = TestCluster(
       R"({"controllers":{"mode":"Dedicated","replicas":1,"storage":{"size":"2Gi","storageClassName":"a"}}})");

@@ -238,7 +238,6 @@ TEST(ClusterPlanTest, RestartsOlderPodWhenSpecChanges) {
             std::string::npos);
 }
 
-// Older operators did not record the inputs of a Pod.
 TEST(ClusterPlanTest, ComparesRevisionIfPodRecordsNoInputs) {
   const ClusterResource cluster = TestCluster();
   LiveObjects live = ConvergedObjects(cluster);

@@ -12,8 +12,8 @@ using TlsStage = api::InternalTlsStage;
 
 class InternalTlsSwitchTest : public testing::Test {
  protected:
-  InternalTlsPlan Plan(const std::string& spec, SwitchSupport support = SwitchSupport::kSupported) {
-    return PlanInternalTls(ReadInternalTls(TestCluster(spec), live_), support);
+  InternalTlsPlan Plan(const std::string& spec) {
+    return PlanInternalTls(ReadInternalTls(TestCluster(spec), live_));
   }
   std::string Errors(const std::string& spec) {
     const ClusterResource cluster = TestCluster(spec);
@@ -38,7 +38,7 @@ class InternalTlsSwitchTest : public testing::Test {
 };
 
 TEST_F(InternalTlsSwitchTest, OmittedFieldEnablesANewClusterAndKeepsAnExistingOne) {
-  EXPECT_EQ(Plan(omitted_, SwitchSupport::kUnknown).settings.stage, TlsStage::kRequired);
+  EXPECT_EQ(Plan(omitted_).settings.stage, TlsStage::kRequired);
   for (const auto& [spec, stage] :
        {std::pair(on_, TlsStage::kRequired), std::pair(off_, TlsStage::kDisabled)}) {
     live_.clear();
@@ -72,20 +72,6 @@ TEST_F(InternalTlsSwitchTest, ReversalFirstRestartsThePodsThatAreAhead) {
   DeletePods();
   EXPECT_EQ(Plan(on_).settings.stage, TlsStage::kRequired);
   EXPECT_EQ(Plan(off_).settings.stage, TlsStage::kDisabled);
-}
-
-TEST_F(InternalTlsSwitchTest, BrokersMustConfirmOnlyTheStart) {
-  Apply(off_);
-  for (const SwitchSupport support : {SwitchSupport::kUnknown, SwitchSupport::kUnsupported}) {
-    EXPECT_EQ(Plan(on_, support).settings.stage, TlsStage::kDisabled);
-    EXPECT_EQ(Plan(on_, support).settings.recorded, std::nullopt);
-  }
-  const LiveObjects before = live_;
-  DeletePods();
-  EXPECT_EQ(Plan(on_, SwitchSupport::kUnsupported).settings.stage, TlsStage::kDisabled);
-  live_ = before;
-  Apply(on_, /*node=*/99);
-  EXPECT_EQ(Plan(on_, SwitchSupport::kUnknown).settings.stage, TlsStage::kAllowed);
 }
 
 TEST_F(InternalTlsSwitchTest, OnlyTheListenerOfTheBrokersWaitsForTheLastStage) {

@@ -76,16 +76,7 @@ std::vector<int32_t> SurplusBrokers(const ClusterResource& cluster,
 
 // Returns why the brokers in `to_remove` cannot be removed, or "" if they can.
 std::string ScaleInRefusal(const api::ClusterSpec& spec, const std::vector<int32_t>& to_remove,
-                           const Quorum& quorum, size_t current_brokers, const Topology* topology) {
-  if (!quorum.dynamic()) {
-    const auto voter = std::ranges::find_if(to_remove, [&](int32_t id) { return quorum.IsController(id); });
-    if (voter != to_remove.end()) {
-      return fmt::format(
-          "broker {0} is one of the {1} voters of a static quorum, which an older operator created; set "
-          "spec.brokers to at least {1}, and do not list a voter in the annotation dohle.dev/remove-brokers",
-          *voter, quorum.controllers);
-    }
-  }
+                           size_t current_brokers, const Topology* topology) {
   if (topology == nullptr) return "no broker answers, so the operator cannot check where the replicas are";
   const size_t left = current_brokers - to_remove.size();
   const PartitionInfo* widest = nullptr;
@@ -160,7 +151,7 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
                               const Topology* topology, const StorageState* storage) {
   Membership membership;
   Quorum& quorum = membership.quorum = *data.quorum;
-  quorum.formed = quorum.dynamic() && (quorum.formed || !cluster.status.cluster_id.empty());
+  quorum.formed = quorum.formed || !cluster.status.cluster_id.empty();
   std::map<int32_t, Member> members = data.brokers;
   std::erase_if(members, [](const auto& entry) { return entry.second.removal == Removal::kDone; });
   AddMissingMembers(cluster, data, quorum, topology, &members);
@@ -169,7 +160,7 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
   membership.leaving = SurplusBrokers(cluster, members);
   DOHLE_CHECK(std::ssize(members) - std::ssize(membership.leaving) == cluster.spec.brokers);
   if (!membership.leaving.empty())
-    membership.refusal = ScaleInRefusal(cluster.spec, membership.leaving, quorum, members.size(), topology);
+    membership.refusal = ScaleInRefusal(cluster.spec, membership.leaving, members.size(), topology);
   // A stopping broker that is empty can be removed despite the refusal. A broker that is stopping for a
   // volume replacement may still hold replicas.
   if (!membership.refusal.empty()) {
@@ -202,12 +193,6 @@ Membership ExistingMembership(const ClusterResource& cluster, const LiveObjects&
   return membership;
 }
 
-std::string DedicatedControllersRefusal(const Quorum& quorum) {
-  return quorum.dynamic() ? ""
-                          : "an older operator created this cluster with a static quorum, whose voters "
-                            "cannot change; remove spec.controllers, or create a new Cluster";
-}
-
 // A controller is assumed to be a voter while the quorum is unknown.
 bool MayVote(const Topology* topology, int32_t id) {
   return topology == nullptr || topology->quorum.voters.empty() || IsVoter(*topology, NodeId(id));
@@ -237,8 +222,6 @@ void AddControllers(const ClusterResource& cluster, const LiveObjects& live, con
                     const Topology* topology, const StorageState* storage, Membership* membership) {
   Quorum& quorum = membership->quorum;
   const bool specified = cluster.spec.controllers.dedicated();
-  if (specified) membership->controllers_refusal = DedicatedControllersRefusal(quorum);
-  if (!quorum.dynamic()) return;
   membership->wanted_controllers = specified ? cluster.spec.controllers.dedicated_replicas() : 0;
   quorum.dedicated = CanDropControllerRole(quorum, specified, topology);
 

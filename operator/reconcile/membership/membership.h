@@ -59,9 +59,8 @@ struct Membership {
   InternalTlsPlan internal_tls;
 
   // These explain which requests the operator refuses. Each is "" if the request is followed.
-  std::string refusal;              // The number of brokers cannot follow the spec.
-  std::string controllers_refusal;  // The Cluster cannot have dedicated controllers.
-  std::string fence_refusal;        // Not all controllers in the fence annotation can be stopped.
+  std::string refusal;        // The number of brokers cannot follow the spec.
+  std::string fence_refusal;  // Not all controllers in the fence annotation can be stopped.
 
   std::span<const resources::Member> brokers() const { return WithRole(members, Role::kBroker); }
   std::span<const resources::Member> controllers() const { return WithRole(members, Role::kController); }

@@ -38,7 +38,7 @@ class ScalePlanner {
 
   std::vector<PlannedStep> Plan() {
     for (const Member& member : membership_.brokers()) Cordon(member);
-    if (membership_.quorum.dynamic()) ChangeVoters();
+    ChangeVoters();
     for (const Member& member : membership_.brokers()) Unregister(member);
     return std::move(steps_);
   }
@@ -226,7 +226,7 @@ std::vector<int32_t> RemovedNodes(const ClusterResource& cluster, const Membersh
 std::vector<PlannedStep> PlanScale(const ClusterResource& cluster, const Membership& membership,
                                    std::span<const PodState> pods, const Topology* topology,
                                    resources::Addressing addressing) {
-  if (topology == nullptr || cluster.spec.hibernated || membership.quorum.standalone()) return {};
+  if (topology == nullptr || cluster.spec.hibernated) return {};
   return ScalePlanner(cluster, membership, pods, *topology, addressing).Plan();
 }
 
@@ -272,15 +272,9 @@ PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& me
 }
 
 PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership) {
-  PlannedSteps steps;
-  const auto refuse = [&](const char* action, std::string reason, const std::string& blocker) {
-    if (!blocker.empty())
-      steps.push_back({.description = {action, ObjectText(cluster), std::move(reason), blocker}});
-  };
-  refuse("DedicateControllers", "spec.controllers is set", membership.controllers_refusal);
-  refuse("Fence", fmt::format("the annotation {} lists controllers", resources::kFenceAnnotation),
-         membership.fence_refusal);
-  return steps;
+  if (membership.fence_refusal.empty()) return {};
+  const std::string reason = fmt::format("the annotation {} lists controllers", resources::kFenceAnnotation);
+  return {PlannedStep{.description = {"Fence", ObjectText(cluster), reason, membership.fence_refusal}}};
 }
 
 std::string ScalingRestartBlocker(const Membership& membership, const std::vector<PlannedStep>& scale_steps) {

@@ -21,12 +21,7 @@ namespace dohle::reconcile {
 
 // Returns the steps that cordon or uncordon brokers, change one voter and unregister removed brokers, in that
 // order. Every serving broker that is not being drained is uncordoned, even if another tool cordoned it.
-// `pods` is the result of NodePods(). The voters of a static quorum are never changed.
-//
-// The result is empty without a topology, if the Cluster is hibernated, or if membership.quorum.standalone()
-// is true. A Cluster is standalone if it has broker claims but no claim records a quorum in its annotations.
-// Older versions of the operator created single-broker Clusters that way. Such a broker is its own controller
-// and has no controller address that other nodes could reach, so the Cluster cannot be scaled.
+// `pods` is the result of NodePods(). The result is empty without a topology or if the Cluster is hibernated.
 PlannedSteps PlanScale(const ClusterResource& cluster, const Membership& membership,
                        std::span<const PodState> pods, const Topology* topology,
                        resources::Addressing addressing);
@@ -46,8 +41,7 @@ PlannedSteps PlanClaimRemoval(const ClusterResource& cluster, const Membership& 
 std::map<int32_t, std::string> RemovalReasons(const Membership& membership);
 
 // These return a blocked step for each request that the operator refuses. RefusedScaling() covers
-// spec.brokers. RefusedControllers() covers spec.controllers and the controllers in the fence
-// annotation.
+// spec.brokers. RefusedControllers() covers the controllers in the fence annotation.
 PlannedSteps RefusedScaling(const ClusterResource& cluster, const Membership& membership);
 PlannedSteps RefusedControllers(const ClusterResource& cluster, const Membership& membership);
 

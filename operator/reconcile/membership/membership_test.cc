@@ -260,23 +260,6 @@ TEST(MembershipTest, HibernationStopsActiveControllerLast) {
   EXPECT_EQ(MembersOf(MakeCluster(5), live), "0* 1* 2* 3 4");
 }
 
-// An older operator created this cluster.
-TEST(MembershipTest, RefusesToRemoveStaticVoters) {
-  LiveObjects live;
-  const resources::Quorum fixed{3, "AAAAAAAAQACAAAAAAAAAAQ", {}, false};
-  const ClusterResource five = MakeCluster(5);
-  for (const DesiredObject& object : resources::BuildObjects({five.meta, five.spec, {}, fixed}, {}))
-    Store(live, object.resource, object.body);
-  TestTopology topology({0, 1, 2, 3, 4}, {0, 1, 2});
-  EXPECT_EQ(MembersOf(five, live, &topology), "0 1 2 3 4");
-  EXPECT_EQ(ComputeMembership(five, live, &*topology).quorum, fixed);
-  EXPECT_EQ(MembersOf(MakeCluster(3), live, &topology), "0 1 2 3!draining 4!draining");
-  EXPECT_EQ(ComputeMembership(MakeCluster(2), live, &*topology).refusal,
-            "broker 2 is one of the 3 voters of a static quorum, which an older operator created; set "
-            "spec.brokers to at least 3, and do not list a voter in the annotation dohle.dev/remove-brokers");
-  EXPECT_EQ(ToText(PlanCluster(TestCluster(), DesiredObjects(five, live, {}), live)), "");
-}
-
 TEST(MembershipTest, ClaimsWithoutAnnotationsGetAProvisionalQuorum) {
   LiveObjects live;
   const ClusterResource one = MakeCluster(1);

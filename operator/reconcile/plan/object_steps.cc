@@ -38,7 +38,7 @@ std::string RestartReason(const Json& desired, const OwnedObject& pod) {
   if (const auto changes = resources::ChangesSince(recorded, wanted))
     return changes->empty() ? ""
                             : fmt::format("these settings changed after the Pod was created: {}", *changes);
-  // An older operator created the Pod without recording its inputs, so only the revisions can be compared.
+  // The annotation was removed or damaged, so only the revisions can be compared.
   const std::string revision = AnnotationOf(desired, resources::kRevisionAnnotation);
   if (pod.meta.Annotation(resources::kRevisionAnnotation) == revision) return "";
   return "the configuration or the Pod template has changed";

@@ -58,8 +58,7 @@ struct RestartNode {
   // pass creates it. The old Pod stays if Kubernetes rejects the new one.
   std::shared_ptr<const k8s::Json> replacement;
   // The request for a restart permit. It is sent after the dry run, and the Pod is not deleted if the request
-  // fails. As an exception, a dedicated controller stops without a permit if the brokers are too old to
-  // forward the request.
+  // fails.
   std::optional<AlterConfigs> permit;
 };
 

@@ -89,7 +89,7 @@ std::string ForeignVolumeAdvice(const kafka::ForeignDirectory& found, const reso
 void LearnClusterId(const ClusterResource& cluster, const LiveObjects& live, int64_t now_ms,
                     Membership* membership) {
   resources::Quorum& quorum = membership->quorum;
-  if (quorum.formed || !quorum.dynamic()) return;
+  if (quorum.formed) return;
   const bool voters_wait = MayMissExistingData(cluster, *membership, live, now_ms);
   std::map<std::string, int> votes;
   int undecided = 0;

@@ -104,14 +104,9 @@ std::vector<api::FieldError> CheckSecurityChange(const api::ClusterSpec& spec,
   return errors;
 }
 
-InternalTlsPlan PlanInternalTls(const InternalTlsState& state, SwitchSupport support) {
+InternalTlsPlan PlanInternalTls(const InternalTlsState& state) {
   InternalTlsPlan plan{.state = state};
-  if (state.NeedsConfirmation()) {
-    plan.unsupported = support == SwitchSupport::kUnsupported;
-    // Without Pods, no broker can be asked, and no node needs the intermediate stages.
-    plan.held = plan.unsupported || (support == SwitchSupport::kUnknown && state.highest.has_value());
-  }
-  const bool enable = state.wanted && !plan.held;
+  const bool enable = state.wanted;
   if (enable || state.recorded) plan.settings.recorded = enable;
   const Stage goal = enable ? Stage::kRequired : Stage::kDisabled;
   const Stage furthest = (enable ? state.lowest : state.highest).value_or(goal);

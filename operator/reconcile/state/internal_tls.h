@@ -5,8 +5,7 @@
 // restart does the rest. The operator therefore keeps no state, and it may restart or reverse the direction at
 // any time. A Cluster without Pods goes to its goal at once.
 //
-// The claims record the goal, because they outlive the Pods and the Cluster. They record Enabled only after the
-// brokers have confirmed that they can switch, and from then on the brokers are not asked again.
+// The claims record the goal, because they outlive the Pods and the Cluster.
 #pragma once
 
 #include <optional>
@@ -22,10 +21,8 @@
 
 namespace dohle::reconcile {
 
-// The condition that exists while a switch is pending or in progress, and the reason that it has if the brokers
-// cannot switch.
+// The condition that exists while a switch is in progress.
 inline constexpr std::string_view kSecurityPendingCondition = "SecurityPending";
-inline constexpr std::string_view kReasonBrokerTooOld = "BrokerTooOld";
 
 struct InternalTlsState {
   bool wanted = false;           // True if the spec, or the default for an omitted field, asks for TLS.
@@ -35,10 +32,6 @@ struct InternalTlsState {
   // The listener through which some Pod connects to brokers in plaintext, or "" if none does.
   std::string plaintext_listener;
 
-  // Returns true if the switch must not begin until the brokers have confirmed that they support it.
-  bool NeedsConfirmation() const {
-    return wanted && recorded != true && highest <= api::InternalTlsStage::kDisabled;
-  }
   // Returns true if the operator connects to api::kReplicationPort. On the way up, it does so as early as
   // possible, which tests the certificates before the nodes depend on them. On the way down, it leaves as early
   // as possible, so that broken certificates cannot block the way back.
@@ -55,19 +48,12 @@ bool UsesCertificates(const ClusterResource& cluster, const LiveObjects& live);
 // Returns the reasons why the valid `spec` cannot be applied safely to a cluster in `state`.
 std::vector<api::FieldError> CheckSecurityChange(const api::ClusterSpec& spec, const InternalTlsState& state);
 
-// States whether the image that the brokers should run can serve TLS and plaintext on one port.
-enum class SwitchSupport { kUnknown, kSupported, kUnsupported };
-
 struct InternalTlsPlan {
   InternalTlsState state;
   resources::InternalTlsSettings settings;  // The settings for new Pods and for the claims.
-  // True if the switch waits for the brokers' confirmation, and true if the brokers have denied it.
-  bool held = false;
-  bool unsupported = false;
 };
 
-// `support` only matters if state.NeedsConfirmation() is true.
-InternalTlsPlan PlanInternalTls(const InternalTlsState& state, SwitchSupport support);
+InternalTlsPlan PlanInternalTls(const InternalTlsState& state);
 
 // Returns `spec` without the settings that must wait for the last stage. These are the authorisation, and the
 // security of the listener that some nodes still use in plaintext. No other listener is ever weakened.

@@ -10,8 +10,7 @@
 
 namespace dohle::reconcile {
 
-// These exit codes are defined in broker/main.cc. Older brokers use the first one for I/O errors too, so it
-// is never evidence of a failed disk.
+// These exit codes are defined in broker/main.cc. Only the second one is evidence of a failed disk.
 inline constexpr int64_t kDamagedDataExitCode = 3;
 inline constexpr int64_t kDiskFailureExitCode = 4;
 

@@ -158,7 +158,7 @@ ConditionValue Ready(const ClusterObservation& s, const Diagnosis& diagnosis, co
     return not_ready(kReasonUnreachable, NotObserved(s).message);
   std::string message = ReadyCountText(s) + " are serving.";
   if (s.operation) message += " " + progressing.message;
-  const bool up_to_date = Converged(s) && s.plan.deferred.restarts == 0 && !s.membership.internal_tls.held;
+  const bool up_to_date = Converged(s) && s.plan.deferred.restarts == 0;
   return {true, up_to_date ? kReasonReady : kReasonServing, std::move(message)};
 }
 

@@ -12,7 +12,6 @@
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/status/cluster_status.h"
-#include "operator/reconcile/status/security_status.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
 
@@ -121,7 +120,6 @@ class ProblemFinder {
     AddOverdueNodes();
 
     // The cluster serves despite these.
-    if (s_.membership.internal_tls.unsupported) Add({kReasonBrokerTooOld, PendingSecurityMessage(s_)});
     if (std::string problem = RackProblem(s_.racks); !problem.empty())
       Add({kReasonRackUnknown, std::move(problem)});
     if (const auto& routes = s_.routes_condition;

@@ -33,27 +33,6 @@ void SetCertificateStatus(const ClusterObservation& observation, int64_t now_ms,
 
 }  // namespace
 
-std::string PendingSecurityMessage(const ClusterObservation& observation) {
-  const InternalTlsPlan& plan = observation.membership.internal_tls;
-  const InternalTlsState& state = plan.state;
-  const api::InternalTlsStage stage = plan.settings.stage;
-  std::string message;
-  if (plan.unsupported) {
-    message =
-        "Internal TLS cannot be enabled, because the brokers' image is too old to switch while it runs. Set "
-        "spec.image to a newer image, and the switch will follow the upgrade.";
-  } else if (plan.held) {
-    message = "Internal TLS will be enabled when all nodes run the desired image and a broker responds.";
-  } else if (state.lowest && (state.lowest != stage || state.highest != stage)) {
-    message = fmt::format(
-        "Internal TLS is being {}. The nodes restart into the stage {}, and the last stage is {}.",
-        state.wanted ? "enabled" : "disabled", api::Name(stage), state.wanted ? "Required" : "Disabled");
-  } else {
-    return "";
-  }
-  return message + WaitingSettingsText(observation.cluster->spec, plan);
-}
-
 void SetSecurityStatus(const ClusterObservation& observation, int64_t now_ms, api::ClusterStatus* status) {
   const ClusterResource& cluster = *observation.cluster;
   const InternalTlsPlan& plan = observation.membership.internal_tls;
@@ -62,18 +41,16 @@ void SetSecurityStatus(const ClusterObservation& observation, int64_t now_ms, ap
   // An invalid spec is decoded only in part, so the condition keeps its previous value.
   if (!cluster.errors.empty()) return;
   if (!plan.state.lowest) status->internal_tls = plan.settings.stage;
-  std::string message = PendingSecurityMessage(observation);
-  if (message.empty()) {
-    std::erase_if(status->conditions, [](const api::Condition& condition) {
-      return condition.type == kSecurityPendingCondition;
-    });
-    return;
-  }
-  const std::string_view reason = plan.unsupported ? kReasonBrokerTooOld
-                                  : plan.held      ? std::string_view("WaitingForBrokers")
-                                                   : std::string_view("SwitchInProgress");
+  const InternalTlsState& state = plan.state;
+  const api::InternalTlsStage stage = plan.settings.stage;
+  if (!state.lowest || (state.lowest == stage && state.highest == stage))
+    return api::RemoveCondition(status->conditions, kSecurityPendingCondition);
+  std::string message = fmt::format(
+      "Internal TLS is being {}. The nodes restart into the stage {}, and the last stage is {}.{}",
+      state.wanted ? "enabled" : "disabled", api::Name(stage), state.wanted ? "Required" : "Disabled",
+      WaitingSettingsText(cluster.spec, plan));
   api::SetCondition(status->conditions,
-                    {std::string(kSecurityPendingCondition), "True", std::string(reason), std::move(message),
+                    {std::string(kSecurityPendingCondition), "True", "SwitchInProgress", std::move(message),
                      cluster.meta.generation},
                     now_ms);
 }

@@ -32,20 +32,4 @@ StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapsho
   return largest;
 }
 
-kafka::lag::LagSnapshot UnpublishedLags(const kafka::lag::LagSnapshot& snapshot,
-                                        const PartialLag& published) {
-  kafka::lag::LagSnapshot remainder;
-  remainder.time_ms = snapshot.time_ms;
-  for (const kafka::lag::TopicLag& lag : snapshot.lags) {
-    const auto group = published.find(lag.group);
-    if (group == published.end()) continue;
-    kafka::lag::TopicLag missing = lag;
-    std::erase_if(missing.partitions, [&](const kafka::lag::PartitionLag& partition) {
-      return group->second.contains({lag.topic, partition.partition});
-    });
-    if (!missing.partitions.empty()) remainder.lags.push_back(std::move(missing));
-  }
-  return remainder;
-}
-
 }  // namespace dohle::reconcile

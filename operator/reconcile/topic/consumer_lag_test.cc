@@ -33,14 +33,5 @@ TEST(ConsumerLagTest, TheLargestLagIsACompleteSumOverPartitions) {
   EXPECT_FALSE(largest.at("offline").has_value());
 }
 
-TEST(ConsumerLagTest, OnlyLagsThatOlderBrokersOmitAreUnpublished) {
-  kafka::lag::LagSnapshot snapshot;
-  snapshot.lags = {GroupLagOf("on-new-broker", "t", {1, 2, 4}), GroupLagOf("on-old-broker", "t", {1, 2, 4})};
-  const kafka::lag::LagSnapshot remainder = UnpublishedLags(snapshot, {{"on-old-broker", {{"t", 1}}}});
-  ASSERT_EQ(remainder.lags.size(), 1u);
-  EXPECT_EQ(remainder.lags[0].group, "on-old-broker");
-  EXPECT_EQ(remainder.lags[0].Records(), 5);
-}
-
 }  // namespace
 }  // namespace dohle::reconcile

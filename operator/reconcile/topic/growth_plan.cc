@@ -90,7 +90,7 @@ std::optional<ResourceEvent> DescribeRisk(const PartitionGrowth& growth, const G
     note += fmt::format(" These consumer groups are at risk: {}.", ListGroupNames(risk.groups));
   }
   note +=
-      " The brokers (Apache Kafka or an older Dohle) cannot set the offsets of a group that has members. To "
+      " Apache Kafka cannot set the offsets of a group that has members. To "
       "read the skipped records, stop the group and reset its offsets for the new partitions to the earliest "
       "offset.";
   if (!risk.lookup.ok()) {

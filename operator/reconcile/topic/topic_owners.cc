@@ -9,7 +9,7 @@
 namespace dohle::reconcile {
 namespace {
 
-// Orders Topics with equal evidence, which an earlier operator version can have left behind. The creator of
+// Orders Topics with equal evidence, which a restore from a backup can leave behind. The creator of
 // the topic comes first, then the older Topic, and then the one in the Cluster's own namespace.
 auto SeniorityOf(const TopicResource& topic) {
   return std::tuple(topic.status.origin != api::TopicOrigin::kCreated, topic.meta.creation_time_ms,

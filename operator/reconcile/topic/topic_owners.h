@@ -54,7 +54,7 @@ class TopicOwners {
   };
   // The evidence that a Topic owns a Kafka topic, from the strongest to the weakest.
   enum class Evidence {
-    kTopicId,      // Its status has the topic's id. Earlier operator versions stored only this.
+    kTopicId,      // Its status has the topic's id.
     kClusterId,    // Its status has the cluster's id, but the topic was deleted or replaced since.
     kReservation,  // It has claimed the topic, and its status does not show that yet.
     kAnnotation,   // It was restored without its status, and its annotation has the topic's id.

@@ -56,7 +56,7 @@ void Measure(TopicDecision& decision, const TopicInput& input) {
 }
 
 void DecideConflict(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
-  // An earlier operator version may have let this Topic manage the topic too. Clearing the id ends that.
+  // A restored status may name this Topic as the owner too. Clearing the id ends that.
   decision.status = {};
   decision.status.conditions = input.status->conditions;
   decision.status.deletion_policy = input.status->deletion_policy;

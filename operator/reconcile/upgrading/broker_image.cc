@@ -8,7 +8,7 @@ std::string ImageToRun(const ImageSources& sources, const std::vector<RunningBro
   if (!sources.from_spec.empty()) return sources.from_spec;
   if (sources.follow_operator) return sources.operator_default;
   if (!sources.proven.empty()) return sources.proven;
-  // The Cluster may have been created by an older operator that did not record the image.
+  // No image is recorded until all brokers have been ready, or after a restore without the status.
   const auto first_ready = std::find_if(brokers.begin(), brokers.end(), [](const RunningBroker& broker) {
     return broker.ready && !broker.image.empty();
   });

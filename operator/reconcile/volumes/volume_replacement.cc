@@ -116,7 +116,7 @@ std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& re
            "the storage change";
   // Without directory IDs, the quorum cannot detect that a voter has lost its disk and forgotten its votes.
   if (const QuorumVoter* voter = FindVoter(topology, id); voter != nullptr && voter->directory.is_zero())
-    return "the broker is a voter in a static quorum, which an older operator created, and cannot lose its "
+    return "the broker is a voter in a static quorum and cannot lose its "
            "disk; revert the storage change";
   int64_t moving = 0, held = 0;
   for (const PartitionInfo& partition : topology.partitions) {

@@ -116,7 +116,7 @@ TEST(VolumeReplacementTest, ReportsPermanentObstaclesWithRemedy) {
   TestTopology fixed({0, 1, 2});
   for (QuorumVoter& voter : fixed->quorum.voters) voter.directory = {};
   EXPECT_EQ(Plan({Case(1)}, &*fixed),
-            "1: class | the broker is a voter in a static quorum, which an older operator created, and "
+            "1: class | the broker is a voter in a static quorum and "
             "cannot lose its disk; revert the storage change (permanent)\n");
 }
 

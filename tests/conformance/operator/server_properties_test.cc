@@ -34,7 +34,8 @@ std::string Expanded(std::string text) {
 }
 
 StatusOr<server::LoadedConfig> Load(const char* spec, resources::Addressing addressing,
-                                    const resources::Quorum& quorum = {}, int32_t id = 0,
+                                    const resources::Quorum& quorum = resources::NewQuorum("uid", 1),
+                                    int32_t id = 0,
                                     api::InternalTlsStage stage = api::InternalTlsStage::kDisabled) {
   const auto decoded = api::DecodeClusterSpec({{"spec", json::parse(spec)}}, api::UnknownFields::kRejected);
   EXPECT_EQ(api::ToString(decoded.errors), "");
@@ -76,7 +77,7 @@ TEST(ServerPropertiesTest, BrokerLoadsGeneratedConfiguration) {
   EXPECT_THAT(loaded->warnings, IsEmpty());
   const server::BrokerConfig& config = loaded->config;
   EXPECT_EQ(config.node_id, NodeId(0));
-  EXPECT_TRUE(config.quorum.standalone);
+  EXPECT_FALSE(config.quorum.standalone);
   EXPECT_EQ(config.num_partitions, 3);
   EXPECT_FALSE(config.auto_create_topics_enable);
   EXPECT_EQ(config.default_replication_factor, 1);
@@ -100,35 +101,30 @@ TEST(ServerPropertiesTest, BrokerBindsToPodIpWithoutKubernetes) {
 }
 
 TEST(ServerPropertiesTest, SeveralBrokersHaveOneQuorum) {
-  const resources::Quorum quorum{3, "AAAAAAAAQACAAAAAAAAAAQ"};
+  const resources::Quorum quorum = resources::NewQuorum("uid", 3);
   for (const int32_t id : {0, 2, 3}) {
     const auto loaded = Load(R"({"brokers":4})", resources::Addressing::kDns, quorum, id);
     ASSERT_TRUE(loaded.ok()) << loaded.status();
     EXPECT_THAT(loaded->warnings, IsEmpty());
     const server::BrokerConfig& config = loaded->config;
     EXPECT_TRUE(config.broker_role);
-    EXPECT_EQ(config.controller_role, id < 3);
+    EXPECT_TRUE(config.controller_role);
     EXPECT_EQ(loaded->config.dohle_cluster_id, quorum.cluster_id);
-    ASSERT_EQ(config.quorum.voters.size(), 3U);
-    EXPECT_EQ(config.quorum.voters[2].id, NodeId(2));
-    EXPECT_EQ(ToString(config.quorum.voters[2].endpoint), "demo-broker-2.demo-brokers.kafka.svc:9093");
+    EXPECT_TRUE(config.quorum.voters.empty());
     EXPECT_EQ(config.default_replication_factor, 3);
     EXPECT_THAT(Texts(config.listeners.broker), ElementsAre("INTERNAL  9092"));
-    if (id < 3) {
-      EXPECT_THAT(Texts(config.listeners.advertised_controller),
-                  ElementsAre(fmt::format("CONTROLLER demo-broker-{}.demo-brokers.kafka.svc 9093", id)));
-    }
+    EXPECT_THAT(Texts(config.listeners.advertised_controller),
+                ElementsAre(fmt::format("CONTROLLER demo-broker-{}.demo-brokers.kafka.svc 9093", id)));
   }
 }
 
 TEST(ServerPropertiesTest, EveryKindOfNodeLoadsEveryStageOfInternalTls) {
   using enum api::InternalTlsStage;
-  const resources::Quorum fixed{3, "AAAAAAAAQACAAAAAAAAAAQ"};
   const resources::Quorum dedicated = resources::NewQuorum("uid", 3, api::kFirstControllerId);
-  const std::pair<resources::Quorum, int32_t> nodes[] = {
-      {{}, 0},        {fixed, 0},
-      {fixed, 3},     {resources::NewQuorum("uid", 3), 0},
-      {dedicated, 0}, {dedicated, api::kFirstControllerId}};
+  const std::pair<resources::Quorum, int32_t> nodes[] = {{resources::NewQuorum("uid", 3), 3},
+                                                         {resources::NewQuorum("uid", 3), 0},
+                                                         {dedicated, 0},
+                                                         {dedicated, api::kFirstControllerId}};
   for (const auto& [quorum, id] : nodes) {
     for (const api::InternalTlsStage stage : {kAllowed, kPreferred, kRequired}) {
       SCOPED_TRACE(fmt::format("node {} in stage {}", id, static_cast<int>(stage)));
@@ -139,7 +135,6 @@ TEST(ServerPropertiesTest, EveryKindOfNodeLoadsEveryStageOfInternalTls) {
       EXPECT_EQ(loaded->config.listeners.inter_broker_listener,
                 stage == kAllowed ? "INTERNAL" : "INTER_BROKER");
       EXPECT_EQ(server::ReadTlsMode(loaded->values, "INTER_BROKER"), server::TlsMode::kRequire);
-      if (quorum.standalone()) continue;
       EXPECT_EQ(loaded->config.listeners.controller_protocol, kafka::SecurityProtocol::kSsl);
       EXPECT_EQ(static_cast<int>(server::ReadTlsMode(loaded->values, "CONTROLLER")),
                 static_cast<int>(stage) - 1);

@@ -334,7 +334,7 @@ spec:
                   format: int64
                   type: integer
                 origin:
-                  description: Whether this resource created the topic or adopted it. It is absent if an earlier version of the operator did so.
+                  description: Whether this resource created the topic or adopted it.
                   type: string
                 partitions:
                   description: The last known number of partitions.

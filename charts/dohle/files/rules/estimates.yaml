@@ -57,7 +57,7 @@ groups:
             and kafka_consumergroup_lag > 0), 1e-12) < 1e9
       # A record is lost at the later of the two times above. PromQL has no maximum of two vectors, so the rule
       # takes the first time where it is the later one, and otherwise the second. There is no estimate if no
-      # leader of the topic is scraped, or if the brokers are too old to publish their limits and their disks.
+      # leader of the topic is scraped, or if the brokers do not publish their limits and their disks.
       - record: dohle_consumergroup:time_to_loss:seconds
         expr: >-
           min by (namespace, dohle_cluster, consumergroup, topic) (
@@ -77,7 +77,7 @@ groups:
   - name: dohle-volume-estimates
     rules:
       # The label `volume` is the name of the volume in the Cluster, or else the path of the log directory. The
-      # kubelet's metrics are used for a broker that is down or too old to publish its own.
+      # kubelet's metrics are used for a broker that is down.
       - record: dohle_volume:capacity:bytes
         expr: >-
           max by (namespace, dohle_cluster, dohle_broker, volume) (label_replace(
