@@ -23,7 +23,7 @@ int64_t ElectionDelays::slot_ms() const {
 }
 
 int64_t ElectionDelays::RandomTimeoutMs() {
-  return timeouts_.election_timeout_ms + chance_.Below(timeouts_.election_timeout_ms);
+  return timeouts_.election_timeout_ms + RandomMs(timeouts_.election_timeout_ms);
 }
 
 int64_t ElectionDelays::ShortPreVoteTimeoutMs() const {
@@ -36,7 +36,7 @@ int64_t ElectionDelays::StaggeredDelayMs(const VoterSet& voters, NodeId leader) 
   const int64_t slot = std::ranges::count_if(voters.voters, [&](const Voter& voter) {
     return voter.key.id < local_ && voter.key.id != leader && !IsDead(voter.key.id);
   });
-  return slot * slot_ms() + chance_.Below(slot_ms());
+  return slot * slot_ms() + RandomMs(slot_ms());
 }
 
 // The first limit is Kafka's strict exponential backoff.
@@ -51,7 +51,7 @@ int64_t ElectionDelays::SuccessorDelayMs(size_t position, size_t count) const {
 int64_t ElectionDelays::BackoffMs() {
   DOHLE_CHECK(has_lost_election());
   const int64_t range = slot_ms() << std::min(lost_elections_, kMaxBackoffDoublings);
-  return slot_ms() / 2 + chance_.Below(std::min(range, timeouts_.election_backoff_max_ms));
+  return slot_ms() / 2 + RandomMs(std::min(range, timeouts_.election_backoff_max_ms));
 }
 
 }  // namespace dohle::raft

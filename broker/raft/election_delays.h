@@ -8,15 +8,15 @@
 #include <cstdint>
 #include <set>
 
-#include "broker/raft/chance.h"
 #include "broker/raft/config.h"
+#include "lib/base/xoshiro.h"
 
 namespace dohle::raft {
 
 class ElectionDelays {
  public:
   ElectionDelays(NodeId local, const RaftTimeouts& timeouts, uint64_t random_seed)
-      : local_(local), timeouts_(timeouts), chance_(random_seed) {}
+      : local_(local), timeouts_(timeouts), random_(random_seed) {}
 
   // Returns a random duration between one and two election timeouts.
   int64_t RandomTimeoutMs();
@@ -42,12 +42,14 @@ class ElectionDelays {
   bool IsDead(NodeId id) const { return dead_nodes_.contains(id); }
 
  private:
+  // Returns a uniformly distributed number in [0, bound_ms), or 0 if that range is empty.
+  int64_t RandomMs(int64_t bound_ms) { return bound_ms <= 0 ? 0 : random_.Between(0, bound_ms - 1); }
   // Returns the approximate duration of one network round trip and one disk write.
   int64_t slot_ms() const;
 
   NodeId local_;
   RaftTimeouts timeouts_;
-  Chance chance_;
+  Xoshiro random_;
   int64_t lost_elections_ = 0;
   std::set<NodeId> dead_nodes_;
 };

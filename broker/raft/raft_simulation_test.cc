@@ -63,13 +63,13 @@ class Run {
 
  private:
   static SimOptions Drawn(SimOptions options) {
-    Chance chance(~options.seed);
-    options.reports_peer_death = chance.Below(4) != 0;
+    Xoshiro random(~options.seed);
+    options.reports_peer_death = random.Below(4) != 0;
     if (options.nodes > 0) return options;
-    options.nodes = 1 + static_cast<int>(chance.Below(7));
-    options.voters = 1 + static_cast<int>(chance.Below(std::min(options.nodes, 5)));
-    options.static_voters = chance.Below(4) == 0;
-    options.auto_join = chance.Below(4) == 0;
+    options.nodes = 1 + static_cast<int>(random.Below(7));
+    options.voters = static_cast<int>(random.Between(1, std::min(options.nodes, 5)));
+    options.static_voters = random.Below(4) == 0;
+    options.auto_join = random.Below(4) == 0;
     return options;
   }
 

@@ -14,7 +14,7 @@ namespace {
 
 using Kind = env::IoResult::Kind;
 
-env::Task<std::string> ReadToEnd(env::Connection* connection, env::Xoshiro* random) {
+env::Task<std::string> ReadToEnd(env::Connection* connection, Xoshiro* random) {
   std::string all;
   std::string buffer(40'000, '\0');
   for (;;) {
@@ -28,7 +28,7 @@ env::Task<std::string> ReadToEnd(env::Connection* connection, env::Xoshiro* rand
 
 // Sends `text` in parts of random sizes and then `slice`, and closes the connection at once.
 env::Task<bool> SendAndClose(env::Connection* connection, std::string_view text, env::FileSlice slice,
-                             env::Xoshiro* random) {
+                             Xoshiro* random) {
   uint64_t done = 0;
   while (!text.empty() || done < slice.length) {
     const size_t cut = std::min<size_t>(text.size(), random->Next() % 30'000);

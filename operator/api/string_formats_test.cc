@@ -4,7 +4,7 @@
 
 #include <regex>
 
-#include "lib/env/xoshiro.h"
+#include "lib/base/xoshiro.h"
 #include "operator/api/nearest_name.h"
 #include "operator/api/quantity.h"
 #include "operator/api/time_text.h"
@@ -52,7 +52,7 @@ TEST(FormsTest, PatternAndMatcherAgree) {
                                     "1.1234567890G"};
   constexpr uint64_t kSeed = 20261121;
   SCOPED_TRACE(kSeed);
-  env::Xoshiro random(kSeed);
+  Xoshiro random(kSeed);
   // These pieces make both valid and invalid strings likely.
   const std::vector<std::string> pieces = {"a", "Z",         "0",     "7",    "-",          ".",  ":",
                                            ",", "[",         "]",     "{id}", "{nodePort}", "Gi", "M",

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "lib/env/xoshiro.h"
+#include "lib/base/xoshiro.h"
 
 namespace dohle::k8s {
 namespace {
@@ -13,7 +13,7 @@ namespace {
 TEST(LineBufferTest, FindsLinesAcrossArbitraryChunks) {
   const uint64_t seed = 20261121;
   SCOPED_TRACE(seed);
-  env::Xoshiro random(seed);
+  Xoshiro random(seed);
   for (int run = 0; run < 300; ++run) {
     std::vector<std::string> lines;
     std::string stream;

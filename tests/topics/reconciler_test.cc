@@ -283,7 +283,7 @@ TEST_P(FaultsTest, ConvergesAndActsOnce) {
   const uint64_t seed = GetParam();
   SCOPED_TRACE(fmt::format("seed {}", seed));
   TopicsFixture fixture(seed);
-  env::Xoshiro random(seed);
+  Xoshiro random(seed);
   fixture.SetFaults(random.Below(30));
   fixture.stale_reads = random.Chance(0.7);
   const bool restarts = random.Chance(0.3);

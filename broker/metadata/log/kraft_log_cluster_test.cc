@@ -375,7 +375,7 @@ TEST(KraftLogCluster, FormerLeaderWithoutCommitsPublishesCompleteFirstImage) {
 void RunFaults(uint64_t seed) {
   SCOPED_TRACE("seed " + std::to_string(seed));
   env::SimWorld world(seed);
-  env::Xoshiro& random = world.random();
+  Xoshiro& random = world.random();
   TestQuorumOptions options;
   options.voters = random.Chance(0.3) ? 5 : 3;
   options.observers = static_cast<int>(random.Below(2));

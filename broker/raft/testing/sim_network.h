@@ -7,8 +7,8 @@
 #include <set>
 #include <utility>
 
-#include "broker/raft/chance.h"
 #include "lib/base/ids.h"
+#include "lib/base/xoshiro.h"
 
 namespace dohle::raft {
 
@@ -24,7 +24,7 @@ struct SimConditions {
 
 class SimNetwork {
  public:
-  explicit SimNetwork(uint64_t seed) : chance_(seed) {}
+  explicit SimNetwork(uint64_t seed) : random_(seed) {}
 
   // Schedules `run`. Events with the same time run in the order in which they were scheduled.
   void After(int64_t delay_ms, std::function<void()> run) {
@@ -49,16 +49,16 @@ class SimNetwork {
   bool IsCut(NodeId from, NodeId to) const { return cut_.contains({from, to}); }
   SimConditions& conditions() { return conditions_; }
 
-  uint64_t NextSeed() { return chance_.Next(); }
+  uint64_t NextSeed() { return random_.Next(); }
   // Returns a random number between `from` and `to`, inclusive.
-  int64_t Random(int64_t from, int64_t to) { return from + chance_.Below(to - from + 1); }
+  int64_t Random(int64_t from, int64_t to) { return to <= from ? from : random_.Between(from, to); }
   // Returns true with the probability `p`.
-  bool Chance(double p) { return static_cast<double>(chance_.Next() >> 11) * 0x1p-53 < p; }
+  bool Chance(double p) { return random_.Chance(p); }
   int64_t DelayMs() { return Random(conditions_.min_delay_ms, conditions_.max_delay_ms); }
   int64_t SyncMs() { return Random(conditions_.min_sync_ms, conditions_.max_sync_ms); }
 
  private:
-  raft::Chance chance_;
+  Xoshiro random_;
   SimConditions conditions_;
   std::set<std::pair<NodeId, NodeId>> cut_;
   std::multimap<int64_t, std::function<void()>> queue_;

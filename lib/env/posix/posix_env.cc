@@ -18,11 +18,11 @@
 
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/base/xoshiro.h"
 #include "lib/env/posix/event_loop.h"
 #include "lib/env/posix/posix_file_system.h"
 #include "lib/env/posix/posix_transport.h"
 #include "lib/env/posix/thread_pool.h"
-#include "lib/env/xoshiro.h"
 
 namespace dohle::env {
 namespace {

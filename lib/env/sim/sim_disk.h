@@ -18,8 +18,8 @@
 #include <vector>
 
 #include "lib/base/status.h"
+#include "lib/base/xoshiro.h"
 #include "lib/env/file_system.h"
-#include "lib/env/xoshiro.h"
 
 namespace dohle::env {
 

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "lib/env/xoshiro.h"
+#include "lib/base/xoshiro.h"
 
 namespace dohle::env {
 

@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "lib/base/xoshiro.h"
 #include "lib/env/clock.h"
 #include "lib/env/timer_queue.h"
-#include "lib/env/xoshiro.h"
 
 namespace dohle::env {
 

@@ -27,7 +27,7 @@ struct Harm {
 
 // Chooses a type of file first, so that the many indexes do not crowd out the files that exist only once. The
 // types are derived from the names, so the simulation also damages files that are introduced later.
-std::string DrawPath(const DiskImage& disk, env::Xoshiro& random) {
+std::string DrawPath(const DiskImage& disk, Xoshiro& random) {
   if (disk.empty() || random.Chance(0.12)) return kLogDirectory;
   const bool only_logs = random.Chance(0.3);
   std::map<std::string, std::vector<std::string>> types;
@@ -97,14 +97,14 @@ std::string ApplyHarm(const Harm& harm, const DiskImage& backup, DiskImage* disk
   return "";
 }
 
-std::vector<size_t> DrawNodeOrder(env::Xoshiro& random) {
+std::vector<size_t> DrawNodeOrder(Xoshiro& random) {
   std::vector<size_t> nodes{0, 1, 2};
   for (size_t i = 1; i < nodes.size(); ++i) std::swap(nodes[i], nodes[random.Below(i + 1)]);
   return nodes;
 }
 
 // Damages one or two nodes. Returns the nodes whose whole disk is now an older version.
-std::set<size_t> DrawDamage(const StoppedCluster& cluster, env::Xoshiro& random, Combination* combination) {
+std::set<size_t> DrawDamage(const StoppedCluster& cluster, Xoshiro& random, Combination* combination) {
   std::set<size_t> rolled_back;
   const auto apply = [&](size_t node, const Harm& harm) {
     const std::string effect = ApplyHarm(harm, cluster.backups[harm.backup][node], &combination->disks[node]);
@@ -140,7 +140,7 @@ int64_t LastMetadataOffset(const DiskImage& disk) {
 }  // namespace
 
 Combination DrawCombination(const StoppedCluster& cluster, uint64_t seed) {
-  env::Xoshiro random(~seed);
+  Xoshiro random(~seed);
   Combination combination;
   combination.disks = cluster.disks;
   combination.early_writes = random.Chance(0.6);

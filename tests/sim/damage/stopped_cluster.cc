@@ -16,7 +16,7 @@ namespace {
 
 using CrashKind = env::SimNode::CrashKind;
 
-ClusterOptions DrawClusterOptions(env::Xoshiro& random) {
+ClusterOptions DrawClusterOptions(Xoshiro& random) {
   ClusterOptions options;
   options.nodes = kDamageNodes;
   options.auto_format = true;
@@ -96,7 +96,7 @@ class WorkloadRun {
   void Note(std::string_view text) { result_.description += fmt::format(", {}", text); }
 
   env::SimWorld world_;
-  env::Xoshiro random_;  // The brokers do not affect it, so a seed keeps its meaning when they change.
+  Xoshiro random_;  // The brokers do not affect it, so a seed keeps its meaning when they change.
   Cluster cluster_;
   env::SimNode& node_;
   StoppedCluster result_;

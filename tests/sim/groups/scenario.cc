@@ -23,7 +23,7 @@ const absl::Duration kSettledWithin = absl::Seconds(90);
 // A settled assignment lasts longer than any timeout.
 const absl::Duration kSettledFor = absl::Seconds(8);
 
-ClusterOptions GroupCluster(ClusterOptions options, env::Xoshiro& random) {
+ClusterOptions GroupCluster(ClusterOptions options, Xoshiro& random) {
   // A single node keeps its guarantees in a power cut only if it flushes.
   options.flush_every_message = options.nodes == 1;
   options.long_idle_intervals = true;
@@ -41,7 +41,7 @@ ClusterOptions GroupCluster(ClusterOptions options, env::Xoshiro& random) {
   return options;
 }
 
-FaultOptions GroupFaults(const Cluster& cluster, QuietPeriods quiet, env::Xoshiro& random) {
+FaultOptions GroupFaults(const Cluster& cluster, QuietPeriods quiet, Xoshiro& random) {
   FaultOptions options;
   options.duration = absl::Seconds(60);
   options.quiet_periods = quiet == QuietPeriods::kNowAndThen && random.Chance(0.2);

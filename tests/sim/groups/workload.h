@@ -24,7 +24,7 @@ struct GroupWorkload {
     return absl::Milliseconds(random.Between(shortest, longest));
   }
 
-  env::Xoshiro& random;
+  Xoshiro& random;
   std::vector<env::Endpoint> brokers;
   // Whether all members subscribe to all topics. Otherwise subscriptions differ and change.
   bool equal_subscriptions = false;

@@ -25,7 +25,7 @@ constexpr int kCopiers = 2;
 
 // The features that only some runs have, because they exclude each other or hide other bugs.
 struct Variant {
-  explicit Variant(env::Xoshiro& random)
+  explicit Variant(Xoshiro& random)
       : power_cuts(random.Chance(0.5)),
         compaction(random.Chance(0.3)),
         reuse_epochs(random.Chance(0.5)),
@@ -57,7 +57,7 @@ struct Variant {
   bool reassignments;
 };
 
-ClusterOptions TransactionCluster(ClusterOptions options, const Variant& variant, env::Xoshiro& random) {
+ClusterOptions TransactionCluster(ClusterOptions options, const Variant& variant, Xoshiro& random) {
   // A single node keeps its guarantees in a power cut only if it flushes.
   options.flush_every_message = options.nodes == 1 ? variant.power_cuts : random.Chance(0.2);
   options.small_fetches = random.Chance(0.2);
@@ -83,7 +83,7 @@ ClusterOptions TransactionCluster(ClusterOptions options, const Variant& variant
   return options;
 }
 
-FaultOptions TransactionFaults(const Cluster& cluster, const Variant& variant, env::Xoshiro& random) {
+FaultOptions TransactionFaults(const Cluster& cluster, const Variant& variant, Xoshiro& random) {
   using env::DiskOp;
   FaultOptions options;
   options.power_cuts = variant.power_cuts;

@@ -1,12 +1,12 @@
 // The pseudo-random number generator xoshiro256** 1.0 by Blackman and Vigna (public domain). All env::Random
-// implementations use it. The class is not thread-safe.
+// implementations and the Raft state machine use it. The class is not thread-safe.
 #pragma once
 
 #include <array>
 #include <bit>
 #include <cstdint>
 
-namespace dohle::env {
+namespace dohle {
 
 class Xoshiro {
  public:
@@ -50,4 +50,4 @@ class Xoshiro {
   std::array<uint64_t, 4> state_{};
 };
 
-}  // namespace dohle::env
+}  // namespace dohle
