@@ -8,6 +8,7 @@
 #include "broker/coordinator/consumer/heartbeat_interval.h"
 #include "broker/coordinator/offset_requests.h"
 #include "broker/coordinator/state/group_limits.h"
+#include "lib/env/time_slice.h"
 #include "lib/env/yield.h"
 
 namespace dohle::coordinator {
@@ -27,11 +28,11 @@ env::Task<GroupsByPartition> DistinctByPartition(std::vector<std::string_view> g
                                                  int32_t partitions) {
   GroupsByPartition by_partition;
   absl::flat_hash_set<kafka::Text> seen;
-  env::YieldCounter yield_counter(kMaxBytesPerTurn);
+  auto slice = env::TimeSlice::WithMaxWork(kMaxBytesPerTurn);
   for (const std::string_view id : group_ids) {
     if (seen.insert(kafka::Text(id)).second)
       by_partition[kafka::PartitionForGroup(id, partitions)].push_back(id);
-    if (yield_counter.IsPauseDue(kWorkBytesPerGroup + id.size())) co_await env::Yield();
+    if (slice.IsOver(kWorkBytesPerGroup + id.size())) co_await slice.Pause();
   }
   co_return by_partition;
 }
@@ -370,7 +371,7 @@ env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::L
   }
   const GroupFilter filter(request);
   const auto all = shards_->All();
-  env::YieldCounter yield_counter(kMaxBytesPerTurn);
+  auto slice = env::TimeSlice::WithMaxWork(kMaxBytesPerTurn);
   size_t response_bytes = 0;
   for (GroupDriver* shard : *all) {
     const size_t listed_before = response.groups.size();
@@ -384,7 +385,7 @@ env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::L
       response_bytes += sizeof(group) + group.group_id.size() + group.protocol_type.size();
     }
     if (may_hold && !may_hold(response_bytes)) co_return kafka::ListGroupsResponse();
-    if (yield_counter.IsPauseDue(group_count * kWorkBytesPerGroup)) co_await env::Yield();
+    if (slice.IsOver(group_count * kWorkBytesPerGroup)) co_await slice.Pause();
     if (error == ErrorCode::kNone || error == ErrorCode::kNotCoordinator) continue;
     response.groups.clear();
     response.error_code = Code(error);

@@ -5,7 +5,7 @@
 #include "broker/coordinator/offset_request_topics.h"
 #include "broker/coordinator/offset_requests.h"
 #include "broker/coordinator/state/group_limits.h"
-#include "lib/env/yield.h"
+#include "lib/env/time_slice.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -230,7 +230,7 @@ env::Task<kafka::OffsetFetchResponse> ServeOffsetFetch(const GroupShards& shards
   std::vector<FetchGroupRequest> groups = MergeRepeatedGroups(ToGroups(request, version));
   std::vector<FetchedGroup> results;
   size_t response_bytes = 0;
-  env::YieldCounter yield_counter(kMaxBytesPerTurn);
+  auto slice = env::TimeSlice::WithMaxWork(kMaxBytesPerTurn);
   for (FetchGroupRequest& group : groups) {
     if (response_bytes >= kMaxGroupResponseBytes) {
       results.push_back(GroupFailed(group, ErrorCode::kCoordinatorLoadInProgress, version));
@@ -252,7 +252,7 @@ env::Task<kafka::OffsetFetchResponse> ServeOffsetFetch(const GroupShards& shards
     if (results.size() == groups.size()) break;
     if (may_hold && !may_hold(response_bytes + results.size() * sizeof(FetchedGroup)))
       co_return kafka::OffsetFetchResponse();
-    if (yield_counter.IsPauseDue(work_bytes)) co_await env::Yield();
+    if (slice.IsOver(work_bytes)) co_await slice.Pause();
   }
   DOHLE_CHECK(results.size() == groups.size());
   co_return ToResponse(std::move(results), version);

@@ -6,7 +6,7 @@
 #include "broker/coordinator/offset_request_topics.h"
 #include "broker/coordinator/state/group_limits.h"
 #include "broker/coordinator/txn_offset_commit.h"
-#include "lib/env/yield.h"
+#include "lib/env/time_slice.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -54,9 +54,9 @@ env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitReque
   accepted.member_id = request.member_id;
   accepted.group_instance_id = request.group_instance_id;
   accepted.retention_time_ms = request.retention_time_ms;
-  env::YieldCounter yield_counter(kElementsPerTurn);
+  auto slice = env::TimeSlice::WithMaxWork(kElementsPerTurn);
   for (const auto& topic : request.topics) {
-    if (yield_counter.IsPauseDue(1 + topic.partitions.size())) co_await env::Yield();
+    if (slice.IsOver(1 + topic.partitions.size())) co_await slice.Pause();
     std::string name(topic.name.view());
     if (by_id) name = topics.NameOf(topic.topic_id).value_or("");
     const std::optional<TopicLookup::Topic> found = name.empty() ? std::nullopt : topics.Find(name);
@@ -181,9 +181,9 @@ env::Task<kafka::OffsetDeleteResponse> ServeOffsetDelete(const GroupShards& shar
   TopicEntries<DeleteTopic> entries(&rejected.topics);
   kafka::OffsetDeleteRequest accepted;
   accepted.group_id = request.group_id;
-  env::YieldCounter yield_counter(kElementsPerTurn);
+  auto slice = env::TimeSlice::WithMaxWork(kElementsPerTurn);
   for (const auto& topic : request.topics) {
-    if (yield_counter.IsPauseDue(1 + topic.partitions.size())) co_await env::Yield();
+    if (slice.IsOver(1 + topic.partitions.size())) co_await slice.Pause();
     const std::optional<TopicLookup::Topic> found = topics.Find(topic.name);
     const bool allowed = Allowed(may_read, topic.name);
     kafka::OffsetDeleteRequest::OffsetDeleteRequestTopic good;

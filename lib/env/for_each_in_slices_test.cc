@@ -58,5 +58,11 @@ TEST(ForEachInSlicesTest, LetsOtherWorkRunBetweenTasksThatNeverWait) {
   EXPECT_EQ(counters.ended_before_other_work, 2);
 }
 
+TEST(TimeSliceTest, EndsWhenTheWorkReachesItsLimit) {
+  auto slice = TimeSlice::WithMaxWork(10);
+  EXPECT_FALSE(slice.IsOver(9));
+  EXPECT_TRUE(slice.IsOver());
+}
+
 }  // namespace
 }  // namespace dohle::env

@@ -7,12 +7,12 @@
 //     ...
 //   }
 //
-// Use this class instead of YieldCounter (yield.h) if a client decides how expensive one iteration is. A
-// TimeSlice belongs to one coroutine, and it must be used on the thread of an executor.
+// A TimeSlice belongs to one coroutine, and it must be used on the thread of an executor.
 #pragma once
 
 #include <cstdint>
 
+#include <cstddef>
 #include "absl/time/time.h"
 #include "lib/env/executor.h"
 #include "lib/env/sleep.h"
@@ -29,8 +29,18 @@ class TimeSlice {
   // The clock is read once in `stride` iterations. A loop of up to `stride` iterations never reads it.
   explicit TimeSlice(int stride = 1) : stride_(stride) {}
 
-  // Returns whether the caller should pause. Call it once at the start of each iteration.
-  bool IsOver() {
+  // Returns a slice that also ends when the work that is passed to IsOver() adds up to `max_work`. Use it if the
+  // cost of the iterations varies but is known. Such a slice ends in a simulation too, where work takes no time.
+  static TimeSlice WithMaxWork(size_t max_work) {
+    TimeSlice slice(kCheapIterations);
+    slice.max_work_ = max_work;
+    return slice;
+  }
+
+  // Returns whether the caller should pause. Call it once in each iteration.
+  bool IsOver(size_t work = 1) {
+    work_ += work;
+    if (work_ >= max_work_) return true;
     if (iterations_++ < stride_) return false;
     iterations_ = 1;
     const int64_t now_ns = NowNs();
@@ -42,6 +52,7 @@ class TimeSlice {
   Task<void> Pause() {
     // Unlike Yield, a timer makes the event loop poll its sockets between two pauses.
     co_await Sleep(absl::ZeroDuration());
+    work_ = 0;
     end_ns_ = NowNs() + kLengthNs;
   }
 
@@ -50,6 +61,8 @@ class TimeSlice {
   static int64_t NowNs() { return Executor::Current()->clock().Now().nanoseconds(); }
 
   const int stride_;
+  size_t max_work_ = SIZE_MAX;
+  size_t work_ = 0;
   int iterations_ = 0;
   int64_t end_ns_ = kNotStarted;
 };

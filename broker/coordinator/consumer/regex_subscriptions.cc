@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "lib/env/yield.h"
+#include "lib/env/time_slice.h"
 #include "lib/regex/java_pattern.h"
 
 namespace dohle::coordinator {
@@ -36,11 +36,10 @@ env::Task<void> RunRegexJob(RegexJob* job, const TopicFilter* may_describe) {
   const StatusOr<regex::JavaPattern> pattern = regex::JavaPattern::CompileUntrusted(job->regex);
   if (!pattern.ok()) co_return;
   const std::vector<std::string_view> names = job->topics->Names();
-  env::YieldCounter yield_counter(kRegexStepsPerTurn);
+  auto slice = env::TimeSlice::WithMaxWork(kRegexStepsPerTurn);
   for (const std::string_view name : names) {
     if (pattern->Matches(name) && (!*may_describe || (*may_describe)(name))) job->matches.emplace_back(name);
-    if (yield_counter.IsPauseDue(kRegexStepsPerTopic + name.size() * pattern->program_size()))
-      co_await env::Yield();
+    if (slice.IsOver(kRegexStepsPerTopic + name.size() * pattern->program_size())) co_await slice.Pause();
   }
   std::ranges::sort(job->matches);
 }

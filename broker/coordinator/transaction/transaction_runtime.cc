@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "broker/coordinator/transaction/marker_sender.h"
-#include "lib/env/yield.h"
+#include "lib/env/time_slice.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -90,7 +90,7 @@ env::Task<TransactionStats> TransactionRuntime::Stats() const {
   stats.memory_bytes = budget_->used_bytes();
   stats.memory_limit_bytes = budget_->max_bytes();
   stats.memory_refusals = budget_->refusals();
-  env::YieldCounter yield_counter(kMaxTransactionsPerTurn);
+  auto slice = env::TimeSlice::WithMaxWork(kMaxTransactionsPerTurn);
   const auto all = shards_.All();
   for (Driver* driver : *all) {
     stats.unreadable_records += driver->unreadable_records();
@@ -99,7 +99,7 @@ env::Task<TransactionStats> TransactionRuntime::Stats() const {
       AddShardStats(shard, &stats);
     };
     co_await driver->Inspect(std::move(add));
-    if (yield_counter.IsPauseDue(stats.open_transactions - open_before)) co_await env::Yield();
+    if (slice.IsOver(stats.open_transactions - open_before)) co_await slice.Pause();
   }
   co_return stats;
 }

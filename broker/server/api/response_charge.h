@@ -3,9 +3,9 @@
 // A connection charges a response only after it has been encoded. If a handler pauses, the handlers of many
 // connections build their responses at the same time, so each must charge its part before every pause:
 //
-//   if (yield_counter.IsPauseDue()) {
+//   if (slice.IsOver()) {
 //     if (!charge.GrowTo(response_bytes)) co_return Response();
-//     co_await env::Yield();
+//     co_await slice.Pause();
 //   }
 //
 // The charge ends when the handler returns. The class must be used on the executor of the handler.

@@ -16,7 +16,7 @@
 #include "broker/server/handlers/describe_config_apis.h"
 #include "broker/server/network/dispatcher.h"
 #include "broker/server/tls/node_tls.h"
-#include "lib/env/yield.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/alter_configs_request.h"
 #include "lib/kafka/messages/alter_configs_response.h"
 #include "lib/kafka/messages/incremental_alter_configs_request.h"
@@ -267,16 +267,16 @@ env::Task<std::map<ResourceKey, Result>> PreprocessResources(const RequestContex
                                                              const Request& request, Request* forward,
                                                              std::optional<ExpectedCordon>* cordon) {
   constexpr size_t kSettingsPerTurn = 500;
-  env::YieldCounter yield_counter(kSettingsPerTurn);
+  auto slice = env::TimeSlice::WithMaxWork(kSettingsPerTurn);
   std::map<ResourceKey, int> times;
   for (const auto& resource : request.resources) {
     ++times[KeyOf(resource)];
-    if (yield_counter.IsPauseDue()) co_await env::Yield();
+    if (slice.IsOver()) co_await slice.Pause();
   }
   std::map<ResourceKey, Result> settled;
   forward->validate_only = request.validate_only;
   for (const auto& resource : request.resources) {
-    if (yield_counter.IsPauseDue(1 + resource.configs.size())) co_await env::Yield();
+    if (slice.IsOver(1 + resource.configs.size())) co_await slice.Pause();
     const ResourceKey key = KeyOf(resource);
     ResourceChange change = ToChange(request, resource);
     std::optional<ConfigError> reply = times[key] > 1 ? ConfigError{kafka::ErrorCode::kInvalidRequest,

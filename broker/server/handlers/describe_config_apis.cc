@@ -15,7 +15,7 @@
 #include "broker/server/api/response_charge.h"
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/dynamic_config/loggers.h"
-#include "lib/env/yield.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/describe_configs_request.h"
 #include "lib/kafka/messages/describe_configs_response.h"
 #include "lib/kafka/messages/list_config_resources_request.h"
@@ -218,7 +218,7 @@ env::Task<DescribeConfigsResponse> HandleDescribeConfigs(RequestContext& context
   const metadata::ImagePtr image = metadata.Current();
   const ConfigView view = live_config.ViewOf(*image);
   const NodeId node_id = live_config.startup_config().config.node_id;
-  env::YieldCounter yield_counter(kDescribedEntriesPerTurn);
+  auto slice = env::TimeSlice::WithMaxWork(kDescribedEntriesPerTurn);
   std::set<std::string_view> described_topics;
   size_t topic_bytes = 0;
   size_t other_bytes = 0;
@@ -261,9 +261,9 @@ env::Task<DescribeConfigsResponse> HandleDescribeConfigs(RequestContext& context
       for (ConfigEntry& entry : entries) result.configs.push_back(ToConfigResult(std::move(entry), request));
       encoded_bytes += EncodedBytes(result);
     }
-    if (!yield_counter.IsPauseDue(work)) continue;
+    if (!slice.IsOver(work)) continue;
     if (!charge.GrowTo(response_bytes)) co_return DescribeConfigsResponse();
-    co_await env::Yield();
+    co_await slice.Pause();
   }
   co_return response;
 }

@@ -18,7 +18,6 @@
 #include "broker/server/node/auto_topic_creation.h"
 #include "lib/base/string_map.h"
 #include "lib/env/time_slice.h"
-#include "lib/env/yield.h"
 
 namespace dohle::server {
 namespace {
@@ -334,7 +333,7 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
   const bool operations = request.include_topic_authorized_operations;
   const bool all =
       !request.topics || (context.api_version < kFirstVersionWithNullForAll && request.topics->empty());
-  env::YieldCounter yield_counter(kMaxPartitionsAtOnce);
+  auto slice = env::TimeSlice::WithMaxWork(kMaxPartitionsAtOnce);
   ResponseCharge charge(context);
   size_t response_bytes = 0;
   if (all) {
@@ -345,18 +344,18 @@ env::Task<MetadataResponse> HandleMetadata(RequestContext& context, const Metada
         response.topics.push_back(DescribeMetadata(context, *image, topic, operations));
         response_bytes += DescriptionBytes(response.topics.back());
       }
-      if (!yield_counter.IsPauseDue(1 + (visible ? topic.partitions.size() : 0))) continue;
+      if (!slice.IsOver(1 + (visible ? topic.partitions.size() : 0))) continue;
       if (!charge.GrowTo(response_bytes)) co_return MetadataResponse();
-      co_await env::Yield();
+      co_await slice.Pause();
     }
     co_return response;
   }
   for (const auto* topic : topics) {
     response.topics.push_back(DescribeOneTopic(context, *image, *topic, operations));
     response_bytes += DescriptionBytes(response.topics.back());
-    if (!yield_counter.IsPauseDue(1 + response.topics.back().partitions.size())) continue;
+    if (!slice.IsOver(1 + response.topics.back().partitions.size())) continue;
     if (!charge.GrowTo(response_bytes)) co_return MetadataResponse();
-    co_await env::Yield();
+    co_await slice.Pause();
   }
   co_return response;
 }

@@ -11,7 +11,7 @@
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/config/broker_config.h"
 #include "broker/server/handlers/topic_mutations.h"
-#include "lib/env/yield.h"
+#include "lib/env/time_slice.h"
 #include "lib/kafka/messages/create_partitions_request.h"
 #include "lib/kafka/messages/create_partitions_response.h"
 #include "lib/kafka/messages/create_topics_request.h"
@@ -71,12 +71,12 @@ env::Task<void> AddConfigs(const LiveConfig& live_config, const metadata::Metada
   for (const auto& topic : request.topics) requested.emplace(topic.name.view(), &topic);
   const metadata::ImagePtr image = metadata.Current();
   const ConfigView view = live_config.ViewOf(*image);
-  env::YieldCounter yield_counter(kMaxDescribedAtOnce);
+  auto slice = env::TimeSlice::WithMaxWork(kMaxDescribedAtOnce);
   for (auto& result : response->topics) {
     const auto topic = requested.find(result.name.view());
     if (result.error_code != 0 || result.topic_config_error_code != 0 || topic == requested.end()) continue;
     // Describing many topics without a pause would block the other connections of this event loop.
-    if (yield_counter.IsPauseDue()) co_await env::Yield();
+    if (slice.IsOver()) co_await slice.Pause();
     metadata::ConfigMap overrides;
     for (const auto& config : topic->second->configs) {
       if (config.value) overrides.emplace(config.name.view(), config.value->view());
