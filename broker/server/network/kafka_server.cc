@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "broker/server/network/eviction_policy.h"
-#include "broker/server/network/follower_greeting.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"
@@ -23,6 +22,24 @@ constexpr size_t kEvictedFraction = 64;
 // The interval at which the admission of waiting connections is retried.
 constexpr absl::Duration kAdmissionCheckInterval = absl::Milliseconds(100);
 constexpr absl::Duration kBetweenWarnings = absl::Seconds(30);
+
+// StartsWithFollowerRequest() never needs more than this many bytes.
+constexpr size_t kFollowerRequestPrefixBytes = 64;
+
+// Returns whether `received` starts with a request whose client id has the form "broker-N-fetcher-M". The
+// replica fetchers of both Dohle and Apache Kafka use that form. The claim is not authenticated, so a broker
+// with an authorizer ignores it. It lets a follower connect although clients have used up max.connections.
+bool StartsWithFollowerRequest(std::string_view received) {
+  // The frame size, the API key, the version, the correlation id and the id's length precede the client id.
+  constexpr size_t kClientIdPosition = 14;
+  constexpr std::string_view kPrefix = "broker-";
+  if (received.size() < kClientIdPosition) return false;
+  std::string_view id = received.substr(kClientIdPosition);
+  if (!id.starts_with(kPrefix)) return false;
+  id.remove_prefix(kPrefix.size());
+  const size_t digits = id.find_first_not_of("0123456789");
+  return digits != 0 && digits != std::string_view::npos && id.substr(digits).starts_with("-fetcher-");
+}
 
 // Returns the index of the inter-broker listener, or nullopt if this server does not have it.
 std::optional<size_t> InterBroker(const KafkaServerOptions& options) {

@@ -75,7 +75,7 @@ struct KafkaServerOptions {
   // The number of file descriptors that connections may use. A separate inter-broker listener gets half.
   int64_t max_descriptors = INT32_MAX;
   ListenerRole role = ListenerRole::kBroker;  // The role selects the names of the memory pools.
-  // Whether a connection that claims to be a follower may displace a client (see follower_greeting.h).
+  // Whether a connection whose first request has the client id of a follower may displace a client.
   bool trust_follower_greeting = true;
   // Counts a new connection from `host`. If the result is positive, the connection is held for that long and then
   // closed (KIP-612). It is called on any thread, but not for a separate inter-broker listener. It may be empty.
