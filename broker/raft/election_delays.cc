@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/backoff.h"
 #include "lib/base/check.h"
 
 namespace dohle::raft {
@@ -12,9 +13,9 @@ constexpr int64_t kPreVotesInElectionTimeout = 5;
 // The first rounds often fail only because the other voters have not yet noticed that the leader has failed.
 constexpr int64_t kShortPreVotes = 3;
 // The longest round then lasts about as long as the longest election timeout.
-constexpr int64_t kMaxPreVoteDoublings = 3;
+constexpr int64_t kMaxPreVoteGrowth = 8;
 constexpr int64_t kSlotsPerSuccessor = 5;
-constexpr int64_t kMaxBackoffDoublings = 10;
+constexpr int64_t kMaxBackoffSlots = 1024;
 
 }  // namespace
 
@@ -27,9 +28,9 @@ int64_t ElectionDelays::RandomTimeoutMs() {
 }
 
 int64_t ElectionDelays::ShortPreVoteTimeoutMs() const {
-  const int64_t doublings =
-      std::clamp<int64_t>(lost_elections_ + 1 - kShortPreVotes, 0, kMaxPreVoteDoublings);
-  return (timeouts_.election_timeout_ms / kPreVotesInElectionTimeout + slot_ms()) << doublings;
+  const int64_t first_ms = timeouts_.election_timeout_ms / kPreVotesInElectionTimeout + slot_ms();
+  return Backoff::FromMs(first_ms, kMaxPreVoteGrowth * first_ms)
+      .DelayMs(lost_elections_ + 1 - kShortPreVotes);
 }
 
 int64_t ElectionDelays::StaggeredDelayMs(const VoterSet& voters, NodeId leader) {
@@ -50,7 +51,7 @@ int64_t ElectionDelays::SuccessorDelayMs(size_t position, size_t count) const {
 
 int64_t ElectionDelays::BackoffMs() {
   DOHLE_CHECK(has_lost_election());
-  const int64_t range = slot_ms() << std::min(lost_elections_, kMaxBackoffDoublings);
+  const int64_t range = Backoff::FromMs(slot_ms(), kMaxBackoffSlots * slot_ms()).DelayMs(lost_elections_);
   return slot_ms() / 2 + RandomMs(std::min(range, timeouts_.election_backoff_max_ms));
 }
 

@@ -1,6 +1,7 @@
 #include "broker/raft/pending_requests.h"
 
 #include <algorithm>
+#include "lib/base/backoff.h"
 
 namespace dohle::raft {
 
@@ -19,10 +20,10 @@ std::vector<NodeId> PendingRequests::TakeDue(int64_t now_ms) {
 }
 
 void PendingRequests::OnFailure(NodeId to, int64_t now_ms) {
-  constexpr int kMaxDoublings = 5;
+  const Backoff backoff = Backoff::FromMs(backoff_ms_, 32 * backoff_ms_);
   const auto found = requests_.find(to);
   if (found == requests_.end() || found->second.due_ms != kInFlight) return;
-  found->second.due_ms = now_ms + (backoff_ms_ << std::min(found->second.failures++, kMaxDoublings));
+  found->second.due_ms = now_ms + backoff.DelayMs(found->second.failures++);
 }
 
 int64_t PendingRequests::deadline_ms() const {

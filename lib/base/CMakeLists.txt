@@ -15,6 +15,6 @@ dohle_library(base_command_line PROFILE plain
   DEPS base CLI11::CLI11)
 
 dohle_test(base_test
-  SRCS aligned_text_test.cc command_line_test.cc crc32c_test.cc metrics_test.cc repeated_lines_test.cc
+  SRCS aligned_text_test.cc backoff_test.cc command_line_test.cc crc32c_test.cc metrics_test.cc repeated_lines_test.cc
     strong_int_test.cc text_list_test.cc uuid_test.cc
   DEPS base base_command_line prometheus-cpp::core)

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/env/running_tasks.h"
 #include "lib/env/stop_signal.h"
@@ -17,8 +18,7 @@ namespace {
 using sasl::ClientStep;
 
 constexpr std::string_view kClientLayerChoice("\x01\x00\x00\x00", 4);  // It means "no security layer".
-constexpr absl::Duration kFirstKdcRetryDelay = absl::Seconds(1);
-constexpr absl::Duration kMaxKdcRetryDelay = absl::Seconds(30);
+constexpr Backoff kKdcBackoff{absl::Seconds(1), absl::Seconds(30)};
 
 // The tickets that all connections share. The class is thread-safe.
 class SharedTickets {
@@ -63,7 +63,7 @@ class SharedTickets {
     known_hosts_.erase(host);
     const Status status = MakeStatus(token.status().code(), "there is no Kerberos ticket for {}/{}: {}",
                                      options_.service, host, Message(token.status()));
-    failures_[host] = {clock_.Now() + kFirstKdcRetryDelay, status};
+    failures_[host] = {clock_.Now() + kKdcBackoff.initial, status};
     return status;
   }
 
@@ -175,11 +175,12 @@ class GssapiClient : public sasl::ClientMechanism {
   // Reports the result of a login, and returns the time until the next one.
   absl::Duration PlanNextLogin(const StatusOr<absl::Duration>& lifetime) {
     if (!lifetime.ok()) {
+      const absl::Duration delay = kKdcBackoff.Delay(failed_logins_++);
       log::Warning("sasl", "Failed to log in to Kerberos as {}: {}. The next attempt is in {}.", principal(),
-                   Message(lifetime.status()), absl::FormatDuration(retry_delay_));
-      return std::exchange(retry_delay_, std::min(2 * retry_delay_, kMaxKdcRetryDelay));
+                   Message(lifetime.status()), absl::FormatDuration(delay));
+      return delay;
     }
-    retry_delay_ = kFirstKdcRetryDelay;
+    failed_logins_ = 0;
     log::Info("sasl", "Logged in to Kerberos as {}. The ticket is valid for {}.", principal(),
               absl::FormatDuration(*lifetime));
     return RenewalDelay(tickets_->options().renewal, *lifetime,
@@ -196,7 +197,7 @@ class GssapiClient : public sasl::ClientMechanism {
   const std::shared_ptr<SharedTickets> tickets_;
   env::Random& random_;
   ClientPools pools_;
-  absl::Duration retry_delay_ = kFirstKdcRetryDelay;
+  int failed_logins_ = 0;
   env::StopSignal stop_;
   env::RunningTasks running_;
 };

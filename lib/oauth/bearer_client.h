@@ -23,7 +23,7 @@ struct BearerClientOptions {
   std::string scope;  // May be empty.
   // Without a source, the client makes unsigned tokens for this subject. If it is empty too, logins fail.
   std::string unsigned_subject;
-  RetryBackoff backoff;
+  Backoff backoff = kDefaultLoadBackoff;
 };
 
 // `env` must outlive the mechanism. Start() does not wait for the first token. While there is no valid token,

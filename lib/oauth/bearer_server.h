@@ -20,7 +20,7 @@ struct BearerServerOptions {
   TokenRules rules;
   Source keys;  // Not used for unsigned tokens.
   absl::Duration refresh_interval = absl::Hours(1);
-  RetryBackoff backoff;
+  Backoff backoff = kDefaultLoadBackoff;
 };
 
 // `env` must outlive the mechanism. Its Start() fails if the keys are in a file that is not usable. It does

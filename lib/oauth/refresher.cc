@@ -38,22 +38,22 @@ env::Task<bool> Refresher::DemandAndWait() {
 }
 
 env::Task<void> Refresher::Run(const env::Clock& clock, env::RunningTasks::Hold /*hold*/) {
-  absl::Duration backoff = backoff_.initial;
+  int64_t failures = 0;
   while (!stopped_) {
     const env::MonotonicTime began_at = clock.Now();
     const int64_t number = ++begun_;
     const StatusOr<absl::Duration> loaded = co_await load_();
     if (loaded.ok()) {
       succeeded_ = number;
-      backoff = backoff_.initial;
+      failures = 0;
     } else {
       log::LimitedWarning("sasl", "Failed to fetch {}: {}. The previous value, if any, stays in use.",
                           subject_, Message(loaded.status()));
     }
     ended_ = number;
-    const absl::Duration period =
-        (clock.Now() - began_at) + loaded.value_or(std::max(backoff, absl::Milliseconds(10)));
-    if (!loaded.ok()) backoff = std::min(backoff * 2, backoff_.max);
+    const absl::Duration period = (clock.Now() - began_at) +
+                                  loaded.value_or(std::max(backoff_.Delay(failures), absl::Milliseconds(10)));
+    if (!loaded.ok()) ++failures;
     while (!stopped_) {
       const absl::Duration due = demanded_ > number ? std::min(period, min_interval_) : period;
       const absl::Duration remaining = due - (clock.Now() - began_at);

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "absl/time/time.h"
+#include "lib/base/backoff.h"
 #include "lib/base/status.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/executor.h"
@@ -20,11 +21,7 @@
 
 namespace dohle::oauth {
 
-// The wait after a failure. It doubles with each further failure.
-struct RetryBackoff {
-  absl::Duration initial = absl::Milliseconds(100);
-  absl::Duration max = absl::Seconds(10);
-};
+inline constexpr Backoff kDefaultLoadBackoff{absl::Milliseconds(100), absl::Seconds(10)};
 
 class Refresher {
  public:
@@ -32,7 +29,7 @@ class Refresher {
   using Load = std::function<env::Task<StatusOr<absl::Duration>>()>;
 
   // `subject` names the value in the log.
-  Refresher(std::string subject, absl::Duration min_interval, RetryBackoff backoff, Load load)
+  Refresher(std::string subject, absl::Duration min_interval, Backoff backoff, Load load)
       : subject_(std::move(subject)),
         min_interval_(min_interval),
         backoff_(backoff),
@@ -54,7 +51,7 @@ class Refresher {
 
   const std::string subject_;
   const absl::Duration min_interval_;
-  const RetryBackoff backoff_;
+  const Backoff backoff_;
   const Load load_;
   // The loads are numbered from 1. These are the latest ones in each state.
   std::atomic<int64_t> demanded_ = 0;

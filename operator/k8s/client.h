@@ -19,7 +19,7 @@
 //
 // After kUnavailable, kDeadlineExceeded or the closing of the client, the request may or may not have taken
 // effect. Implementations do not retry, because only the caller knows whether the request still makes sense
-// (see runtime/back_off.h).
+// (see lib/base/backoff.h).
 #pragma once
 
 #include <cstdint>

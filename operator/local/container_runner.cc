@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "lib/http/http_client.h"
 #include "operator/k8s/object.h"
@@ -24,8 +25,7 @@ constexpr size_t kMaxProbeResponseBytes = size_t{64} << 10;
 absl::Duration RestartBackOff::Ended(absl::Duration ran) {
   if (ran >= kBackOffResetTime) restarts_ = 0;
   if (restarts_++ == 0) return absl::ZeroDuration();
-  const int doublings = std::min(restarts_ - 2, 10);
-  return std::min(kFirstRestartDelay * (1 << doublings), kMaxRestartDelay);
+  return Backoff{kFirstRestartDelay, kMaxRestartDelay}.Delay(restarts_ - 2);
 }
 
 std::optional<bool> ProbeCounter::Report(bool success) {

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/requests.h"
@@ -287,7 +288,8 @@ env::Task<void> PodRunner::RefreshFiles(std::shared_ptr<Pod> pod) {
 }
 
 env::Task<bool> PodRunner::Prepare(std::shared_ptr<Pod> pod) {
-  absl::Duration delay = absl::Milliseconds(20);
+  constexpr Backoff kPrepareBackoff{absl::Milliseconds(20), kRetryDelay};
+  int failures = 0;
   while (!pod->stop.stopped()) {
     pod->planning = true;
     const StatusOr<PodPlan> plan = co_await Plan(pod);
@@ -309,9 +311,8 @@ env::Task<bool> PodRunner::Prepare(std::shared_ptr<Pod> pod) {
         log::Error("pods", "Cannot start Pod {}: {}", k8s::ToString(pod->name), message);
       MarkChanged(pod);
     }
-    const bool stopped = co_await pod->stop.SleepFor(delay);
+    const bool stopped = co_await pod->stop.SleepFor(kPrepareBackoff.Delay(failures++));
     if (stopped) break;
-    delay = std::min(delay * 2, kRetryDelay);
   }
   co_return false;
 }

@@ -1,5 +1,5 @@
 dohle_library(operator_runtime
-  SRCS back_off.cc controller.cc election.cc gated_client.cc leader_election.cc metrics.cc reflector.cc work_queue.cc
+  SRCS controller.cc election.cc gated_client.cc leader_election.cc metrics.cc reflector.cc work_queue.cc
   DEPS k8s operator_api http prometheus-cpp::core)
 
 dohle_test(operator_runtime_test

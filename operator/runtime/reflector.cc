@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "lib/base/backoff.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/requests.h"
@@ -21,7 +22,8 @@ Reflector::Reflector(k8s::Client& client, env::Random& random, Scope scope, Refl
     : client_(client), random_(random), scope_(std::move(scope)), sink_(sink) {}
 
 env::Task<void> Reflector::Run(env::StopSignal& stop) {
-  BackOff back_off;
+  constexpr Backoff kWatchBackoff{absl::Milliseconds(100), absl::Seconds(30)};
+  int failures = 0;
   const env::Clock& clock = env::Executor::Current()->clock();
   while (!stop.stopped()) {
     Status status = OkStatus();
@@ -48,9 +50,9 @@ env::Task<void> Reflector::Run(env::StopSignal& stop) {
       log::Warning("operator", "Cannot {} {}: {}. Retrying.", resource_version_.empty() ? "list" : "watch",
                    scope_.resource.plural, Message(status));
     }
-    if (made_progress) back_off.Reset();
+    if (made_progress) failures = 0;
     if (made_progress && status.ok()) continue;
-    absl::Duration delay = back_off.Next(random_);
+    absl::Duration delay = kWatchBackoff.JitteredDelay(failures++, random_.Next());
     if (const auto retry_after = k8s::RetryAfter(status)) delay = std::max(delay, *retry_after);
     const bool stopped = co_await stop.SleepFor(delay);
     if (stopped) break;

@@ -14,7 +14,6 @@
 #include "lib/env/stop_signal.h"
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
-#include "operator/runtime/back_off.h"
 
 namespace dohle::runtime {
 

@@ -4,8 +4,8 @@
 
 namespace dohle::runtime {
 
-WorkQueue::WorkQueue(env::Executor& executor, env::Random& random, BackOffLimits limits)
-    : executor_(executor), random_(random), limits_(limits) {}
+WorkQueue::WorkQueue(env::Executor& executor, env::Random& random, Backoff backoff)
+    : executor_(executor), random_(random), backoff_(backoff) {}
 
 WorkQueue::~WorkQueue() {
   for (const auto& [name, timer] : timers_) executor_.Cancel(timer.id);
@@ -35,7 +35,7 @@ void WorkQueue::AddAfter(const Name& name, absl::Duration delay) {
 }
 
 absl::Duration WorkQueue::AddAfterFailure(const Name& name) {
-  const absl::Duration delay = failures_.try_emplace(name, limits_).first->second.Next(random_);
+  const absl::Duration delay = backoff_.JitteredDelay(failures_[name]++, random_.Next());
   AddAfter(name, delay);
   return delay;
 }

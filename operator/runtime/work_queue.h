@@ -11,12 +11,12 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/time/time.h"
+#include "lib/base/backoff.h"
 #include "lib/env/executor.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/random.h"
 #include "lib/env/task.h"
 #include "operator/k8s/resource.h"
-#include "operator/runtime/back_off.h"
 
 namespace dohle::runtime {
 
@@ -26,7 +26,8 @@ class WorkQueue {
 
   // `executor` and `random` must outlive the queue. Destroy the queue on the executor, or after the executor
   // has stopped.
-  WorkQueue(env::Executor& executor, env::Random& random, BackOffLimits limits = {});
+  WorkQueue(env::Executor& executor, env::Random& random,
+            Backoff backoff = {absl::Milliseconds(100), absl::Seconds(30)});
   ~WorkQueue();
   WorkQueue(const WorkQueue&) = delete;
 
@@ -60,13 +61,13 @@ class WorkQueue {
 
   env::Executor& executor_;
   env::Random& random_;
-  const BackOffLimits limits_;
+  const Backoff backoff_;
   std::deque<Name> ready_;
   // The names that are in ready_, or that Done() will put there.
   absl::flat_hash_set<Name> waiting_;
   absl::flat_hash_set<Name> working_;
   absl::flat_hash_map<Name, Timer> timers_;
-  absl::flat_hash_map<Name, BackOff> failures_;
+  absl::flat_hash_map<Name, int> failures_;
   std::deque<std::shared_ptr<env::OneShot<bool>>> idle_;  // The callers that are blocked in Next().
   bool stopped_ = false;
 };

@@ -20,6 +20,7 @@
 #include "absl/functional/any_invocable.h"
 #include "broker/coordinator/runtime/shard_loader.h"
 #include "broker/coordinator/runtime/write_queue.h"
+#include "lib/base/backoff.h"
 #include "lib/env/lane.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/one_shot.h"
@@ -160,8 +161,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
   // Reads the whole log into a new shard and activates it. After a read error it discards that shard and
   // starts again, until it succeeds or the broker no longer leads the partition.
   env::Task<void> Load(uint64_t incarnation) {
-    constexpr absl::Duration kFirstRetryDelay = absl::Seconds(1);
-    constexpr absl::Duration kMaxRetryDelay = absl::Seconds(15);
+    constexpr Backoff kLoadBackoff{absl::Seconds(1), absl::Seconds(15)};
     const env::MonotonicTime start = parts_.clock.Now();
     const std::function<bool()> is_stale = [this, incarnation] {
       return stopped_ || incarnation_ != incarnation;
@@ -170,7 +170,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
     UnreadableRecords unreadable;
     Status logged_problem;
     Offset log_end;
-    for (absl::Duration delay = kFirstRetryDelay;; delay = std::min(2 * delay, kMaxRetryDelay)) {
+    for (int failures = 0;; ++failures) {
       unreadable = {};
       shard = new_shard_();
       shard->StartLoading(Now());
@@ -191,7 +191,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
         env::LaneGuard in_lane = co_await lane_.Enter();
         if (incarnation_ == incarnation) state_ = State::kFailed;
       }
-      co_await env::Sleep(delay);
+      co_await env::Sleep(kLoadBackoff.Delay(failures));
     }
     DeferredActions deferred;
     {

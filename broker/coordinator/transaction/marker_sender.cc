@@ -4,14 +4,14 @@
 #include <tuple>
 #include <vector>
 
+#include "lib/base/backoff.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {
 namespace {
 
-constexpr absl::Duration kFirstMarkerRetryDelay = absl::Milliseconds(5);
-constexpr absl::Duration kMaxMarkerRetryDelay = absl::Milliseconds(500);
+constexpr Backoff kMarkerBackoff = Backoff::FromMs(5, 500);
 // Failures are normal while a leader changes, so only a job that has failed this often is logged.
 constexpr int kMarkerAttemptsPerWarning = 30;
 
@@ -66,7 +66,6 @@ env::Task<MarkerDelivery> DeliverMarkers(const MarkerJob& job, MarkerTransport& 
     for (const int32_t partition : partitions) targets.push_back({topic, PartitionIndex(partition)});
   }
   MarkerDelivery delivery = MarkerDelivery::kWritten;
-  absl::Duration delay = kFirstMarkerRetryDelay;
   for (int64_t attempt = 1; !*job.unloaded && !stop.stopped(); ++attempt) {
     const std::vector<std::span<MarkerTarget>> groups = GroupByLeader(transport, targets);
     const auto write = [&](size_t i) { return transport.Write(job, groups[i]); };
@@ -87,8 +86,7 @@ env::Task<MarkerDelivery> DeliverMarkers(const MarkerJob& job, MarkerTransport& 
           job.transactional_id, targets.size(), targets.front().topic, targets.front().partition.value(),
           kafka::Name(targets.front().error));
     }
-    co_await stop.SleepFor(delay);
-    delay = std::min(2 * delay, kMaxMarkerRetryDelay);
+    co_await stop.SleepFor(kMarkerBackoff.Delay(attempt - 1));
   }
   co_return MarkerDelivery::kInterrupted;
 }

@@ -1,4 +1,5 @@
 #include "broker/replica/fetcher/fetch_plan.h"
+#include "lib/base/backoff.h"
 
 namespace dohle::replica {
 namespace {
@@ -10,7 +11,6 @@ using kafka::FetchResponse;
 // Followers and leaders learn about a new epoch within milliseconds of each other. The first retry is
 // therefore quick, because replica.fetch.backoff.ms would dominate the duration of a failover.
 constexpr int64_t kFirstDelayMs = 10;
-constexpr int kMaxBackoffDoublings = 20;
 // The maximum wait of a fetch while logs are being truncated, so that those partitions can rejoin it soon.
 constexpr int32_t kWaitWhileTruncatingMs = 10;
 
@@ -253,9 +253,8 @@ FetchAction FetchPlan::HandlePartitionResponse(const TopicId& topic_id,
 }
 
 void FetchPlan::Retry(const TopicIdPartition& key, Entry& entry, int64_t now_ms) {
-  const int64_t delay_ms = kFirstDelayMs << std::min(entry.attempts, kMaxBackoffDoublings);
-  ++entry.attempts;
-  SetDelayed(key, entry, now_ms + std::min<int64_t>(delay_ms, options_.backoff_ms));
+  const int64_t delay_ms = Backoff::FromMs(kFirstDelayMs, options_.backoff_ms).DelayMs(entry.attempts++);
+  SetDelayed(key, entry, now_ms + delay_ms);
 }
 
 void FetchPlan::MoveTo(const TopicIdPartition& key, const FetchPosition& position,

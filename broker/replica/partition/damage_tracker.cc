@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/backoff.h"
 #include "lib/base/check.h"
 
 namespace dohle::replica {
@@ -16,8 +17,7 @@ constexpr int64_t kRepeatedFetchIntervalMs = 10'000;
 // Clients can cause verifications, so a replica spends at most a tenth of its time on them.
 constexpr int64_t kCheckPauseFactor = 9;
 constexpr int64_t kMinCheckPauseMs = 500;
-constexpr int64_t kFirstRetryDelayMs = 500;
-constexpr int64_t kMaxRetryDelayMs = 8000;
+constexpr Backoff kRepairBackoff = Backoff::FromMs(500, 8000);
 
 // Returns the request to verify the batch at `offset`.
 VerificationRequest SuspicionAt(Offset offset) { return {.from = offset, .max_bytes = 1}; }
@@ -168,8 +168,7 @@ bool DamageTracker::RecordFailure(const Damage& damage, Failure failure, int64_t
   DOHLE_CHECK(entry->failures < kMaxFailures || entry->state == State::kAbandoned);
   if (entry->first_attempt_ms == kNever || (entry->lost && failure == Failure::kBlocked))
     entry->first_attempt_ms = now_ms;
-  entry->next_attempt_ms = now_ms + std::min(kMaxRetryDelayMs, kFirstRetryDelayMs << entry->attempts);
-  if ((kFirstRetryDelayMs << entry->attempts) < kMaxRetryDelayMs) ++entry->attempts;
+  entry->next_attempt_ms = now_ms + kRepairBackoff.DelayMs(entry->attempts++);
   if (failure == Failure::kFailed) ++entry->failures;
   if (now_ms - entry->first_attempt_ms >= kMaxRetriableMs) entry->state = State::kOverdue;
   if (failure == Failure::kImpossible || entry->failures >= kMaxFailures) entry->state = State::kAbandoned;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "absl/strings/str_split.h"
+#include "lib/base/backoff.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/http/http_client.h"
 #include "operator/k8s/requests.h"
@@ -18,7 +19,7 @@ namespace {
 constexpr size_t kConcurrentChecks = 16;
 // The kubelet may handle the first request before it has seen the new Secret, so the request is repeated. The
 // first interval is longer than the two seconds in which a broker notices new files.
-constexpr absl::Duration kFirstRefreshInterval = absl::Seconds(3), kMaxRefreshInterval = absl::Minutes(10);
+constexpr Backoff kRefreshBackoff{absl::Seconds(3), absl::Minutes(10)};
 // Even without a request, the kubelet refreshes a volume within this time.
 constexpr absl::Duration kMaxLoadTime = absl::Minutes(3);
 
@@ -109,8 +110,7 @@ env::Task<void> LoadMonitor::Check(k8s::ObjectName name, const PodState* pod, bo
     node.behind = node.behind || page.ok();
   }
   if (!node.behind || pod->deleting || clock_.Now() < node.next_refresh) co_return;
-  node.refresh_interval = std::clamp(2 * node.refresh_interval, kFirstRefreshInterval, kMaxRefreshInterval);
-  node.next_refresh = clock_.Now() + node.refresh_interval;
+  node.next_refresh = clock_.Now() + kRefreshBackoff.Delay(node.refreshes++);
   k8s::Json patch = RefreshPatch(pod->uid, clock_.WallTimeMs());
   // After a failure, the volume is only refreshed later.
   const Status patched = co_await k8s::Patch(&client_, k8s::kPods, name, std::move(patch));

@@ -68,7 +68,7 @@ class LoadMonitor {
     bool behind = false;                            // True if its volume is known to have had older files.
     std::optional<env::MonotonicTime> stale_since;  // Set while the node reports other files.
     env::MonotonicTime next_refresh;
-    absl::Duration refresh_interval;
+    int refreshes = 0;
   };
 
   // Brings `nodes_` in line with the Pods and the expected files.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "lib/base/backoff.h"
 #include "operator/reconcile/healing/healing_input.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 
@@ -41,8 +42,8 @@ void HealingTracker::Observe(int64_t now_ms, HealingInput* input) {
     observed.fenced_ms = broker.fenced_since_ms < 0 ? 0 : now_ms - broker.fenced_since_ms;
     observed.hang_restarts = broker.hang_restarts;
     if (broker.hang_restarts > 0) {
-      const int doublings = std::min(broker.hang_restarts - 1, 10);
-      const int64_t back_off_ms = std::min(kFirstBackOffMs << doublings, kMaxBackOffMs);
+      const int64_t back_off_ms =
+          Backoff::FromMs(kFirstBackOffMs, kMaxBackOffMs).DelayMs(broker.hang_restarts - 1);
       observed.back_off_ms = now_ms - broker.last_hang_restart_ms < back_off_ms ? back_off_ms : 0;
     }
     now[observed.id] = std::move(broker);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "lib/base/backoff.h"
 #include "operator/api/kinds.h"
 #include "operator/reconcile/topic/topic_plan.h"
 
@@ -12,9 +13,7 @@ namespace {
 const absl::Duration kWriteVisibilityTimeout = absl::Minutes(1);
 // The time that brokers may need to learn of a change from the controller.
 const absl::Duration kMetadataPropagationDelay = absl::Milliseconds(500);
-constexpr absl::Duration kMinFailureBackOff = absl::Milliseconds(200);
-constexpr absl::Duration kMaxFailureBackOff = absl::Seconds(30);
-constexpr int kMaxBackOffDoublings = 8;
+constexpr Backoff kTopicFailureBackoff{absl::Milliseconds(200), absl::Seconds(30)};
 constexpr env::MonotonicTime kDueImmediately;
 
 }  // namespace
@@ -104,8 +103,7 @@ void TopicRecord::OnOutcome(const TopicInput& input, const TopicDecision& decisi
   if (decision.has_actions()) acted_at_ = now;
   if (!failure.ok()) {
     // A conflict only means that the cache was stale, so it does not count as a failure.
-    const int doublings = absl::IsAborted(failure) ? 0 : std::min(failures_++, kMaxBackOffDoublings);
-    due_at_ = now + std::min(kMinFailureBackOff * (1 << doublings), kMaxFailureBackOff);
+    due_at_ = now + kTopicFailureBackoff.Delay(absl::IsAborted(failure) ? 0 : failures_++);
     return;
   }
   failures_ = 0;

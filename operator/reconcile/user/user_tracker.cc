@@ -7,6 +7,7 @@
 #include <tuple>
 #include <utility>
 
+#include "lib/base/backoff.h"
 #include "operator/reconcile/user/user_actions.h"
 
 namespace dohle::reconcile {
@@ -104,8 +105,8 @@ void UserTracker::OnSynced(const PrincipalChange& owner, const UserIssuer& issue
     entry.due_ms = result->renewal_ms > now_ms ? result->renewal_ms : INT64_MAX;
   } else {
     const bool awaited = result.ok() && result->problem->reason == user_reason::kAwaitingRestore;
-    entry.due_ms = now_ms + std::min(int64_t{1000} << std::min(entry.failures++, 10),
-                                     awaited ? kUserPollIntervalMs : kMaxUserRetryDelayMs);
+    const Backoff backoff = Backoff::FromMs(1000, awaited ? kUserPollIntervalMs : kMaxUserRetryDelayMs);
+    entry.due_ms = now_ms + backoff.DelayMs(entry.failures++);
   }
   next_due_ms_ = std::min(next_due_ms_, entry.due_ms);
 }
