@@ -1,5 +1,6 @@
 dohle_library(env
-  SRCS address_bytes.cc executor.cc file_system.cc lane.cc limited_log.cc process.cc random.cc stop_signal.cc task.cc timer_queue.cc transport.cc
+  SRCS address_bytes.cc executor.cc file_system.cc lane.cc limited_log.cc process.cc random.cc
+    run_on.cc stop_signal.cc task.cc timer_queue.cc transport.cc
   DEPS base)
 
 add_subdirectory(posix)

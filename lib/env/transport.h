@@ -23,6 +23,7 @@ namespace dohle::env {
 struct Endpoint {
   std::string host;
   uint16_t port = 0;
+  bool operator==(const Endpoint&) const = default;
 };
 std::string ToString(const Endpoint& endpoint);  // Returns "host:port", or "[::1]:port" for IPv6.
 

@@ -11,15 +11,10 @@
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/one_shot.h"
+#include "lib/env/run_on.h"
 #include "lib/env/task.h"
 
 namespace dohle::env {
-
-template <typename T>
-Task<void> Deliver(Task<StatusOr<T>> work, std::shared_ptr<OneShot<StatusOr<T>>> result) {
-  StatusOr<T> got = co_await std::move(work);
-  result->Set(std::move(got));
-}
 
 // Returns the result of `work`, or kDeadlineExceeded if it does not finish within `timeout`. A timeout does
 // not cancel the task. It continues on the caller's executor and may still have its effects, so the objects

@@ -26,15 +26,17 @@ env::Task<StatusOr<std::unique_ptr<env::Connection>>> SaslTransport::Connect(env
                                                                              env::Endpoint endpoint,
                                                                              absl::Duration timeout) {
   const env::MonotonicTime end = executor.clock().Now() + timeout;
+  // The transport may be destroyed while the task waits, so its members are read first.
+  LoginOptions options{&mechanism_, endpoint, client_id_, shared_};
   StatusOr<std::unique_ptr<env::Connection>> connection =
       co_await inner_.Connect(executor, endpoint, timeout);
   if (!connection.ok()) co_return connection;
-  LoginOptions options{&mechanism_, endpoint, client_id_, shared_};
   const StatusOr<absl::Duration> lifetime =
       co_await LogIn(**connection, options, end - executor.clock().Now());
   if (!lifetime.ok()) {
-    const Status failed = MakeStatus(lifetime.status().code(), "Failed to log in to {} with {}: {}",
-                                     ToString(endpoint), mechanism_.name(), Message(lifetime.status()));
+    const Status failed =
+        MakeStatus(lifetime.status().code(), "Failed to log in to {} with {}: {}", ToString(endpoint),
+                   options.mechanism->name(), Message(lifetime.status()));
     // Callers retry quietly, because they expect nodes to be down. A wrong password needs attention.
     if (absl::IsUnauthenticated(failed)) log::LimitedWarning("sasl", "{}", Message(failed));
     co_return failed;

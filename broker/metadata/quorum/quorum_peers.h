@@ -14,8 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "lib/env/one_shot.h"
-#include "lib/kafka/client/connection.h"
+#include "lib/kafka/client/node_client.h"
 #include "lib/kafka/version_range.h"
 
 namespace dohle::metadata {
@@ -50,28 +49,18 @@ class QuorumPeers {
   void Close();
 
  private:
-  struct Link {
-    std::shared_ptr<kafka::client::BrokerConnection> connection;
-    std::map<int16_t, kafka::VersionRange> versions;  // Indexed by API key.
-    std::map<std::string, kafka::VersionRange> features;
-  };
-  using LinkPtr = std::shared_ptr<Link>;
-  using Opened = StatusOr<std::unique_ptr<kafka::client::BrokerConnection>>;
-  using Dialled = std::shared_ptr<env::OneShot<Opened>>;
+  using LinkPtr = std::shared_ptr<kafka::client::NodeClient>;
   using Key = std::pair<std::string, Traffic>;
 
   env::Task<StatusOr<LinkPtr>> Connect(env::Endpoint to, Traffic traffic);
   env::Task<StatusOr<LinkPtr>> Open(env::Endpoint to);
-  env::Task<Opened> Dial(env::Endpoint to);
-  static Status Broken(const Status& status) { return {StatusCode::kAborted, status.message()}; }
-  static StatusOr<int16_t> Choose(const Link& link, kafka::ApiKey key, kafka::VersionRange wanted);
 
   env::Transport& transport_;
   env::Executor& executor_;
   const absl::Duration request_timeout_;
   std::map<Key, LinkPtr> links_;
-  std::vector<Dialled> dialling_;
-  std::vector<LinkPtr> negotiating_;
+  // This includes the clients that are connecting, and replaced ones that still have calls in progress.
+  std::vector<std::weak_ptr<kafka::client::NodeClient>> all_links_;
   bool closed_ = false;
 };
 

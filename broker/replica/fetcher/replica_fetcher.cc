@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include "lib/base/log.h"
+#include "lib/env/run_on.h"
 
 namespace dohle::replica {
 namespace {
 
 constexpr int64_t kFirstReconnectMs = 20;
-constexpr int kMaxReconnectDoublings = 16;
 // The minimum interval between two fetches that are aborted for new partitions. Each abort discards the fetch
 // session.
 constexpr int64_t kAbortIntervalMs = 200;
@@ -39,11 +39,7 @@ int16_t ReplicaListOffsetsVersion(int16_t metadata_version) {
 // ---- Calls from other threads
 
 void ReplicaFetcher::Start() {
-  executor_.Post([this, self = shared_from_this()] {
-    DOHLE_CHECK(running_ == 0);
-    ++running_;
-    env::Spawn(executor_, RunFetches(self));
-  });
+  executor_.Post([this, self = shared_from_this()] { env::Spawn(executor_, RunFetches(self)); });
 }
 
 void ReplicaFetcher::PostChanges(std::vector<Change> changes) {
@@ -55,14 +51,14 @@ void ReplicaFetcher::PostChanges(std::vector<Change> changes) {
 }
 
 env::Task<void> ReplicaFetcher::Stop() {
-  executor_.Post([this, self = shared_from_this()] {
+  auto stop = env::CallOn(executor_, [this, self = shared_from_this()] {
     stopped_ = true;
     partitions_.Stop();
-    if (connection_ != nullptr) connection_->Close();
+    leader_.Close();
     Wake();
-    if (running_ == 0) ended_->Set(true);
   });
-  co_await ended_->WaitForever();
+  co_await std::move(stop);
+  co_await running_.WaitUntilIdle();
 }
 
 env::Task<FetcherView> ReplicaFetcher::View() {
@@ -79,6 +75,7 @@ env::Task<FetcherView> ReplicaFetcher::View() {
 // ---- The fetch loop
 
 env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
+  const env::RunningTasks::Hold hold = running_.Take();
   FetchPlan& plan = partitions_.plan();
   while (!stopped_) {
     while (!changes_.empty()) {
@@ -92,7 +89,8 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
     }
     const int64_t now_ms = NowMs();
     if (!plan.AnyReady(now_ms)) {
-      if (plan.empty()) connection_ = nullptr;
+      // An abandoned attempt would be reported as the loss of the leader.
+      if (plan.empty() && !connecting_) leader_.Disconnect();
       co_await WaitForChange(plan.next_due_ms());
       continue;
     }
@@ -103,9 +101,9 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
       co_await WaitForChange(std::nullopt);
       continue;
     }
-    if (connection_ == nullptr || connection_->closed()) {
+    if (connecting_ || !leader_.connected()) {
       if (!connecting_ && connect_at_ms_ <= now_ms) {
-        Connect();
+        env::Spawn(executor_, OpenConnection(shared_from_this()));
         continue;
       }
       const std::optional<int64_t> until_ms = connecting_ ? std::nullopt : std::optional(connect_at_ms_);
@@ -117,13 +115,6 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
     request->max_bytes = std::min(request->max_bytes, partitions_.MaxResponseBytes());
     co_await FetchOnce(std::move(*request));
   }
-  connection_ = nullptr;
-  OnLoopEnded();
-}
-
-void ReplicaFetcher::OnLoopEnded() {
-  DOHLE_CHECK(running_ > 0);
-  if (--running_ == 0 && stopped_) ended_->Set(true);
 }
 
 void ReplicaFetcher::Wake() {
@@ -152,19 +143,20 @@ void ReplicaFetcher::AbortFetch() {
     });
     return;
   }
-  DOHLE_CHECK(connection_ != nullptr && !connecting_);
+  DOHLE_CHECK(!connecting_);
   last_abort_ms_ = now_ms;
   fetch_aborted_ = true;
-  connection_->Close();
+  leader_.Disconnect();
 }
 
 env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
   const int16_t version = ReplicaFetchVersion(options_.metadata_version());
+  const kafka::VersionRange only_version{version, version};
   // A fetch session allows only one request in flight.
   DOHLE_CHECK(!waiting_at_leader_ && !connecting_);
   waiting_at_leader_ = true;
   fetch_aborted_ = false;
-  auto reply = co_await connection_->Call<kafka::FetchResponse>(std::move(request), version);
+  auto reply = co_await leader_.Call<kafka::FetchResponse>(std::move(request), only_version);
   waiting_at_leader_ = false;
   if (!reply.ok()) {
     if (!fetch_aborted_) ReportLeaderLost();
@@ -184,54 +176,45 @@ env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
   connect_failures_ = 0;
   co_await partitions_.HandleResponse(response, pending_truncations_);
   if (stopped_ || pending_truncations_.empty() || std::exchange(truncating_, true)) co_return;
-  ++running_;
   env::Spawn(executor_, RunTruncations(shared_from_this()));
 }
 
 // ---- The connection
 
-// Connects in a separate coroutine, so that an unresponsive host delays neither changes nor Stop().
-void ReplicaFetcher::Connect() {
-  DOHLE_CHECK(!connecting_ && !waiting_at_leader_);
-  connection_ = nullptr;
-  partitions_.plan().OnConnectionLost();
-  std::optional<env::Endpoint> endpoint = options_.endpoint_of(id_.first);
-  if (!endpoint)
-    return OnConnectionLost("connection", MakeStatus(StatusCode::kUnavailable,
-                                                     "the metadata contains no address for the leader"));
-  connecting_ = true;
-  env::Spawn(executor_, OpenConnection(shared_from_this(), std::move(*endpoint)));
-}
-
-env::Task<void> ReplicaFetcher::OpenConnection([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self,
-                                               env::Endpoint endpoint) {
+kafka::client::NodeClientOptions ReplicaFetcher::ClientOptions() const {
   kafka::client::ConnectionOptions options;
   options.client_id = fmt::format("broker-{}-fetcher-{}", options_.plan.node_id.value(), id_.second);
   options.connect_timeout = std::min(kConnectTimeout, options_.socket_timeout);
   options.request_timeout = options_.socket_timeout;
   options.max_response_bytes =
       static_cast<size_t>(options_.plan.response_max_bytes) + static_cast<size_t>(options_.max_batch_bytes);
-  auto opened = co_await kafka::client::BrokerConnection::Open(context_.transport, executor_,
-                                                               std::move(endpoint), std::move(options));
-  DOHLE_CHECK(connecting_ && connection_ == nullptr);
+  // The versions follow from metadata.version. The fetcher backs off itself, because failed fetches count too.
+  return {.connection = options, .negotiation = kafka::client::Negotiation::kNone};
+}
+
+// Connects in a separate coroutine, so that an unresponsive host does not delay changes.
+env::Task<void> ReplicaFetcher::OpenConnection([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
+  DOHLE_CHECK(!connecting_ && !waiting_at_leader_);
+  partitions_.plan().OnConnectionLost();
+  const std::optional<env::Endpoint> endpoint = options_.endpoint_of(id_.first);
+  leader_.SetEndpoint(endpoint);
+  connecting_ = true;
+  const Status connected = co_await leader_.Connect();
   connecting_ = false;
   if (stopped_) co_return;
-  if (opened.ok()) {
-    connection_ = std::move(*opened);
-  } else {
-    OnConnectionLost("connection", opened.status());
-    ReportLeaderLost();
+  if (!connected.ok()) {
+    OnConnectionLost("connection", connected);
+    if (endpoint) ReportLeaderLost();
   }
   Wake();
 }
 
 void ReplicaFetcher::OnConnectionLost(std::string_view what, const Status& cause) {
-  connection_ = nullptr;
+  leader_.Disconnect();
   partitions_.plan().OnConnectionLost();
   if (stopped_ || std::exchange(fetch_aborted_, false)) return;
-  const int64_t delay_ms = std::min<int64_t>(
-      options_.plan.backoff_ms, kFirstReconnectMs << std::min(connect_failures_, kMaxReconnectDoublings));
-  connect_at_ms_ = NowMs() + delay_ms;
+  connect_at_ms_ =
+      NowMs() + Backoff::FromMs(kFirstReconnectMs, options_.plan.backoff_ms).DelayMs(connect_failures_);
   if (connect_failures_++ == 0) {
     log::Warning("replica",
                  "Cannot replicate {1} partitions from leader {2}, because the {0} failed: {3}. Retrying "
@@ -247,6 +230,7 @@ void ReplicaFetcher::ReportLeaderLost() {
 // ---- Truncations
 
 env::Task<void> ReplicaFetcher::RunTruncations([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
+  const env::RunningTasks::Hold hold = running_.Take();
   while (!pending_truncations_.empty() && !stopped_) {
     DOHLE_CHECK(truncating_);
     std::vector<PendingTruncation> truncations = std::exchange(pending_truncations_, {});
@@ -256,16 +240,16 @@ env::Task<void> ReplicaFetcher::RunTruncations([[maybe_unused]] std::shared_ptr<
     Wake();
   }
   truncating_ = false;
-  OnLoopEnded();
 }
 
 env::Task<Status> ReplicaFetcher::ListOffsets(std::vector<PendingTruncation>& truncations, LogBound bound) {
   kafka::ListOffsetsRequest request = MakeBoundsRequest(options_.plan.node_id, truncations, bound);
   if (request.topics.empty()) co_return OkStatus();
-  if (connection_ == nullptr)
+  if (!leader_.connected())
     co_return MakeStatus(StatusCode::kUnavailable, "there is no connection to the leader");
   const int16_t version = ReplicaListOffsetsVersion(options_.metadata_version());
-  const auto reply = co_await connection_->Call<kafka::ListOffsetsResponse>(std::move(request), version);
+  const kafka::VersionRange only_version{version, version};
+  const auto reply = co_await leader_.Call<kafka::ListOffsetsResponse>(std::move(request), only_version);
   if (reply.ok()) ApplyBoundsResponse(reply->message, bound, truncations);
   co_return reply.status();
 }

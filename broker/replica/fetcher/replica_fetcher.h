@@ -10,7 +10,8 @@
 #pragma once
 
 #include "broker/replica/fetcher/followed_partitions.h"
-#include "lib/kafka/client/connection.h"
+#include "lib/env/running_tasks.h"
+#include "lib/kafka/client/node_client.h"
 
 namespace dohle::replica {
 
@@ -39,16 +40,15 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   // These coroutines run independently of each other. `self` keeps this object alive while they run.
   env::Task<void> RunFetches(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> RunTruncations(std::shared_ptr<ReplicaFetcher> self);
-  env::Task<void> OpenConnection(std::shared_ptr<ReplicaFetcher> self, env::Endpoint endpoint);
+  env::Task<void> OpenConnection(std::shared_ptr<ReplicaFetcher> self);
 
-  void OnLoopEnded();
   // Makes the fetch loop return from WaitForChange().
   void Wake();
   // Waits until Wake() is called, or until the monotonic time `until_ms` if that is set.
   env::Task<void> WaitForChange(std::optional<int64_t> until_ms);
   // Closes the connection, now or soon, if a fetch is waiting at the leader.
   void AbortFetch();
-  void Connect();
+  kafka::client::NodeClientOptions ClientOptions() const;
   void OnConnectionLost(std::string_view what, const Status& cause);
   void ReportLeaderLost();
   env::Task<void> FetchOnce(kafka::FetchRequest request);
@@ -63,7 +63,7 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   FollowedPartitions partitions_;
   std::vector<Change> changes_;                         // The changes that have not been applied yet.
   std::vector<PendingTruncation> pending_truncations_;  // The truncations that have not been started yet.
-  std::unique_ptr<kafka::client::BrokerConnection> connection_;
+  kafka::client::NodeClient leader_{context_.transport, executor_, ClientOptions()};
   int connect_failures_ = 0;
   int64_t connect_at_ms_ = 0;
   int64_t last_abort_ms_ = INT64_MIN / 2;
@@ -73,11 +73,10 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   bool connecting_ = false;
   bool truncating_ = false;
   bool stopped_ = false;
-  int running_ = 0;  // The number of running calls of RunFetches() and RunTruncations().
+  env::RunningTasks running_;  // It counts RunFetches() and RunTruncations().
   int64_t requests_ = 0;
   uint64_t quota_version_ = 0;  // The ReplicationQuota::version() for which the delays in the plan are valid.
   std::shared_ptr<env::OneShot<bool>> change_;  // It is set while the loop waits in WaitForChange().
-  const std::shared_ptr<env::OneShot<bool>> ended_ = std::make_shared<env::OneShot<bool>>();
 };
 
 // These functions return the versions of Fetch and ListOffsets that replicas use at a level of

@@ -5,17 +5,17 @@
 #include <map>
 #include <utility>
 
-#include "lib/kafka/client/connection.h"
+#include "lib/kafka/client/node_client.h"
 #include "lib/kafka/replica_id.h"
 
 namespace dohle::replica {
 namespace {
 
 using kafka::ErrorCode;
-using kafka::client::BrokerConnection;
+using kafka::client::NodeClient;
 
 // This is the first version with topic ids, and every broker of a KRaft cluster supports it.
-constexpr int16_t kFetchVersion = 13;
+constexpr kafka::VersionRange kPeerFetchVersions{13, 13};
 constexpr int32_t kFetchBytes = 1 << 20;
 constexpr int32_t kNoSessionEpoch = -1;
 constexpr absl::Duration kPeerConnectTimeout = absl::Seconds(2);
@@ -62,34 +62,30 @@ class FetchingPeerReader : public PeerReader {
       : options_(std::move(options)), transport_(transport), executor_(executor) {}
 
   env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset) override {
-    if (!connections_.contains(peer)) co_await Connect(peer);
-    BrokerConnection* connection = connections_.at(peer).get();
-    if (connection == nullptr || connection->closed()) co_return Unavailable(peer, "it is not reachable");
+    const auto [entry, is_new] =
+        clients_.try_emplace(peer, transport_, executor_, ClientOptions(), options_.endpoint_of(peer));
+    NodeClient& client = entry->second;
+    if (!is_new && !client.connected()) co_return Unavailable(peer, "it is not reachable");
     kafka::FetchRequest request = MakeRequest(partition, offset);
-    auto response = co_await connection->Call<kafka::FetchResponse>(std::move(request), kFetchVersion);
+    auto response = co_await client.Call<kafka::FetchResponse>(std::move(request), kPeerFetchVersions);
     if (!response.ok()) co_return Unavailable(peer, Message(response.status()));
     co_return BatchesOf(peer, response->message);
   }
 
  private:
-  env::Task<void> Connect(NodeId peer) {
-    connections_[peer] = nullptr;
-    std::optional<env::Endpoint> endpoint = options_.endpoint_of(peer);
-    if (!endpoint) co_return;
+  kafka::client::NodeClientOptions ClientOptions() const {
     kafka::client::ConnectionOptions options;
     options.client_id = fmt::format("broker-{}-repair", options_.node_id.value());
     options.connect_timeout = kPeerConnectTimeout;
     options.request_timeout = kPeerRequestTimeout;
     options.max_response_bytes = static_cast<size_t>(options_.max_batch_bytes) + 2 * kFetchBytes;
-    auto opened =
-        co_await BrokerConnection::Open(transport_, executor_, std::move(*endpoint), std::move(options));
-    if (opened.ok()) connections_[peer] = std::move(*opened);
+    return {.connection = options, .negotiation = kafka::client::Negotiation::kNone};
   }
 
   const PeerReaderOptions options_;
   env::Transport& transport_;
   env::Executor& executor_;
-  std::map<NodeId, std::unique_ptr<BrokerConnection>> connections_;  // Null if the peer was not reachable.
+  std::map<NodeId, NodeClient> clients_;
 };
 
 }  // namespace

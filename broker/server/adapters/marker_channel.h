@@ -7,20 +7,16 @@
 // be called there, and the other methods may be called on any executor.
 #pragma once
 
-#include <array>
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "broker/coordinator/transaction/marker_sender.h"
 #include "broker/metadata/publisher.h"
 #include "lib/env/env.h"
 #include "lib/env/one_shot.h"
-#include "lib/env/running_tasks.h"
-#include "lib/kafka/client/connection.h"
+#include "lib/kafka/client/batch_queue.h"
 
 namespace dohle::server {
 
@@ -37,8 +33,7 @@ class MarkerChannel : public coordinator::MarkerTransport {
   };
 
   // `env` and `metadata` must outlive this object.
-  MarkerChannel(Options options, env::Env& env, const metadata::MetadataCache& metadata)
-      : options_(std::move(options)), env_(env), metadata_(metadata) {}
+  MarkerChannel(Options options, env::Env& env, const metadata::MetadataCache& metadata);
 
   std::optional<NodeId> LeaderOf(std::string_view topic, PartitionIndex partition) const override;
   env::Task<void> Write(const coordinator::MarkerJob& job,
@@ -56,31 +51,15 @@ class MarkerChannel : public coordinator::MarkerTransport {
     const coordinator::MarkerJob* job;
     std::span<coordinator::MarkerTarget> targets;
     std::shared_ptr<env::OneShot<bool>> done;
-  };
-  struct Link {
-    std::unique_ptr<kafka::client::BrokerConnection> connection;  // It is null until the link is first used.
-    int16_t version = 0;                                          // The version of WriteTxnMarkers.
-    bool busy = false;
-  };
-  struct Peer {
-    std::deque<QueuedMarker> queue;
-    std::array<Link, 4> links;
+    void Fail() const { done->Set(true); }
   };
 
   env::Task<void> WriteLocally(const coordinator::MarkerJob& job, coordinator::MarkerTarget* target) const;
-  void Enqueue(QueuedMarker marker);
-  // Sends requests on `link` until the peer's queue is empty.
-  env::Task<void> Drain(NodeId broker, Peer& peer, Link& link, env::RunningTasks::Hold hold);
-  env::Task<Status> Connect(NodeId broker, Link& link);
-  static env::Task<Status> SendQueued(Peer& peer, Link& link);
-  static void Disconnect(Peer& peer);
+  static env::Task<Status> SendQueued(kafka::client::NodeClient& client, std::deque<QueuedMarker>& waiting);
 
   const Options options_;
-  env::Env& env_;
   const metadata::MetadataCache& metadata_;
-  env::RunningTasks running_;
-  bool stopped_ = false;
-  std::map<NodeId, Peer> peers_;
+  kafka::client::BatchQueue<QueuedMarker> queue_;
 };
 
 }  // namespace dohle::server

@@ -6,13 +6,13 @@
 #include "broker/controller/controller.h"
 #include "broker/server/metrics/error_tally.h"
 #include "lib/base/log.h"
+#include "lib/env/run_on.h"
+#include "lib/env/with_timeout.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/allocate_producer_ids_request.h"
 #include "lib/kafka/messages/allocate_producer_ids_response.h"
 #include "lib/kafka/messages/alter_partition_request.h"
 #include "lib/kafka/messages/alter_partition_response.h"
-#include "lib/kafka/messages/api_versions_request.h"
-#include "lib/kafka/messages/api_versions_response.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_request.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_response.h"
 #include "lib/kafka/messages/broker_heartbeat_request.h"
@@ -30,19 +30,16 @@ namespace dohle::server {
 namespace {
 
 using kafka::client::AnyRequest;
-using kafka::client::BrokerConnection;
 using kafka::client::DecodedResponse;
 using kafka::client::RawResponse;
 
-constexpr absl::Duration kInitialBackoff = absl::Milliseconds(20);
-constexpr absl::Duration kMaxBackoff = absl::Seconds(1);
-constexpr int16_t kApiVersionsVersion = 3;
+constexpr Backoff kControllerBackoff{absl::Milliseconds(20), absl::Seconds(1)};
 
-Status TimedOut() {
-  return MakeStatus(StatusCode::kDeadlineExceeded, "the active controller did not respond in time");
+kafka::client::NodeClient MakeControllerClient(const ControllerChannelOptions& options, env::Env& env) {
+  const kafka::client::ConnectionOptions connection{options.client_id, options.connect_timeout,
+                                                    options.request_timeout};
+  return {env.transport, *env.executors.front(), {.connection = connection}};
 }
-
-Status NoLeader() { return MakeStatus(StatusCode::kUnavailable, "no active controller is known"); }
 
 // These overloads call the local controller. They are used while this node is the active controller.
 auto CallLocally(controller::Controller& c, const kafka::AllocateProducerIdsRequest& r) {
@@ -111,9 +108,11 @@ bool IsTransient(const Status& status) {
 
 ControllerChannel::ControllerChannel(ControllerChannelOptions options, controller::Controller* controller,
                                      env::Env& env)
-    : options_(std::move(options)), controller_(controller), env_(env) {}
-
-ControllerChannel::~ControllerChannel() = default;
+    : options_(std::move(options)),
+      controller_(controller),
+      env_(env),
+      node_link_(MakeControllerClient(options_, env)),
+      client_link_(MakeControllerClient(options_, env)) {}
 
 bool ControllerChannel::is_local() const { return controller_ != nullptr && controller_->is_active(); }
 
@@ -128,107 +127,20 @@ std::optional<env::Endpoint> ControllerChannel::LeaderEndpoint() const {
   return env::Endpoint{any.host, any.port};
 }
 
-void ControllerChannel::CompleteLink(Link& link, Status status) {
-  if (link.settled) return;
-  link.settled = true;
-  link.status = std::move(status);
-  for (const auto& waiter : std::exchange(link.waiting, {})) waiter->Set(true);
-}
-
-void ControllerChannel::DropLinks() {
-  for (const LinkPtr& link : {std::exchange(node_link_, nullptr), std::exchange(client_link_, nullptr)}) {
-    if (link == nullptr) continue;
-    CompleteLink(*link, MakeStatus(StatusCode::kUnavailable, "the active controller has changed"));
-    if (link->connection != nullptr) link->connection->Close();
-  }
-}
-
-env::Task<void> ControllerChannel::Open(LinkPtr link, env::Endpoint endpoint) {
-  kafka::client::ConnectionOptions options;
-  options.client_id = options_.client_id;
-  options.connect_timeout = options_.connect_timeout;
-  options.request_timeout = options_.request_timeout;
-  auto opened = co_await BrokerConnection::Open(env_.transport, *env_.executors.front(), std::move(endpoint),
-                                                std::move(options));
-  if (!opened.ok() || link->settled) {
-    CompleteLink(*link, opened.status());
-    co_return;
-  }
-  link->connection = std::move(*opened);
-  kafka::ApiVersionsRequest request;
-  request.client_software_name = "dohle";
-  request.client_software_version = "1";
-  auto result =
-      co_await link->connection->Call<kafka::ApiVersionsResponse>(std::move(request), kApiVersionsVersion);
-  if (!result.ok()) {
-    CompleteLink(*link, result.status());
-    co_return;
-  }
-  for (const auto& api : result->message.api_keys) {
-    link->versions[api.api_key] = {api.min_version, api.max_version};
-  }
-  CompleteLink(*link, OkStatus());
-}
-
-env::Task<StatusOr<ControllerChannel::LinkPtr>> ControllerChannel::CurrentLink(
-    kafka::ApiKey key, absl::Duration attempt_timeout) {
-  if (stopped_) co_return MakeStatus(StatusCode::kCancelled, "this node is stopping");
-  std::optional<env::Endpoint> endpoint = LeaderEndpoint();
-  if (!endpoint) co_return NoLeader();
-  LinkPtr& current = IsOnBehalfOfClient(key) ? client_link_ : node_link_;
-  const bool lost =
-      current != nullptr && current->settled &&
-      (!current->status.ok() || current->connection == nullptr || current->connection->closed());
-  if (lost) current = nullptr;
-  if (current == nullptr) {
-    current = std::make_shared<Link>();
-    env::Spawn(*env_.executors.front(), Open(current, std::move(*endpoint)));
-  }
-  const LinkPtr link = current;
-  if (link != nullptr && !link->settled) {
-    auto opened = std::make_shared<env::OneShot<bool>>();
-    link->waiting.push_back(opened);
-    if (!co_await opened->WaitFor(attempt_timeout)) co_return TimedOut();
-  }
-  if (link == nullptr) co_return NoLeader();
-  if (!link->status.ok()) co_return link->status;
-  co_return link;
-}
-
-env::Task<void> ControllerChannel::Exchange(AnyRequest request, absl::Duration attempt_timeout,
-                                            std::shared_ptr<env::OneShot<StatusOr<RawResponse>>> done) {
-  StatusOr<LinkPtr> link = co_await CurrentLink(request.key(), attempt_timeout);
-  if (!link.ok()) {
-    done->Set(link.status());
-    co_return;
-  }
-  const auto served = (*link)->versions.find(static_cast<int16_t>(request.key()));
-  const kafka::VersionRange theirs =
-      served == (*link)->versions.end() ? kafka::VersionRange() : served->second;
-  const int16_t version = std::min(theirs.max, request.versions().max);
-  if (version < std::max(theirs.min, request.versions().min)) {
-    done->Set(MakeStatus(StatusCode::kUnimplemented,
-                         "the active controller does not support any version of {} that this node supports",
-                         kafka::ApiName(request.key())));
-    co_return;
-  }
-  const std::shared_ptr<BrokerConnection> connection = (*link)->connection;
-  env::Executor& executor = *env_.executors.front();
-  env::TimerId attempt_timer = env::kNoTimer;
-  if (attempt_timeout != absl::InfiniteDuration())
-    attempt_timer = executor.RunAfter(attempt_timeout, [done] { done->Set(TimedOut()); });
-  // The caller may have timed out and the channel may have been destroyed when this call returns, so no
-  // member may be used afterwards.
-  done->Set(co_await connection->CallRaw(std::move(request), version));
-  if (attempt_timer != env::kNoTimer) executor.Cancel(attempt_timer);
-}
-
 env::Task<StatusOr<RawResponse>> ControllerChannel::CallRemotely(AnyRequest request,
                                                                  absl::Duration attempt_timeout) {
-  auto done = std::make_shared<env::OneShot<StatusOr<RawResponse>>>();
-  env::Spawn(*env_.executors.front(), Exchange(std::move(request), attempt_timeout, done));
-  std::optional<StatusOr<RawResponse>> response = co_await done->WaitForever();
-  co_return std::move(*response);
+  std::optional<env::Endpoint> endpoint = LeaderEndpoint();
+  if (!endpoint) co_return MakeStatus(StatusCode::kUnavailable, "no active controller is known");
+  kafka::client::NodeClient& link = IsOnBehalfOfClient(request.key()) ? client_link_ : node_link_;
+  link.SetEndpoint(std::move(endpoint));
+  // The request borrows from the caller, so it must not still wait for a connection after a timeout.
+  const Status connected = co_await link.Connect(attempt_timeout);
+  if (!connected.ok()) co_return connected;
+  const kafka::VersionRange versions = request.versions();
+  auto call = link.CallRaw(std::move(request), versions);
+  StatusOr<RawResponse> response = co_await env::WithTimeout(attempt_timeout, std::move(call));
+  if (!absl::IsDeadlineExceeded(response.status())) co_return response;
+  co_return MakeStatus(StatusCode::kDeadlineExceeded, "the active controller did not respond in time");
 }
 
 template <typename Response, typename Request>
@@ -241,16 +153,15 @@ env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Req
                          "Too many requests are waiting for the active controller. Try again later.");
   }
   const env::MonotonicTime give_up = env_.clock.Now() + timeout;
-  absl::Duration pause = kInitialBackoff;
-  for (;;) {
+  for (int failures = 0;; ++failures) {
     const bool was_local = is_local();
     StatusOr<DecodedResponse<Response>> result;
     if (was_local) {
       result = ToResponse(co_await CallLocally(*controller_, request));
     } else {
-      AnyRequest copy(request);
-      result =
-          kafka::client::DecodeResponse<Response>(co_await CallRemotely(std::move(copy), attempt_timeout));
+      auto call = CallRemotely(AnyRequest(request), attempt_timeout);
+      result = kafka::client::DecodeResponse<Response>(
+          co_await env::RunOn(*env_.executors.front(), std::move(call)));
     }
     Status reason = result.status();
     if (result.ok() && !HasNotControllerError(result->message)) {
@@ -265,8 +176,7 @@ env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Req
     if (!IsTransient(reason) || (was_local && is_local())) co_return reason;
     const absl::Duration left = give_up - env_.clock.Now();
     if (left <= absl::ZeroDuration()) co_return reason;
-    co_await WaitForChange(std::min(left, pause));
-    pause = std::min(pause * 2, kMaxBackoff);
+    co_await WaitForChange(std::min(left, kControllerBackoff.Delay(failures)));
   }
 }
 
@@ -300,7 +210,10 @@ env::Task<bool> ControllerChannel::WaitForChange(absl::Duration timeout) {
 }
 
 env::Task<void> ControllerChannel::OnLeaderChange(metadata::QuorumLeader leader) {
-  if (leader != leader_) DropLinks();
+  if (leader != leader_) {
+    node_link_.Disconnect();
+    client_link_.Disconnect();
+  }
   leader_ = std::move(leader);
   Wake();
   co_return;
@@ -310,7 +223,8 @@ void ControllerChannel::Wake() { change_.exchange(std::make_shared<env::StopSign
 
 void ControllerChannel::Stop() {
   stopped_ = true;
-  DropLinks();
+  node_link_.Close();
+  client_link_.Close();
   Wake();
 }
 

@@ -13,7 +13,6 @@
 #pragma once
 
 #include <atomic>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -26,8 +25,7 @@
 #include "lib/env/one_shot.h"
 #include "lib/env/stop_signal.h"
 #include "lib/env/task.h"
-#include "lib/kafka/client/connection.h"
-#include "lib/kafka/version_range.h"
+#include "lib/kafka/client/node_client.h"
 
 namespace dohle::controller {
 class Controller;
@@ -50,7 +48,6 @@ class ControllerChannel : public metadata::QuorumListener {
   // `controller` serves the requests while this node is the active controller. It is null if this node can
   // never become active. `controller` and `env` must outlive this object.
   ControllerChannel(ControllerChannelOptions options, controller::Controller* controller, env::Env& env);
-  ~ControllerChannel() override;
 
   // Returns whether this node is the active controller.
   bool is_local() const;
@@ -106,39 +103,20 @@ class ControllerChannel : public metadata::QuorumListener {
   void Stop();
 
  private:
-  // One connection attempt to one leader, and its result.
-  struct Link {
-    std::shared_ptr<kafka::client::BrokerConnection> connection;
-    std::map<int16_t, kafka::VersionRange> versions;  // The versions that the leader supports, by API key.
-    // True once the attempt has ended and `status` is valid.
-    bool settled = false;
-    Status status;
-    std::vector<std::shared_ptr<env::OneShot<bool>>> waiting;
-  };
-  using LinkPtr = std::shared_ptr<Link>;
-
   // Runs `work` and sets `done`. The task counts towards `data_path_tasks_`.
   env::Task<void> RunCounted(env::Task<Status> work, std::shared_ptr<env::OneShot<Status>> done);
-  // Returns the open link that carries requests of the API `key`, and connects if necessary.
-  env::Task<StatusOr<LinkPtr>> CurrentLink(kafka::ApiKey key, absl::Duration attempt_timeout);
-  env::Task<void> Open(LinkPtr link, env::Endpoint endpoint);
-  static void CompleteLink(Link& link, Status status);
-  void DropLinks();
   // Returns the leader's endpoint, or nullopt if the leader is unknown or is this node.
   std::optional<env::Endpoint> LeaderEndpoint() const;
-  // Sends the request once to the active controller on another node. May be called on any executor.
+  // Sends the request once to the active controller on another node. Must run on the first executor.
   env::Task<StatusOr<kafka::client::RawResponse>> CallRemotely(kafka::client::AnyRequest request,
                                                                absl::Duration attempt_timeout);
-  // Does the work of CallRemotely() on the first executor, which owns the connection, and sets `done`.
-  env::Task<void> Exchange(kafka::client::AnyRequest request, absl::Duration attempt_timeout,
-                           std::shared_ptr<env::OneShot<StatusOr<kafka::client::RawResponse>>> done);
 
   const ControllerChannelOptions options_;
   controller::Controller* const controller_;
   env::Env& env_;
   metadata::QuorumLeader leader_;
-  LinkPtr node_link_;    // Carries this node's own requests.
-  LinkPtr client_link_;  // Carries requests on behalf of clients.
+  kafka::client::NodeClient node_link_;    // Carries this node's own requests.
+  kafka::client::NodeClient client_link_;  // Carries requests on behalf of clients.
   // Each waiting client request shares this counter, because it may be destroyed after the channel.
   const std::shared_ptr<std::atomic<int>> waiting_client_requests_ = std::make_shared<std::atomic<int>>(0);
   std::atomic<int> data_path_tasks_{0};

@@ -4,21 +4,21 @@
 #include <utility>
 
 #include "broker/server/node/ping.h"
-#include "lib/kafka/client/connection.h"
+#include "lib/env/run_on.h"
+#include "lib/kafka/client/node_client.h"
 #include "lib/kafka/messages/api_versions_request.h"
 #include "lib/kafka/messages/api_versions_response.h"
 
 namespace dohle::server {
 namespace {
 
-constexpr int16_t kPingApiVersion = 3;
+constexpr kafka::VersionRange kPingApiVersions{3, 3};
 // Together with kPingInterval, this must stay below SilenceTimer::kMinTimeout.
 constexpr absl::Duration kPingTimeout = absl::Milliseconds(800);
 constexpr absl::Duration kPingConnectTimeout = absl::Seconds(5);
-constexpr absl::Duration kFirstPingBackoff = absl::Milliseconds(50);
-constexpr absl::Duration kMaxPingBackoff = absl::Seconds(2);
+constexpr Backoff kPingBackoff{absl::Milliseconds(50), absl::Seconds(2)};
 // A voter that does not accept pings is asked again now and then, because it may have been upgraded.
-constexpr absl::Duration kMaxUnsupportedPingBackoff = absl::Seconds(30);
+constexpr Backoff kRejectedPingBackoff{kPingBackoff.initial, absl::Seconds(30)};
 constexpr absl::Duration kVoterRefreshInterval = absl::Seconds(1);
 
 }  // namespace
@@ -26,14 +26,14 @@ constexpr absl::Duration kVoterRefreshInterval = absl::Seconds(1);
 struct PingSender::Link {
   NodeId voter = kNoNode;
   raft::VoterEndpoint endpoint;
-  std::unique_ptr<kafka::client::BrokerConnection> connection;
-  absl::Duration backoff = kFirstPingBackoff;
+  std::optional<kafka::client::NodeClient> client;
+  int64_t failures = 0;  // The failures since the last acknowledged ping.
   bool suspected = false;
   env::StopSignal stop;
 
   void Close() {
     stop.Stop();
-    if (connection != nullptr) connection->Close();
+    client->Close();
   }
 };
 
@@ -80,44 +80,40 @@ void PingSender::UpdateLinks() {
 }
 
 env::Task<void> PingSender::RunLink(std::shared_ptr<Link> link) {
+  const kafka::client::NodeClientOptions options{
+      .connection = {options_.cluster_id, kPingConnectTimeout, kPingTimeout},
+      .negotiation = kafka::client::Negotiation::kNone};
+  link->client.emplace(env_.transport, *options_.executor, options,
+                       env::Endpoint{link->endpoint.host, link->endpoint.port});
+  int rejections = 0;
   while (!link->stop.stopped()) {
-    kafka::client::ConnectionOptions options;
-    options.client_id = options_.cluster_id;
-    options.connect_timeout = kPingConnectTimeout;
-    options.request_timeout = kPingTimeout;
-    env::Endpoint endpoint{link->endpoint.host, link->endpoint.port};
-    auto opened = co_await kafka::client::BrokerConnection::Open(env_.transport, *options_.executor,
-                                                                 std::move(endpoint), std::move(options));
-    if (link->stop.stopped()) co_return;
-    Status failure = opened.status();
-    if (opened.ok()) {
-      link->connection = std::move(*opened);
-      failure = co_await SendPings(link);
-      link->connection.reset();
-    }
+    Status failure = co_await link->client->Connect();
+    if (failure.ok()) failure = co_await SendPings(link);
+    link->client->Disconnect();
     const bool rejected = absl::IsUnimplemented(failure) || absl::IsUnauthenticated(failure);
-    link->backoff = std::min(link->backoff, rejected ? kMaxUnsupportedPingBackoff : kMaxPingBackoff);
-    (void)co_await link->stop.SleepFor(link->backoff);
-    link->backoff *= 2;
+    rejections = rejected ? rejections + 1 : 0;
+    const absl::Duration delay =
+        std::max(kPingBackoff.Delay(link->failures++), kRejectedPingBackoff.Delay(rejections - 1));
+    (void)co_await link->stop.SleepFor(delay);
   }
 }
 
 env::Task<Status> PingSender::SendPings(std::shared_ptr<Link> link) {
   // A voter that has not acknowledged a ping yet may be an Apache Kafka node, which is never suspected.
   bool acknowledged = false;
-  while (!link->stop.stopped()) {
+  while (link->client->connected()) {
     kafka::ApiVersionsRequest request;
     request.client_software_name = kafka::Text::Copy(kPingSoftwareName);
     request.client_software_version = kafka::Text(FormatPing({options_.node_id, process_, epoch_.Get()}));
     const auto reply =
-        co_await link->connection->Call<kafka::ApiVersionsResponse>(std::move(request), kPingApiVersion);
+        co_await link->client->Call<kafka::ApiVersionsResponse>(std::move(request), kPingApiVersions);
     if (link->stop.stopped()) break;
     if (acknowledged && absl::IsDeadlineExceeded(reply.status())) SetSuspected(*link, true);
     if (!reply.ok()) co_return reply.status();
     if (reply->message.error_code != 0 || !reply->message.api_keys.empty())
       co_return MakeStatus(StatusCode::kUnimplemented, "the voter does not accept pings");
     acknowledged = true;
-    link->backoff = kFirstPingBackoff;
+    link->failures = 0;
     SetSuspected(*link, false);
     (void)co_await link->stop.SleepFor(UntilNextMultiple(kPingInterval));
   }
@@ -131,17 +127,11 @@ void PingSender::SetSuspected(Link& link, bool suspected) {
   env::Spawn(*env_.executors.front(), log_.ReportSilence(link.voter, suspected));
 }
 
-env::Task<void> PingSender::CloseLinks(std::shared_ptr<env::OneShot<bool>> closed) {
-  stop_->Stop();
-  for (const auto& [id, link] : std::exchange(links_, {})) link->Close();
-  closed->Set(true);
-  co_return;
-}
-
 env::Task<void> PingSender::Stop() {
-  const auto closed = std::make_shared<env::OneShot<bool>>();
-  env::Spawn(*options_.executor, CloseLinks(closed));
-  (void)co_await closed->WaitForever();
+  return env::CallOn(*options_.executor, [this] {
+    stop_->Stop();
+    for (const auto& [id, link] : std::exchange(links_, {})) link->Close();
+  });
 }
 
 }  // namespace dohle::server

@@ -18,7 +18,6 @@
 #include "broker/metadata/metadata_log.h"
 #include "broker/server/node/own_broker_epoch.h"
 #include "lib/env/env.h"
-#include "lib/env/one_shot.h"
 #include "lib/env/stop_signal.h"
 #include "lib/env/task.h"
 
@@ -55,7 +54,6 @@ class PingSender {
   // accept pings.
   env::Task<Status> SendPings(std::shared_ptr<Link> link);
   void SetSuspected(Link& link, bool suspected);
-  env::Task<void> CloseLinks(std::shared_ptr<env::OneShot<bool>> closed);
   // Returns the time until the next multiple of `period`, so that all links share one wake-up.
   absl::Duration UntilNextMultiple(absl::Duration period) const;
 

@@ -10,6 +10,7 @@
 #include "lib/env/executor.h"
 #include "lib/env/task.h"
 #include "lib/env/transport.h"
+#include "lib/kafka/client/batch_queue.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/add_partitions_to_txn_request.h"
 #include "lib/kafka/messages/add_partitions_to_txn_response.h"
@@ -40,15 +41,15 @@ class RemoteCoordinators {
   env::Task<void> Stop();
 
  private:
-  struct Call;
-  struct Peer;
-  struct State;
-  // Queues `call`, and then sends the queue unless enough requests are in flight.
-  static env::Task<void> Enqueue(std::shared_ptr<State> state, NodeId broker, env::Endpoint endpoint,
-                                 std::shared_ptr<Call> call);
-  static env::Task<void> SendNextRequest(Peer& peer);
+  // A call of Send(), which blocks a client's connection.
+  struct Call {
+    TransactionPartitions transaction;  // It owns its strings, because the caller may stop waiting.
+    std::shared_ptr<env::OneShot<PartitionErrors>> done;
+    void Fail() const { done->Set(SameErrorForAll(transaction, kafka::ErrorCode::kNetworkException)); }
+  };
+  static env::Task<Status> SendNextRequest(kafka::client::NodeClient& client, std::deque<Call>& waiting);
 
-  const std::shared_ptr<State> state_;
+  kafka::client::BatchQueue<Call> queue_;
 };
 
 }  // namespace dohle::server

@@ -1,6 +1,6 @@
 # A connection to one broker. Replication uses it, so it is optimised for speed.
 dohle_library(kafka_connection
-  SRCS connection.cc
+  SRCS connection.cc node_client.cc
   DEPS kafka env)
 
 # A client of a whole cluster, and the admin requests that the operator sends.
@@ -10,5 +10,5 @@ dohle_library(kafka_client PROFILE compact
   DEPS kafka_connection)
 
 dohle_test(kafka_client_test
-  SRCS admin_test.cc cluster_client_test.cc connection_test.cc
+  SRCS admin_test.cc cluster_client_test.cc connection_test.cc node_client_test.cc
   DEPS kafka_client env_sim)

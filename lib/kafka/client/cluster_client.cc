@@ -1,15 +1,10 @@
 #include "lib/kafka/client/cluster_client.h"
 
 #include <algorithm>
-#include <deque>
-#include <optional>
 
 #include "absl/strings/numbers.h"
 #include "lib/base/text_list.h"
-#include "lib/env/one_shot.h"
 #include "lib/kafka/client/kafka_status.h"
-#include "lib/kafka/messages/api_versions_request.h"
-#include "lib/kafka/messages/api_versions_response.h"
 #include "lib/kafka/messages/find_coordinator_request.h"
 #include "lib/kafka/messages/find_coordinator_response.h"
 #include "lib/kafka/messages/metadata_request.h"
@@ -18,8 +13,8 @@
 namespace dohle::kafka::client {
 namespace {
 
-using Signal = std::shared_ptr<env::OneShot<bool>>;
-
+constexpr absl::Duration kFirstReconnectDelay = absl::Milliseconds(100);
+constexpr absl::Duration kMaxViewAge = absl::Minutes(1);
 constexpr VersionRange kFindCoordinatorVersions{4, 6};  // These versions accept several groups.
 constexpr VersionRange kViewVersions{4, 13};            // These versions can disable topic creation.
 constexpr size_t kMaxGroupsPerRequest = 1000;
@@ -62,54 +57,6 @@ StatusOr<std::vector<env::Endpoint>> ParseBootstrapServers(std::string_view text
   return endpoints;
 }
 
-// The connection state for one broker address.
-struct ClusterClient::Link {
-  env::Endpoint endpoint;
-  std::shared_ptr<BrokerConnection> connection;
-  std::map<int16_t, VersionRange> versions;  // The broker's supported versions, by API key.
-  bool connecting = false;
-  std::vector<Signal> waiting_for_connection;
-  Status failure;  // The result of the last connection attempt.
-  int failures = 0;
-  env::MonotonicTime retry_at;
-  size_t in_flight = 0;
-  std::deque<Signal> waiting_for_turn;
-
-  bool connected() const { return connection != nullptr && !connection->closed(); }
-  void GiveTurnBack() {
-    if (waiting_for_turn.empty()) {
-      --in_flight;
-      return;
-    }
-    const Signal next = std::move(waiting_for_turn.front());  // This waiter inherits the slot.
-    waiting_for_turn.pop_front();
-    next->Set(true);
-  }
-  StatusOr<int16_t> Choose(ApiKey key, VersionRange wanted) const {
-    const auto supported = versions.find(static_cast<int16_t>(key));
-    if (supported == versions.end()) {
-      return MakeStatus(StatusCode::kUnimplemented, "{} does not support API {}", env::ToString(endpoint),
-                        static_cast<int>(key));
-    }
-    const VersionRange both = Intersect(wanted, supported->second);
-    if (both.min > both.max) {
-      return MakeStatus(StatusCode::kUnimplemented,
-                        "{} supports versions {}-{} of API {}, but the client needs one of {}-{}",
-                        env::ToString(endpoint), supported->second.min, supported->second.max,
-                        static_cast<int>(key), wanted.min, wanted.max);
-    }
-    return both.max;
-  }
-};
-
-ClusterClient::Slot::Slot(std::shared_ptr<Link> from, std::shared_ptr<BrokerConnection> on,
-                          int16_t in_version)
-    : link(std::move(from)), connection(std::move(on)), version(in_version) {}
-
-ClusterClient::Slot::~Slot() {
-  if (link != nullptr) link->GiveTurnBack();
-}
-
 ClusterClient::ClusterClient(env::Transport& transport, env::Executor& executor,
                              std::vector<env::Endpoint> bootstrap, ClusterClientOptions options)
     : transport_(transport),
@@ -117,47 +64,26 @@ ClusterClient::ClusterClient(env::Transport& transport, env::Executor& executor,
       bootstrap_(std::move(bootstrap)),
       options_(std::move(options)) {}
 
-ClusterClient::~ClusterClient() { Close(); }
-
 void ClusterClient::Close() {
   closed_ = true;
-  for (auto& [address, link] : links_) {
-    if (link->connection != nullptr) link->connection->Close();
-  }
-}
-
-VersionRange ClusterClient::Intersect(VersionRange a, VersionRange b) {
-  return {std::max(a.min, b.min), std::min(a.max, b.max)};
+  for (auto& [address, link] : links_) link.Close();
 }
 
 env::Task<StatusOr<RawResponse>> ClusterClient::CallRaw(Route route, AnyRequest request,
                                                         VersionRange versions) {
-  StatusOr<Slot> slot =
-      co_await Reserve(std::move(route), request.key(), Intersect(versions, request.versions()));
-  if (!slot.ok()) co_return slot.status();
-  co_return co_await slot->connection->CallRaw(std::move(request), slot->version);
-}
-
-env::Task<StatusOr<ClusterClient::Slot>> ClusterClient::Reserve(Route route, ApiKey key,
-                                                                VersionRange versions) {
   StatusOr<Links> candidates = co_await Candidates(std::move(route));
   if (!candidates.ok()) co_return candidates.status();
   Status last;
-  for (const std::shared_ptr<Link>& link : *candidates) {
-    last = co_await Connect(link);
-    if (!last.ok()) continue;
-    const StatusOr<int16_t> version = link->Choose(key, versions);
-    if (!version.ok()) co_return version.status();
-    if (link->in_flight < options_.max_in_flight) {
-      ++link->in_flight;
-    } else {
-      const Signal turn = link->waiting_for_turn.emplace_back(std::make_shared<env::OneShot<bool>>());
-      co_await turn->WaitForever();
+  for (NodeClient* link : *candidates) {
+    if (closed_) link->Close();  // The link may have been created after Close().
+    const bool was_backing_off = link->backing_off();
+    last = co_await link->Connect();
+    if (last.ok()) {
+      preferred_ = link;
+      co_return co_await link->CallRaw(std::move(request), versions);
     }
-    // The Slot releases the in-flight count however the call ends.
-    Slot slot(link, link->connection, *version);
-    preferred_ = link;
-    co_return slot;
+    if (!was_backing_off) view_stale_at_ = env::MonotonicTime();  // The broker's address may have changed.
+    if (preferred_ == link) preferred_ = nullptr;
   }
   co_return last;
 }
@@ -176,21 +102,25 @@ env::Task<StatusOr<ClusterClient::Links>> ClusterClient::Candidates(Route route)
     view = co_await RefreshView();
     if (!view.ok()) co_return view.status();
   }
-  if (route.kind == Route::Kind::kBroker) co_return BrokerLinks(route.broker);
+  if (route.kind == Route::Kind::kBroker) {
+    if (const BrokerAddress* broker = FindBroker(route.broker)) co_return Links{LinkTo(broker->endpoint)};
+    co_return MakeStatus(StatusCode::kUnavailable, "broker {} is currently unavailable",
+                         route.broker.value());
+  }
   Links links;
   if (const BrokerAddress* controller = FindBroker(view->controller)) {
     links.push_back(LinkTo(controller->endpoint));
   }
-  for (std::shared_ptr<Link>& other : AllLinks()) {
-    if (links.empty() || other != links.front()) links.push_back(std::move(other));
+  for (NodeClient* other : AllLinks()) {
+    if (links.empty() || other != links.front()) links.push_back(other);
   }
   co_return links;
 }
 
 ClusterClient::Links ClusterClient::AllLinks() {
   Links links;
-  const auto add = [&links](std::shared_ptr<Link> link) {
-    if (std::find(links.begin(), links.end(), link) == links.end()) links.push_back(std::move(link));
+  const auto add = [&links](NodeClient* link) {
+    if (std::find(links.begin(), links.end(), link) == links.end()) links.push_back(link);
   };
   if (preferred_ != nullptr) add(preferred_);
   for (const BrokerAddress& broker : view_.brokers) add(LinkTo(broker.endpoint));
@@ -198,21 +128,11 @@ ClusterClient::Links ClusterClient::AllLinks() {
   return links;
 }
 
-StatusOr<ClusterClient::Links> ClusterClient::BrokerLinks(NodeId id) {
-  const BrokerAddress* broker = FindBroker(id);
-  if (broker == nullptr) {
-    return MakeStatus(StatusCode::kUnavailable, "broker {} is currently unavailable", id.value());
-  }
-  return Links{LinkTo(broker->endpoint)};
-}
-
-std::shared_ptr<ClusterClient::Link> ClusterClient::LinkTo(const env::Endpoint& endpoint) {
-  std::shared_ptr<Link>& link = links_[env::ToString(endpoint)];
-  if (link == nullptr) {
-    link = std::make_shared<Link>();
-    link->endpoint = endpoint;
-  }
-  return link;
+NodeClient* ClusterClient::LinkTo(const env::Endpoint& endpoint) {
+  const NodeClientOptions options{.connection = options_.connection,
+                                  .backoff = {kFirstReconnectDelay, options_.max_backoff},
+                                  .max_in_flight = options_.max_in_flight};
+  return &links_.try_emplace(env::ToString(endpoint), transport_, executor_, options, endpoint).first->second;
 }
 
 const BrokerAddress* ClusterClient::FindBroker(NodeId id) const {
@@ -221,66 +141,13 @@ const BrokerAddress* ClusterClient::FindBroker(NodeId id) const {
   return found == view_.brokers.end() ? nullptr : &*found;
 }
 
-env::Task<Status> ClusterClient::Connect(std::shared_ptr<Link> link) {
-  if (closed_) co_return MakeStatus(StatusCode::kCancelled, "the client is closed");
-  if (link->connecting) {
-    const Signal done = link->waiting_for_connection.emplace_back(std::make_shared<env::OneShot<bool>>());
-    co_await done->WaitForever();
-    co_return link->failure;
-  }
-  if (link->connected()) co_return OkStatus();
-  if (!link->failure.ok() && executor_.clock().Now() < link->retry_at) co_return link->failure;
-  link->connecting = true;
-  link->failure = co_await Negotiate(link);
-  link->connecting = false;
-  if (link->failure.ok()) {
-    link->failures = 0;
-  } else {
-    constexpr int kMaxBackoffDoublings = 20;
-    const absl::Duration pause =
-        options_.initial_backoff * (int64_t{1} << std::min(link->failures, kMaxBackoffDoublings));
-    link->retry_at = executor_.clock().Now() + std::min(pause, options_.max_backoff);
-    ++link->failures;
-    view_stale_at_ = env::MonotonicTime();  // The broker's address may have changed.
-    if (preferred_ == link) preferred_ = nullptr;
-  }
-  for (const Signal& waiter : std::exchange(link->waiting_for_connection, {})) waiter->Set(true);
-  co_return link->failure;
-}
-
-env::Task<Status> ClusterClient::Negotiate(std::shared_ptr<Link> link) {
-  env::Endpoint endpoint = link->endpoint;
-  ConnectionOptions options = options_.connection;
-  auto opened =
-      co_await BrokerConnection::Open(transport_, executor_, std::move(endpoint), std::move(options));
-  if (!opened.ok()) co_return opened.status();
-  link->connection = std::move(*opened);
-  const std::shared_ptr<BrokerConnection> connection = link->connection;
-  if (closed_) connection->Close();
-  ApiVersionsRequest request;
-  request.client_software_name = "dohle";
-  request.client_software_version = "1";
-  constexpr int16_t kVersion = 3;
-  auto result = co_await connection->Call<ApiVersionsResponse>(std::move(request), kVersion);
-  Status status = result.ok() ? StatusFromKafka(result->message.error_code) : result.status();
-  if (!status.ok()) {
-    connection->Close();
-    co_return status;
-  }
-  link->versions.clear();
-  for (const auto& api : result->message.api_keys) {
-    link->versions[api.api_key] = {api.min_version, api.max_version};
-  }
-  co_return OkStatus();
-}
-
 env::Task<StatusOr<ClusterView>> ClusterClient::RefreshView() {
   MetadataRequest request;  // An empty topic list requests only the brokers.
   request.allow_auto_topic_creation = false;
   auto result = co_await Call<MetadataResponse>(Route::Any(), std::move(request), kViewVersions);
   if (!result.ok()) co_return result.status();
   view_ = ViewOf(result->message);
-  view_stale_at_ = executor_.clock().Now() + options_.metadata_max_age;
+  view_stale_at_ = executor_.clock().Now() + kMaxViewAge;
   co_return view_;
 }
 

@@ -26,7 +26,7 @@
 #include "lib/base/status.h"
 #include "lib/base/string_map.h"
 #include "lib/env/transport.h"
-#include "lib/kafka/client/connection.h"
+#include "lib/kafka/client/node_client.h"
 #include "lib/kafka/version_range.h"
 
 namespace dohle::kafka::client {
@@ -40,10 +40,8 @@ struct ClusterClientOptions {
   // The maximum number of requests in flight on one connection. Further requests wait, and the request
   // timeout does not include that wait.
   size_t max_in_flight = 5;
-  // The initial and the maximum backoff between connection attempts.
-  absl::Duration initial_backoff = absl::Milliseconds(100);
+  // The maximum backoff between connection attempts.
   absl::Duration max_backoff = absl::Seconds(5);
-  absl::Duration metadata_max_age = absl::Minutes(1);  // The list of brokers is cached for this long.
 };
 
 // Selects the broker that receives a request.
@@ -82,7 +80,6 @@ class ClusterClient {
   // `transport` and `executor` must outlive this object. `bootstrap` must not be empty.
   ClusterClient(env::Transport& transport, env::Executor& executor, std::vector<env::Endpoint> bootstrap,
                 ClusterClientOptions options);
-  ~ClusterClient();
   ClusterClient(const ClusterClient&) = delete;
 
   // Sends `request` in the highest version within `versions` that both sides support, and returns the
@@ -112,38 +109,22 @@ class ClusterClient {
   void Close();
 
  private:
-  struct Link;
-  // The permission to have one request in flight on a connection. The destructor releases it.
-  struct Slot {
-    Slot(std::shared_ptr<Link> from, std::shared_ptr<BrokerConnection> on, int16_t in_version);
-    Slot(Slot&&) noexcept = default;
-    Slot& operator=(Slot&&) = delete;
-    ~Slot();
-    std::shared_ptr<Link> link;
-    std::shared_ptr<BrokerConnection> connection;
-    int16_t version;
-  };
-  using Links = std::vector<std::shared_ptr<Link>>;
+  using Links = std::vector<NodeClient*>;
 
-  static VersionRange Intersect(VersionRange a, VersionRange b);
   env::Task<StatusOr<RawResponse>> CallRaw(Route route, AnyRequest request, VersionRange versions);
-  env::Task<StatusOr<Slot>> Reserve(Route route, ApiKey key, VersionRange versions);
   // Returns the brokers that can serve `route`, in order of preference.
   env::Task<StatusOr<Links>> Candidates(Route route);
   Links AllLinks();
-  StatusOr<Links> BrokerLinks(NodeId id);
-  std::shared_ptr<Link> LinkTo(const env::Endpoint& endpoint);
+  NodeClient* LinkTo(const env::Endpoint& endpoint);
   const BrokerAddress* FindBroker(NodeId id) const;
-  env::Task<Status> Connect(std::shared_ptr<Link> link);
-  env::Task<Status> Negotiate(std::shared_ptr<Link> link);
   env::Task<Status> FindCoordinatorsOf(std::vector<std::string> groups);
 
   env::Transport& transport_;
   env::Executor& executor_;
   const std::vector<env::Endpoint> bootstrap_;
   const ClusterClientOptions options_;
-  std::map<std::string, std::shared_ptr<Link>> links_;  // The key is "host:port".
-  std::shared_ptr<Link> preferred_;                     // The broker that was used most recently.
+  std::map<std::string, NodeClient> links_;  // The key is "host:port".
+  NodeClient* preferred_ = nullptr;          // The broker that was used most recently.
   ClusterView view_;
   env::MonotonicTime view_stale_at_;
   StringMap<StatusOr<NodeId>> coordinators_;

@@ -1,7 +1,8 @@
 // BrokerConnection is a client connection to one broker. A request is sent when the task of its call is
 // awaited, not when Call() returns. Requests are sent in that order, and responses are matched by correlation
 // id, so any number of requests may be in flight. The caller chooses the API versions and interprets the
-// responses. The connection sends no requests of its own, not even ApiVersions.
+// responses. The connection sends no requests of its own, not even ApiVersions. Production code uses
+// it through NodeClient (node_client.h).
 //
 //   auto connection = co_await client::BrokerConnection::Open(transport, executor, endpoint, options);
 //   MetadataRequest request;

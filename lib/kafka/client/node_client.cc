@@ -1,0 +1,182 @@
+#include "lib/kafka/client/node_client.h"
+
+#include <algorithm>
+#include <deque>
+#include <map>
+#include <string>
+
+#include "lib/base/check.h"
+#include "lib/env/one_shot.h"
+#include "lib/env/stop_signal.h"
+#include "lib/kafka/error_code.h"
+#include "lib/kafka/messages/api_versions_request.h"
+#include "lib/kafka/messages/api_versions_response.h"
+
+namespace dohle::kafka::client {
+
+// One connection attempt and the resulting connection. A coroutine that has suspended uses only its session,
+// because the client may have started another one or may have been destroyed.
+struct NodeClient::Session {
+  NodeClientOptions options;
+  env::Endpoint endpoint;
+  int64_t earlier_failures = 0;  // The number of failed attempts that directly precede this one.
+  std::optional<Status> result;  // It is empty until the attempt has ended or has been abandoned.
+  env::StopSignal has_result;
+  env::MonotonicTime retry_at;  // It is set if the attempt has failed.
+  std::unique_ptr<BrokerConnection> connection;
+  std::map<ApiKey, VersionRange> versions;
+  std::map<std::string, VersionRange, std::less<>> features;
+  size_t calls = 0;  // The requests that are in flight or wait for their turn.
+  std::deque<std::shared_ptr<env::OneShot<bool>>> waiting_for_turn;
+
+  static env::Task<void> Open(std::shared_ptr<Session> self, env::Transport& transport,
+                              env::Executor& executor) {
+    auto opening = BrokerConnection::Open(transport, executor, self->endpoint, self->options.connection);
+    auto opened = co_await std::move(opening);
+    if (self->result) co_return;
+    Status status = opened.status();
+    if (opened.ok()) {
+      self->connection = *std::move(opened);
+      if (self->options.negotiation != Negotiation::kNone) status = co_await self->Negotiate();
+    }
+    if (!status.ok())
+      self->retry_at = executor.clock().Now() + self->options.backoff.Delay(self->earlier_failures);
+    if (!self->result) self->SetResult(std::move(status));
+  }
+
+  env::Task<Status> Negotiate() {
+    ApiVersionsRequest request;
+    request.client_software_name = "dohle";
+    request.client_software_version = "1";
+    // Version 4 is the first that reports features whose minimum level is 0 (KAFKA-17011).
+    const int16_t version = options.negotiation == Negotiation::kVersionsAndFeatures ? 4 : 3;
+    const auto response = co_await connection->Call<ApiVersionsResponse>(std::move(request), version);
+    if (!response.ok()) co_return CallError(response.status());
+    if (response->message.error_code != 0) {
+      co_return MakeStatus(StatusCode::kUnimplemented, "{} refused ApiVersions with {}",
+                           env::ToString(endpoint), Name(ErrorFromCode(response->message.error_code)));
+    }
+    for (const auto& api : response->message.api_keys)
+      versions[static_cast<ApiKey>(api.api_key)] = {api.min_version, api.max_version};
+    for (const auto& feature : response->message.supported_features)
+      features[std::string(feature.name.view())] = {feature.min_version, feature.max_version};
+    co_return OkStatus();
+  }
+
+  void SetResult(Status status) {
+    if (!status.ok() && connection != nullptr) connection->Close();
+    result = std::move(status);
+    has_result.Stop();
+  }
+
+  StatusOr<int16_t> ChooseVersion(ApiKey key, VersionRange wanted) const {
+    if (options.negotiation == Negotiation::kNone) return wanted.max;
+    const auto supported = versions.find(key);
+    if (supported == versions.end())
+      return MakeStatus(StatusCode::kUnimplemented, "{} does not support {}", env::ToString(endpoint),
+                        ApiName(key));
+    const VersionRange common = Intersect(wanted, supported->second);
+    if (common.min <= common.max) return common.max;
+    return MakeStatus(StatusCode::kUnimplemented,
+                      "{} supports versions {}-{} of {}, but the client needs one of {}-{}",
+                      env::ToString(endpoint), supported->second.min, supported->second.max, ApiName(key),
+                      wanted.min, wanted.max);
+  }
+
+  static VersionRange Intersect(VersionRange a, VersionRange b) {
+    return {std::max(a.min, b.min), std::min(a.max, b.max)};
+  }
+  Status CallError(const Status& error) const {
+    return absl::IsUnavailable(error) ? Status(options.lost_connection_code, error.message()) : error;
+  }
+  Status ClosedError() const {
+    return MakeStatus(options.lost_connection_code, "the connection to {} was closed",
+                      env::ToString(endpoint));
+  }
+};
+
+NodeClient::NodeClient(env::Transport& transport, env::Executor& executor, NodeClientOptions options,
+                       std::optional<env::Endpoint> endpoint)
+    : transport_(transport),
+      executor_(executor),
+      options_(std::move(options)),
+      endpoint_(std::move(endpoint)) {
+  DOHLE_CHECK(options_.max_in_flight > 0);
+}
+
+void NodeClient::SetEndpoint(std::optional<env::Endpoint> endpoint) {
+  if (endpoint != endpoint_) Disconnect();
+  endpoint_ = std::move(endpoint);
+}
+
+bool NodeClient::connected() const {
+  return session_ != nullptr && session_->result && session_->result->ok() && !session_->connection->closed();
+}
+
+bool NodeClient::backing_off() const {
+  return session_ != nullptr && executor_.clock().Now() < session_->retry_at;
+}
+
+void NodeClient::StartSession() {
+  const std::shared_ptr<Session> previous = std::exchange(session_, std::make_shared<Session>());
+  if (previous != nullptr && !previous->result->ok())
+    session_->earlier_failures = previous->earlier_failures + 1;
+  session_->options = options_;
+  session_->endpoint = *endpoint_;
+  env::Spawn(executor_, Session::Open(session_, transport_, executor_));
+}
+
+env::Task<Status> NodeClient::Connect(absl::Duration max_wait) {
+  if (connected()) co_return OkStatus();
+  if (closed_) co_return MakeStatus(StatusCode::kCancelled, "the client is closed");
+  if (!endpoint_) co_return MakeStatus(StatusCode::kUnavailable, "the address of the node is unknown");
+  if (session_ == nullptr || (session_->result && !backing_off())) StartSession();
+  const std::shared_ptr<Session> session = session_;
+  co_await session->has_result.SleepFor(max_wait);
+  if (!session->result)
+    co_return MakeStatus(StatusCode::kDeadlineExceeded, "{} did not respond in time",
+                         env::ToString(session->endpoint));
+  if (session->result->ok() && session->connection->closed()) co_return session->ClosedError();
+  co_return *session->result;
+}
+
+env::Task<StatusOr<RawResponse>> NodeClient::CallRaw(AnyRequest request, VersionRange versions) {
+  if (!connected()) {
+    const Status status = co_await Connect();
+    if (!status.ok()) co_return status;
+  }
+  // The client still exists, because its destructor would have made Connect() fail.
+  const std::shared_ptr<Session> session = session_;
+  const StatusOr<int16_t> version =
+      session->ChooseVersion(request.key(), Session::Intersect(versions, request.versions()));
+  if (!version.ok()) co_return version.status();
+  if (++session->calls > options_.max_in_flight) {
+    const auto turn = session->waiting_for_turn.emplace_back(std::make_shared<env::OneShot<bool>>());
+    co_await turn->WaitForever();
+  }
+  StatusOr<RawResponse> response = co_await session->connection->CallRaw(std::move(request), *version);
+  --session->calls;
+  if (!session->waiting_for_turn.empty()) {
+    session->waiting_for_turn.front()->Set(true);
+    session->waiting_for_turn.pop_front();
+  }
+  if (!response.ok()) co_return session->CallError(response.status());
+  co_return response;
+}
+
+VersionRange NodeClient::SupportedFeature(std::string_view feature) const {
+  DOHLE_CHECK(connected() && options_.negotiation == Negotiation::kVersionsAndFeatures);
+  const auto found = session_->features.find(feature);
+  return found == session_->features.end() ? VersionRange{0, 0} : found->second;
+}
+
+void NodeClient::Disconnect() {
+  if (const auto session = std::exchange(session_, nullptr)) session->SetResult(session->ClosedError());
+}
+
+void NodeClient::Close() {
+  closed_ = true;
+  Disconnect();
+}
+
+}  // namespace dohle::kafka::client
