@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/log_limits.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::authorizer {
@@ -102,10 +103,10 @@ void AuditLog::Write(AuditLevel level, absl::FunctionRef<std::string()> format) 
   const bool denial = level == AuditLevel::kInfo;
   const env::MonotonicTime now = clock_.Now();
   std::unique_lock<std::mutex> lock(queue_->mutex);
-  queue_->denials.EndWindowIfDue(now);
   // Half of the queue is reserved for denials, so that allowed operations cannot displace them.
   const size_t max_bytes = denial ? kMaxQueuedAuditBytes : kMaxQueuedAuditBytes / 2;
-  const bool admitted = queue_->queued_bytes < max_bytes && (!denial || queue_->denials.Admit(now));
+  const bool admitted =
+      queue_->queued_bytes < max_bytes && (!denial || queue_->denials.Admit(now.since_origin()));
   lock.unlock();
   if (!admitted) return CountDropped();
   std::string line = format();

@@ -100,8 +100,7 @@ Verdict ClientAuthorizer::Authorize(kafka::AclOperation operation, kafka::AclRes
 void ClientAuthorizer::WriteAuditLine(AuditLevel level, AuditEvent event) {
   if (level == AuditLevel::kInfo) {
     const env::MonotonicTime now = authorizer_.clock().Now();
-    denial_lines_.EndWindowIfDue(now);
-    if (!denial_lines_.Admit(now)) return authorizer_.audit_log().CountDropped();
+    if (!denial_lines_.Admit(now.since_origin())) return authorizer_.audit_log().CountDropped();
   }
   authorizer_.audit_log().Write(level, [&] {
     // The cache does not store the deciding ACL, because few decisions are logged.

@@ -17,6 +17,7 @@
 #include "broker/authorizer/acl_rules.h"
 #include "broker/authorizer/audit_log.h"
 #include "broker/metadata/publisher.h"
+#include "lib/base/log_limits.h"
 #include "lib/base/metrics.h"
 #include "lib/base/string_map.h"
 #include "lib/env/env.h"

@@ -4,6 +4,7 @@
 #include "broker/storage/registry/disk_diagnosis.h"
 #include "broker/storage/set_aside.h"
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 
 namespace dohle::replica {
@@ -217,12 +218,16 @@ env::Task<void> LogDirectories::TakeOffline(DirectoryId id, Status cause) {
 void LogDirectories::RequestFailed(const TopicPartition& partition, std::string_view what,
                                    const Status& failure) {
   ++storage_errors_;
-  LogRateLimiter& limit = absl::IsResourceExhausted(failure)  ? disk_full_limit_
-                          : absl::IsPermissionDenied(failure) ? read_only_limit_
-                                                              : corruption_limit_;
-  if (const auto suffix = limit.Admit(env_.clock.Now().nanoseconds() / 1'000'000))
-    log::Error("replica", "The {} failed for partition {}: {}{}", what, ToString(partition), Message(failure),
-               *suffix);
+  // Each statement has its own limit, so that a full disk does not hide corruption.
+  if (absl::IsResourceExhausted(failure) || absl::IsPermissionDenied(failure)) {
+    log::LimitedError(
+        "replica",
+        "The {} failed for partition {}: {}. Check that the volume is writable and has free space.", what,
+        ToString(partition), Message(failure));
+  } else {
+    log::LimitedError("replica", "The {} failed for partition {}: {}", what, ToString(partition),
+                      Message(failure));
+  }
 }
 
 env::Task<Status> LogDirectories::ShutDown(BrokerEpoch broker_epoch, Uuid unacknowledged_incarnation) {

@@ -8,7 +8,6 @@
 #include <map>
 #include <string>
 
-#include "broker/replica/partition/log_rate_limiter.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "lib/env/env.h"
 
@@ -81,8 +80,7 @@ class LogDirectories : public StorageListener {
   // Implements StorageListener. It takes all partitions in `directory` offline asynchronously.
   void DirectoryFailed(const DirectoryId& directory, const TopicPartition& partition,
                        const Status& failure) override;
-  // Implements StorageListener. It counts the failure, and logs each kind of failure at most every ten
-  // seconds.
+  // Implements StorageListener. It counts the failure, and logs it at a limited rate.
   void RequestFailed(const TopicPartition& partition, std::string_view what, const Status& failure) override;
 
   // Closes all logs and marks the directories as cleanly shut down. `unacknowledged_incarnation` is this
@@ -105,8 +103,6 @@ class LogDirectories : public StorageListener {
   std::atomic<uint64_t> storage_errors_{0};
   std::atomic<std::shared_ptr<const OfflineDirectories>> offline_{
       std::make_shared<const OfflineDirectories>()};
-  // Each kind of failure has its own limit, because each requires a different action from the administrator.
-  LogRateLimiter disk_full_limit_, read_only_limit_, corruption_limit_;
 };
 
 }  // namespace dohle::replica

@@ -1,7 +1,7 @@
 # spdlog and the JSON library throw exceptions, so their adapter has a profile that allows them.
 dohle_library(base_log PROFILE plain
-  SRCS log.cc repeated_lines.cc
-  DEPS fmt::fmt spdlog::spdlog)
+  SRCS log.cc log_limits.cc
+  DEPS absl::time fmt::fmt spdlog::spdlog)
 
 dohle_library(base
   SRCS aligned_text.cc check.cc crc32c.cc heap.cc java_text.cc metrics.cc metrics_cells.cc metrics_exposition.cc text_list.cc
@@ -15,6 +15,6 @@ dohle_library(base_command_line PROFILE plain
   DEPS base CLI11::CLI11)
 
 dohle_test(base_test
-  SRCS aligned_text_test.cc backoff_test.cc command_line_test.cc crc32c_test.cc metrics_test.cc repeated_lines_test.cc
+  SRCS aligned_text_test.cc backoff_test.cc command_line_test.cc crc32c_test.cc metrics_test.cc log_limits_test.cc
     strong_int_test.cc text_list_test.cc uuid_test.cc
   DEPS base base_command_line prometheus-cpp::core)

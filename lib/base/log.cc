@@ -9,7 +9,7 @@
 #include <mutex>
 #include <nlohmann/json.hpp>
 
-#include "lib/base/repeated_lines.h"
+#include "lib/base/log_limits.h"
 
 namespace dohle::log {
 namespace {

@@ -18,6 +18,7 @@ class MonotonicTime {
   static constexpr MonotonicTime Max() { return MonotonicTime(INT64_MAX); }
 
   constexpr int64_t nanoseconds() const { return nanoseconds_; }
+  constexpr absl::Duration since_origin() const { return absl::Nanoseconds(nanoseconds_); }
   friend constexpr auto operator<=>(MonotonicTime, MonotonicTime) = default;
   // The sum saturates at Max().
   friend MonotonicTime operator+(MonotonicTime t, absl::Duration d) {

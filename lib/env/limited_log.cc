@@ -5,6 +5,7 @@
 #include <map>
 #include <mutex>
 
+#include "lib/base/log_limits.h"
 #include "lib/env/executor.h"
 
 namespace dohle::log {
@@ -29,25 +30,14 @@ StatementTable& Statements() {
 }
 
 void ReportIfDue(Statement& statement, env::MonotonicTime now) {
-  const int64_t suppressed = statement.limit.EndWindowIfDue(now);
+  if (statement.limit.IsWindowOpen(now.since_origin())) return;
+  const int64_t suppressed = statement.limit.TakeSuppressed();
   if (suppressed == 0) return;
   Write(statement.level, statement.module,
         fmt::format("Suppressed {} more lines like this one: {}", suppressed, statement.last_message));
 }
 
 }  // namespace
-
-int64_t RateLimit::EndWindowIfDue(env::MonotonicTime now) {
-  // Time goes backwards when a process starts another simulation.
-  if (now >= window_start_ && now - window_start_ < kRateLimitWindow) return 0;
-  const int64_t lines = std::exchange(lines_, 0);
-  return lines > max_lines_ ? lines - max_lines_ : 0;
-}
-
-bool RateLimit::Admit(env::MonotonicTime now) {
-  if (lines_ == 0) window_start_ = now;
-  return ++lines_ <= max_lines_;
-}
 
 std::string Shorten(std::string_view message) {
   if (message.size() <= kMaxLimitedMessageBytes) return std::string(message);
@@ -81,7 +71,7 @@ void WriteLimited(Level level, std::string_view module, fmt::string_view format,
   }
   Statement& statement = found->second;
   ReportIfDue(statement, now);
-  if (!statement.limit.Admit(now)) return;
+  if (!statement.limit.Admit(now.since_origin())) return;
   statement.last_message = Shorten(fmt::vformat(format, args));
   Write(level, module, statement.last_message);
 }

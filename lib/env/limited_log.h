@@ -1,4 +1,5 @@
-// Logging for events that a client can cause as often as it likes, such as a malformed request.
+// Logging for events that a client can cause as often as it likes, such as a malformed request, and for
+// failures that repeat for each partition.
 //
 //   log::LimitedWarning("server", "Closing the connection from {}: {}", host, reason);
 //
@@ -18,35 +19,14 @@
 #include <string_view>
 #include <utility>
 
-#include "absl/time/time.h"
 #include "lib/base/log.h"
 #include "lib/env/clock.h"
 
 namespace dohle::log {
 
-inline constexpr absl::Duration kRateLimitWindow = absl::Minutes(1);
 inline constexpr int kMaxInfoLinesPerWindow = 30;
 inline constexpr int kMaxWarningLinesPerWindow = 10;  // This limit also applies to errors.
 inline constexpr size_t kMaxLimitedMessageBytes = 1000;
-
-// Decides which lines of one log statement are written. The class is not thread-safe.
-class RateLimit {
- public:
-  explicit RateLimit(int max_lines_per_window) : max_lines_(max_lines_per_window) {}
-
-  // If the current window has ended at `now`, returns the number of lines that were suppressed in it and
-  // prepares a new window. Otherwise returns 0.
-  int64_t EndWindowIfDue(env::MonotonicTime now);
-
-  // Counts one line, and returns whether it may be written. The first line starts the window. Call
-  // EndWindowIfDue() first, because this method never ends a window.
-  bool Admit(env::MonotonicTime now);
-
- private:
-  int max_lines_;
-  int64_t lines_ = 0;
-  env::MonotonicTime window_start_;
-};
 
 // Returns `message` with its middle replaced by a note if it is longer than kMaxLimitedMessageBytes.
 std::string Shorten(std::string_view message);

@@ -1,6 +1,7 @@
 #include "broker/replica/fetcher/followed_partitions.h"
 
 #include "lib/base/log.h"
+#include "lib/env/limited_log.h"
 
 namespace dohle::replica {
 namespace {
@@ -125,8 +126,8 @@ env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> trun
   for (const PendingTruncation& pending : truncations) {
     if (pending.needs_offsets() &&
         (pending.log_end_offset == kNoOffset || pending.log_start_offset == kNoOffset)) {
-      if (!stopped_ && leader_errors_.Admit(NowMs())) {
-        log::Warning(
+      if (!stopped_) {
+        log::LimitedWarning(
             "replica", "The ListOffsets request for {} to leader {} failed and will be retried: {}",
             ToString(pending.partition->name()), leader_.value(),
             list_offsets.ok() ? "the response has no offset for the partition" : Message(list_offsets));
@@ -187,20 +188,17 @@ void FollowedPartitions::ReportFailure(const Partition& partition, LeaderEpoch l
   } else {
     plan_.Delay(KeyOf(partition), leader_epoch, NowMs());
   }
-  if (const auto suffix = local_errors_.Admit(NowMs())) {
-    log::Error("replica", "Cannot replicate {} from leader {}, because the {} failed: {}{}",
-               ToString(partition.name()), leader_.value(), what, Message(cause), *suffix);
-  }
+  log::LimitedError("replica", "Cannot replicate {} from leader {}, because the {} failed: {}",
+                    ToString(partition.name()), leader_.value(), what, Message(cause));
 }
 
 void FollowedPartitions::LogLeaderError(const TopicIdPartition& key, const FetchAction& action) {
   // A few errors are normal during a leader change.
   if (plan_.attempts(key) <= 3) return;
-  if (const auto suffix = leader_errors_.Admit(NowMs())) {
-    log::Warning("replica", "Cannot replicate {}, because leader {} responds with {} in leader epoch {}{}.",
-                 ToString(partitions_.at(key)->name()), leader_.value(), kafka::Name(action.error),
-                 action.leader_epoch.value(), *suffix);
-  }
+  log::LimitedWarning("replica",
+                      "Cannot replicate {}, because leader {} responds with {} in leader epoch {}.",
+                      ToString(partitions_.at(key)->name()), leader_.value(), kafka::Name(action.error),
+                      action.leader_epoch.value());
 }
 
 }  // namespace dohle::replica

@@ -11,7 +11,6 @@
 #include "absl/container/flat_hash_map.h"
 #include "broker/replica/fetcher/log_truncation.h"
 #include "broker/replica/fetcher/replication_quota.h"
-#include "broker/replica/partition/log_rate_limiter.h"
 #include "lib/base/metrics.h"
 #include "lib/env/transport.h"
 
@@ -130,7 +129,6 @@ class FollowedPartitions {
       partitions_;  // It has the keys of `plan_`.
   int64_t bytes_ = 0;
   bool stopped_ = false;
-  LogRateLimiter leader_errors_, local_errors_;
 };
 
 // Returns the key under which the fetchers know `partition`.

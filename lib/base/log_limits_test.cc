@@ -1,9 +1,21 @@
-#include "lib/base/repeated_lines.h"
+#include "lib/base/log_limits.h"
 
 #include <gtest/gtest.h>
 
 namespace dohle::log {
 namespace {
+
+TEST(RateLimitTest, CountsTheLinesThatItSuppresses) {
+  RateLimit limit(2);
+  int written = 0;
+  for (int i = 0; i < 7; ++i) written += limit.Admit(absl::Seconds(100 + i));
+  EXPECT_EQ(written, 2);
+  EXPECT_TRUE(limit.IsWindowOpen(absl::Seconds(159)));
+  EXPECT_FALSE(limit.IsWindowOpen(absl::Seconds(160)));
+  EXPECT_EQ(limit.TakeSuppressed(), 5);
+  EXPECT_EQ(limit.TakeSuppressed(), 0);
+  EXPECT_TRUE(limit.Admit(absl::Seconds(160)));
+}
 
 TEST(RepeatedLinesTest, WritesFewCopiesInADayAndAccountsForTheOthers) {
   constexpr int64_t kDay = 86'400;
