@@ -4,7 +4,8 @@
 #include <utility>
 
 #include "broker/metadata/endpoint_of.h"
-#include "lib/env/for_each_in_slices.h"
+#include "lib/env/for_each_bounded.h"
+#include "lib/env/one_shot.h"
 #include "lib/kafka/messages/write_txn_markers_request.h"
 #include "lib/kafka/messages/write_txn_markers_response.h"
 
@@ -79,7 +80,7 @@ env::Task<void> MarkerChannel::Write(const MarkerJob& job, std::span<MarkerTarge
   const NodeId leader = targets.front().leader;
   if (leader == options_.node_id) {
     const auto write = [this, &job, targets](size_t i) { return WriteLocally(job, &targets[i]); };
-    co_await env::ForEachInSlices(targets.size(), kMaxConcurrentLocalMarkers, write);
+    co_await env::ForEachBounded(targets.size(), kMaxConcurrentLocalMarkers, write);
     co_return;
   }
   const QueuedMarker marker{&job, targets, std::make_shared<env::OneShot<bool>>()};

@@ -9,7 +9,7 @@
 #include "broker/server/api/request_entries.h"
 #include "broker/server/config/internal_topics.h"
 #include "broker/storage/deferred_record_search.h"
-#include "lib/env/for_each_in_slices.h"
+#include "lib/env/for_each_bounded.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/offset_for_leader_epoch_request.h"
 #include "lib/kafka/messages/offset_for_leader_epoch_response.h"
@@ -347,7 +347,7 @@ env::Task<DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
     }
   }
   const absl::Duration timeout = absl::Milliseconds(request.timeout_ms);
-  co_await env::ForEachInSlices(places.size(), kMaxConcurrentDeletions, [&](size_t i) {
+  co_await env::ForEachBounded(places.size(), kMaxConcurrentDeletions, [&](size_t i) {
     return DeleteFromPartition(context, partitions, clock, places[i].topic, *places[i].requested, timeout,
                                places[i].result);
   });

@@ -10,7 +10,7 @@
 #include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"
 #include "broker/server/config/internal_topics.h"
-#include "lib/env/for_each_in_slices.h"
+#include "lib/env/for_each_bounded.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/add_offsets_to_txn_request.h"
 #include "lib/kafka/messages/add_offsets_to_txn_response.h"
@@ -101,7 +101,7 @@ env::Task<AddPartitionsToTxnResponse> HandleAddPartitionsToTxn(RequestContext& c
       return AddForLeader(transactions, request.transactions[i], context.api_version,
                           &response.results_by_transaction[i]);
     };
-    co_await env::ForEachInSlices(request.transactions.size(), kMaxConcurrentAdds, add);
+    co_await env::ForEachBounded(request.transactions.size(), kMaxConcurrentAdds, add);
     co_return response;
   }
   if (auto refusal = RefusalOfClientAdd(context, request, *metadata.Current())) co_return *std::move(refusal);

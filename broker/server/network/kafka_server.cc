@@ -7,7 +7,7 @@
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"
-#include "lib/env/one_shot.h"
+#include "lib/env/run_on.h"
 
 namespace dohle::server {
 namespace {
@@ -470,9 +470,7 @@ void KafkaServer::CloseExcess(Shard& shard) {
 env::Task<void> KafkaServer::Stop() {
   for (auto& listener : listeners_) listener->Stop();
   for (auto& shard : shards_) {
-    auto closed = std::make_shared<env::OneShot<bool>>();
-    Shard* it = shard.get();
-    it->executor->Post([it, closed] {
+    co_await env::CallOn(*shard->executor, [it = shard.get()] {
       it->stopping = true;
       it->waiting.clear();
       for (const auto& [stream, timer] : std::exchange(it->held, {})) it->executor->Cancel(timer);
@@ -481,9 +479,7 @@ env::Task<void> KafkaServer::Stop() {
       }
       const auto clients = it->clients;
       for (const auto& [number, client] : clients) client.connection->Close(CloseReason::kShutdown);
-      closed->Set(true);
     });
-    co_await closed->WaitForever();
   }
   listeners_.clear();
 }

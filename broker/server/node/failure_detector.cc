@@ -4,6 +4,8 @@
 
 #include "broker/controller/controller.h"
 #include "lib/base/log.h"
+#include "lib/env/deadline.h"
+#include "lib/env/run_on.h"
 
 namespace dohle::server {
 namespace {
@@ -16,17 +18,10 @@ constexpr int kMaxProbeAttempts = 5;
 
 // Returns whether the peer keeps the connection open for kProofOfLife.
 env::Task<bool> StaysOpen(env::Connection& connection) {
-  env::Connection* raw = &connection;
-  bool over = false;
-  env::Executor& executor = connection.executor();
-  const env::TimerId timer = executor.RunAfter(kProofOfLife, [raw, &over] {
-    over = true;
-    raw->Close();
-  });
+  const env::Deadline deadline(connection, kProofOfLife);
   char byte = 0;
   (void)co_await env::ReadSome(connection, &byte, 1);
-  if (!over) executor.Cancel(timer);
-  co_return over;
+  co_return deadline.passed();
 }
 
 }  // namespace
@@ -51,21 +46,15 @@ env::Task<void> FailureDetector::OnDisconnected(NodeId broker) {
 }
 
 env::Task<bool> FailureDetector::FenceIfDisconnected(NodeId broker) {
-  auto fenced = std::make_shared<env::OneShot<bool>>();
-  env::Spawn(*env_.executors.front(), Fence(broker, fenced));
-  const std::optional<bool> done = co_await fenced->WaitForever();
-  co_return done.value_or(false);
+  return env::RunOn(*env_.executors.front(), Fence(broker));
 }
 
-env::Task<void> FailureDetector::Fence(NodeId broker, std::shared_ptr<env::OneShot<bool>> fenced) {
+env::Task<bool> FailureDetector::Fence(NodeId broker) {
   const metadata::ImagePtr image = metadata_.Current();
   const metadata::BrokerRegistration* registration = image->cluster.Broker(broker);
-  if (registration == nullptr || !lost_.contains(broker)) {
-    fenced->Set(false);
-    co_return;
-  }
+  if (registration == nullptr || !lost_.contains(broker)) co_return false;
   Status done = co_await controller_.FenceBroker(broker, registration->epoch);
-  fenced->Set(done.ok());
+  co_return done.ok();
 }
 
 void FailureDetector::ProbeAllBrokers() {

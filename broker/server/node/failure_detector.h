@@ -63,7 +63,7 @@ class FailureDetector {
   env::Task<void> ProbeBroker(NodeId broker);
   env::Task<void> OnConnected(NodeId broker);
   env::Task<void> OnDisconnected(NodeId broker);
-  env::Task<void> Fence(NodeId broker, std::shared_ptr<env::OneShot<bool>> fenced);
+  env::Task<bool> Fence(NodeId broker);
 
   const NodeId own_id_;
   const std::string listener_;

@@ -7,7 +7,7 @@
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/config/internal_topics.h"
-#include "lib/env/for_each_in_slices.h"
+#include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 
@@ -120,7 +120,7 @@ env::Task<WriteTxnMarkersResponse> MarkerWriter::WriteAll(
     }
   }
   const auto write = [this, &targets](size_t i) { return WriteToTarget(*this, targets[i]); };
-  co_await env::ForEachInSlices(targets.size(), kMaxConcurrentMarkers, write);
+  co_await env::ForEachBounded(targets.size(), kMaxConcurrentMarkers, write);
   co_return response;
 }
 

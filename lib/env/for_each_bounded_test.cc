@@ -1,11 +1,13 @@
-#include "lib/env/for_each_in_slices.h"
+#include "lib/env/for_each_bounded.h"
 
 #include <gtest/gtest.h>
 
 #include <algorithm>
 
+#include "lib/env/executor.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/run_and_wait.h"
+#include "lib/env/time_slice.h"
 
 namespace dohle::env {
 namespace {
@@ -40,19 +42,19 @@ SliceCounters RunTwentyTasks(Task<void> (*task)(SliceCounters*)) {
   PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
   posix.Start();
   SliceCounters counters;
-  RunAndWait(*posix.env().executors[0], ForEachInSlices(20, 3, [&](size_t) { return task(&counters); }));
+  RunAndWait(*posix.env().executors[0], ForEachBounded(20, 3, [&](size_t) { return task(&counters); }));
   posix.Stop();
   return counters;
 }
 
-TEST(ForEachInSlicesTest, LimitsConcurrencyAndWaitsForAllTasks) {
+TEST(ForEachBoundedTest, LimitsConcurrencyAndWaitsForAllTasks) {
   const SliceCounters counters = RunTwentyTasks(&WaitBriefly);
   EXPECT_EQ(counters.ended, 20);
   EXPECT_LE(counters.max_running, 3);
   EXPECT_GE(counters.max_running, 2);
 }
 
-TEST(ForEachInSlicesTest, LetsOtherWorkRunBetweenTasksThatNeverWait) {
+TEST(ForEachBoundedTest, LetsOtherWorkRunBetweenTasksThatNeverWait) {
   const SliceCounters counters = RunTwentyTasks(&UseWholeSlice);
   EXPECT_EQ(counters.ended, 20);
   EXPECT_EQ(counters.ended_before_other_work, 2);
