@@ -1,12 +1,14 @@
-// The limits of admin requests, and the pure functions that split a list of items into such requests. Only
-// the admin classes in this directory use them.
+// The limits of admin requests, and the helpers that split a list of items into such requests and collect
+// the results. Only the admin classes in this directory use them.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string_view>
 #include <vector>
 
+#include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/text.h"
 
 namespace dohle::kafka::client {
@@ -18,6 +20,40 @@ inline constexpr int32_t kControllerTimeoutMs = 20'000;
 inline std::string_view View(const std::optional<Text>& text) {
   return text ? text->view() : std::string_view();
 }
+
+// Returns the status of a response, or of one of its entries, that has an error code and an error message.
+template <typename Entry>
+Status StatusOfEntry(const Entry& entry) {
+  return StatusFromKafka(entry.error_code, View(entry.error_message));
+}
+
+// Collects one result for each item of a call, in the order of the items. Responses identify an item by a key,
+// and may list the items in any order. An item that no response mentions gets kUnavailable.
+template <typename Result, typename Key = std::string_view>
+class ItemResults {
+ public:
+  explicit ItemResults(size_t count)
+      : results_(count, absl::UnavailableError("the broker's response has no result for this item")) {}
+
+  // Records that the item at `index` is requested under `key`, which must stay valid.
+  void Expect(Key key, size_t index) { indexes_[key] = index; }
+  // Stores a result, unless its key was not requested.
+  void Set(Key key, Result result) {
+    const auto found = indexes_.find(key);
+    if (found != indexes_.end()) results_[found->second] = std::move(result);
+  }
+
+  std::vector<Result> Finish() { return std::move(results_); }
+  // Finishes after a failed request. The items from the index `begin` on get `error`.
+  std::vector<Result> FailFrom(size_t begin, const Status& error) {
+    for (size_t i = begin; i < results_.size(); ++i) results_[i] = error;
+    return Finish();
+  }
+
+ private:
+  std::vector<Result> results_;
+  std::map<Key, size_t> indexes_;
+};
 
 // The half-open range [begin, end) of the items that go into one request.
 struct Slice {

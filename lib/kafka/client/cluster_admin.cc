@@ -66,11 +66,9 @@ Status Ignoring(const Status& status, Codes... ignored) {
 env::Task<StatusOr<ClusterDescription>> ClusterAdmin::DescribeCluster() {
   DescribeClusterRequest request;
   request.include_fenced_brokers = true;
-  auto response = co_await client_.Call<DescribeClusterResponse>(Route::Any(), std::move(request),
-                                                                 DescribeClusterRequest::kVersions);
+  auto response = co_await client_.Call<DescribeClusterResponse>(Route::Any(), std::move(request));
   if (!response.ok()) co_return response.status();
-  DOHLE_CO_RETURN_IF_ERROR(
-      StatusFromKafka(response->message.error_code, View(response->message.error_message)));
+  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
   ClusterDescription description;
   description.cluster_id = std::string(response->message.cluster_id);
   for (const auto& broker : response->message.brokers) {
@@ -87,18 +85,15 @@ env::Task<StatusOr<QuorumDescription>> ClusterAdmin::DescribeQuorum() {
   auto& topic = request.topics.emplace_back();
   topic.topic_name = Text(kMetadataTopic);
   topic.partitions.emplace_back();
-  auto response = co_await client_.Call<DescribeQuorumResponse>(Route::Any(), std::move(request),
-                                                                DescribeQuorumRequest::kVersions);
+  auto response = co_await client_.Call<DescribeQuorumResponse>(Route::Any(), std::move(request));
   if (!response.ok()) co_return response.status();
   const DescribeQuorumResponse& message = response->message;
-  Status status = StatusFromKafka(message.error_code, View(message.error_message));
-  if (!status.ok()) co_return status;
+  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(message));
   if (message.topics.size() != 1 || message.topics[0].partitions.size() != 1) {
     co_return MakeStatus(StatusCode::kUnavailable, "the response does not include the metadata partition");
   }
   const auto& partition = message.topics[0].partitions[0];
-  status = StatusFromKafka(partition.error_code, View(partition.error_message));
-  if (!status.ok()) co_return status;
+  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(partition));
   QuorumDescription quorum;
   quorum.leader = NodeId(partition.leader_id);
   quorum.leader_epoch = partition.leader_epoch;
@@ -111,11 +106,10 @@ env::Task<StatusOr<QuorumDescription>> ClusterAdmin::DescribeQuorum() {
 env::Task<StatusOr<std::vector<OngoingReassignment>>> ClusterAdmin::ListReassignments() {
   ListPartitionReassignmentsRequest request;
   request.timeout_ms = kControllerTimeoutMs;
-  auto response = co_await client_.Call<ListPartitionReassignmentsResponse>(
-      Route::Controller(), std::move(request), ListPartitionReassignmentsRequest::kVersions);
+  auto response =
+      co_await client_.Call<ListPartitionReassignmentsResponse>(Route::Controller(), std::move(request));
   if (!response.ok()) co_return response.status();
-  DOHLE_CO_RETURN_IF_ERROR(
-      StatusFromKafka(response->message.error_code, View(response->message.error_message)));
+  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
   std::vector<OngoingReassignment> ongoing;
   for (const auto& topic : response->message.topics) {
     for (const auto& partition : topic.partitions) {
@@ -128,37 +122,29 @@ env::Task<StatusOr<std::vector<OngoingReassignment>>> ClusterAdmin::ListReassign
 
 env::Task<std::vector<StatusOr<std::string>>> ClusterAdmin::DescribeTopicConfig(
     std::vector<std::string> topics, std::string key) {
-  std::vector<StatusOr<std::string>> values(
-      topics.size(),
-      MakeStatus(StatusCode::kUnavailable, "the broker's response does not include the topic"));
+  ItemResults<StatusOr<std::string>> values(topics.size());
   for (const Slice slice : SplitByCount(topics.size())) {
     DescribeConfigsRequest request;
-    std::map<std::string_view, size_t> places;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       auto& resource = request.resources.emplace_back();
       resource.resource_type = static_cast<int8_t>(ConfigChange::Kind::kTopic);
       resource.resource_name = topics[i];
       resource.configuration_keys.emplace();
       resource.configuration_keys->emplace_back(Text(key));
-      places[topics[i]] = i;
+      values.Expect(topics[i], i);
     }
-    auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
-                                                                   DescribeConfigsRequest::kVersions);
-    if (!response.ok()) {
-      for (size_t i = slice.begin; i < values.size(); ++i) values[i] = response.status();
-      break;
-    }
+    auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
+    if (!response.ok()) co_return values.FailFrom(slice.begin, response.status());
     for (const auto& resource : response->message.results) {
-      const auto place = places.find(resource.resource_name.view());
-      if (place == places.end()) continue;
-      const Status status = StatusFromKafka(resource.error_code, View(resource.error_message));
-      if (!status.ok()) values[place->second] = status;
+      const std::string_view topic = resource.resource_name.view();
+      const Status status = StatusOfEntry(resource);
+      if (!status.ok()) values.Set(topic, status);
       for (const auto& config : resource.configs) {
-        if (config.name.view() == key) values[place->second] = std::string(View(config.value));
+        if (config.name.view() == key) values.Set(topic, std::string(View(config.value)));
       }
     }
   }
-  co_return values;
+  co_return values.Finish();
 }
 
 env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBrokerDefaults() {
@@ -168,15 +154,14 @@ env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBr
   resource.resource_type = static_cast<int8_t>(ConfigChange::Kind::kBroker);
   resource.resource_name = Text(std::string());
   resource.configuration_keys.reset();
-  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
-                                                                 DescribeConfigsRequest::kVersions);
+  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
   if (!response.ok()) co_return response.status();
   if (response->message.results.size() != 1) {
     co_return MakeStatus(StatusCode::kUnavailable,
                          "the response does not include the default broker configuration");
   }
   const auto& result = response->message.results[0];
-  DOHLE_CO_RETURN_IF_ERROR(StatusFromKafka(result.error_code, View(result.error_message)));
+  DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(result));
   std::map<std::string, std::string> values;
   for (const auto& config : result.configs) {
     if (config.config_source != kDynamicDefaultBrokerConfig || !config.value) continue;
@@ -193,13 +178,11 @@ env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBr
   resource.resource_name = Text(std::to_string(broker.value()));
   resource.configuration_keys.emplace();
   for (const std::string& key : keys) resource.configuration_keys->emplace_back(Text(key));
-  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Broker(broker), std::move(request),
-                                                                 DescribeConfigsRequest::kVersions);
+  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Broker(broker), std::move(request));
   if (!response.ok()) co_return response.status();
   std::map<std::string, std::string> values;
   for (const auto& result : response->message.results) {
-    const Status status = StatusFromKafka(result.error_code, View(result.error_message));
-    if (!status.ok()) co_return status;
+    DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(result));
     for (const auto& config : result.configs) {
       if (config.value) values[std::string(config.name.view())] = std::string(View(config.value));
     }
@@ -222,14 +205,13 @@ env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> rea
       partition.replicas.emplace();
       for (const NodeId replica : reassignments[i].replicas) partition.replicas->push_back(replica.value());
     }
-    auto response = co_await client_.Call<AlterPartitionReassignmentsResponse>(
-        Route::Controller(), std::move(request), AlterPartitionReassignmentsRequest::kVersions);
+    auto response =
+        co_await client_.Call<AlterPartitionReassignmentsResponse>(Route::Controller(), std::move(request));
     if (!response.ok()) co_return response.status();
-    first.Update(StatusFromKafka(response->message.error_code, View(response->message.error_message)));
+    first.Update(StatusOfEntry(response->message));
     for (const auto& topic : response->message.responses) {
       for (const auto& partition : topic.partitions) {
-        const Status status = StatusFromKafka(partition.error_code, View(partition.error_message));
-        first.Update(Ignoring(status, ErrorCode::kNoReassignmentInProgress));
+        first.Update(Ignoring(StatusOfEntry(partition), ErrorCode::kNoReassignmentInProgress));
       }
     }
   }
@@ -256,8 +238,8 @@ env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
   Status first = StatusFromKafka(response->message.error_code);
   for (const auto& topic : response->message.replica_election_results) {
     for (const auto& partition : topic.partition_result) {
-      const Status status = StatusFromKafka(partition.error_code, View(partition.error_message));
-      first.Update(Ignoring(status, ErrorCode::kElectionNotNeeded, ErrorCode::kPreferredLeaderNotAvailable));
+      first.Update(Ignoring(StatusOfEntry(partition), ErrorCode::kElectionNotNeeded,
+                            ErrorCode::kPreferredLeaderNotAvailable));
     }
   }
   co_return first;
@@ -299,12 +281,12 @@ env::Task<Status> ClusterAdmin::AlterConfigsOf(NodeId broker, std::vector<Config
     config.value = change.value ? std::optional<Text>(Text(*change.value)) : std::nullopt;
   }
   Route route = broker == kNoNode ? Route::Controller() : Route::Broker(broker);
-  auto response = co_await client_.Call<IncrementalAlterConfigsResponse>(
-      std::move(route), std::move(request), IncrementalAlterConfigsRequest::kVersions);
+  auto response =
+      co_await client_.Call<IncrementalAlterConfigsResponse>(std::move(route), std::move(request));
   if (!response.ok()) co_return response.status();
   Status first;
   for (const auto& resource : response->message.responses) {
-    first.Update(StatusFromKafka(resource.error_code, View(resource.error_message)));
+    first.Update(StatusOfEntry(resource));
   }
   co_return first;
 }
@@ -319,11 +301,9 @@ env::Task<Status> ClusterAdmin::AddVoter(VoterEndpoint voter) {
   listener.name = voter.listener;
   listener.host = voter.endpoint.host;
   listener.port = voter.endpoint.port;
-  auto response = co_await client_.Call<AddRaftVoterResponse>(Route::Controller(), std::move(request),
-                                                              AddRaftVoterRequest::kVersions);
+  auto response = co_await client_.Call<AddRaftVoterResponse>(Route::Controller(), std::move(request));
   if (!response.ok()) co_return response.status();
-  const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
-  co_return Ignoring(status, ErrorCode::kDuplicateVoter);
+  co_return Ignoring(StatusOfEntry(response->message), ErrorCode::kDuplicateVoter);
 }
 
 env::Task<Status> ClusterAdmin::RemoveVoter(NodeId id, DirectoryId directory) {
@@ -331,21 +311,17 @@ env::Task<Status> ClusterAdmin::RemoveVoter(NodeId id, DirectoryId directory) {
   request.cluster_id.reset();
   request.voter_id = id.value();
   request.voter_directory_id = directory;
-  auto response = co_await client_.Call<RemoveRaftVoterResponse>(Route::Controller(), std::move(request),
-                                                                 RemoveRaftVoterRequest::kVersions);
+  auto response = co_await client_.Call<RemoveRaftVoterResponse>(Route::Controller(), std::move(request));
   if (!response.ok()) co_return response.status();
-  const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
-  co_return Ignoring(status, ErrorCode::kVoterNotFound);
+  co_return Ignoring(StatusOfEntry(response->message), ErrorCode::kVoterNotFound);
 }
 
 env::Task<Status> ClusterAdmin::UnregisterBroker(NodeId id) {
   UnregisterBrokerRequest request;
   request.broker_id = id.value();
-  auto response = co_await client_.Call<UnregisterBrokerResponse>(Route::Controller(), std::move(request),
-                                                                  UnregisterBrokerRequest::kVersions);
+  auto response = co_await client_.Call<UnregisterBrokerResponse>(Route::Controller(), std::move(request));
   if (!response.ok()) co_return response.status();
-  const Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
-  co_return Ignoring(status, ErrorCode::kBrokerIdNotRegistered);
+  co_return Ignoring(StatusOfEntry(response->message), ErrorCode::kBrokerIdNotRegistered);
 }
 
 env::Task<Status> ClusterAdmin::UpdateFeature(std::string feature, int16_t level) {
@@ -375,9 +351,9 @@ env::Task<Status> ClusterAdmin::SendFeatures(UpdateFeaturesRequest request) {
   auto response =
       co_await client_.Call<UpdateFeaturesResponse>(Route::Controller(), std::move(request), versions);
   if (!response.ok()) co_return response.status();
-  Status status = StatusFromKafka(response->message.error_code, View(response->message.error_message));
+  Status status = StatusOfEntry(response->message);
   for (const auto& result : response->message.results) {
-    status.Update(StatusFromKafka(result.error_code, View(result.error_message)));
+    status.Update(StatusOfEntry(result));
   }
   co_return status;
 }

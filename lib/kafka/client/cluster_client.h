@@ -90,7 +90,8 @@ class ClusterClient {
   //   kInvalidArgument                 The request cannot be encoded, or the response is malformed.
   // The method also returns the Kafka error of a failed coordinator lookup, as kafka_status.h describes.
   template <typename Response, typename Request>
-  env::Task<StatusOr<DecodedResponse<Response>>> Call(Route route, Request request, VersionRange versions) {
+  env::Task<StatusOr<DecodedResponse<Response>>> Call(Route route, Request request,
+                                                      VersionRange versions = Request::kVersions) {
     return AwaitResponse<Response>(CallRaw(std::move(route), AnyRequest(std::move(request)), versions));
   }
 

@@ -49,34 +49,92 @@ std::vector<GroupBatch> BatchByCoordinator(const std::vector<StatusOr<NodeId>>& 
   return batches;
 }
 
-// Moves the results of a batch from `found` to `results`, or stores the request's error. Evicts the cached
-// coordinator of a group if the error suggests that the coordinator has moved.
-template <typename Result>
-void StoreResults(ClusterClient& client, const std::vector<std::string>& groups, const GroupBatch& batch,
-                  const Status& request, StringMap<Result>& found, std::vector<Result>& results) {
-  for (const size_t index : batch.indexes) {
-    const auto it = found.find(std::string_view(groups[index]));
-    if (it != found.end()) {
-      results[index] = std::move(it->second);
-    } else if (!request.ok()) {
-      results[index] = request;
-    }
-    if (!results[index].ok() && IsAboutCoordinator(results[index].status())) {
-      client.ForgetCoordinator(groups[index]);
-    }
-  }
+// AskCoordinators() needs an overload of AddGroup() and of ResultOfGroup() for each API.
+void AddGroup(const std::string& id, DescribeGroupsRequest& request) { request.groups.emplace_back(id); }
+void AddGroup(const std::string& id, ConsumerGroupDescribeRequest& request) {
+  request.group_ids.emplace_back(id);
+}
+void AddGroup(const std::string& id, OffsetFetchRequest& request) {
+  auto& group = request.groups.emplace_back();
+  group.group_id = id;
+  group.topics.reset();  // Null requests all topics.
 }
 
-// Returns the error that each group keeps unless a response includes it.
-template <typename Result>
-std::vector<Result> InitialResults(const std::vector<StatusOr<NodeId>>& coordinators) {
-  std::vector<Result> results;
-  for (const StatusOr<NodeId>& coordinator : coordinators) {
-    results.push_back(coordinator.ok()
-                          ? MakeStatus(StatusCode::kUnavailable, "the response does not include the group")
-                          : coordinator.status());
+StatusOr<GroupDescription> ResultOfGroup(const DescribeGroupsResponse::DescribedGroup& group) {
+  DOHLE_RETURN_IF_ERROR(StatusOfEntry(group));
+  GroupDescription description{std::string(group.group_id), std::string(group.group_state),
+                               static_cast<int>(group.members.size())};
+  if (group.protocol_type.view() == "consumer") {
+    for (const auto& member : group.members) {
+      AddMemberTopics(member.member_metadata.view(), member.member_assignment.view(), &description.topics);
+      description.idle_members +=
+          description.state == "Stable" && IsEmptyAssignment(member.member_assignment.view());
+    }
   }
-  return results;
+  return description;
+}
+
+StatusOr<GroupDescription> ResultOfGroup(const ConsumerGroupDescribeResponse::DescribedGroup& group) {
+  DOHLE_RETURN_IF_ERROR(StatusFromKafka(group.error_code));
+  GroupDescription description{std::string(group.group_id), std::string(group.group_state),
+                               static_cast<int>(group.members.size())};
+  for (const auto& member : group.members) {
+    for (const Text& topic : member.subscribed_topic_names) description.topics.emplace(topic.view());
+    // The target also reveals the topics of a regular expression that are not assigned yet.
+    bool idle = true;
+    for (const auto* assignment : {&member.assignment, &member.target_assignment}) {
+      for (const auto& assigned : assignment->topic_partitions) {
+        description.topics.emplace(assigned.topic_name.view());
+        idle = idle && assigned.partitions.empty();
+      }
+    }
+    description.idle_members += idle;
+  }
+  return description;
+}
+
+StatusOr<std::vector<CommittedOffset>> ResultOfGroup(
+    const OffsetFetchResponse::OffsetFetchResponseGroup& group) {
+  DOHLE_RETURN_IF_ERROR(StatusFromKafka(group.error_code));
+  std::vector<CommittedOffset> offsets;
+  for (const auto& topic : group.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.error_code != 0 || partition.committed_offset < 0) continue;
+      offsets.push_back({std::string(topic.name), partition.partition_index, partition.committed_offset});
+    }
+  }
+  return offsets;
+}
+
+// Asks the coordinator of each group, and returns the results in the order of `groups`. Evicts the cached
+// coordinator of a group if its error suggests that the coordinator has moved.
+template <typename Value, typename Request, typename Response>
+env::Task<std::vector<StatusOr<Value>>> AskCoordinators(ClusterClient& client,
+                                                        std::vector<std::string> groups,
+                                                        VersionRange versions = Request::kVersions) {
+  const std::vector<StatusOr<NodeId>> coordinators = co_await client.FindCoordinators(groups);
+  ItemResults<StatusOr<Value>> collected(groups.size());
+  for (size_t i = 0; i < groups.size(); ++i) {
+    collected.Expect(groups[i], i);
+    if (!coordinators[i].ok()) collected.Set(groups[i], coordinators[i].status());
+  }
+  for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
+    Request request;
+    for (const size_t index : batch.indexes) AddGroup(groups[index], request);
+    auto response =
+        co_await client.Call<Response>(Route::Broker(batch.coordinator), std::move(request), versions);
+    if (response.ok()) {
+      for (const auto& group : response->message.groups)
+        collected.Set(group.group_id.view(), ResultOfGroup(group));
+    } else {
+      for (const size_t index : batch.indexes) collected.Set(groups[index], response.status());
+    }
+  }
+  std::vector<StatusOr<Value>> results = collected.Finish();
+  for (size_t i = 0; i < groups.size(); ++i) {
+    if (!results[i].ok() && IsAboutCoordinator(results[i].status())) client.ForgetCoordinator(groups[i]);
+  }
+  co_return results;
 }
 
 }  // namespace
@@ -90,8 +148,7 @@ env::Task<GroupListings> GroupAdmin::ListGroups() {
   }
   for (const BrokerAddress& broker : view->brokers) {
     ListGroupsRequest request;
-    auto response = co_await client_.Call<ListGroupsResponse>(Route::Broker(broker.id), std::move(request),
-                                                              ListGroupsRequest::kVersions);
+    auto response = co_await client_.Call<ListGroupsResponse>(Route::Broker(broker.id), std::move(request));
     const Status status = response.ok() ? StatusFromKafka(response->message.error_code) : response.status();
     if (!status.ok()) {
       listings.status.Update(status);
@@ -107,104 +164,20 @@ env::Task<GroupListings> GroupAdmin::ListGroups() {
 
 env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeGroups(
     std::vector<std::string> groups) {
-  using Result = StatusOr<GroupDescription>;
-  const std::vector<StatusOr<NodeId>> coordinators = co_await client_.FindCoordinators(groups);
-  auto results = InitialResults<Result>(coordinators);
-  for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
-    DescribeGroupsRequest request;
-    for (const size_t index : batch.indexes) request.groups.emplace_back(groups[index]);
-    auto response = co_await client_.Call<DescribeGroupsResponse>(
-        Route::Broker(batch.coordinator), std::move(request), DescribeGroupsRequest::kVersions);
-    StringMap<Result> found;
-    if (response.ok()) {
-      for (const auto& group : response->message.groups) {
-        const Status status = StatusFromKafka(group.error_code, View(group.error_message));
-        GroupDescription description{std::string(group.group_id), std::string(group.group_state),
-                                     static_cast<int>(group.members.size())};
-        if (group.protocol_type.view() == "consumer") {
-          for (const auto& member : group.members) {
-            AddMemberTopics(member.member_metadata.view(), member.member_assignment.view(),
-                            &description.topics);
-            description.idle_members +=
-                description.state == "Stable" && IsEmptyAssignment(member.member_assignment.view());
-          }
-        }
-        found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(description)) : status);
-      }
-    }
-    StoreResults(client_, groups, batch, response.status(), found, results);
-  }
-  co_return results;
+  return AskCoordinators<GroupDescription, DescribeGroupsRequest, DescribeGroupsResponse>(client_,
+                                                                                          std::move(groups));
 }
 
 env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeConsumerGroups(
     std::vector<std::string> groups) {
-  using Result = StatusOr<GroupDescription>;
-  const std::vector<StatusOr<NodeId>> coordinators = co_await client_.FindCoordinators(groups);
-  auto results = InitialResults<Result>(coordinators);
-  for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
-    ConsumerGroupDescribeRequest request;
-    for (const size_t index : batch.indexes) request.group_ids.emplace_back(groups[index]);
-    auto response = co_await client_.Call<ConsumerGroupDescribeResponse>(
-        Route::Broker(batch.coordinator), std::move(request), ConsumerGroupDescribeRequest::kVersions);
-    StringMap<Result> found;
-    if (response.ok()) {
-      for (const auto& group : response->message.groups) {
-        const Status status = StatusFromKafka(group.error_code);
-        GroupDescription description{std::string(group.group_id), std::string(group.group_state),
-                                     static_cast<int>(group.members.size())};
-        for (const auto& member : group.members) {
-          for (const Text& topic : member.subscribed_topic_names) description.topics.emplace(topic.view());
-          // The target also reveals the topics of a regular expression that are not assigned yet.
-          bool idle = true;
-          for (const auto* assignment : {&member.assignment, &member.target_assignment}) {
-            for (const auto& assigned : assignment->topic_partitions) {
-              description.topics.emplace(assigned.topic_name.view());
-              idle = idle && assigned.partitions.empty();
-            }
-          }
-          description.idle_members += idle;
-        }
-        found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(description)) : status);
-      }
-    }
-    StoreResults(client_, groups, batch, response.status(), found, results);
-  }
-  co_return results;
+  return AskCoordinators<GroupDescription, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(
+      client_, std::move(groups));
 }
 
 env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> GroupAdmin::FetchOffsets(
     std::vector<std::string> groups) {
-  using Result = StatusOr<std::vector<CommittedOffset>>;
-  const std::vector<StatusOr<NodeId>> coordinators = co_await client_.FindCoordinators(groups);
-  auto results = InitialResults<Result>(coordinators);
-  for (const GroupBatch& batch : BatchByCoordinator(coordinators)) {
-    OffsetFetchRequest request;
-    for (const size_t index : batch.indexes) {
-      auto& group = request.groups.emplace_back();
-      group.group_id = groups[index];
-      group.topics.reset();  // Null requests all topics.
-    }
-    auto response = co_await client_.Call<OffsetFetchResponse>(Route::Broker(batch.coordinator),
-                                                               std::move(request), kOffsetFetchVersions);
-    StringMap<Result> found;
-    if (response.ok()) {
-      for (const auto& group : response->message.groups) {
-        const Status status = StatusFromKafka(group.error_code);
-        std::vector<CommittedOffset> offsets;
-        for (const auto& topic : group.topics) {
-          for (const auto& partition : topic.partitions) {
-            if (partition.error_code != 0 || partition.committed_offset < 0) continue;
-            offsets.push_back(
-                {std::string(topic.name), partition.partition_index, partition.committed_offset});
-          }
-        }
-        found.emplace(std::string(group.group_id), status.ok() ? Result(std::move(offsets)) : status);
-      }
-    }
-    StoreResults(client_, groups, batch, response.status(), found, results);
-  }
-  co_return results;
+  return AskCoordinators<std::vector<CommittedOffset>, OffsetFetchRequest, OffsetFetchResponse>(
+      client_, std::move(groups), kOffsetFetchVersions);
 }
 
 }  // namespace dohle::kafka::client

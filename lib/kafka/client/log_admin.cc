@@ -85,8 +85,7 @@ env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::ListOffsets(std::vector<Part
     for (const Slice slice : SplitByCount(indexes.size(), kMaxPartitionsPerRequest)) {
       ListOffsetsRequest request = OffsetsRequest(partitions, indexes, slice, timestamp);
       request.isolation_level = read_committed ? 1 : 0;
-      auto response = co_await client_.Call<ListOffsetsResponse>(Route::Broker(leader), std::move(request),
-                                                                 ListOffsetsRequest::kVersions);
+      auto response = co_await client_.Call<ListOffsetsResponse>(Route::Broker(leader), std::move(request));
       absl::flat_hash_map<Key, size_t> requested;
       for (size_t i = slice.begin; i < slice.end; ++i) {
         const PartitionWithLeader& wanted = partitions[indexes[i]];
@@ -117,8 +116,8 @@ env::Task<LogDirs> LogAdmin::DescribeLogDirs() {
   for (const BrokerAddress& broker : view->brokers) {
     DescribeLogDirsRequest request;
     request.topics.reset();  // Null requests all topics.
-    auto response = co_await client_.Call<DescribeLogDirsResponse>(
-        Route::Broker(broker.id), std::move(request), DescribeLogDirsRequest::kVersions);
+    auto response =
+        co_await client_.Call<DescribeLogDirsResponse>(Route::Broker(broker.id), std::move(request));
     const Status status = response.ok() ? StatusFromKafka(response->message.error_code) : response.status();
     if (!status.ok()) {
       log_dirs.status.Update(status);

@@ -29,11 +29,6 @@ namespace {
 
 constexpr std::string_view kUserEntityType = "user";
 
-template <typename Result>
-Status StatusOfEntry(const Result& result) {
-  return StatusFromKafka(result.error_code, View(result.error_message));
-}
-
 Status MissingSecurityResult() { return absl::UnavailableError("the response lacks the result of a change"); }
 
 // Each of the following structs describes one API for AlterInSlices(). Add() appends an item to a request,
@@ -136,8 +131,7 @@ env::Task<std::vector<Status>> AlterInSlices(ClusterClient* client, std::vector<
   for (const Slice slice : SplitByCount(items.size())) {
     typename Api::Request request;
     for (size_t i = slice.begin; i < slice.end; ++i) Api::Add(items[i], request);
-    auto response = co_await client->Call<typename Api::Response>(Route::Controller(), std::move(request),
-                                                                  Api::Request::kVersions);
+    auto response = co_await client->Call<typename Api::Response>(Route::Controller(), std::move(request));
     for (size_t i = slice.begin; i < slice.end; ++i) {
       statuses.push_back(response.ok() ? Api::StatusOf(response->message, items[i], i - slice.begin)
                                        : response.status());
@@ -157,8 +151,7 @@ env::Task<StatusOr<std::vector<Acl>>> SecurityAdmin::DescribeAcls() {
   request.resource_name_filter.reset();
   request.principal_filter.reset();
   request.host_filter.reset();
-  auto response = co_await client_.Call<DescribeAclsResponse>(Route::Any(), std::move(request),
-                                                              DescribeAclsRequest::kVersions);
+  auto response = co_await client_.Call<DescribeAclsResponse>(Route::Any(), std::move(request));
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
   std::vector<Acl> acls;
@@ -187,8 +180,7 @@ env::Task<StatusOr<std::map<std::string, UserQuotas>>> SecurityAdmin::DescribeUs
   DescribeClientQuotasRequest request;
   request.components.push_back({kUserEntityType, kMatchAnyName, std::nullopt});
   request.strict = true;
-  auto response = co_await client_.Call<DescribeClientQuotasResponse>(Route::Any(), std::move(request),
-                                                                      DescribeClientQuotasRequest::kVersions);
+  auto response = co_await client_.Call<DescribeClientQuotasResponse>(Route::Any(), std::move(request));
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
   std::map<std::string, UserQuotas> quotas;
@@ -208,8 +200,8 @@ env::Task<std::vector<Status>> SecurityAdmin::AlterUserQuotas(std::vector<UserQu
 env::Task<StatusOr<std::map<std::string, ScramIterations>>> SecurityAdmin::DescribeScramUsers() {
   DescribeUserScramCredentialsRequest request;
   request.users.reset();
-  auto response = co_await client_.Call<DescribeUserScramCredentialsResponse>(
-      Route::Any(), std::move(request), DescribeUserScramCredentialsRequest::kVersions);
+  auto response =
+      co_await client_.Call<DescribeUserScramCredentialsResponse>(Route::Any(), std::move(request));
   if (!response.ok()) co_return response.status();
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(response->message));
   std::map<std::string, ScramIterations> users;
@@ -227,8 +219,7 @@ env::Task<std::vector<Status>> SecurityAdmin::AlterScramUsers(std::vector<ScramC
 env::Task<StatusOr<std::map<std::string, UserRecord>>> SecurityAdmin::DescribeUserRecords() {
   DescribeConfigsRequest request;
   request.resources.push_back({kUserRegistryResourceType, kUserRegistryResourceName, std::nullopt});
-  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
-                                                                 DescribeConfigsRequest::kVersions);
+  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
   if (!response.ok()) co_return response.status();
   if (response->message.results.size() != 1) co_return MissingSecurityResult();
   const Status status = StatusOfEntry(response->message.results[0]);

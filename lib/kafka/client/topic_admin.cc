@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "absl/container/flat_hash_map.h"
 #include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/create_partitions_request.h"
@@ -29,15 +28,6 @@ constexpr size_t kMaxConfigsPerRequest = 250;
 constexpr VersionRange kMetadataVersions{10, 13};    // These versions return topic ids.
 constexpr VersionRange kCreateTopicsVersions{7, 7};  // This version returns topic ids.
 constexpr VersionRange kDeleteTopicsVersions{6, 6};  // This version accepts topic ids.
-
-Status MissingFromResponse() {
-  return MakeStatus(StatusCode::kUnavailable, "the broker's response has no result for this item");
-}
-
-template <typename T>
-void FillFrom(std::vector<T>& results, size_t begin, const Status& status) {
-  for (size_t i = begin; i < results.size(); ++i) results[i] = status;
-}
 
 TopicDescription Describe(const MetadataResponse::MetadataResponseTopic& topic) {
   TopicDescription description;
@@ -66,8 +56,7 @@ env::Task<StatusOr<std::vector<TopicDescription>>> TopicAdmin::ListTopics() {
   auto response =
       co_await client_.Call<MetadataResponse>(Route::Any(), std::move(request), kMetadataVersions);
   if (!response.ok()) co_return response.status();
-  Status status = StatusFromKafka(response->message.error_code);
-  if (!status.ok()) co_return status;
+  DOHLE_CO_RETURN_IF_ERROR(StatusFromKafka(response->message.error_code));
   std::vector<TopicDescription> topics;
   topics.reserve(response->message.topics.size());
   for (const auto& topic : response->message.topics) {
@@ -78,38 +67,32 @@ env::Task<StatusOr<std::vector<TopicDescription>>> TopicAdmin::ListTopics() {
 
 env::Task<std::vector<StatusOr<TopicDescription>>> TopicAdmin::DescribeTopics(
     std::vector<std::string> names) {
-  std::vector<StatusOr<TopicDescription>> results(names.size(), MissingFromResponse());
+  ItemResults<StatusOr<TopicDescription>> results(names.size());
   for (const Slice slice : SplitByCount(names.size())) {
     MetadataRequest request;
     request.allow_auto_topic_creation = false;
-    absl::flat_hash_map<std::string_view, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       request.topics->emplace_back().name = names[i];
-      indexes[names[i]] = i;
+      results.Expect(names[i], i);
     }
     auto response =
         co_await client_.Call<MetadataResponse>(Route::Any(), std::move(request), kMetadataVersions);
-    if (!response.ok()) {
-      FillFrom(results, slice.begin, response.status());
-      break;
-    }
+    if (!response.ok()) co_return results.FailFrom(slice.begin, response.status());
     for (const auto& topic : response->message.topics) {
-      const auto index = indexes.find(View(topic.name));
-      if (index == indexes.end()) continue;
       const Status status = StatusFromKafka(topic.error_code);
       // A topic exists even if the response has an error because its partitions have no leaders.
       if (status.ok() || !topic.partitions.empty()) {
-        results[index->second] = Describe(topic);
+        results.Set(View(topic.name), Describe(topic));
       } else {
-        results[index->second] = status;
+        results.Set(View(topic.name), status);
       }
     }
   }
-  co_return results;
+  co_return results.Finish();
 }
 
 env::Task<std::vector<StatusOr<TopicId>>> TopicAdmin::CreateTopics(std::vector<NewTopic> topics) {
-  std::vector<StatusOr<TopicId>> results(topics.size(), MissingFromResponse());
+  ItemResults<StatusOr<TopicId>> results(topics.size());
   std::vector<size_t> costs;
   for (const NewTopic& topic : topics) {
     const size_t partitions =
@@ -119,7 +102,6 @@ env::Task<std::vector<StatusOr<TopicId>>> TopicAdmin::CreateTopics(std::vector<N
   for (const Slice slice : SplitByCost(costs)) {
     CreateTopicsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
-    absl::flat_hash_map<std::string_view, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       auto& topic = request.topics.emplace_back();
       topic.name = topics[i].name;
@@ -136,104 +118,79 @@ env::Task<std::vector<StatusOr<TopicId>>> TopicAdmin::CreateTopics(std::vector<N
         config.name = key;
         config.value = Text(value);
       }
-      indexes[topics[i].name] = i;
+      results.Expect(topics[i].name, i);
     }
     auto response = co_await client_.Call<CreateTopicsResponse>(Route::Controller(), std::move(request),
                                                                 kCreateTopicsVersions);
-    if (!response.ok()) {
-      FillFrom(results, slice.begin, response.status());
-      break;
-    }
+    if (!response.ok()) co_return results.FailFrom(slice.begin, response.status());
     for (const auto& topic : response->message.topics) {
-      const auto index = indexes.find(topic.name.view());
-      if (index == indexes.end()) continue;
-      const Status status = StatusFromKafka(topic.error_code, View(topic.error_message));
-      results[index->second] = status.ok() ? StatusOr<TopicId>(topic.topic_id) : status;
+      const Status status = StatusOfEntry(topic);
+      results.Set(topic.name.view(), status.ok() ? StatusOr<TopicId>(topic.topic_id) : status);
     }
   }
-  co_return results;
+  co_return results.Finish();
 }
 
 env::Task<std::vector<Status>> TopicAdmin::DeleteTopics(std::vector<TopicId> ids) {
-  std::vector<Status> results(ids.size(), MissingFromResponse());
+  ItemResults<Status, TopicId> results(ids.size());
   for (const Slice slice : SplitByCount(ids.size())) {
     DeleteTopicsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
-    absl::flat_hash_map<TopicId, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       request.topics.emplace_back().topic_id = ids[i];
-      indexes[ids[i]] = i;
+      results.Expect(ids[i], i);
     }
     auto response = co_await client_.Call<DeleteTopicsResponse>(Route::Controller(), std::move(request),
                                                                 kDeleteTopicsVersions);
-    if (!response.ok()) {
-      FillFrom(results, slice.begin, response.status());
-      break;
-    }
+    if (!response.ok()) co_return results.FailFrom(slice.begin, response.status());
     for (const auto& topic : response->message.responses) {
-      const auto index = indexes.find(topic.topic_id);
-      if (index == indexes.end()) continue;
-      results[index->second] = StatusFromKafka(topic.error_code, View(topic.error_message));
+      results.Set(topic.topic_id, StatusOfEntry(topic));
     }
   }
-  co_return results;
+  co_return results.Finish();
 }
 
 env::Task<std::vector<Status>> TopicAdmin::CreatePartitions(std::vector<TopicGrowth> topics) {
-  std::vector<Status> results(topics.size(), MissingFromResponse());
+  ItemResults<Status> results(topics.size());
   std::vector<size_t> costs;
   for (const TopicGrowth& topic : topics) costs.push_back(static_cast<size_t>(std::max(topic.added, 1)));
   for (const Slice slice : SplitByCost(costs)) {
     CreatePartitionsRequest request;
     request.timeout_ms = kControllerTimeoutMs;
-    absl::flat_hash_map<std::string_view, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       auto& topic = request.topics.emplace_back();
       topic.name = topics[i].name;
       topic.count = topics[i].partitions;
       topic.assignments.reset();
-      indexes[topics[i].name] = i;
+      results.Expect(topics[i].name, i);
     }
-    auto response = co_await client_.Call<CreatePartitionsResponse>(Route::Controller(), std::move(request),
-                                                                    CreatePartitionsRequest::kVersions);
-    if (!response.ok()) {
-      FillFrom(results, slice.begin, response.status());
-      break;
-    }
+    auto response = co_await client_.Call<CreatePartitionsResponse>(Route::Controller(), std::move(request));
+    if (!response.ok()) co_return results.FailFrom(slice.begin, response.status());
     for (const auto& topic : response->message.results) {
-      const auto index = indexes.find(topic.name.view());
-      if (index == indexes.end()) continue;
-      results[index->second] = StatusFromKafka(topic.error_code, View(topic.error_message));
+      results.Set(topic.name.view(), StatusOfEntry(topic));
     }
   }
-  co_return results;
+  co_return results.Finish();
 }
 
 env::Task<std::vector<StatusOr<TopicConfigs>>> TopicAdmin::DescribeTopicConfigs(
     std::vector<std::string> topics) {
-  std::vector<StatusOr<TopicConfigs>> results(topics.size(), MissingFromResponse());
+  ItemResults<StatusOr<TopicConfigs>> results(topics.size());
   for (const Slice slice : SplitByCount(topics.size(), kMaxConfigsPerRequest)) {
     DescribeConfigsRequest request;
-    absl::flat_hash_map<std::string_view, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       auto& resource = request.resources.emplace_back();
       resource.resource_type = kTopicResource;
       resource.resource_name = topics[i];
       resource.configuration_keys.reset();
-      indexes[topics[i]] = i;
+      results.Expect(topics[i], i);
     }
-    auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request),
-                                                                   DescribeConfigsRequest::kVersions);
-    if (!response.ok()) {
-      FillFrom(results, slice.begin, response.status());
-      break;
-    }
+    auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
+    if (!response.ok()) co_return results.FailFrom(slice.begin, response.status());
     for (const auto& resource : response->message.results) {
-      const auto index = indexes.find(resource.resource_name.view());
-      if (index == indexes.end()) continue;
-      const Status status = StatusFromKafka(resource.error_code, View(resource.error_message));
+      const Status status = StatusOfEntry(resource);
       if (!status.ok()) {
-        results[index->second] = status;
+        results.Set(resource.resource_name.view(), status);
         continue;
       }
       TopicConfigs configs;
@@ -242,20 +199,19 @@ env::Task<std::vector<StatusOr<TopicConfigs>>> TopicAdmin::DescribeTopicConfigs(
           configs.emplace(std::string(config.name), std::string(View(config.value)));
         }
       }
-      results[index->second] = std::move(configs);
+      results.Set(resource.resource_name.view(), std::move(configs));
     }
   }
-  co_return results;
+  co_return results.Finish();
 }
 
 env::Task<std::vector<Status>> TopicAdmin::AlterTopicConfigs(std::vector<TopicConfigChange> changes) {
   constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
-  std::vector<Status> results(changes.size(), MissingFromResponse());
+  ItemResults<Status> results(changes.size());
   std::vector<size_t> costs;
   for (const TopicConfigChange& change : changes) costs.push_back(std::max<size_t>(change.changes.size(), 1));
   for (const Slice slice : SplitByCost(costs)) {
     IncrementalAlterConfigsRequest request;
-    absl::flat_hash_map<std::string_view, size_t> indexes;
     for (size_t i = slice.begin; i < slice.end; ++i) {
       auto& resource = request.resources.emplace_back();
       resource.resource_type = kTopicResource;
@@ -266,21 +222,16 @@ env::Task<std::vector<Status>> TopicAdmin::AlterTopicConfigs(std::vector<TopicCo
         config.config_operation = value ? kSet : kDelete;
         config.value = value ? std::optional<Text>(Text(*value)) : std::nullopt;
       }
-      indexes[changes[i].topic] = i;
+      results.Expect(changes[i].topic, i);
     }
-    auto response = co_await client_.Call<IncrementalAlterConfigsResponse>(
-        Route::Controller(), std::move(request), IncrementalAlterConfigsRequest::kVersions);
-    if (!response.ok()) {
-      FillFrom(results, slice.begin, response.status());
-      break;
-    }
+    auto response =
+        co_await client_.Call<IncrementalAlterConfigsResponse>(Route::Controller(), std::move(request));
+    if (!response.ok()) co_return results.FailFrom(slice.begin, response.status());
     for (const auto& resource : response->message.responses) {
-      const auto index = indexes.find(resource.resource_name.view());
-      if (index == indexes.end()) continue;
-      results[index->second] = StatusFromKafka(resource.error_code, View(resource.error_message));
+      results.Set(resource.resource_name.view(), StatusOfEntry(resource));
     }
   }
-  co_return results;
+  co_return results.Finish();
 }
 
 }  // namespace dohle::kafka::client
