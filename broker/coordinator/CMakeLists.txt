@@ -1,21 +1,24 @@
 dohle_library(broker_coordinator
-  SRCS group_coordinator.cc group_filter.cc group_offsets.cc group_replay.cc group_shard.cc offset_fetch_requests.cc
-    offset_requests.cc txn_offset_commit.cc classic/classic_join.cc classic/classic_membership.cc
-    classic/classic_sync.cc consumer/consumer_commits.cc consumer/consumer_describe.cc consumer/consumer_group_writer.cc
-    consumer/consumer_heartbeat.cc consumer/consumer_membership.cc consumer/consumer_restore.cc
+  SRCS group_coordinator.cc group_filter.cc group_offsets.cc group_replay.cc group_shard.cc
+    offset_fetch_requests.cc offset_requests.cc txn_offset_commit.cc classic/classic_group.cc
+    classic/classic_join.cc classic/classic_membership.cc classic/classic_records.cc classic/classic_sync.cc
+    classic/pending_members.cc consumer/consumer_describe.cc consumer/consumer_group.cc
+    consumer/consumer_group_writer.cc consumer/consumer_heartbeat.cc consumer/consumer_member.cc
+    consumer/consumer_membership.cc consumer/consumer_records.cc consumer/consumer_restore.cc
     consumer/embedded_protocol.cc consumer/group_converter.cc consumer/heartbeat_interval.cc
     consumer/heartbeat_request.cc consumer/mixed_membership.cc consumer/reconciliation.cc
-    consumer/regex_subscriptions.cc consumer/target_assignment.cc runtime/shard_loader.cc runtime/write_queue.cc
-    state/consumer_group.cc state/consumer_member.cc state/consumer_records.cc state/group.cc state/group_admission.cc
+    consumer/regex_subscriptions.cc consumer/target_assignment.cc preserved/preserved_groups.cc
+    runtime/shard_loader.cc runtime/write_queue.cc state/group.cc state/group_admission.cc
     state/group_budget.cc state/group_records.cc state/growth_announcements.cc state/offset_store.cc
-    state/pending_offsets.cc state/responses.cc state/shard_core.cc state/subscribed_topics.cc state/timer_queue.cc
-  DEPS broker_assignors kafka regex env base)
+    state/pending_offsets.cc state/responses.cc state/shard_core.cc state/subscribed_topics.cc
+    state/timer_queue.cc
+  DEPS broker_assignors kafka_client kafka regex env base)
 
 dohle_test(broker_coordinator_test
   SRCS classic_membership_test.cc group_budget_test.cc group_coordinator_test.cc growth_announcements_test.cc
     consumer_heartbeat_test.cc regex_subscriptions_test.cc testing/consumer_harness.cc
     offset_requests_test.cc pending_offsets_test.cc replay_test.cc runtime/pending_writes_test.cc runtime/write_queue_test.cc
-    compaction_test.cc consumer_records_test.cc consumer_replay_test.cc
+    compaction_test.cc group_kind_test.cc consumer_records_test.cc consumer_replay_test.cc
     scenario_test.cc shard_driver_test.cc testing/consumer_text.cc testing/shard_harness.cc testing/shard_text.cc
   DEPS broker_coordinator env_posix env_sim)
 

@@ -25,7 +25,7 @@ class ClassicProtocolTest : public testing::Test {
     joined_ = std::get<kafka::JoinGroupResponse>(core_.TakeEffects().replies.at(0).response);
   }
 
-  Group& group() { return *core_.FindGroup("g"); }
+  ClassicGroup& group() { return *core_.Find<ClassicGroup>("g"); }
   // Sends the leader's assignment and returns the position of its write.
   WritePosition Sync() {
     kafka::SyncGroupRequest request;
@@ -56,9 +56,10 @@ TEST_F(ClassicProtocolTest, CommitsAreAcceptedOnlyOnceTheAssignmentIsStored) {
   commit.generation_id_or_member_epoch = joined_.generation_id;
   commit.member_id = joined_.member_id;
   const WritePosition position = Sync();
-  EXPECT_EQ(membership_.AcceptCommit(group(), commit), ErrorCode::kRebalanceInProgress);
+  EXPECT_EQ(membership_.AcceptCommit(group(), {}, commit, /*transactional=*/false),
+            ErrorCode::kRebalanceInProgress);
   core_.OnWritten(position, 1);
-  EXPECT_EQ(membership_.AcceptCommit(group(), commit), ErrorCode::kNone);
+  EXPECT_EQ(membership_.AcceptCommit(group(), {}, commit, /*transactional=*/false), ErrorCode::kNone);
 }
 
 TEST_F(ClassicProtocolTest, AFailedAssignmentStartsARebalance) {
@@ -75,7 +76,7 @@ TEST_F(ClassicProtocolTest, AGroupWithoutMembersBecomesEmptyInANewGeneration) {
 }
 
 TEST(GroupGenerationTest, WrapsAroundToOne) {
-  Group group("g", 0);
+  ClassicGroup group("g", 0);
   group.Restore(INT32_MAX, std::nullopt, std::nullopt, std::nullopt, 0, GroupState::kEmpty);
   group.TransitionTo(GroupState::kPreparingRebalance, 0);
   group.StartNextGeneration(0);

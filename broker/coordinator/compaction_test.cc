@@ -65,19 +65,20 @@ class CompactionTest : public testing::Test {
 std::vector<std::string> CompactionTest::RequestsOfMembers(const Group& group) {
   const std::string in = " group=" + group.id();
   if (group.member_count() == 0) return {};
-  if (group.consumer() == nullptr) {
-    if (Below(3) == 0) return {"leave" + in + " members=" + Shorten(group.members().back().id)};
+  if (const auto* classic = GroupAs<const ClassicGroup>(&group)) {
+    if (Below(3) == 0) return {"leave" + in + " members=" + Shorten(classic->members().back().id)};
     std::vector<std::string> requests;
-    for (const Member& member : group.members())
+    for (const Member& member : classic->members())
       requests.push_back("join" + in + " protocols=range:t1 member=" + Shorten(member.id));
-    const std::string leader = Shorten(*group.leader());
-    const int32_t generation = group.generation() + (group.Is(GroupState::kCompletingRebalance) ? 0 : 1);
+    const std::string leader = Shorten(*classic->leader());
+    const int32_t generation = classic->generation() + (group.Is(GroupState::kCompletingRebalance) ? 0 : 1);
     requests.push_back("advance ms=0");
     requests.push_back(
         fmt::format("sync{0} member={1} generation={2} assign={1}:t1-0+t1-1", in, leader, generation));
     return requests;
   }
-  const ConsumerMember& member = *group.consumer()->SortedMembers()[Below(group.member_count())];
+  const ConsumerMember& member =
+      *GroupAs<const ConsumerGroup>(&group)->SortedMembers()[Below(group.member_count())];
   const std::string from = in + " member=" + Shorten(member.id);
   const std::string owned = " owned=" + ShowPartitionSet(member.current.assigned);
   if (Below(3) == 0) return {"leave" + in + " members=" + Shorten(member.id)};

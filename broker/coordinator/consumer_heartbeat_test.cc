@@ -38,8 +38,8 @@ int NumberAfter(const std::string& text, const std::string& key) {
 int32_t CurrentEpochOf(const ConsumerHarness& harness, const std::string& member_id) {
   int32_t epoch = 1;
   harness.shard().Visit("g", [&](const GroupView& view) {
-    const ConsumerMember* member =
-        view.group.consumer() == nullptr ? nullptr : view.group.consumer()->FindMember(member_id);
+    const auto* group = GroupAs<const ConsumerGroup>(&view.group);
+    const ConsumerMember* member = group == nullptr ? nullptr : group->FindMember(member_id);
     if (member != nullptr && member->current.epoch > 0) epoch = member->current.epoch;
   });
   return epoch;
@@ -99,10 +99,10 @@ TEST(ConsumerHeartbeatTest, FailedWritesCancelTheTimersOfTheMembersThatTheyAdded
   CountingRandom random;
   ShardCore core(config, random,
                  std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address));
-  ConsumerMembership membership(core, nullptr);
-  ASSERT_EQ(core.TryCreateGroup("g", {.address = "host"}), ErrorCode::kNone);
-  Group& group = *core.FindGroup("g");
-  group.MakeConsumerGroup();
+  ClassicMembership classic(core);
+  ConsumerMembership membership(core, classic, nullptr);
+  ASSERT_EQ(core.TryCreateGroup(GroupType::kConsumer, "g", {.address = "host"}), ErrorCode::kNone);
+  ConsumerGroup& group = *core.Find<ConsumerGroup>("g");
   const auto join = [&](std::string_view member_id) {
     ConsumerGroupWriter writer(core, group);
     const ConsumerMember& member = writer.SetMetadata(member_id, ConsumerMemberMetadata());

@@ -1,4 +1,4 @@
-#include "broker/coordinator/state/consumer_records.h"
+#include "broker/coordinator/consumer/consumer_records.h"
 
 #include <gtest/gtest.h>
 

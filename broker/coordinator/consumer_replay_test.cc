@@ -1,7 +1,7 @@
 // Tests the loading of damaged consumer groups, and of the groups that Dohle does not serve.
 #include <gtest/gtest.h>
 
-#include "broker/coordinator/state/consumer_records.h"
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/testing/consumer_text.h"
 #include "broker/coordinator/testing/shard_harness.h"
 #include "broker/coordinator/testing/shard_text.h"
@@ -69,7 +69,7 @@ TEST_F(ConsumerReplayTest, TheNewerClaimOfAnInstanceIdWins) {
 
 // Apache Kafka 4.3.1 fails to load these logs (KAFKA-21117).
 TEST_F(ConsumerReplayTest, TheNewestRecordDecidesTheTypeOfAGroup) {
-  Group classic("g", 0);
+  ClassicGroup classic("g", 0);
   classic.Restore(3, "consumer", std::nullopt, std::nullopt, 0, GroupState::kEmpty);
   harness_.AppendToLog(GroupRecord(classic, {}));
   AppendMember("a", "t1-0");

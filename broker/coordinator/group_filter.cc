@@ -36,7 +36,7 @@ GroupFilter::GroupFilter(const kafka::ListGroupsRequest& request)
                                                GroupType::kStreams})) {}
 
 bool GroupFilter::Matches(const Group& group) const {
-  return (state_mask_ & BitOf(group.state())) != 0 && (type_mask_ & BitOf(group.type)) != 0;
+  return (state_mask_ & BitOf(group.state())) != 0 && (type_mask_ & BitOf(group.type())) != 0;
 }
 
 }  // namespace dohle::coordinator

@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "broker/coordinator/consumer/consumer_commits.h"
 #include "broker/coordinator/state/group_limits.h"
 #include "lib/env/limited_log.h"
 
@@ -82,22 +81,15 @@ size_t GroupOffsets::CommitGrowthBytes(const kafka::OffsetCommitRequest& request
 
 ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
                                        const GroupGrowth& growth, bool transactional) {
-  if (Group* group = core_.FindGroup(request.group_id)) {
-    if (const ConsumerGroup* consumers = group->consumer()) {
-      if (!core_.config.consumer_rules.validate_commits) return ErrorCode::kNone;
-      return ValidateConsumerCommit(*consumers, request, call.version, transactional);
-    }
-    return transactional ? ClassicMembership::AcceptTransactionalCommit(*group, request)
-                         : membership_.AcceptCommit(*group, request);
-  }
+  if (Group* group = core_.FindGroup(request.group_id))
+    return core_.KindOf(group->type()).AcceptCommit(*group, call, request, transactional);
   if (request.generation_id_or_member_epoch >= 0) {
     return call.version >= kFirstVersionWithGroupIdNotFound ? ErrorCode::kGroupIdNotFound
                                                             : ErrorCode::kIllegalGeneration;
   }
   // The commit comes from a tool or from a consumer with manual assignment. It creates a group that only
   // stores offsets.
-  return core_.admission.Report(core_.TryCreateGroup(request.group_id, growth), request.group_id,
-                                call.client_host, core_.now.monotonic);
+  return core_.TryCreateGroup(GroupType::kClassic, request.group_id, growth);
 }
 
 void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& request,
@@ -114,8 +106,7 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
   ErrorCode memory_error = ErrorCode::kNone;
   if (error == ErrorCode::kNone) {
     growth_.OnCommit(call, request);
-    memory_error = core_.admission.Reserve(*core_.FindGroup(request.group_id), growth);
-    core_.admission.Report(memory_error, request.group_id, call.client_host, core_.now.monotonic);
+    memory_error = core_.Reserve(*core_.FindGroup(request.group_id), growth);
   }
   kafka::OffsetCommitResponse response;
   std::vector<Record> records;
@@ -174,8 +165,9 @@ void GroupOffsets::Fetch(const Call& call, const FetchGroupRequest& request, boo
   require_stable = require_stable && core_.config.transaction_rules.require_stable_offsets;
   FetchedGroup fetched_group;
   fetched_group.group_id = Own(request.group_id);
-  if (const Group* group = core_.FindConsumerGroup(request.group_id)) {
-    fetched_group.error_code = Code(ValidateConsumerFetch(*group->consumer(), request));
+  if (const Group* group = core_.FindGroup(request.group_id)) {
+    fetched_group.error_code =
+        Code(group->ValidateFetch(View(request.member_id).value_or(""), request.member_epoch));
     if (fetched_group.error_code != 0) return core_.Respond(call.id, std::move(fetched_group));
   }
   const bool exists = require_stable ? core_.FindGroup(request.group_id) != nullptr
@@ -251,8 +243,7 @@ void GroupOffsets::Delete(const Call& call, const kafka::OffsetDeleteRequest& re
   Group* group = core_.FindGroup(request.group_id);
   if (group == nullptr) {
     response.error_code = Code(ErrorCode::kGroupIdNotFound);
-  } else if (!group->Is(GroupState::kEmpty) && !group->UsesConsumerProtocol() &&
-             group->consumer() == nullptr) {
+  } else if (!group->AllowsOffsetDeletion()) {
     response.error_code = Code(ErrorCode::kNonEmptyGroup);
   }
   if (response.error_code != 0) return core_.Respond(call.id, std::move(response));
@@ -304,7 +295,7 @@ void GroupOffsets::DeleteGroups(const Call& call, const std::vector<std::string_
     auto& result = response.results.emplace_back();
     result.group_id = Own(id);
     const Group* group = core_.FindGroup(id);
-    if (group == nullptr || !group->Is(GroupState::kEmpty) || HasUnservedMembers(*group, core_.now.wall_ms)) {
+    if (group == nullptr || group->IsInUse(core_.now.wall_ms)) {
       result.error_code = Code(group == nullptr ? ErrorCode::kGroupIdNotFound : ErrorCode::kNonEmptyGroup);
       continue;
     }
@@ -319,11 +310,7 @@ void GroupOffsets::DeleteGroups(const Call& call, const std::vector<std::string_
 bool GroupOffsets::IsExpired(const CommittedOffset& offset, const Group& group) const {
   const int64_t now_ms = core_.now.wall_ms;
   if (offset.expire_timestamp_ms != kNoExpiry) return now_ms >= offset.expire_timestamp_ms;
-  // A group's offsets are kept while it has members, and for the retention time after the last one has left.
-  // Old records lack that time, so the commit time is used instead.
-  const bool since_empty =
-      group.protocol_type() && group.Is(GroupState::kEmpty) && group.state_timestamp_ms() != -1;
-  const int64_t since_ms = since_empty ? group.state_timestamp_ms() : offset.commit_timestamp_ms;
+  const int64_t since_ms = group.RetentionStartMs(offset.commit_timestamp_ms);
   // `since_ms` can be any value from the log, so subtracting it could overflow.
   return since_ms <= now_ms - core_.config.offsets_retention_minutes * int64_t{60'000};
 }
@@ -334,10 +321,6 @@ bool GroupOffsets::ExpireGroup(Group& group, Tombstones& tombstones) {
   const OffsetStore::Topics* topics = core_.offsets.Find(id);
   const bool open = core_.offsets.pending().HasGroup(id);
   if (topics == nullptr) return !open;
-  if (group.protocol_type() && !group.Is(GroupState::kEmpty) &&
-      !(group.Is(GroupState::kStable) && group.UsesConsumerProtocol() && group.KnowsSubscriptions())) {
-    return false;
-  }
   bool all_expired = true;
   std::vector<OffsetKey> expired;
   for (const auto& [topic, partitions] : *topics) {
@@ -359,22 +342,18 @@ bool GroupOffsets::ExpireGroup(Group& group, Tombstones& tombstones) {
 
 void GroupOffsets::Erase(const OffsetKey& key, Tombstones& tombstones) {
   core_.EraseOffset(key.group, key.topic, key.partition);
-  Add(OffsetTombstone(key.group, key.topic, key.partition), tombstones);
+  tombstones.records.push_back(OffsetTombstone(key.group, key.topic, key.partition));
+  tombstones.bytes += tombstones.records.back().size();
+  if (tombstones.bytes >= kSplitWriteBytes) Flush(tombstones);
 }
 
 void GroupOffsets::RemoveGroup(const Group& group, Tombstones& tombstones) {
   // These records must be in the same write as the removal of the group.
-  for (Record& tombstone : TombstonesOf(group)) {
+  for (Record& tombstone : core_.TombstonesOf(group)) {
     tombstones.bytes += tombstone.size();
     tombstones.records.push_back(std::move(tombstone));
   }
   core_.RemoveGroup(std::string(group.id()));
-}
-
-void GroupOffsets::Add(Record tombstone, Tombstones& tombstones) {
-  tombstones.bytes += tombstone.size();
-  tombstones.records.push_back(std::move(tombstone));
-  if (tombstones.bytes >= kSplitWriteBytes) Flush(tombstones);
 }
 
 void GroupOffsets::Flush(Tombstones& tombstones) {
@@ -391,9 +370,7 @@ bool GroupOffsets::Expire() {
       return false;
     }
     Group& group = *core_.FindGroup(id);
-    // Dohle cannot tell whether a group that it does not serve is in use, and the user may return to Apache Kafka.
-    if (group.type == GroupType::kShare || group.type == GroupType::kStreams || group.has_unknown_records)
-      continue;
+    if (!group.AllowsExpiry() || group.has_unknown_records) continue;
     if (!ExpireGroup(group, tombstones) || !group.Is(GroupState::kEmpty)) continue;
     log::LimitedInfo(kModule, "Removed group {} because it is empty and its offsets have expired.", id);
     RemoveGroup(group, tombstones);

@@ -9,7 +9,6 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/classic/classic_membership.h"
 #include "broker/coordinator/state/growth_announcements.h"
 #include "lib/base/uuid.h"
 #include "lib/kafka/messages/offset_commit_request.h"
@@ -28,8 +27,7 @@ struct DeletedTopic {
 class GroupOffsets {
  public:
   // All arguments must outlive this object.
-  GroupOffsets(ShardCore& core, ClassicMembership& membership, GrowthAnnouncements& growth)
-      : core_(core), membership_(membership), growth_(growth) {}
+  GroupOffsets(ShardCore& core, GrowthAnnouncements& growth) : core_(core), growth_(growth) {}
 
   // The caller must have filled in both the name and the ID of each topic, in every request version. With
   // `transaction`, the offsets stay pending until the transaction's marker arrives.
@@ -73,15 +71,12 @@ class GroupOffsets {
     return stable ? slot.Latest() : slot.Committed(core_.committed());
   }
   void EraseAll(std::string_view group_id, Tombstones& tombstones);
+  // Starts a write when kSplitWriteBytes have been collected.
   void Erase(const OffsetKey& key, Tombstones& tombstones);
-  // Adds a record whose change has been applied, and starts a write when kSplitWriteBytes have been
-  // collected.
   void RemoveGroup(const Group& group, Tombstones& tombstones);
-  void Add(Record tombstone, Tombstones& tombstones);
   void Flush(Tombstones& tombstones);
 
   ShardCore& core_;
-  ClassicMembership& membership_;
   GrowthAnnouncements& growth_;
 };
 

@@ -9,7 +9,6 @@
 #include <map>
 #include <vector>
 
-#include "broker/coordinator/consumer/consumer_restore.h"
 #include "broker/coordinator/state/shard_core.h"
 #include "lib/base/status.h"
 
@@ -24,21 +23,20 @@ class GroupReplay {
   // the record belongs to a transaction.
   //
   // Returns an error for a record that is malformed or has an unknown type or version. The state remains
-  // consistent. After an unreadable offset record, the previous offset of that partition stays in effect. After
-  // an unreadable record of a classic group, the group has no members and keeps its offsets. consumer_restore.h
-  // describes the effect on a consumer group. A record of an unknown type keeps its group from expiring.
+  // consistent. After an unreadable offset record, the previous offset of that partition stays in effect. Each
+  // GroupKind decides about its own records. A record of an unknown type keeps its group from expiring.
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value);
 
-  // Builds the consumer, share and streams groups after the last record. If a group has records of several types,
+  // Builds the collected groups after the last record. If a group has records of several types,
   // the newest record decides. Returns the writes that the caller should append to repair damaged groups.
   std::vector<std::vector<Record>> Finish();
 
  private:
   struct CollectedGroup {
-    NewestRecords records;  // Only the records of consumer groups have their values.
-    int64_t classic_offset =
-        -1;  // The offset of a classic group's record that has followed one of `records`.
+    NewestRecords records;
+    // The offset of a classic group's record that has followed one of `records`.
+    int64_t classic_offset = -1;
   };
 
   Status Collect(Offset offset, GroupType type, std::string_view key, std::optional<std::string_view> value);

@@ -14,11 +14,6 @@ constexpr absl::Duration kExpiryTurnPause = absl::Milliseconds(100);
 // Handling a timer counts as this much work towards kMaxBytesPerTurn.
 constexpr size_t kBytesPerTimer = 1024;
 
-std::string_view ListedProtocolType(const Group& group) {
-  if (group.type != GroupType::kClassic) return ToString(group.type);
-  return group.protocol_type() ? std::string_view(*group.protocol_type()) : "";
-}
-
 }  // namespace
 
 GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics,
@@ -28,7 +23,7 @@ GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const Top
                 ? std::move(budget)
                 : std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
       growth_(core_, topics),
-      consumers_(core_, metadata) {}
+      consumers_(core_, membership_, metadata) {}
 
 Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
   core_.SettleGroup(group_id);
@@ -37,7 +32,7 @@ Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
 
 Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now) {
   core_.now = now;
-  if (Group* group = core_.FindConsumerGroup(request.group_id);
+  if (auto* group = core_.Find<ConsumerGroup>(request.group_id);
       group != nullptr && group->member_count() > 0) {
     // The start offsets come first, so that the join fails if their write fails.
     growth_.OnJoin(call, request);
@@ -51,10 +46,11 @@ Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& reques
 
 Effects GroupShard::Sync(const Call& call, const kafka::SyncGroupRequest& request, Instant now) {
   core_.now = now;
-  if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+  if (auto* group = core_.Find<ConsumerGroup>(request.group_id)) {
     mixed_.Sync(call, request, *group);
   } else {
-    growth_.OnSync(call, request);
+    const auto* classic = core_.Find<ClassicGroup>(request.group_id);
+    if (classic != nullptr && classic->IsLeader(request.member_id)) growth_.OnSync(call, *classic);
     sync_.Sync(call, request);
   }
   return SettleAndTakeEffects(request.group_id);
@@ -62,7 +58,7 @@ Effects GroupShard::Sync(const Call& call, const kafka::SyncGroupRequest& reques
 
 Effects GroupShard::Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Instant now) {
   core_.now = now;
-  if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+  if (auto* group = core_.Find<ConsumerGroup>(request.group_id)) {
     mixed_.Heartbeat(call, request, *group);
     return SettleAndTakeEffects(request.group_id);
   }
@@ -72,7 +68,7 @@ Effects GroupShard::Heartbeat(const Call& call, const kafka::HeartbeatRequest& r
 
 Effects GroupShard::Leave(const Call& call, const kafka::LeaveGroupRequest& request, Instant now) {
   core_.now = now;
-  if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+  if (auto* group = core_.Find<ConsumerGroup>(request.group_id)) {
     mixed_.Leave(call, request, *group);
   } else {
     membership_.Leave(call, request);
@@ -165,13 +161,7 @@ Effects GroupShard::OnTransactionalWrite(WritePosition position, PartitionLog::T
 
 Effects GroupShard::OnWritesRefused(WritePosition first, ErrorCode error, Instant now) {
   core_.now = now;
-  for (const std::string& id : core_.OnWritesFailed(first, error)) {
-    Group* group = core_.FindGroup(id);
-    if (group == nullptr) continue;
-    if (group->consumer() != nullptr) consumers_.StartMissingTimers(*group);
-    if (group->type == GroupType::kClassic) membership_.OnRestored(*group);
-    core_.admission.Settle(*group);
-  }
+  for (const std::string& id : core_.OnWritesFailed(first, error)) Resume(id);
   return core_.TakeEffects();
 }
 
@@ -181,7 +171,7 @@ Effects GroupShard::Advance(Instant now) {
   for (size_t work_bytes = 0; work_bytes < kMaxBytesPerTurn; work_bytes += kBytesPerTimer) {
     const std::optional<TimerQueue::Due> due = core_.timers.PopDue(now.monotonic);
     if (!due) break;
-    if (due->timer.kind == TimerKind::kExpiry) {
+    if (due->id == expiry_timer_) {
       const bool finished = offsets_.Expire();
       ScheduleExpiry(finished ? absl::Milliseconds(core_.config.offsets_retention_check_interval_ms)
                               : kExpiryTurnPause);
@@ -189,24 +179,21 @@ Effects GroupShard::Advance(Instant now) {
     }
     Group* group = core_.FindGroup(due->timer.group);
     if (group == nullptr) continue;
-    if (due->timer.kind == TimerKind::kConsumerSession || due->timer.kind == TimerKind::kConsumerRebalance) {
-      // A removal can convert the group or look up all of its topics.
-      work_bytes += group->member_bytes() / 64;
-      consumers_.OnTimer(*group, *due);
-      core_.SettleGroup(due->timer.group);
-      continue;
-    }
-    const int32_t generation = group->generation();
-    membership_.OnTimer(*group, *due);
-    // Starting a generation reads the metadata of all members.
-    if (group->generation() != generation) work_bytes += group->member_bytes();
-    core_.admission.Settle(*group);
+    work_bytes += core_.KindOf(group->type()).OnTimer(*group, *due);
+    core_.SettleGroup(due->timer.group);  // The timer may have replaced the group.
   }
   return core_.TakeEffects();
 }
 
+void GroupShard::Resume(std::string_view group_id) {
+  Group* group = core_.FindGroup(group_id);
+  if (group == nullptr) return;
+  core_.KindOf(group->type()).StartTimers(*group);
+  core_.admission.Settle(*group);
+}
+
 void GroupShard::ScheduleExpiry(absl::Duration delay) {
-  core_.timers.Schedule(core_.now.monotonic + delay, {TimerKind::kExpiry, "", ""});
+  expiry_timer_ = core_.timers.Schedule(core_.now.monotonic + delay, {});
 }
 
 void GroupShard::StartLoading(Instant now) {
@@ -225,11 +212,7 @@ Effects GroupShard::OnLoaded(Instant now) {
   core_.set_loading(false);
   for (std::vector<Record>& records : repairs) core_.AppendRecords(std::move(records));
   if (!core_.config.transaction_rules.load_pending_offsets) core_.offsets.pending() = PendingOffsets();
-  for (const auto& [id, slot] : core_.groups()) core_.SettleGroup(id);
-  membership_.OnLoaded();
-  for (const std::string& id : core_.GroupIds()) {
-    if (Group* group = core_.FindConsumerGroup(id)) consumers_.StartMissingTimers(*group);
-  }
+  for (const std::string& id : core_.GroupIds()) Resume(id);
   growth_.OnLoaded();
   ScheduleExpiry(absl::Milliseconds(core_.config.offsets_retention_check_interval_ms));
   return core_.TakeEffects();
@@ -247,34 +230,7 @@ Effects GroupShard::OnUnloaded() {
 
 kafka::DescribeGroupsResponse::DescribedGroup GroupShard::Describe(std::string_view group_id,
                                                                    int16_t version) const {
-  kafka::DescribeGroupsResponse::DescribedGroup described;
-  described.group_id = Own(group_id);
-  const Group* group = core_.FindCommittedGroup(group_id);
-  if (group == nullptr || group->type != GroupType::kClassic) {
-    described.group_state = "Dead";
-    if (version >= 6) {
-      described.error_code = Code(ErrorCode::kGroupIdNotFound);
-      described.error_message = kafka::Text(
-          fmt::format("Group {} {}", group_id, group == nullptr ? "not found." : "is not a classic group."));
-    }
-    return described;
-  }
-  described.group_state = ToString(group->state());
-  described.protocol_type = Own(ListedProtocolType(*group));
-  const bool stable = group->Is(GroupState::kStable) && group->protocol_name();
-  if (stable) described.protocol_data = Own(*group->protocol_name());
-  described.members.reserve(group->members().size());
-  for (const Member& member : group->members()) {
-    auto& listed = described.members.emplace_back();
-    listed.member_id = Own(member.id);
-    listed.group_instance_id = OwnOptional(member.instance_id);
-    listed.client_id = Own(member.client_id);
-    listed.client_host = Own(member.client_host);
-    listed.member_assignment = Own(member.assignment);
-    const std::string* metadata = stable ? member.MetadataFor(*group->protocol_name()) : nullptr;
-    if (metadata != nullptr) listed.member_metadata = Own(*metadata);
-  }
-  return described;
+  return DescribeClassicGroup(group_id, core_.FindCommittedGroup(group_id), version);
 }
 
 kafka::ConsumerGroupDescribeResponse::DescribedGroup GroupShard::DescribeConsumerGroup(
@@ -294,9 +250,9 @@ void GroupShard::List(const GroupFilter& filter,
   for (const Group* group : matching) {
     auto& listed = groups->emplace_back();
     listed.group_id = Own(group->id());
-    listed.protocol_type = Own(ListedProtocolType(*group));
+    listed.protocol_type = Own(group->ListedProtocolType());
     listed.group_state = ToString(group->state());
-    listed.group_type = ToString(group->type);
+    listed.group_type = ToString(group->type());
   }
 }
 

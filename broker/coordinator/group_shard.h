@@ -23,11 +23,11 @@
 #include "broker/coordinator/classic/classic_join.h"
 #include "broker/coordinator/classic/classic_sync.h"
 #include "broker/coordinator/consumer/consumer_heartbeat.h"
-#include "broker/coordinator/consumer/group_converter.h"
 #include "broker/coordinator/consumer/mixed_membership.h"
 #include "broker/coordinator/group_filter.h"
 #include "broker/coordinator/group_offsets.h"
 #include "broker/coordinator/group_replay.h"
+#include "broker/coordinator/preserved/preserved_groups.h"
 #include "broker/coordinator/runtime/shard_loader.h"
 #include "lib/kafka/growth_announcement.h"
 #include "lib/kafka/messages/consumer_group_describe_response.h"
@@ -36,8 +36,7 @@
 
 namespace dohle::coordinator {
 
-// A read-only view of a group for metrics and tools. It is only valid during the visit. The members of a
-// consumer group are in `group.consumer()`.
+// A read-only view of a group for metrics and tools. It is only valid during the visit.
 struct GroupView {
   struct Offset {
     std::string_view topic;
@@ -151,21 +150,29 @@ class GroupShard final : public ReplayTarget {
 
  private:
   std::vector<GroupView::Offset> ViewOffsets(std::string_view group_id) const;
+  // Starts the timers and settles the memory of a group that was loaded or reverted, if it exists.
+  void Resume(std::string_view group_id);
   void ScheduleExpiry(absl::Duration delay);
   // Ends an operation that may have changed the memory of a group.
   Effects SettleAndTakeEffects(std::string_view group_id);
 
   ShardCore core_;
+  GrowthAnnouncements growth_;
+  GroupOffsets offsets_{core_, growth_};
+  GroupReplay replay_{core_};
+  TimerId expiry_timer_ = kNoTimer;
+
+  // The kinds of group. Each registers itself with `core_`, and the classic kind must be the first.
   ClassicMembership membership_{core_};
+  PreservedGroups streams_{core_, GroupType::kStreams, {22, 21, 20, 19, 17, 23}, /*member_record_type=*/19};
+  PreservedGroups share_{core_, GroupType::kShare, {14, 13, 12, 10, 15, 11}, /*member_record_type=*/10};
+  ConsumerMembership consumers_;
+
+  // These parts serve the requests of one kind.
   ClassicJoin join_{core_, membership_};
   ClassicSync sync_{core_, membership_};
-  GrowthAnnouncements growth_;
-  GroupOffsets offsets_{core_, membership_, growth_};
-  ConsumerMembership consumers_;
   ConsumerHeartbeats heartbeats_{core_, consumers_, growth_};
-  MixedMembership mixed_{core_, membership_, consumers_};
-  GroupConverter converter_{core_, membership_, consumers_};
-  GroupReplay replay_{core_};
+  MixedMembership mixed_{core_, consumers_};
 };
 
 }  // namespace dohle::coordinator

@@ -6,8 +6,8 @@
 #include <random>
 #include <sstream>
 
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/runtime/write_queue.h"
-#include "broker/coordinator/state/consumer_records.h"
 #include "broker/coordinator/testing/shard_harness.h"
 #include "broker/coordinator/testing/shard_text.h"
 #include "lib/env/posix/testing/test_seed.h"
@@ -72,8 +72,9 @@ std::optional<Record> Rewrite(const kafka::Record& record, GroupShard& shard) {
     EXPECT_TRUE(kafka::DecodeCoordinatorKey(*record.key, &key).ok());
     shard.Visit(key.group, [&ours](const GroupView& view) {
       StringMap<std::string> assignments;
-      for (const Member& member : view.group.members()) assignments.emplace(member.id, member.assignment);
-      ours = view.group.protocol_type() ? GroupRecord(view.group, assignments) : EmptyGroupRecord(view.group);
+      const ClassicGroup& group = *GroupAs<const ClassicGroup>(&view.group);
+      for (const Member& member : group.members()) assignments.emplace(member.id, member.assignment);
+      ours = group.protocol_type() ? GroupRecord(group, assignments) : EmptyGroupRecord(group);
     });
   }
   if (type == kafka::OffsetCommitKey::kCoordinatorRecordType) {

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/coordinator/state/group_limits.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/writer.h"
 
@@ -24,7 +23,7 @@ size_t NewMemberIdSize(const Call& call, const kafka::JoinGroupRequest& request)
 }
 
 // Estimates the memory that the request adds to `group`, which is null if the request creates the group.
-size_t JoinGrowthBytes(Group* group, const Call& call, const kafka::JoinGroupRequest& request) {
+size_t JoinGrowthBytes(ClassicGroup* group, const Call& call, const kafka::JoinGroupRequest& request) {
   size_t protocol_bytes = 0;
   for (const auto& protocol : request.protocols) {
     protocol_bytes += ProtocolBytes(protocol.name.size(), protocol.metadata.size());
@@ -34,7 +33,7 @@ size_t JoinGrowthBytes(Group* group, const Call& call, const kafka::JoinGroupReq
   if (group != nullptr && has_id) {
     existing = group->FindMember(request.member_id);
     // The request of an unknown member fails and stores nothing.
-    if (existing == nullptr && !group->pending_joins().contains(request.member_id.view())) return 0;
+    if (existing == nullptr && !group->pending_members.contains(request.member_id.view())) return 0;
   } else if (group != nullptr && request.group_instance_id) {
     if (const std::string* id = group->StaticMemberId(*request.group_instance_id))
       existing = group->FindMember(*id);
@@ -55,7 +54,7 @@ std::string_view Reason(const kafka::JoinGroupRequest& request) {
 }
 
 // Returns whether group.max.size leaves room for the member.
-bool HasRoomFor(Group& group, std::string_view member_id, size_t max_size) {
+bool HasRoomFor(ClassicGroup& group, std::string_view member_id, size_t max_size) {
   if (group.Is(GroupState::kEmpty)) return true;
   const Member* member = group.FindMember(member_id);
   if (!group.Is(GroupState::kPreparingRebalance))
@@ -87,26 +86,24 @@ void ClassicJoin::Join(const Call& call, const kafka::JoinGroupRequest& request)
     return Refuse(call, "", ErrorCode::kUnknownServerError);
   }
   std::vector<Record> records;
-  Group* group = core_.FindGroup(group_id);
-  if (group != nullptr && group->type != GroupType::kClassic) {
-    if (group->type == GroupType::kShare || HasUnservedMembers(*group, core_.now.wall_ms))
+  ClassicGroup* group = core_.Find<ClassicGroup>(group_id);
+  if (const Group* other = core_.FindGroup(group_id); other != group) {
+    if (!other->MayBecomeClassic() || other->IsInUse(core_.now.wall_ms))
       return Refuse(call, "", ErrorCode::kInconsistentGroupProtocol);
     if (!is_new_member) return Refuse(call, request.member_id, ErrorCode::kUnknownMemberId);
-    // A consumer group or a streams group without members becomes a classic group and keeps its offsets.
-    records = TombstonesOf(*group);
+    // An unused group of another kind becomes a classic group and keeps its offsets.
+    records = core_.TombstonesOf(*other);
     log::LimitedInfo("coordinator", "Converting group {} to a classic group.", group_id);
-    group = nullptr;
   }
   const bool is_new_group = group == nullptr;
   const GroupGrowth growth{.address = call.client_host,
                            .member_bytes = JoinGrowthBytes(group, call, request)};
   if (is_new_group) {
     if (!is_new_member) return Refuse(call, request.member_id, ErrorCode::kUnknownMemberId);
-    const ErrorCode error = core_.TryCreateGroup(group_id, growth);
-    if (error != ErrorCode::kNone) return RefuseForMemory(call, request, error);
-    group = core_.FindGroup(group_id);
+    const ErrorCode error = core_.TryCreateGroup(ClassicGroup::kType, group_id, growth);
+    if (error != ErrorCode::kNone) return Refuse(call, request.member_id, error);
+    group = core_.Find<ClassicGroup>(group_id);
   }
-  DOHLE_CHECK(group->type == GroupType::kClassic);
   if (!HasRoomFor(*group, request.member_id, static_cast<size_t>(core_.config.group_max_size))) {
     if (!is_new_member) membership_.Remove(*group, request.member_id);
     Refuse(call, "", ErrorCode::kGroupMaxSizeReached);
@@ -122,15 +119,16 @@ void ClassicJoin::Join(const Call& call, const kafka::JoinGroupRequest& request)
   }
 }
 
-void ClassicJoin::ReserveAndJoin(Group& group, const Call& call, const kafka::JoinGroupRequest& request,
-                                 const GroupGrowth& growth) {
+void ClassicJoin::ReserveAndJoin(ClassicGroup& group, const Call& call,
+                                 const kafka::JoinGroupRequest& request, const GroupGrowth& growth) {
   ErrorCode error = core_.admission.Reserve(group, growth);
-  if (error != ErrorCode::kNone && group.pending_bytes() >= growth.member_bytes) {
+  if (error != ErrorCode::kNone && group.pending_members.bytes() >= growth.member_bytes) {
     // Ids that clients have requested and never used must not keep real members out of the group.
-    EvictPendingMembers(group, growth.member_bytes, request.member_id);
+    group.pending_members.Evict(core_.timers, growth.member_bytes, request.member_id);
     error = core_.admission.Reserve(group, growth);
   }
-  if (error != ErrorCode::kNone) return RefuseForMemory(call, request, error);
+  core_.admission.Report(error, group.id(), call.client_host, core_.now.monotonic);
+  if (error != ErrorCode::kNone) return Refuse(call, request.member_id, error);
   // Version 0 has no rebalance timeout and uses the session timeout instead.
   Joining joining{call, request, DistinctProtocols(request.protocols),
                   call.version == 0 ? request.session_timeout_ms : request.rebalance_timeout_ms};
@@ -141,21 +139,7 @@ void ClassicJoin::Refuse(const Call& call, std::string_view member_id, ErrorCode
   core_.Respond(call.id, JoinError(member_id, error));
 }
 
-void ClassicJoin::RefuseForMemory(const Call& call, const kafka::JoinGroupRequest& request, ErrorCode error) {
-  Refuse(call, request.member_id,
-         core_.admission.Report(error, request.group_id, call.client_host, core_.now.monotonic));
-}
-
-void ClassicJoin::EvictPendingMembers(Group& group, size_t bytes, std::string_view spared_id) {
-  const size_t bytes_before = group.pending_bytes();
-  auto oldest = group.pending_joins_by_age().begin();
-  while (oldest != group.pending_joins_by_age().end() && bytes_before - group.pending_bytes() < bytes) {
-    const std::string id = (oldest++)->second;
-    if (id != spared_id) membership_.Remove(group, id);
-  }
-}
-
-void ClassicJoin::JoinAsNew(Group& group, Joining& joining) {
+void ClassicJoin::JoinAsNew(ClassicGroup& group, Joining& joining) {
   const kafka::JoinGroupRequest& request = joining.request;
   if (!group.Supports(request.protocol_type, joining.protocols)) {
     return Refuse(joining.call, "", ErrorCode::kInconsistentGroupProtocol);
@@ -164,11 +148,9 @@ void ClassicJoin::JoinAsNew(Group& group, Joining& joining) {
     std::string member_id = NewClassicMemberId(core_.random, joining.call.client_id);
     if (joining.call.version < kFirstJoinVersionWithKnownIds)
       return AddMember(group, joining, std::move(member_id));
-    if (group.pending_joins().size() >= kMaxPendingMembers) EvictPendingMembers(group, 1, "");
     Refuse(joining.call, member_id, ErrorCode::kMemberIdRequired);
-    membership_.AddPendingMember(group, std::move(member_id), request.session_timeout_ms);
-    DOHLE_CHECK(group.pending_joins().size() <= kMaxPendingMembers);
-    return;
+    return group.pending_members.Add(core_.timers, std::move(member_id),
+                                     core_.After(request.session_timeout_ms));
   }
   std::string member_id = NewClassicMemberId(core_.random, *request.group_instance_id);
   const std::string* existing = group.StaticMemberId(*request.group_instance_id);
@@ -178,12 +160,12 @@ void ClassicJoin::JoinAsNew(Group& group, Joining& joining) {
   ReplaceStaticMember(group, joining, *existing, std::move(member_id));
 }
 
-void ClassicJoin::JoinAgain(Group& group, Joining& joining) {
+void ClassicJoin::JoinAgain(ClassicGroup& group, Joining& joining) {
   const kafka::JoinGroupRequest& request = joining.request;
   if (!group.Supports(request.protocol_type, joining.protocols)) {
     return Refuse(joining.call, request.member_id, ErrorCode::kInconsistentGroupProtocol);
   }
-  if (group.pending_joins().contains(request.member_id.view())) {
+  if (group.pending_members.contains(request.member_id.view())) {
     // A static member is never pending.
     if (request.group_instance_id) return Refuse(joining.call, "", ErrorCode::kUnknownServerError);
     return AddMember(group, joining, std::string(request.member_id.view()));
@@ -197,7 +179,7 @@ void ClassicJoin::JoinAgain(Group& group, Joining& joining) {
   Rejoin(group, *group.FindMember(request.member_id), joining);
 }
 
-void ClassicJoin::Rejoin(Group& group, Member& member, Joining& joining) {
+void ClassicJoin::Rejoin(ClassicGroup& group, Member& member, Joining& joining) {
   DOHLE_CHECK(!group.Is(GroupState::kEmpty));
   const bool is_leader = group.IsLeader(member.id);
   // The leader of a stable group may need a rebalance although its subscription is unchanged, for example for
@@ -210,7 +192,7 @@ void ClassicJoin::Rejoin(Group& group, Member& member, Joining& joining) {
   core_.Respond(joining.call.id, CurrentGeneration(group, member, is_leader));
 }
 
-void ClassicJoin::AddMember(Group& group, Joining& joining, std::string member_id) {
+void ClassicJoin::AddMember(ClassicGroup& group, Joining& joining, std::string member_id) {
   const kafka::JoinGroupRequest& request = joining.request;
   Member member;
   member.id = std::move(member_id);
@@ -224,9 +206,7 @@ void ClassicJoin::AddMember(Group& group, Joining& joining, std::string member_i
   if (group.Is(GroupState::kPreparingRebalance) && group.previous_state() == GroupState::kEmpty) {
     group.new_member_added = true;
   }
-  if (const auto pending = group.pending_joins().find(member.id); pending != group.pending_joins().end()) {
-    core_.timers.Cancel(pending->second);
-  }
+  group.pending_members.Remove(core_.timers, member.id);
   Member& added = group.AddMember(std::move(member), request.protocol_type);
   group.AwaitJoin(added, joining.call.id);
   // The member cannot send heartbeats yet, and a broken connection may go unnoticed. Its wait is limited, so
@@ -236,7 +216,7 @@ void ClassicJoin::AddMember(Group& group, Joining& joining, std::string member_i
                         fmt::format("adding new member {}; client reason: {}", added.id, Reason(request)));
 }
 
-void ClassicJoin::UpdateMember(Group& group, Member& member, Joining& joining) {
+void ClassicJoin::UpdateMember(ClassicGroup& group, Member& member, Joining& joining) {
   group.SetProtocols(member, std::move(joining.protocols));
   member.rebalance_timeout_ms = joining.rebalance_timeout_ms;
   member.session_timeout_ms = joining.request.session_timeout_ms;
@@ -249,7 +229,7 @@ void ClassicJoin::UpdateMember(Group& group, Member& member, Joining& joining) {
       group, fmt::format("member {} has rejoined; client reason: {}", member.id, Reason(joining.request)));
 }
 
-void ClassicJoin::ReplaceStaticMember(Group& group, Joining& joining, std::string old_id,
+void ClassicJoin::ReplaceStaticMember(ClassicGroup& group, Joining& joining, std::string old_id,
                                       std::string new_id) {
   DOHLE_CHECK(group.FindMember(old_id) != nullptr && !group.Is(GroupState::kEmpty));
   const std::string old_leader = group.leader().value_or("");
@@ -279,8 +259,8 @@ void ClassicJoin::ReplaceStaticMember(Group& group, Joining& joining, std::strin
 }
 
 // No rebalance is needed, but the new member ID must be stored so that the next coordinator knows it.
-void ClassicJoin::StoreReplacedMember(Group& group, const Joining& joining, const Member& old, Member& member,
-                                      std::string old_leader) {
+void ClassicJoin::StoreReplacedMember(ClassicGroup& group, const Joining& joining, const Member& old,
+                                      Member& member, std::string old_leader) {
   DOHLE_CHECK(member.awaiting_join == joining.call.id);
   StringMap<std::string> assignments;
   for (const Member& other : group.members()) assignments.emplace(other.id, other.assignment);
@@ -289,7 +269,7 @@ void ClassicJoin::StoreReplacedMember(Group& group, const Joining& joining, cons
   core_.AppendRecords(std::move(records),
                       [this, group_id = group.id(), request = joining.call.id, version = joining.call.version,
                        new_id = member.id, old, old_leader = std::move(old_leader)](ErrorCode error) {
-                        Group* stored = core_.FindClassicGroup(group_id);
+                        ClassicGroup* stored = core_.Find<ClassicGroup>(group_id);
                         if (stored == nullptr) return;
                         if (error == ErrorCode::kNone) {
                           OnReplacedMemberStored(*stored, request, version, new_id, old_leader);
@@ -300,7 +280,7 @@ void ClassicJoin::StoreReplacedMember(Group& group, const Joining& joining, cons
                       });
 }
 
-void ClassicJoin::OnReplacedMemberStored(Group& group, RequestId request, int16_t version,
+void ClassicJoin::OnReplacedMemberStored(ClassicGroup& group, RequestId request, int16_t version,
                                          std::string_view new_id, std::string_view old_leader) {
   Member* member = group.FindMember(new_id);
   if (member == nullptr || member->awaiting_join != request) return;
@@ -317,7 +297,7 @@ void ClassicJoin::OnReplacedMemberStored(Group& group, RequestId request, int16_
   core_.Respond(request, std::move(response));
 }
 
-void ClassicJoin::RevertReplacedMember(Group& group, RequestId request, std::string_view new_id,
+void ClassicJoin::RevertReplacedMember(ClassicGroup& group, RequestId request, std::string_view new_id,
                                        const Member& old, const std::string& old_leader, ErrorCode error) {
   Member* member = group.FindMember(new_id);
   if (member == nullptr) return;

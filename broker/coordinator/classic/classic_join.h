@@ -35,24 +35,20 @@ class ClassicJoin {
 
   // Responds with `error` and `member_id`.
   void Refuse(const Call& call, std::string_view member_id, ErrorCode error);
-  void ReserveAndJoin(Group& group, const Call& call, const kafka::JoinGroupRequest& request,
+  void ReserveAndJoin(ClassicGroup& group, const Call& call, const kafka::JoinGroupRequest& request,
                       const GroupGrowth& growth);
-  void RefuseForMemory(const Call& call, const kafka::JoinGroupRequest& request, ErrorCode error);
-  // Removes the oldest pending members other than `spared_id` until at least `bytes` are freed. A client
-  // whose id is removed receives UNKNOWN_MEMBER_ID and joins again.
-  void EvictPendingMembers(Group& group, size_t bytes, std::string_view spared_id);
-  void JoinAsNew(Group& group, Joining& joining);
-  void JoinAgain(Group& group, Joining& joining);
-  void Rejoin(Group& group, Member& member, Joining& joining);
-  void AddMember(Group& group, Joining& joining, std::string member_id);
-  void UpdateMember(Group& group, Member& member, Joining& joining);
-  void ReplaceStaticMember(Group& group, Joining& joining, std::string old_id, std::string new_id);
-  void StoreReplacedMember(Group& group, const Joining& joining, const Member& old, Member& member,
+  void JoinAsNew(ClassicGroup& group, Joining& joining);
+  void JoinAgain(ClassicGroup& group, Joining& joining);
+  void Rejoin(ClassicGroup& group, Member& member, Joining& joining);
+  void AddMember(ClassicGroup& group, Joining& joining, std::string member_id);
+  void UpdateMember(ClassicGroup& group, Member& member, Joining& joining);
+  void ReplaceStaticMember(ClassicGroup& group, Joining& joining, std::string old_id, std::string new_id);
+  void StoreReplacedMember(ClassicGroup& group, const Joining& joining, const Member& old, Member& member,
                            std::string old_leader);
-  void OnReplacedMemberStored(Group& group, RequestId request, int16_t version, std::string_view new_id,
-                              std::string_view old_leader);
-  void RevertReplacedMember(Group& group, RequestId request, std::string_view new_id, const Member& old,
-                            const std::string& old_leader, ErrorCode error);
+  void OnReplacedMemberStored(ClassicGroup& group, RequestId request, int16_t version,
+                              std::string_view new_id, std::string_view old_leader);
+  void RevertReplacedMember(ClassicGroup& group, RequestId request, std::string_view new_id,
+                            const Member& old, const std::string& old_leader, ErrorCode error);
 
   ShardCore& core_;
   ClassicMembership& membership_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "lib/env/limited_log.h"
+#include "lib/kafka/codec.h"
+#include "lib/kafka/messages/group_metadata_key.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -11,9 +13,26 @@ namespace {
 // rebalance timeouts, and a timeout of 0 ms would otherwise cause a busy loop.
 constexpr int32_t kMinRejoinWaitMs = 100;
 
+// Replaces the group with one that has no members.
+void ResetUnreadableGroup(ShardCore& core, std::string_view group_id) {
+  auto group = std::make_unique<ClassicGroup>(std::string(group_id), core.now.wall_ms);
+  int32_t generation = 0;
+  std::string protocol_type = "consumer";
+  if (const ClassicGroup* existing = core.Find<ClassicGroup>(group_id)) {
+    generation = existing->generation();
+    protocol_type = existing->protocol_type().value_or(protocol_type);
+  }
+  // With a protocol type and a timestamp, the retention period of the offsets starts now and not at their
+  // commit. The members therefore have time to join again.
+  group->Restore(generation, std::move(protocol_type), std::nullopt, std::nullopt, core.now.wall_ms,
+                 GroupState::kEmpty);
+  core.PutGroup(std::move(group));
+}
+
 }  // namespace
 
-kafka::JoinGroupResponse CurrentGeneration(const Group& group, const Member& member, bool with_members) {
+kafka::JoinGroupResponse CurrentGeneration(const ClassicGroup& group, const Member& member,
+                                           bool with_members) {
   kafka::JoinGroupResponse response;
   response.generation_id = group.generation();
   response.protocol_type = OwnOptional(group.protocol_type());
@@ -32,13 +51,66 @@ kafka::JoinGroupResponse CurrentGeneration(const Group& group, const Member& mem
   return response;
 }
 
-void ClassicMembership::Rebalance(Group& group, std::string_view reason) {
+kafka::DescribeGroupsResponse::DescribedGroup DescribeClassicGroup(std::string_view group_id,
+                                                                   const Group* any, int16_t version) {
+  kafka::DescribeGroupsResponse::DescribedGroup described;
+  described.group_id = Own(group_id);
+  const auto* group = GroupAs<const ClassicGroup>(any);
+  if (group == nullptr) {
+    described.group_state = "Dead";
+    if (version >= 6) {
+      described.error_code = Code(ErrorCode::kGroupIdNotFound);
+      described.error_message = kafka::Text(
+          fmt::format("Group {} {}", group_id, any == nullptr ? "not found." : "is not a classic group."));
+    }
+    return described;
+  }
+  described.group_state = ToString(group->state());
+  described.protocol_type = Own(group->ListedProtocolType());
+  const bool stable = group->Is(GroupState::kStable) && group->protocol_name();
+  if (stable) described.protocol_data = Own(*group->protocol_name());
+  described.members.reserve(group->members().size());
+  for (const Member& member : group->members()) {
+    auto& listed = described.members.emplace_back();
+    listed.member_id = Own(member.id);
+    listed.group_instance_id = OwnOptional(member.instance_id);
+    listed.client_id = Own(member.client_id);
+    listed.client_host = Own(member.client_host);
+    listed.member_assignment = Own(member.assignment);
+    const std::string* metadata = stable ? member.MetadataFor(*group->protocol_name()) : nullptr;
+    if (metadata != nullptr) listed.member_metadata = Own(*metadata);
+  }
+  return described;
+}
+
+ClassicMembership::ClassicMembership(ShardCore& core) : core_(core) {
+  core.AddKind(ClassicGroup::kType, this, {kClassicGroupRecordType});
+}
+
+std::unique_ptr<Group> ClassicMembership::NewGroup(std::string id) const {
+  return std::make_unique<ClassicGroup>(std::move(id), core_.now.wall_ms);
+}
+
+Status ClassicMembership::Replay(std::string_view key, std::string_view value) {
+  kafka::GroupMetadataKey decoded;
+  DOHLE_RETURN_IF_ERROR(kafka::DecodeCoordinatorKey(key, &decoded));
+  auto group = std::make_unique<ClassicGroup>(std::string(decoded.group.view()), core_.now.wall_ms);
+  const Status restored = RestoreGroup(value, group.get());
+  if (restored.ok()) {
+    core_.PutGroup(std::move(group));
+  } else {
+    ResetUnreadableGroup(core_, decoded.group);
+  }
+  return restored;
+}
+
+void ClassicMembership::Rebalance(ClassicGroup& group, std::string_view reason) {
   if (!group.Is(GroupState::kPreparingRebalance)) return PrepareRebalance(group, reason);
   // The first rebalance of an empty group always waits for its initial delay.
   if (group.previous_state() != GroupState::kEmpty && group.HasAllMembersJoined()) CompleteJoin(group);
 }
 
-void ClassicMembership::PrepareRebalance(Group& group, std::string_view reason) {
+void ClassicMembership::PrepareRebalance(ClassicGroup& group, std::string_view reason) {
   if (group.Is(GroupState::kCompletingRebalance)) FailSyncs(group, ErrorCode::kRebalanceInProgress);
   group.pending_syncs().clear();
   core_.timers.Cancel(std::exchange(group.sync_timer, kNoTimer));
@@ -49,31 +121,30 @@ void ClassicMembership::PrepareRebalance(Group& group, std::string_view reason) 
                    group.generation(), reason);
   if (is_initial) {
     // More members are likely to join an empty group soon. Without a delay, each would cause a rebalance.
-    const int32_t delay_ms = core_.config.group_initial_rebalance_delay_ms;
-    Timer timer{TimerKind::kInitialRebalance, group.id(), ""};
-    timer.delay_ms = delay_ms;
-    timer.remaining_ms = std::max(group.RebalanceTimeoutMs() - delay_ms, 0);
-    ArmJoin(group, std::move(timer), delay_ms);
+    group.initial_delay_ms = core_.config.group_initial_rebalance_delay_ms;
+    group.initial_remaining_ms = std::max(group.RebalanceTimeoutMs() - group.initial_delay_ms, 0);
+    ArmJoin(group, group.initial_delay_ms);
   } else if (group.HasAllMembersJoined()) {
     CompleteJoin(group);
   } else {
-    ArmJoin(group, {TimerKind::kJoin, group.id(), ""}, group.RebalanceTimeoutMs());
+    ArmJoin(group, group.RebalanceTimeoutMs());
   }
 }
 
-void ClassicMembership::ExtendOrCompleteInitialJoin(Group& group, const Timer& timer) {
-  DOHLE_CHECK(timer.kind == TimerKind::kInitialRebalance && group.previous_state() == GroupState::kEmpty);
-  if (!group.new_member_added || timer.remaining_ms == 0) return CompleteJoin(group);
+void ClassicMembership::ExtendOrCompleteInitialJoin(ClassicGroup& group) {
+  if (!group.new_member_added || group.initial_remaining_ms == 0) return CompleteJoin(group);
   group.new_member_added = false;
-  Timer extended{TimerKind::kInitialRebalance, group.id(), ""};
-  extended.delay_ms = std::min(core_.config.group_initial_rebalance_delay_ms, timer.remaining_ms);
-  extended.remaining_ms = std::max(timer.remaining_ms - timer.delay_ms, 0);
-  ArmJoin(group, extended, extended.delay_ms);
+  const int32_t delay_ms =
+      std::min(core_.config.group_initial_rebalance_delay_ms, group.initial_remaining_ms);
+  group.initial_remaining_ms = std::max(group.initial_remaining_ms - group.initial_delay_ms, 0);
+  group.initial_delay_ms = delay_ms;
+  ArmJoin(group, delay_ms);
 }
 
-void ClassicMembership::CompleteJoin(Group& group) {
+void ClassicMembership::CompleteJoin(ClassicGroup& group) {
   DOHLE_CHECK(group.Is(GroupState::kPreparingRebalance));
   core_.timers.Cancel(std::exchange(group.join_timer, kNoTimer));
+  group.initial_remaining_ms = 0;
   std::vector<std::string> absent;
   for (const Member& member : group.members()) {
     if (!member.awaiting_join && !member.instance_id) absent.push_back(member.id);
@@ -85,8 +156,7 @@ void ClassicMembership::CompleteJoin(Group& group) {
   }
   if (!group.ElectJoinedLeader() && !group.members().empty()) {
     // Only static members remain, and none has rejoined. They may rejoin until their sessions expire.
-    ArmJoin(group, {TimerKind::kJoin, group.id(), ""},
-            std::max(group.RebalanceTimeoutMs(), kMinRejoinWaitMs));
+    ArmJoin(group, std::max(group.RebalanceTimeoutMs(), kMinRejoinWaitMs));
     return;
   }
   group.StartNextGeneration(core_.now.wall_ms);
@@ -99,7 +169,7 @@ void ClassicMembership::CompleteJoin(Group& group) {
   StartGeneration(group);
 }
 
-void ClassicMembership::StartGeneration(Group& group) {
+void ClassicMembership::StartGeneration(ClassicGroup& group) {
   DOHLE_CHECK(group.leader() && group.FindMember(*group.leader()) != nullptr);
   DOHLE_CHECK(group.join_timer == kNoTimer && group.sync_timer == kNoTimer);
   log::LimitedInfo("coordinator", "Group {} has started generation {} with {} members.", group.id(),
@@ -115,14 +185,12 @@ void ClassicMembership::StartGeneration(Group& group) {
   }
   DOHLE_CHECK(group.awaiting_join_count() == 0);
   DOHLE_CHECK(group.pending_syncs().size() == group.members().size());
-  Timer timer{TimerKind::kSync, group.id(), ""};
-  timer.generation = group.generation();
-  group.sync_timer = core_.timers.Schedule(DeadlineAfter(group.RebalanceTimeoutMs()), std::move(timer));
+  group.sync_timer = core_.timers.Schedule(core_.After(group.RebalanceTimeoutMs()), {group.id()});
 }
 
 void ClassicMembership::Heartbeat(const Call& call, const kafka::HeartbeatRequest& request) {
   kafka::HeartbeatResponse response;
-  Group* group = core_.FindClassicGroup(request.group_id);
+  ClassicGroup* group = core_.Find<ClassicGroup>(request.group_id);
   ErrorCode error = group == nullptr
                         ? ErrorCode::kUnknownMemberId
                         : group->ValidateMember(request.member_id, View(request.group_instance_id));
@@ -137,33 +205,26 @@ void ClassicMembership::Heartbeat(const Call& call, const kafka::HeartbeatReques
   core_.RespondWhenCommitted(call.id, response);
 }
 
-ErrorCode ClassicMembership::AcceptCommit(Group& group, const kafka::OffsetCommitRequest& request) {
+ErrorCode ClassicMembership::AcceptCommit(Group& any, const Call&, const kafka::OffsetCommitRequest& request,
+                                          bool transactional) {
+  auto& group = static_cast<ClassicGroup&>(any);
   const int32_t generation = request.generation_id_or_member_epoch;
   if (generation < 0 && group.Is(GroupState::kEmpty)) return ErrorCode::kNone;
   if (generation < 0 && request.member_id.empty() && !request.group_instance_id)
-    return ErrorCode::kUnknownMemberId;
+    return transactional ? ErrorCode::kNone : ErrorCode::kUnknownMemberId;
   const ErrorCode error = group.ValidateMember(request.member_id, View(request.group_instance_id));
   if (error != ErrorCode::kNone) return error;
   if (generation != group.generation()) return ErrorCode::kIllegalGeneration;
+  if (transactional) return ErrorCode::kNone;
   if (group.Is(GroupState::kCompletingRebalance)) return ErrorCode::kRebalanceInProgress;
   DOHLE_CHECK(!group.Is(GroupState::kEmpty));
   RenewSession(group, *group.FindMember(request.member_id));
   return ErrorCode::kNone;
 }
 
-ErrorCode ClassicMembership::AcceptTransactionalCommit(Group& group,
-                                                       const kafka::OffsetCommitRequest& request) {
-  const int32_t generation = request.generation_id_or_member_epoch;
-  const bool anonymous = request.member_id.empty() && !request.group_instance_id;
-  if (generation < 0 && (anonymous || group.Is(GroupState::kEmpty))) return ErrorCode::kNone;
-  const ErrorCode error = group.ValidateMember(request.member_id, View(request.group_instance_id));
-  if (error != ErrorCode::kNone) return error;
-  return generation == group.generation() ? ErrorCode::kNone : ErrorCode::kIllegalGeneration;
-}
-
 void ClassicMembership::Leave(const Call& call, const kafka::LeaveGroupRequest& request) {
   kafka::LeaveGroupResponse response;
-  Group* group = core_.FindClassicGroup(request.group_id);
+  ClassicGroup* group = core_.Find<ClassicGroup>(request.group_id);
   size_t left_count = 0;
   for (const auto& identity : request.members) {
     const ErrorCode error = group == nullptr ? ErrorCode::kUnknownMemberId : LeaveOne(*group, identity);
@@ -177,7 +238,7 @@ void ClassicMembership::Leave(const Call& call, const kafka::LeaveGroupRequest& 
   core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
-ErrorCode ClassicMembership::LeaveOne(Group& group,
+ErrorCode ClassicMembership::LeaveOne(ClassicGroup& group,
                                       const kafka::LeaveGroupRequest::MemberIdentity& identity) {
   if (identity.member_id.empty()) {
     // An administrator removes a static member by its instance ID.
@@ -187,7 +248,7 @@ ErrorCode ClassicMembership::LeaveOne(Group& group,
     Remove(group, std::string(*id));
     return ErrorCode::kNone;
   }
-  if (!group.pending_joins().contains(identity.member_id.view())) {
+  if (!group.pending_members.contains(identity.member_id.view())) {
     const ErrorCode error = group.ValidateMember(identity.member_id, View(identity.group_instance_id));
     if (error != ErrorCode::kNone) return error;
   }
@@ -197,16 +258,8 @@ ErrorCode ClassicMembership::LeaveOne(Group& group,
   return ErrorCode::kNone;
 }
 
-void ClassicMembership::AddPendingMember(Group& group, std::string member_id, int32_t timeout_ms) {
-  const TimerId timer =
-      core_.timers.Schedule(DeadlineAfter(timeout_ms), {TimerKind::kHeartbeat, group.id(), member_id});
-  group.AddPendingMember(std::move(member_id), timer);
-}
-
-void ClassicMembership::Remove(Group& group, std::string_view member_id) {
-  if (const auto pending = group.pending_joins().find(member_id); pending != group.pending_joins().end()) {
-    core_.timers.Cancel(pending->second);
-  }
+void ClassicMembership::Remove(ClassicGroup& group, std::string_view member_id) {
+  group.pending_members.Remove(core_.timers, member_id);
   const std::optional<Member> removed = group.RemoveMember(member_id);
   if (!removed) return;
   core_.timers.Cancel(removed->heartbeat_timer);
@@ -216,23 +269,36 @@ void ClassicMembership::Remove(Group& group, std::string_view member_id) {
   if (removed->awaiting_sync) core_.Respond(*removed->awaiting_sync, SyncError(ErrorCode::kUnknownMemberId));
 }
 
-void ClassicMembership::OnTimer(Group& group, const TimerQueue::Due& due) {
-  if (due.timer.kind == TimerKind::kHeartbeat) return ExpireMember(group, due);
-  // The timers of a deleted group are not cancelled, so they can fire for a new group with the same ID.
+size_t ClassicMembership::OnTimer(Group& any, const TimerQueue::Due& due) {
+  auto& group = static_cast<ClassicGroup&>(any);
+  const int32_t generation = group.generation();
   if (due.id == group.sync_timer) {
-    DOHLE_CHECK(due.timer.generation == group.generation());
     group.sync_timer = kNoTimer;
     ExpirePendingSyncs(group);
   } else if (due.id == group.join_timer) {
     group.join_timer = kNoTimer;
-    due.timer.kind == TimerKind::kJoin ? CompleteJoin(group) : ExtendOrCompleteInitialJoin(group, due.timer);
+    group.previous_state() == GroupState::kEmpty ? ExtendOrCompleteInitialJoin(group) : CompleteJoin(group);
+  } else {
+    ExpireMember(group, due);
+  }
+  // Starting a generation reads the metadata of all members.
+  return group.generation() == generation ? 0 : group.member_bytes();
+}
+
+void ClassicMembership::FailWaitingRequests(Group& any, ErrorCode error) {
+  auto& group = static_cast<ClassicGroup&>(any);
+  for (Member& member : group.members()) {
+    if (const auto waiting = group.TakeAwaitingJoin(member))
+      core_.Respond(*waiting, JoinError(member.id, error));
+    if (const auto waiting = std::exchange(member.awaiting_sync, std::nullopt)) {
+      core_.Respond(*waiting, SyncError(error));
+    }
   }
 }
 
-void ClassicMembership::ExpireMember(Group& group, const TimerQueue::Due& due) {
+void ClassicMembership::ExpireMember(ClassicGroup& group, const TimerQueue::Due& due) {
   const std::string& id = due.timer.member;
-  if (const auto pending = group.pending_joins().find(id);
-      pending != group.pending_joins().end() && pending->second == due.id) {
+  if (group.pending_members.by_timer().contains(due.id)) {
     Remove(group, id);
     if (group.Is(GroupState::kPreparingRebalance) && group.HasAllMembersJoined()) CompleteJoin(group);
     return;
@@ -251,7 +317,7 @@ void ClassicMembership::ExpireMember(Group& group, const TimerQueue::Due& due) {
   }
 }
 
-void ClassicMembership::FailSyncs(Group& group, ErrorCode error) {
+void ClassicMembership::FailSyncs(ClassicGroup& group, ErrorCode error) {
   DOHLE_CHECK(group.Is(GroupState::kCompletingRebalance) && error != ErrorCode::kNone);
   for (Member& member : group.members()) {
     group.SetAssignment(member, "");
@@ -262,13 +328,13 @@ void ClassicMembership::FailSyncs(Group& group, ErrorCode error) {
   }
 }
 
-void ClassicMembership::MarkSynced(Group& group, std::string_view member_id) {
+void ClassicMembership::MarkSynced(ClassicGroup& group, std::string_view member_id) {
   DOHLE_CHECK(group.Is(GroupState::kCompletingRebalance) || group.Is(GroupState::kStable));
   group.pending_syncs().erase(member_id);
   if (group.pending_syncs().empty()) core_.timers.Cancel(std::exchange(group.sync_timer, kNoTimer));
 }
 
-void ClassicMembership::ExpirePendingSyncs(Group& group) {
+void ClassicMembership::ExpirePendingSyncs(ClassicGroup& group) {
   DOHLE_CHECK(group.Is(GroupState::kCompletingRebalance) || group.Is(GroupState::kStable));
   if (group.pending_syncs().empty()) return;
   const std::vector<std::string> late(group.pending_syncs().begin(), group.pending_syncs().end());
@@ -276,22 +342,11 @@ void ClassicMembership::ExpirePendingSyncs(Group& group) {
   PrepareRebalance(group, fmt::format("{} members did not send a SyncGroup request in time", late.size()));
 }
 
-void ClassicMembership::OnLoaded() {
-  std::vector<Group*> oversized;
-  for (const std::string& id : core_.GroupIds()) {
-    Group* group = core_.FindClassicGroup(id);
-    if (group == nullptr) continue;
-    for (Member& member : group->members()) RenewSession(*group, member);
-    if (group->members().size() > static_cast<size_t>(core_.config.group_max_size))
-      oversized.push_back(group);
-  }
-  for (Group* group : oversized)
-    PrepareRebalance(*group, "the group has more members than group.max.size allows");
-}
-
-void ClassicMembership::OnRestored(Group& group) {
-  while (!group.pending_joins().empty())
-    Remove(group, std::string(group.pending_joins_by_age().begin()->second));
+// The timers of a group that a failed write has brought back were cancelled when it was replaced.
+void ClassicMembership::StartTimers(Group& any) {
+  auto& group = static_cast<ClassicGroup&>(any);
+  group.pending_members.Evict(core_.timers, SIZE_MAX);
+  group.initial_remaining_ms = 0;
   for (Member& member : group.members()) {
     core_.timers.Cancel(std::exchange(member.heartbeat_timer, kNoTimer));
     RenewSession(group, member);
@@ -304,27 +359,23 @@ void ClassicMembership::OnRestored(Group& group) {
   } else if (group.Is(GroupState::kPreparingRebalance)) {
     // The first rebalance does not end when all members have joined, but only with its timer.
     const bool is_initial = group.previous_state() == GroupState::kEmpty;
-    ArmJoin(group, {TimerKind::kJoin, group.id(), ""},
-            is_initial ? core_.config.group_initial_rebalance_delay_ms : group.RebalanceTimeoutMs());
+    ArmJoin(group, is_initial ? core_.config.group_initial_rebalance_delay_ms : group.RebalanceTimeoutMs());
+  } else if (group.members().size() > static_cast<size_t>(core_.config.group_max_size)) {
+    PrepareRebalance(group, "the group has more members than group.max.size allows");
   }
 }
 
-void ClassicMembership::RenewSession(Group& group, Member& member, int32_t timeout_ms) {
+void ClassicMembership::RenewSession(ClassicGroup& group, Member& member, int32_t timeout_ms) {
   if (member.heartbeat_timer == kNoTimer) {
-    member.heartbeat_timer =
-        core_.timers.Schedule(DeadlineAfter(timeout_ms), {TimerKind::kHeartbeat, group.id(), member.id});
+    member.heartbeat_timer = core_.timers.Schedule(core_.After(timeout_ms), {group.id(), member.id});
   } else {
-    core_.timers.Move(member.heartbeat_timer, DeadlineAfter(timeout_ms));
+    core_.timers.Move(member.heartbeat_timer, core_.After(timeout_ms));
   }
 }
 
-void ClassicMembership::ArmJoin(Group& group, Timer timer, int32_t timeout_ms) {
+void ClassicMembership::ArmJoin(ClassicGroup& group, int32_t timeout_ms) {
   DOHLE_CHECK(group.Is(GroupState::kPreparingRebalance) && group.join_timer == kNoTimer);
-  group.join_timer = core_.timers.Schedule(DeadlineAfter(timeout_ms), std::move(timer));
-}
-
-env::MonotonicTime ClassicMembership::DeadlineAfter(int32_t delay_ms) const {
-  return core_.now.monotonic + absl::Milliseconds(delay_ms);
+  group.join_timer = core_.timers.Schedule(core_.After(timeout_ms), {group.id()});
 }
 
 }  // namespace dohle::coordinator

@@ -6,67 +6,71 @@
 // thread-safe.
 #pragma once
 
+#include "broker/coordinator/classic/classic_records.h"
 #include "broker/coordinator/state/shard_core.h"
+#include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/heartbeat_request.h"
 #include "lib/kafka/messages/leave_group_request.h"
-#include "lib/kafka/messages/offset_commit_request.h"
 
 namespace dohle::coordinator {
 
 // Returns the JoinGroup response that tells `member` about the current generation. If `with_members` is true,
 // it lists all members, so that the leader can compute the assignment.
-kafka::JoinGroupResponse CurrentGeneration(const Group& group, const Member& member, bool with_members);
+kafka::JoinGroupResponse CurrentGeneration(const ClassicGroup& group, const Member& member,
+                                           bool with_members);
 
-class ClassicMembership {
+// Returns an entry of a DescribeGroups response. The state is Dead if `any` is null or is not a classic group.
+kafka::DescribeGroupsResponse::DescribedGroup DescribeClassicGroup(std::string_view group_id,
+                                                                   const Group* any, int16_t version);
+
+class ClassicMembership final : public GroupKind {
  public:
   // `core` must outlive this object.
-  explicit ClassicMembership(ShardCore& core) : core_(core) {}
+  explicit ClassicMembership(ShardCore& core);
 
   void Heartbeat(const Call& call, const kafka::HeartbeatRequest& request);
   void Leave(const Call& call, const kafka::LeaveGroupRequest& request);
-  // Returns the error for a commit that does not come from a member of the current generation, unless the
-  // group is empty and the commit names no generation. A valid commit counts as a heartbeat.
-  ErrorCode AcceptCommit(Group& group, const kafka::OffsetCommitRequest& request);
-  // Does the same for a commit in a transaction (KIP-447). It is also accepted during a rebalance, and if it names
-  // neither a member nor a generation. It comes from a producer, so it does not count as a heartbeat.
-  static ErrorCode AcceptTransactionalCommit(Group& group, const kafka::OffsetCommitRequest& request);
 
-  // Handles a timer of `group` that has fired.
-  void OnTimer(Group& group, const TimerQueue::Due& due);
-  // Starts the session timers of all members after the shard has been loaded.
-  void OnLoaded();
-  // Restarts the timers of a group that a failed write has brought back. They may have fired while a consumer
-  // group had its place.
-  void OnRestored(Group& group);
+  std::unique_ptr<Group> NewGroup(std::string id) const override;
+  // A classic group has only one record, so this replaces the group at once. After an unreadable record, the group
+  // has no members and keeps its offsets.
+  Status Replay(std::string_view key, std::string_view value) override;
+  // A commit must come from a member of the current generation, unless the group is empty and the commit names no
+  // generation. It counts as a heartbeat. A commit in a transaction comes from a producer, so it does not. It is also
+  // accepted during a rebalance, and if it names neither a member nor a generation (KIP-447).
+  ErrorCode AcceptCommit(Group& any, const Call& call, const kafka::OffsetCommitRequest& request,
+                         bool transactional) override;
+  void StartTimers(Group& any) override;
+  size_t OnTimer(Group& any, const TimerQueue::Due& due) override;
+  void FailWaitingRequests(Group& any, ErrorCode error) override;
 
   // Restarts the session timer of `member`, with its own session timeout or with `timeout_ms`.
-  void RenewSession(Group& group, Member& member) { RenewSession(group, member, member.session_timeout_ms); }
-  void RenewSession(Group& group, Member& member, int32_t timeout_ms);
-  // Adds a member that must join with `member_id` within `timeout_ms` (KIP-394).
-  void AddPendingMember(Group& group, std::string member_id, int32_t timeout_ms);
+  void RenewSession(ClassicGroup& group, Member& member) {
+    RenewSession(group, member, member.session_timeout_ms);
+  }
+  void RenewSession(ClassicGroup& group, Member& member, int32_t timeout_ms);
   // Removes a member or a pending member, cancels its timer and fails its waiting requests. The caller must
   // then call Rebalance(), unless the member was pending or a rebalance is being prepared.
-  void Remove(Group& group, std::string_view member_id);
+  void Remove(ClassicGroup& group, std::string_view member_id);
 
   // Asks all members to rejoin, and logs `reason`. If the group is already waiting for them, it starts the
   // next generation if the last one has rejoined.
-  void Rebalance(Group& group, std::string_view reason);
+  void Rebalance(ClassicGroup& group, std::string_view reason);
   // Clears all assignments, and fails the waiting SyncGroup requests with `error`. The group must be in
   // the state CompletingRebalance, and the caller must then start a rebalance.
-  void FailSyncs(Group& group, ErrorCode error);
+  void FailSyncs(ClassicGroup& group, ErrorCode error);
   // Records that a member has sent its SyncGroup request in time.
-  void MarkSynced(Group& group, std::string_view member_id);
+  void MarkSynced(ClassicGroup& group, std::string_view member_id);
 
  private:
-  void PrepareRebalance(Group& group, std::string_view reason);
-  void CompleteJoin(Group& group);
-  void StartGeneration(Group& group);
-  void ExtendOrCompleteInitialJoin(Group& group, const Timer& timer);
-  ErrorCode LeaveOne(Group& group, const kafka::LeaveGroupRequest::MemberIdentity& identity);
-  void ExpireMember(Group& group, const TimerQueue::Due& due);
-  void ExpirePendingSyncs(Group& group);
-  void ArmJoin(Group& group, Timer timer, int32_t timeout_ms);
-  env::MonotonicTime DeadlineAfter(int32_t delay_ms) const;
+  void PrepareRebalance(ClassicGroup& group, std::string_view reason);
+  void CompleteJoin(ClassicGroup& group);
+  void StartGeneration(ClassicGroup& group);
+  void ExtendOrCompleteInitialJoin(ClassicGroup& group);
+  ErrorCode LeaveOne(ClassicGroup& group, const kafka::LeaveGroupRequest::MemberIdentity& identity);
+  void ExpireMember(ClassicGroup& group, const TimerQueue::Due& due);
+  void ExpirePendingSyncs(ClassicGroup& group);
+  void ArmJoin(ClassicGroup& group, int32_t timeout_ms);
 
   ShardCore& core_;
 };

@@ -9,7 +9,7 @@ bool Differs(const std::optional<kafka::Text>& requested, const std::optional<st
   return requested && of_group && requested->view() != *of_group;
 }
 
-ErrorCode ValidateSync(const Group* group, const kafka::SyncGroupRequest& request) {
+ErrorCode ValidateSync(const ClassicGroup* group, const kafka::SyncGroupRequest& request) {
   if (group == nullptr || group->Is(GroupState::kEmpty)) return ErrorCode::kUnknownMemberId;
   const ErrorCode error = group->ValidateMember(request.member_id, View(request.group_instance_id));
   if (error != ErrorCode::kNone) return error;
@@ -21,7 +21,7 @@ ErrorCode ValidateSync(const Group* group, const kafka::SyncGroupRequest& reques
   return group->Is(GroupState::kPreparingRebalance) ? ErrorCode::kRebalanceInProgress : ErrorCode::kNone;
 }
 
-kafka::SyncGroupResponse AssignmentOf(const Group& group, const Member& member) {
+kafka::SyncGroupResponse AssignmentOf(const ClassicGroup& group, const Member& member) {
   kafka::SyncGroupResponse response;
   response.protocol_type = OwnOptional(group.protocol_type());
   response.protocol_name = OwnOptional(group.protocol_name());
@@ -32,7 +32,7 @@ kafka::SyncGroupResponse AssignmentOf(const Group& group, const Member& member) 
 }  // namespace
 
 void ClassicSync::Sync(const Call& call, const kafka::SyncGroupRequest& request) {
-  Group* group = core_.FindClassicGroup(request.group_id);
+  ClassicGroup* group = core_.Find<ClassicGroup>(request.group_id);
   if (const ErrorCode error = ValidateSync(group, request); error != ErrorCode::kNone)
     return core_.Respond(call.id, SyncError(error));
   Member& member = *group->FindMember(request.member_id);
@@ -46,7 +46,8 @@ void ClassicSync::Sync(const Call& call, const kafka::SyncGroupRequest& request)
   if (group->IsLeader(member.id)) StoreAssignment(*group, call, request);
 }
 
-void ClassicSync::StoreAssignment(Group& group, const Call& call, const kafka::SyncGroupRequest& request) {
+void ClassicSync::StoreAssignment(ClassicGroup& group, const Call& call,
+                                  const kafka::SyncGroupRequest& request) {
   // The last entry for a member counts, and entries for unknown members are ignored.
   StringMap<std::string_view> requested;
   for (const auto& assigned : request.assignments) {
@@ -61,9 +62,8 @@ void ClassicSync::StoreAssignment(Group& group, const Call& call, const kafka::S
   const GroupGrowth growth{.address = call.client_host,
                            .member_bytes = new_bytes - std::min(new_bytes, old_bytes),
                            .group_full_error = ErrorCode::kUnknownServerError};
-  if (const ErrorCode error = core_.admission.Reserve(group, growth); error != ErrorCode::kNone) {
-    membership_.FailSyncs(group,
-                          core_.admission.Report(error, group.id(), call.client_host, core_.now.monotonic));
+  if (const ErrorCode error = core_.Reserve(group, growth); error != ErrorCode::kNone) {
+    membership_.FailSyncs(group, error);
     membership_.Rebalance(group, "the assignment exceeds a memory limit");
     return;
   }
@@ -73,7 +73,7 @@ void ClassicSync::StoreAssignment(Group& group, const Call& call, const kafka::S
   records.push_back(GroupRecord(group, assignments));
   core_.AppendRecords(std::move(records), [this, group_id = group.id(), generation = group.generation(),
                                            assignments = std::move(assignments)](ErrorCode error) {
-    Group* stored = core_.FindClassicGroup(group_id);
+    ClassicGroup* stored = core_.Find<ClassicGroup>(group_id);
     // Another member may have joined in the meantime and started a new rebalance.
     if (stored == nullptr || !stored->Is(GroupState::kCompletingRebalance) ||
         stored->generation() != generation) {
@@ -92,7 +92,7 @@ void ClassicSync::StoreAssignment(Group& group, const Call& call, const kafka::S
   });
 }
 
-void ClassicSync::PropagateAssignment(Group& group, const StringMap<std::string>& assignments) {
+void ClassicSync::PropagateAssignment(ClassicGroup& group, const StringMap<std::string>& assignments) {
   for (Member& member : group.members()) {
     const auto assigned = assignments.find(member.id);
     group.SetAssignment(member, assigned == assignments.end() ? std::string_view() : assigned->second);

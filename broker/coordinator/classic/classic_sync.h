@@ -20,8 +20,8 @@ class ClassicSync {
   void Sync(const Call& call, const kafka::SyncGroupRequest& request);
 
  private:
-  void StoreAssignment(Group& group, const Call& call, const kafka::SyncGroupRequest& request);
-  void PropagateAssignment(Group& group, const StringMap<std::string>& assignments);
+  void StoreAssignment(ClassicGroup& group, const Call& call, const kafka::SyncGroupRequest& request);
+  void PropagateAssignment(ClassicGroup& group, const StringMap<std::string>& assignments);
 
   ShardCore& core_;
   ClassicMembership& membership_;

@@ -62,18 +62,18 @@ kafka::ConsumerGroupDescribeResponse::DescribedGroup DescribeConsumers(std::stri
     described.error_code = Code(ErrorCode::kInvalidGroupId);
     return described;
   }
-  if (group == nullptr || group->consumer() == nullptr) {
+  if (group == nullptr || group->type() != ConsumerGroup::kType) {
     described.error_code = Code(ErrorCode::kGroupIdNotFound);
     described.error_message = kafka::Text(fmt::format(
         "Group {:.256} {}", group_id, group == nullptr ? "not found." : "is not a consumer group."));
     return described;
   }
-  const ConsumerGroup& state = *group->consumer();
+  const auto& state = static_cast<const ConsumerGroup&>(*group);
   described.group_state = ToString(state.state());
   described.group_epoch = state.epoch();
   described.assignment_epoch = state.assignment_epoch();
   described.assignor_name = AssignorName(PreferredAssignor(state, config));
-  described.members.reserve(state.size());
+  described.members.reserve(state.member_count());
   for (const ConsumerMember* member : state.SortedMembers())
     described.members.push_back(DescribeConsumerMember(*member, topics));
   return described;

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "broker/coordinator/state/consumer_group.h"
+#include "broker/coordinator/consumer/consumer_group.h"
 #include "lib/kafka/messages/consumer_group_describe_response.h"
 
 namespace dohle::coordinator {

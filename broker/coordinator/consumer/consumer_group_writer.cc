@@ -2,14 +2,12 @@
 
 #include <utility>
 
-#include "broker/coordinator/state/consumer_records.h"
+#include "broker/coordinator/consumer/consumer_records.h"
 
 namespace dohle::coordinator {
 
-ConsumerGroupWriter::ConsumerGroupWriter(ShardCore& core, Group& group, std::vector<Record> records)
-    : core_(core), group_(group), records_(std::move(records)) {
-  DOHLE_CHECK(group.consumer() != nullptr);
-}
+ConsumerGroupWriter::ConsumerGroupWriter(ShardCore& core, ConsumerGroup& group, std::vector<Record> records)
+    : core_(core), group_(group), records_(std::move(records)) {}
 
 ConsumerGroupWriter::~ConsumerGroupWriter() { DOHLE_CHECK(records_.empty()); }
 
@@ -62,8 +60,8 @@ void ConsumerGroupWriter::Append() {
 }
 
 ConsumerGroup& ConsumerGroupWriter::Change() {
-  if (!std::exchange(changed_, true)) core_.BeginConsumerWrite(group_);
-  return state();
+  if (!std::exchange(changed_, true)) core_.BeginGroupWrite(group_);
+  return group_;
 }
 
 void ConsumerGroupWriter::Add(Record record) {

@@ -7,21 +7,20 @@
 
 #include <vector>
 
-#include "broker/coordinator/state/consumer_group.h"
+#include "broker/coordinator/consumer/consumer_group.h"
 #include "broker/coordinator/state/shard_core.h"
 
 namespace dohle::coordinator {
 
 class ConsumerGroupWriter {
  public:
-  // `group` must be a consumer group. Both arguments must outlive the writer. `records` are written first.
-  ConsumerGroupWriter(ShardCore& core, Group& group, std::vector<Record> records = {});
+  // Both arguments must outlive the writer. `records` are written first.
+  ConsumerGroupWriter(ShardCore& core, ConsumerGroup& group, std::vector<Record> records = {});
   ConsumerGroupWriter(const ConsumerGroupWriter&) = delete;
   ConsumerGroupWriter& operator=(const ConsumerGroupWriter&) = delete;
   ~ConsumerGroupWriter();
 
-  Group& group() const { return group_; }
-  ConsumerGroup& state() const { return *group_.consumer(); }
+  ConsumerGroup& group() const { return group_; }
 
   const ConsumerMember& SetMetadata(std::string_view member_id, ConsumerMemberMetadata metadata);
   void SetCurrent(const ConsumerMember& member, CurrentAssignment current);
@@ -38,12 +37,12 @@ class ConsumerGroupWriter {
   void Append();
 
  private:
-  // Returns the group's state, prepared for a change that belongs to the shard's next write.
+  // Returns the group, prepared for a change that belongs to the shard's next write.
   ConsumerGroup& Change();
   void Add(Record record);
 
   ShardCore& core_;
-  Group& group_;
+  ConsumerGroup& group_;
   std::vector<Record> records_;
   size_t record_bytes_ = 0;
   bool changed_ = false;

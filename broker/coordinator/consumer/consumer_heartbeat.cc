@@ -101,9 +101,9 @@ std::optional<RegexJob> ConsumerHeartbeats::Heartbeat(const Call& call, const Re
   const ConsumerMember* member = nullptr;
   if (request.member_epoch == kJoinEpoch) {
     member = Join(call, request);
-  } else if (Group* group = core_.FindConsumerGroup(request.group_id)) {
+  } else if (ConsumerGroup* group = core_.Find<ConsumerGroup>(request.group_id)) {
     ConsumerError error;
-    const ConsumerMember* sender = FindSender(*group->consumer(), request, &error);
+    const ConsumerMember* sender = FindSender(*group, request, &error);
     if (sender == nullptr) {
       Refuse(call, error);
     } else if (request.member_epoch < 0) {
@@ -115,27 +115,23 @@ std::optional<RegexJob> ConsumerHeartbeats::Heartbeat(const Call& call, const Re
     Refuse(call, NoConsumerGroupError(core_.FindGroup(request.group_id), request));
   }
   if (member == nullptr || member->metadata.regex.empty()) return std::nullopt;
-  return ClaimRegexJob(core_, membership_, *core_.FindGroup(request.group_id)->consumer(), *member);
+  return ClaimRegexJob(core_, membership_, *core_.Find<ConsumerGroup>(request.group_id), *member);
 }
 
 const ConsumerMember* ConsumerHeartbeats::Join(const Call& call, const Request& request) {
   // In version 0, a client may leave the choice of its ID to the coordinator.
   const std::string member_id =
       request.member_id.empty() ? ToString(core_.random.NextUuid()) : std::string(request.member_id.view());
-  Group* group = core_.FindGroup(request.group_id);
-  if (group == nullptr || (group->type == GroupType::kClassic && group->Is(GroupState::kEmpty)))
-    return JoinNewGroup(call, request, member_id);
-  if (group->consumer() != nullptr) return JoinExistingGroup(call, request, *group, member_id);
-  GroupConversion* conversion = membership_.conversion();
-  if (group->type != GroupType::kClassic || conversion == nullptr)
-    return Refuse(call, NoConsumerGroupError(group, request));
-  // A classic group stays in PreparingRebalance for a while after it has lost its last member.
-  if (group->members().empty()) return JoinNewGroup(call, request, member_id);
-  if (const std::optional<ConsumerError> error = conversion->Upgrade(call, *group))
-    return Refuse(call, *error);
-  group = core_.FindConsumerGroup(request.group_id);
-  const ConsumerMember* member = JoinExistingGroup(call, request, *group, member_id);
-  if (member == nullptr) conversion->TryDowngrade(*group, {});
+  Group* any = core_.FindGroup(request.group_id);
+  if (auto* group = GroupAs<ConsumerGroup>(any)) return JoinExistingGroup(call, request, *group, member_id);
+  auto* classic = GroupAs<ClassicGroup>(any);
+  if (any != nullptr && classic == nullptr) return Refuse(call, NoConsumerGroupError(any, request));
+  // The state does not matter, because a group stays in PreparingRebalance for a while after its last member.
+  if (classic == nullptr || classic->members().empty()) return JoinNewGroup(call, request, member_id);
+  if (const auto error = membership_.converter().Upgrade(call, *classic)) return Refuse(call, *error);
+  ConsumerGroup& upgraded = *core_.Find<ConsumerGroup>(request.group_id);
+  const ConsumerMember* member = JoinExistingGroup(call, request, upgraded, member_id);
+  if (member == nullptr) membership_.converter().TryDowngrade(upgraded, {});
   return member;
 }
 
@@ -145,24 +141,22 @@ const ConsumerMember* ConsumerHeartbeats::JoinNewGroup(const Call& call, const R
   ConsumerMemberMetadata metadata = UpdatedMetadata({}, call, request).value_or(ConsumerMemberMetadata());
   const Group* classic = core_.FindGroup(group_id);
   std::vector<Record> records;
-  if (classic != nullptr) records = TombstonesOf(*classic);
-  const size_t bytes = sizeof(ConsumerGroup) +
-                       ConsumerMemberBytes(group_id.size(), member_id.size(), metadata) +
+  if (classic != nullptr) records = core_.TombstonesOf(*classic);
+  const size_t bytes = ConsumerMemberBytes(group_id.size(), member_id.size(), metadata) +
                        ConsumerGroup("").NewTopicBytes(metadata.topics);
-  const ErrorCode error =
-      core_.TryCreateGroup(group_id, {.address = call.client_host, .member_bytes = bytes});
-  if (error != ErrorCode::kNone) return Refuse(call, membership_.RefuseForMemory(call, group_id, error));
-  Group& group = *core_.FindGroup(group_id);
-  group.MakeConsumerGroup();
+  const ErrorCode error = core_.TryCreateGroup(ConsumerGroup::kType, group_id,
+                                               {.address = call.client_host, .member_bytes = bytes});
+  if (error != ErrorCode::kNone) return Refuse(call, MemberMemoryError(error));
+  ConsumerGroup& group = *core_.Find<ConsumerGroup>(group_id);
   ConsumerGroupWriter writer(core_, group, std::move(records));
   return CompleteJoin(call, writer, membership_.UpdateMember(writer, member_id, std::move(metadata)));
 }
 
 const ConsumerMember* ConsumerHeartbeats::JoinExistingGroup(const Call& call, const Request& request,
-                                                            Group& group, std::string_view member_id) {
-  const ConsumerMember* same_id = group.consumer()->FindMember(member_id);
-  const ConsumerMember* holder =
-      request.instance_id ? group.consumer()->FindStaticMember(*request.instance_id) : nullptr;
+                                                            ConsumerGroup& group,
+                                                            std::string_view member_id) {
+  const ConsumerMember* same_id = group.FindMember(member_id);
+  const ConsumerMember* holder = request.instance_id ? group.FindStaticMember(*request.instance_id) : nullptr;
   const bool replaces = holder != nullptr && holder != same_id;
   // A classic member cannot release its instance ID, so its successor replaces it at once.
   if (replaces &&
@@ -200,8 +194,8 @@ const ConsumerMember* ConsumerHeartbeats::CompleteJoin(const Call& call, Consume
   return &member;
 }
 
-const ConsumerMember* ConsumerHeartbeats::ServeMember(const Call& call, const Request& request, Group& group,
-                                                      const ConsumerMember& member) {
+const ConsumerMember* ConsumerHeartbeats::ServeMember(const Call& call, const Request& request,
+                                                      ConsumerGroup& group, const ConsumerMember& member) {
   const std::optional<AssignedPartitions> owned = ReportedPartitions(request);
   if (const auto error = CheckMemberEpoch(member.current, request.member_epoch, owned))
     return Refuse(call, *error);
@@ -253,27 +247,26 @@ const ConsumerMember* ConsumerHeartbeats::ServeMember(const Call& call, const Re
   return &member;
 }
 
-void ConsumerHeartbeats::Accept(const Call& call, Group& group, const ConsumerMember& member,
+void ConsumerHeartbeats::Accept(const Call& call, ConsumerGroup& group, const ConsumerMember& member,
                                 const OwnedPartitions* assignment) {
-  const ConsumerGroup& state = *group.consumer();
   membership_.RenewSession(group, member);
   kafka::ConsumerGroupHeartbeatResponse response;
   response.member_id = Own(member.id);
   response.member_epoch = member.current.epoch;
   response.heartbeat_interval_ms = NextHeartbeatIntervalMs(
-      state, member, core_.now.monotonic, membership_.SettingsOf(group).heartbeat_interval_ms);
+      group, member, core_.now.monotonic, membership_.SettingsOf(group).heartbeat_interval_ms);
   member.session.heartbeat_due = core_.now.monotonic + absl::Milliseconds(response.heartbeat_interval_ms);
   if (assignment != nullptr) {
     response.assignment = ToResponseAssignment(*assignment);
     growth_.OnAssignment(call, group);
-  } else if (!state.HasUncommittedChanges() && core_.FindCommittedGroup(group.id()) == &group) {
+  } else if (!group.HasUncommittedChanges() && core_.FindCommittedGroup(group.id()) == &group) {
     // The response does not depend on the writes of other groups or on offset commits.
     return core_.Respond(call.id, std::move(response));
   }
   core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
-void ConsumerHeartbeats::Leave(const Call& call, const Request& request, Group& group,
+void ConsumerHeartbeats::Leave(const Call& call, const Request& request, ConsumerGroup& group,
                                const ConsumerMember& member) {
   kafka::ConsumerGroupHeartbeatResponse response;
   response.member_id = Own(member.id);

@@ -29,11 +29,11 @@ class ConsumerHeartbeats {
   // These methods respond to the request. Those with a result return the member, or null after an error.
   const ConsumerMember* Join(const Call& call, const Request& request);
   const ConsumerMember* JoinNewGroup(const Call& call, const Request& request, std::string_view member_id);
-  const ConsumerMember* JoinExistingGroup(const Call& call, const Request& request, Group& group,
+  const ConsumerMember* JoinExistingGroup(const Call& call, const Request& request, ConsumerGroup& group,
                                           std::string_view member_id);
-  const ConsumerMember* ServeMember(const Call& call, const Request& request, Group& group,
+  const ConsumerMember* ServeMember(const Call& call, const Request& request, ConsumerGroup& group,
                                     const ConsumerMember& member);
-  void Leave(const Call& call, const Request& request, Group& group, const ConsumerMember& member);
+  void Leave(const Call& call, const Request& request, ConsumerGroup& group, const ConsumerMember& member);
   const ConsumerMember* Refuse(const Call& call, const ConsumerError& error);
 
   // Reconciles a member that has joined, and responds with its assignment.
@@ -41,7 +41,7 @@ class ConsumerHeartbeats {
                                      const MemberUpdate& update);
   // Renews the member's session, and responds once the state that the response reports is committed. The
   // response contains `assignment` unless that is null.
-  void Accept(const Call& call, Group& group, const ConsumerMember& member,
+  void Accept(const Call& call, ConsumerGroup& group, const ConsumerMember& member,
               const OwnedPartitions* assignment);
 
   ShardCore& core_;

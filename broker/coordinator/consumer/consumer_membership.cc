@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "broker/coordinator/assignors/metadata_hash.h"
+#include "broker/coordinator/consumer/consumer_records.h"
+#include "broker/coordinator/consumer/consumer_restore.h"
 #include "broker/coordinator/consumer/reconciliation.h"
 #include "broker/coordinator/consumer/target_assignment.h"
 #include "lib/env/limited_log.h"
@@ -18,6 +20,23 @@ constexpr size_t kMaxTargetPauseMs = 1'000;
 // A larger target is split into several writes, so that each fits into a batch. This is safe because the
 // assignment epoch is written last: a coordinator that loads only a part computes the target again.
 constexpr size_t kMaxTargetWriteBytes = 256 * 1024;
+
+constexpr int16_t kFirstCommitWithMemberEpoch = 9;
+
+// If this holds, no other member can have owned one of the partitions since `epoch`. The commit therefore cannot
+// overwrite the progress of another member.
+bool HasOwnedAllSince(const CurrentAssignment& current, const kafka::OffsetCommitRequest& request,
+                      int32_t epoch) {
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      const AssignedPartition id{topic.topic_id, partition.partition_index};
+      const OwnedPartition* owned = FindOwned(current.assigned, id);
+      if (owned == nullptr) owned = FindOwned(current.revoking, id);
+      if (owned == nullptr || owned->epoch > epoch) return false;
+    }
+  }
+  return true;
+}
 
 class EmptyTopicSnapshot final : public TopicSnapshot {
  public:
@@ -45,13 +64,53 @@ bool CacheMatches(const ConsumerGroup& group, const TopicSnapshot& snapshot) {
 
 }  // namespace
 
+ConsumerMembership::ConsumerMembership(ShardCore& core, ClassicMembership& classic,
+                                       const ConsumerMetadata* metadata)
+    : core_(core), metadata_(metadata), converter_(core, classic, *this) {
+  core.AddKind(ConsumerGroup::kType, this,
+               {kCurrentAssignmentRecordType, kTargetRecordType, kTargetEpochRecordType, kMemberRecordType,
+                kRegexRecordType, kPartitionMetadataRecordType, kGroupEpochRecordType});
+}
+
+std::unique_ptr<Group> ConsumerMembership::NewGroup(std::string id) const {
+  return std::make_unique<ConsumerGroup>(std::move(id));
+}
+
+Status ConsumerMembership::Replay(std::string_view key, std::string_view value) {
+  return CheckConsumerRecord(key, value);
+}
+
+std::vector<Record> ConsumerMembership::Restore(Group& any, const NewestRecords& records) {
+  return RestoreConsumerGroup(records, static_cast<ConsumerGroup&>(any));
+}
+
+ErrorCode ConsumerMembership::AcceptCommit(Group& any, const Call& call,
+                                           const kafka::OffsetCommitRequest& request, bool transactional) {
+  if (!core_.config.consumer_rules.validate_commits) return ErrorCode::kNone;
+  const auto& group = static_cast<ConsumerGroup&>(any);
+  const int32_t epoch = request.generation_id_or_member_epoch;
+  if (epoch < 0 && group.member_count() == 0) return ErrorCode::kNone;
+  // Producers before KIP-447 do not know the consumer's member.
+  if (transactional && epoch == -1 && request.member_id.empty() && !request.group_instance_id)
+    return ErrorCode::kNone;
+  const ConsumerMember* member = group.FindMember(request.member_id);
+  if (member == nullptr) return ErrorCode::kUnknownMemberId;
+  if (!transactional && !member->is_classic() && call.version < kFirstCommitWithMemberEpoch)
+    return ErrorCode::kUnsupportedVersion;
+  if (epoch == member->current.epoch) return ErrorCode::kNone;
+  if (member->is_classic()) return ErrorCode::kIllegalGeneration;
+  if (epoch >= 0 && epoch < member->current.epoch && HasOwnedAllSince(member->current, request, epoch))
+    return ErrorCode::kNone;
+  return transactional ? ErrorCode::kIllegalGeneration : ErrorCode::kStaleMemberEpoch;
+}
+
 std::shared_ptr<const TopicSnapshot> ConsumerMembership::Topics() const {
   if (metadata_ == nullptr) return std::make_shared<EmptyTopicSnapshot>();
   return metadata_->Topics();
 }
 
-const ConsumerGroupSettings& ConsumerMembership::SettingsOf(Group& group) const {
-  ConsumerGroupCache& cache = group.consumer()->cache;
+const ConsumerGroupSettings& ConsumerMembership::SettingsOf(ConsumerGroup& group) const {
+  ConsumerGroupCache& cache = group.cache;
   if (const uint64_t version = metadata_version();
       metadata_ != nullptr && cache.settings_version != version) {
     cache.settings = metadata_->SettingsOf(group.id());
@@ -60,31 +119,27 @@ const ConsumerGroupSettings& ConsumerMembership::SettingsOf(Group& group) const 
   return cache.settings;
 }
 
-std::optional<ConsumerError> ConsumerMembership::Admit(const Call& call, Group& group,
+std::optional<ConsumerError> ConsumerMembership::Admit(const Call& call, ConsumerGroup& group,
                                                        const ConsumerMember* existing,
                                                        std::string_view member_id,
                                                        const ConsumerMemberMetadata& metadata) {
-  const ConsumerGroup& state = *group.consumer();
   const int32_t max_size = core_.config.group_consumer_max_size;
-  if (existing == nullptr && state.size() >= static_cast<size_t>(max_size)) {
+  if (existing == nullptr && group.member_count() >= static_cast<size_t>(max_size)) {
     return ConsumerError{
         ErrorCode::kGroupMaxSizeReached,
         fmt::format("The consumer group has reached its maximum capacity of {} members.", max_size)};
   }
   const size_t id_size = group.id().size();
   size_t bytes =
-      ConsumerMemberBytes(id_size, member_id.size(), metadata) + state.NewTopicBytes(metadata.topics);
+      ConsumerMemberBytes(id_size, member_id.size(), metadata) + group.NewTopicBytes(metadata.topics);
   if (existing != nullptr)
     bytes -= std::min(bytes, ConsumerMemberBytes(id_size, existing->id.size(), existing->metadata));
-  const ErrorCode error =
-      core_.admission.Reserve(group, {.address = call.client_host, .member_bytes = bytes});
+  const ErrorCode error = core_.Reserve(group, {.address = call.client_host, .member_bytes = bytes});
   if (error == ErrorCode::kNone) return std::nullopt;
-  return RefuseForMemory(call, group.id(), error);
+  return MemberMemoryError(error);
 }
 
-ConsumerError ConsumerMembership::RefuseForMemory(const Call& call, std::string_view group_id,
-                                                  ErrorCode error) {
-  core_.admission.Report(error, group_id, call.client_host, core_.now.monotonic);
+ConsumerError MemberMemoryError(ErrorCode error) {
   return {error, error == ErrorCode::kGroupMaxSizeReached
                      ? "The members of the group have reached their memory limit. Use fewer members or "
                        "smaller subscriptions."
@@ -93,7 +148,7 @@ ConsumerError ConsumerMembership::RefuseForMemory(const Call& call, std::string_
 
 MemberUpdate ConsumerMembership::UpdateMember(ConsumerGroupWriter& writer, std::string_view member_id,
                                               ConsumerMemberMetadata metadata) {
-  const ConsumerMember* existing = writer.state().FindMember(member_id);
+  const ConsumerMember* existing = writer.group().FindMember(member_id);
   if (existing != nullptr && existing->metadata == metadata) return {.member = existing};
   const ConsumerMemberMetadata none;
   const ConsumerMemberMetadata& old = existing != nullptr ? existing->metadata : none;
@@ -102,7 +157,7 @@ MemberUpdate ConsumerMembership::UpdateMember(ConsumerGroupWriter& writer, std::
   const bool regex_changed = old.regex != metadata.regex;
   // An unresolved expression raises the epoch later, when its topics are known.
   const bool regex_is_known =
-      metadata.regex.empty() || writer.state().FindResolvedRegex(metadata.regex) != nullptr;
+      metadata.regex.empty() || writer.group().FindResolvedRegex(metadata.regex) != nullptr;
   MemberUpdate update;
   update.subscription_changed = topics_changed || regex_changed;
   update.needs_new_epoch = topics_changed || (regex_changed && regex_is_known) ||
@@ -113,10 +168,10 @@ MemberUpdate ConsumerMembership::UpdateMember(ConsumerGroupWriter& writer, std::
 }
 
 void ConsumerMembership::RemoveUnusedRegex(ConsumerGroupWriter& writer, const std::string& regex) {
-  ConsumerGroup& state = writer.state();
-  if (regex.empty() || state.regex_counts().contains(regex)) return;
-  state.cache.regex_checks.erase(regex);
-  if (state.FindResolvedRegex(regex) != nullptr) writer.SetResolvedRegex(regex, std::nullopt);
+  ConsumerGroup& group = writer.group();
+  if (regex.empty() || group.regex_counts().contains(regex)) return;
+  group.cache.regex_checks.erase(regex);
+  if (group.FindResolvedRegex(regex) != nullptr) writer.SetResolvedRegex(regex, std::nullopt);
 }
 
 const ConsumerMember& ConsumerMembership::ReplaceStaticMember(ConsumerGroupWriter& writer,
@@ -136,15 +191,15 @@ const ConsumerMember& ConsumerMembership::ReplaceStaticMember(ConsumerGroupWrite
 bool ConsumerMembership::Advance(ConsumerGroupWriter& writer, const MemberUpdate& update,
                                  const AssignedPartitions* owned, std::string_view address,
                                  std::optional<int32_t> reported_epoch) {
-  ConsumerGroup& state = writer.state();
+  ConsumerGroup& group = writer.group();
   const ConsumerMember& member = *update.member;
   member.session.heartbeat_due = core_.now.monotonic;  // No other member can learn of a new target sooner.
   UpdateEpoch(writer, update.needs_new_epoch);
   UpdateTarget(writer, address);
-  member.session.awaits_target = state.epoch() != state.assignment_epoch() &&
+  member.session.awaits_target = group.epoch() != group.assignment_epoch() &&
                                  (member.session.awaits_target || update.subscription_changed);
   std::optional<CurrentAssignment> next = Reconcile(
-      state, member, {owned, update.subscription_changed, reported_epoch}, core_.config.consumer_rules);
+      group, member, {owned, update.subscription_changed, reported_epoch}, core_.config.consumer_rules);
   const bool assigned_changed = next && next->assigned != member.current.assigned;
   if (next) {
     writer.SetCurrent(member, *std::move(next));
@@ -152,20 +207,20 @@ bool ConsumerMembership::Advance(ConsumerGroupWriter& writer, const MemberUpdate
     if (!member.is_classic() && !member.current.revoking.empty()) StartRebalanceTimer(writer.group(), member);
   }
   if (!member.is_classic() && member.current.revoking.empty()) CancelRebalanceTimer(member);
-  TrackRebalance(state);
+  TrackRebalance(group);
   return assigned_changed;
 }
 
 void ConsumerMembership::UpdateEpoch(ConsumerGroupWriter& writer, bool force) {
-  ConsumerGroup& state = writer.state();
-  const int64_t hash = RefreshTopics(state);
+  ConsumerGroup& group = writer.group();
+  const int64_t hash = RefreshTopics(group);
   const bool topics_changed =
-      hash != state.metadata_hash() && core_.config.consumer_rules.notice_topic_changes;
+      hash != group.metadata_hash() && core_.config.consumer_rules.notice_topic_changes;
   // The group epoch is behind only if its record was unreadable. The members' epochs must not go back then.
-  if (!force && !topics_changed && state.epoch() >= state.assignment_epoch()) return;
-  const int32_t highest = std::max({state.epoch(), state.assignment_epoch(), 0});
+  if (!force && !topics_changed && group.epoch() >= group.assignment_epoch()) return;
+  const int32_t highest = std::max({group.epoch(), group.assignment_epoch(), 0});
   writer.SetEpoch(highest == INT32_MAX ? 1 : highest + 1, hash);
-  if (!state.cache.rebalancing_since) state.cache.rebalancing_since = core_.now.monotonic;
+  if (!group.cache.rebalancing_since) group.cache.rebalancing_since = core_.now.monotonic;
 }
 
 int64_t ConsumerMembership::RefreshTopics(ConsumerGroup& group) const {
@@ -190,30 +245,27 @@ int64_t ConsumerMembership::RefreshTopics(ConsumerGroup& group) const {
   return *cache.topics_hash;
 }
 
-bool ConsumerMembership::IsTargetDue(Group& group) const {
-  ConsumerGroup& state = *group.consumer();
-  if (core_.now.monotonic < state.cache.next_target_at) return false;
+bool ConsumerMembership::IsTargetDue(ConsumerGroup& group) const {
+  if (core_.now.monotonic < group.cache.next_target_at) return false;
   const int32_t interval_ms = SettingsOf(group).assignment_interval_ms.value_or(0);
-  const int64_t computed_ms = state.assignment_timestamp_ms();
+  const int64_t computed_ms = group.assignment_timestamp_ms();
   if (computed_ms <= 0 || computed_ms > core_.now.wall_ms || core_.now.wall_ms - computed_ms >= interval_ms)
     return true;
-  state.cache.next_target_at = After(computed_ms + interval_ms - core_.now.wall_ms);
+  group.cache.next_target_at = core_.After(computed_ms + interval_ms - core_.now.wall_ms);
   return false;
 }
 
 void ConsumerMembership::UpdateTarget(ConsumerGroupWriter& writer, std::string_view address) {
-  Group& group = writer.group();
-  ConsumerGroup& state = writer.state();
-  if (state.epoch() == state.assignment_epoch() || !IsTargetDue(group)) return;
+  ConsumerGroup& group = writer.group();
+  if (group.epoch() == group.assignment_epoch() || !IsTargetDue(group)) return;
   // If the target does not fit into the limits, the members keep the previous one until the next attempt.
-  state.cache.next_target_at = After(kMaxTargetPauseMs);
-  const size_t partitions = SubscribedPartitionCount(state);
+  group.cache.next_target_at = core_.After(kMaxTargetPauseMs);
+  const size_t partitions = SubscribedPartitionCount(group);
   const size_t added_bytes =
-      (partitions - std::min(partitions, state.partition_count())) * ConsumerGroup::kBytesPerPartition;
-  const ErrorCode error = core_.admission.Reserve(group, {.address = address, .member_bytes = added_bytes});
-  if (core_.admission.Report(error, group.id(), address, core_.now.monotonic) != ErrorCode::kNone) return;
+      (partitions - std::min(partitions, group.partition_count())) * ConsumerGroup::kBytesPerPartition;
+  if (core_.Reserve(group, {.address = address, .member_bytes = added_bytes}) != ErrorCode::kNone) return;
   std::optional<TargetChanges> target =
-      ComputeTarget(state, PreferredAssignor(state, core_.config), core_.now.monotonic);
+      ComputeTarget(group, PreferredAssignor(group, core_.config), core_.now.monotonic);
   if (!target) {
     log::LimitedWarning(
         "coordinator",
@@ -226,9 +278,9 @@ void ConsumerMembership::UpdateTarget(ConsumerGroupWriter& writer, std::string_v
     if (writer.record_bytes() >= kMaxTargetWriteBytes) writer.Append();
     writer.SetTarget(*change.member, std::move(change.target));
   }
-  writer.SetAssignmentEpoch(state.epoch(), core_.now.wall_ms);
-  state.cache.next_target_at =
-      After(static_cast<int64_t>(std::min(target->work / kTargetWorkPerMs, kMaxTargetPauseMs)));
+  writer.SetAssignmentEpoch(group.epoch(), core_.now.wall_ms);
+  group.cache.next_target_at =
+      core_.After(static_cast<int64_t>(std::min(target->work / kTargetWorkPerMs, kMaxTargetPauseMs)));
 }
 
 void ConsumerMembership::TrackRebalance(ConsumerGroup& group) {
@@ -240,13 +292,13 @@ void ConsumerMembership::TrackRebalance(ConsumerGroup& group) {
   if (state == GroupState::kStable || state == GroupState::kEmpty) since.reset();
 }
 
-void ConsumerMembership::Remove(Group& group, const std::vector<const ConsumerMember*>& members,
+void ConsumerMembership::Remove(ConsumerGroup& group, const std::vector<const ConsumerMember*>& members,
                                 std::string_view reason) {
   if (members.empty()) return;
   for (const ConsumerMember* member : members)
     log::LimitedInfo("coordinator", "Removing member {1:.256} from group {0:.256} because {2}.", group.id(),
                      member->id, reason);
-  if (conversion_ != nullptr && conversion_->TryDowngrade(group, members)) return;
+  if (converter_.TryDowngrade(group, members)) return;
   ConsumerGroupWriter writer(core_, group);
   for (const ConsumerMember* member : members) {
     const std::string regex = member->metadata.regex;
@@ -255,29 +307,28 @@ void ConsumerMembership::Remove(Group& group, const std::vector<const ConsumerMe
   }
   UpdateEpoch(writer, /*force=*/true);
   writer.Append();
-  TrackRebalance(writer.state());
+  TrackRebalance(writer.group());
 }
 
-void ConsumerMembership::RenewSession(Group& group, const ConsumerMember& member) {
+void ConsumerMembership::RenewSession(ConsumerGroup& group, const ConsumerMember& member) {
   const ConsumerGroupSettings& settings = SettingsOf(group);
   MemberSession& session = member.session;
-  session.expires_at =
-      After(member.is_classic() ? member.metadata.classic->session_timeout_ms : settings.session_timeout_ms);
-  session.heartbeat_due = After(settings.heartbeat_interval_ms);
+  session.expires_at = core_.After(member.is_classic() ? member.metadata.classic->session_timeout_ms
+                                                       : settings.session_timeout_ms);
+  session.heartbeat_due = core_.After(settings.heartbeat_interval_ms);
   if (session.session_timer == kNoTimer) {
-    session.session_timer =
-        core_.timers.Schedule(session.expires_at, {TimerKind::kConsumerSession, group.id(), member.id});
+    session.session_timer = core_.timers.Schedule(session.expires_at, {group.id(), member.id});
   } else {
     core_.timers.Move(session.session_timer, session.expires_at);
   }
 }
 
-void ConsumerMembership::StartRebalanceTimer(Group& group, const ConsumerMember& member) {
+void ConsumerMembership::StartRebalanceTimer(ConsumerGroup& group, const ConsumerMember& member) {
   CancelRebalanceTimer(member);
   const int32_t timeout_ms = member.metadata.rebalance_timeout_ms;
   member.session.rebalance_timer =
-      core_.timers.Schedule(After(timeout_ms > 0 ? timeout_ms : SettingsOf(group).session_timeout_ms),
-                            {TimerKind::kConsumerRebalance, group.id(), member.id});
+      core_.timers.Schedule(core_.After(timeout_ms > 0 ? timeout_ms : SettingsOf(group).session_timeout_ms),
+                            {group.id(), member.id});
 }
 
 void ConsumerMembership::CancelRebalanceTimer(const ConsumerMember& member) {
@@ -285,8 +336,13 @@ void ConsumerMembership::CancelRebalanceTimer(const ConsumerMember& member) {
     core_.timers.Cancel(std::exchange(member.session.rebalance_timer, kNoTimer));
 }
 
-void ConsumerMembership::StartMissingTimers(Group& group) {
-  for (const ConsumerMember* member : group.consumer()->SortedMembers()) {
+void ConsumerMembership::StartTimers(Group& any) {
+  auto& group = static_cast<ConsumerGroup&>(any);
+  // If the group was replaced in the meantime, the timers of all its pending members were cancelled.
+  const auto& pending = group.pending_members.by_timer();
+  if (!pending.empty() && !core_.timers.IsArmed(pending.begin()->first))
+    group.pending_members.Evict(core_.timers, SIZE_MAX);
+  for (const ConsumerMember* member : group.SortedMembers()) {
     // A timer may have fired while another object held the group's ID, so the queue is the authority.
     MemberSession& session = member->session;
     if (!core_.timers.IsArmed(session.session_timer)) {
@@ -301,10 +357,14 @@ void ConsumerMembership::StartMissingTimers(Group& group) {
   }
 }
 
-void ConsumerMembership::OnTimer(Group& group, const TimerQueue::Due& due) {
-  const ConsumerMember* member =
-      group.consumer() == nullptr ? nullptr : group.consumer()->FindMember(due.timer.member);
-  if (member == nullptr) return;
+size_t ConsumerMembership::OnTimer(Group& any, const TimerQueue::Due& due) {
+  auto& group = static_cast<ConsumerGroup&>(any);
+  if (group.pending_members.by_timer().contains(due.id))
+    group.pending_members.Remove(core_.timers, due.timer.member);
+  const ConsumerMember* member = group.FindMember(due.timer.member);
+  if (member == nullptr) return 0;
+  // A removal can convert the group or look up all of its topics.
+  const size_t work_bytes = group.member_bytes() / 64;
   const ConsumerGroupRules& rules = core_.config.consumer_rules;
   if (due.id == member->session.session_timer) {
     member->session.session_timer = kNoTimer;
@@ -315,6 +375,7 @@ void ConsumerMembership::OnTimer(Group& group, const TimerQueue::Due& due) {
     if (rules.expire_revocations && (member->is_classic() || !member->current.revoking.empty()))
       Remove(group, {member}, "it has exceeded its rebalance timeout");
   }
+  return work_bytes;
 }
 
 }  // namespace dohle::coordinator

@@ -17,27 +17,12 @@
 #include <vector>
 
 #include "broker/coordinator/consumer/consumer_group_writer.h"
+#include "broker/coordinator/consumer/group_converter.h"
 
 namespace dohle::coordinator {
 
-// An error for a client, with the explanation that the response carries.
-struct ConsumerError {
-  ErrorCode code = ErrorCode::kNone;
-  std::string message;
-};
-
-// Converts groups that have members between the two protocols. A conversion replaces the Group object and appends
-// its own records.
-class GroupConversion {
- public:
-  virtual ~GroupConversion() = default;
-
-  // Replaces the classic `group`, which has members, with a consumer group. Returns the reason if it cannot.
-  virtual std::optional<ConsumerError> Upgrade(const Call& call, Group& group) = 0;
-  // Is called before the members `leaving` are removed from the consumer `group`. Returns true if it has replaced
-  // the group with a classic group of the other members instead.
-  virtual bool TryDowngrade(Group& group, const std::vector<const ConsumerMember*>& leaving) = 0;
-};
+// Explains to the client why the memory for its member was refused with `error`.
+ConsumerError MemberMemoryError(ErrorCode error);
 
 // The result of ConsumerMembership::UpdateMember().
 struct MemberUpdate {
@@ -46,28 +31,34 @@ struct MemberUpdate {
   bool needs_new_epoch = false;  // True if the change affects the target assignment.
 };
 
-class ConsumerMembership {
+class ConsumerMembership final : public GroupKind {
  public:
-  // Both arguments must outlive this object. If `metadata` is null, no topic exists and all groups have the
+  // All arguments must outlive this object. If `metadata` is null, no topic exists and all groups have the
   // default settings.
-  ConsumerMembership(ShardCore& core, const ConsumerMetadata* metadata) : core_(core), metadata_(metadata) {}
+  ConsumerMembership(ShardCore& core, ClassicMembership& classic, const ConsumerMetadata* metadata);
 
-  // `conversion` must outlive this object. Without it, groups that have members are never converted.
-  void set_conversion(GroupConversion* conversion) { conversion_ = conversion; }
-  GroupConversion* conversion() const { return conversion_; }
+  std::unique_ptr<Group> NewGroup(std::string id) const override;
+  // consumer_restore.h describes how these two methods treat unreadable records.
+  Status Replay(std::string_view key, std::string_view value) override;
+  std::vector<Record> Restore(Group& any, const NewestRecords& records) override;
+  // A member may commit with an older epoch if it has owned every partition of the request since then (KIP-1251).
+  ErrorCode AcceptCommit(Group& any, const Call& call, const kafka::OffsetCommitRequest& request,
+                         bool transactional) override;
+  void StartTimers(Group& any) override;
+  size_t OnTimer(Group& any, const TimerQueue::Due& due) override;
+
+  GroupConverter& converter() { return converter_; }
 
   uint64_t metadata_version() const { return metadata_ == nullptr ? 0 : metadata_->version(); }
   // Returns the current topics. The result is never null.
   std::shared_ptr<const TopicSnapshot> Topics() const;
-  const ConsumerGroupSettings& SettingsOf(Group& group) const;
+  const ConsumerGroupSettings& SettingsOf(ConsumerGroup& group) const;
 
   // Checks that `group` has room for a member with `metadata`, and reserves the memory. `existing` is the member
   // that is updated or replaced, or null for a new member. Returns GROUP_MAX_SIZE_REACHED or
   // COORDINATOR_NOT_AVAILABLE otherwise.
-  std::optional<ConsumerError> Admit(const Call& call, Group& group, const ConsumerMember* existing,
+  std::optional<ConsumerError> Admit(const Call& call, ConsumerGroup& group, const ConsumerMember* existing,
                                      std::string_view member_id, const ConsumerMemberMetadata& metadata);
-  // Reports that GroupAdmission has refused a member with `error`, and returns the error for the client.
-  ConsumerError RefuseForMemory(const Call& call, std::string_view group_id, ErrorCode error);
   // Adds the member or changes its metadata. It writes nothing if the metadata is unchanged.
   MemberUpdate UpdateMember(ConsumerGroupWriter& writer, std::string_view member_id,
                             ConsumerMemberMetadata metadata);
@@ -92,32 +83,26 @@ class ConsumerMembership {
 
   // Removes the distinct `members`, raises the group epoch, appends the records and logs `reason`, which completes
   // the sentence "... because". This can convert the group, so the caller must look it up again.
-  void Remove(Group& group, const std::vector<const ConsumerMember*>& members, std::string_view reason);
+  void Remove(ConsumerGroup& group, const std::vector<const ConsumerMember*>& members,
+              std::string_view reason);
 
   // Restarts the session timer with the group's timeout, or with its own timeout for a classic member.
-  void RenewSession(Group& group, const ConsumerMember& member);
+  void RenewSession(ConsumerGroup& group, const ConsumerMember& member);
   // Starts or restarts a timer that removes `member` after its rebalance timeout.
-  void StartRebalanceTimer(Group& group, const ConsumerMember& member);
+  void StartRebalanceTimer(ConsumerGroup& group, const ConsumerMember& member);
   void CancelRebalanceTimer(const ConsumerMember& member);
-  // Starts the timers that the members lack. Call it after the group was loaded, converted or reverted.
-  void StartMissingTimers(Group& group);
-  // Handles a timer of the kind kConsumerSession or kConsumerRebalance. `group` may have any type by now.
-  void OnTimer(Group& group, const TimerQueue::Due& due);
 
  private:
   void RemoveUnusedRegex(ConsumerGroupWriter& writer, const std::string& regex);
   // Brings the group's cached topics up to date, and returns their hash.
   int64_t RefreshTopics(ConsumerGroup& group) const;
-  bool IsTargetDue(Group& group) const;
-  env::MonotonicTime After(int64_t delay_ms) const {
-    return core_.now.monotonic + absl::Milliseconds(delay_ms);
-  }
+  bool IsTargetDue(ConsumerGroup& group) const;
   // Measures the time from a new group epoch until the group is stable or empty.
   void TrackRebalance(ConsumerGroup& group);
 
   ShardCore& core_;
   const ConsumerMetadata* const metadata_;
-  GroupConversion* conversion_ = nullptr;
+  GroupConverter converter_;
 };
 
 }  // namespace dohle::coordinator

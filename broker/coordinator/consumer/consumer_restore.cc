@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/coordinator/state/consumer_records.h"
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/consumer_group_metadata_value.h"
 #include "lib/kafka/messages/consumer_group_target_assignment_metadata_value.h"
@@ -95,7 +95,7 @@ Status CheckConsumerRecord(std::string_view key, std::string_view value) {
 }
 
 std::vector<Record> RestoreConsumerGroup(const NewestRecords& records, ConsumerGroup& group) {
-  DOHLE_CHECK(group.size() == 0);
+  DOHLE_CHECK(group.member_count() == 0);
   RestoredParts parts;
   bool all_readable = true;
   for (const auto& [key, record] : records) {

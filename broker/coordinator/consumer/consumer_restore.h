@@ -9,16 +9,11 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/state/consumer_group.h"
+#include "broker/coordinator/consumer/consumer_group.h"
+#include "broker/coordinator/state/group_kind.h"
 #include "lib/base/status.h"
 
 namespace dohle::coordinator {
-
-struct NewestRecord {
-  int64_t offset = 0;
-  std::string value;
-};
-using NewestRecords = std::map<std::string, NewestRecord, std::less<>>;  // Indexed by the key's bytes.
 
 // Returns an error if the key or the value of a consumer group's record cannot be decoded.
 Status CheckConsumerRecord(std::string_view key, std::string_view value);

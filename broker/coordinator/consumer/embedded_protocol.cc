@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/coordinator/state/consumer_records.h"
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/decode_limit.h"
 #include "lib/kafka/messages/consumer_protocol_assignment.h"

@@ -10,7 +10,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/state/consumer_member.h"
+#include "broker/coordinator/consumer/consumer_member.h"
 #include "broker/coordinator/state/partition_log.h"
 
 namespace dohle::coordinator {

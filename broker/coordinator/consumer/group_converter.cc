@@ -4,8 +4,9 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
+#include "broker/coordinator/consumer/consumer_membership.h"
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/consumer/embedded_protocol.h"
-#include "broker/coordinator/state/consumer_records.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {
@@ -34,17 +35,17 @@ struct UpgradePlan {
   std::string_view problem;  // The reason why the group cannot be upgraded, or empty.
 };
 
-std::string_view UpgradeObstacle(const Group& group, const GroupConfig& config) {
+std::string_view UpgradeObstacle(const ClassicGroup& group, const GroupConfig& config) {
   const MigrationPolicy policy = config.consumer_migration_policy;
   if (policy != MigrationPolicy::kBidirectional && policy != MigrationPolicy::kUpgrade)
     return "online upgrade is disabled.";
-  if (!group.UsesConsumerProtocol()) return "the group does not use the consumer embedded protocol.";
+  if (!group.MembersAreConsumers()) return "the group does not use the consumer embedded protocol.";
   if (group.members().size() > static_cast<size_t>(config.group_consumer_max_size))
     return "the group size exceeds the consumer group maximum size.";
   return {};
 }
 
-UpgradePlan PlanUpgrade(const Group& group, const TopicLookup& topics, const GroupConfig& config) {
+UpgradePlan PlanUpgrade(const ClassicGroup& group, const TopicLookup& topics, const GroupConfig& config) {
   UpgradePlan plan;
   plan.problem = UpgradeObstacle(group, config);
   for (const Member& member : group.members()) {
@@ -128,10 +129,10 @@ Member ToDowngradedMember(const ConsumerMember& member, const TopicLookup& topic
 }
 
 // Returns a stable classic group of the classic members that stay, or null if they share no protocol.
-std::unique_ptr<Group> MakeDowngradedGroup(const ConsumerGroup& state,
-                                           const std::vector<const ConsumerMember*>& leaving,
-                                           const TopicLookup& topics, int64_t now_ms) {
-  auto group = std::make_unique<Group>(state.id(), now_ms);
+std::unique_ptr<ClassicGroup> MakeDowngradedGroup(const ConsumerGroup& state,
+                                                  const std::vector<const ConsumerMember*>& leaving,
+                                                  const TopicLookup& topics, int64_t now_ms) {
+  auto group = std::make_unique<ClassicGroup>(state.id(), now_ms);
   group->Restore(state.epoch(), std::string(kConsumerProtocolType), std::nullopt, std::nullopt, now_ms,
                  GroupState::kStable);
   const absl::flat_hash_set<const ConsumerMember*> left(leaving.begin(), leaving.end());
@@ -141,7 +142,7 @@ std::unique_ptr<Group> MakeDowngradedGroup(const ConsumerGroup& state,
   return group->AdoptCommonProtocol() ? std::move(group) : nullptr;
 }
 
-Record DowngradedGroupRecord(Group& group) {
+Record DowngradedGroupRecord(ClassicGroup& group) {
   StringMap<std::string> assignments;
   for (const Member& member : group.members()) assignments.emplace(member.id, member.assignment);
   // Classic members choose their IDs in a consumer group, so the usual one may be taken.
@@ -167,8 +168,8 @@ bool FitsIntoOneBatch(const std::vector<Record>& records) {
 
 }  // namespace
 
-std::optional<ConsumerError> GroupConverter::Upgrade(const Call& call, Group& group) {
-  DOHLE_CHECK(group.type == GroupType::kClassic && !group.members().empty());
+std::optional<ConsumerError> GroupConverter::Upgrade(const Call& call, ClassicGroup& group) {
+  DOHLE_CHECK(!group.members().empty());
   UpgradePlan plan = PlanUpgrade(group, *consumers_.Topics(), core_.config);
   if (!plan.problem.empty()) {
     std::string message =
@@ -176,43 +177,39 @@ std::optional<ConsumerError> GroupConverter::Upgrade(const Call& call, Group& gr
     log::LimitedInfo("coordinator", "{}", message);
     return ConsumerError{ErrorCode::kGroupIdNotFound, std::move(message)};
   }
-  auto upgraded = std::make_unique<Group>(group.id(), core_.now.wall_ms);
-  ConsumerGroup& state = upgraded->MakeConsumerGroup();
+  auto upgraded = std::make_unique<ConsumerGroup>(group.id());
   upgraded->reservation.Swap(group.reservation);
-  const ErrorCode error =
-      core_.admission.Reserve(*upgraded, {.address = call.client_host, .member_bytes = plan.bytes});
+  const ErrorCode error = core_.Reserve(*upgraded, {.address = call.client_host, .member_bytes = plan.bytes});
   if (error != ErrorCode::kNone) {
     upgraded->reservation.Swap(group.reservation);
-    return ConsumerError{core_.admission.Report(error, group.id(), call.client_host, core_.now.monotonic),
-                         "The coordinator has too little memory to convert the classic group."};
+    return ConsumerError{error, "The coordinator has too little memory to convert the classic group."};
   }
-  FillUpgradedGroup(std::move(plan.members), std::max(group.generation(), 1), state);
-  std::vector<Record> records = TombstonesOf(group);
-  AppendGroupRecords(state, &records);
+  FillUpgradedGroup(std::move(plan.members), std::max(group.generation(), 1), *upgraded);
+  std::vector<Record> records = core_.TombstonesOf(group);
+  AppendGroupRecords(*upgraded, &records);
   log::LimitedInfo("coordinator", "Converting classic group {} with {} members to a consumer group.",
-                   group.id(), state.size());
+                   group.id(), upgraded->member_count());
   core_.DropGroup(group, ErrorCode::kRebalanceInProgress);
   Group& added = core_.PutGroup(std::move(upgraded));
   core_.AppendRecords(std::move(records));
-  consumers_.StartMissingTimers(added);
+  consumers_.StartTimers(added);
   return std::nullopt;
 }
 
-bool GroupConverter::TryDowngrade(Group& group, const std::vector<const ConsumerMember*>& leaving) {
-  const ConsumerGroup& state = *group.consumer();
+bool GroupConverter::TryDowngrade(ConsumerGroup& group, const std::vector<const ConsumerMember*>& leaving) {
   const MigrationPolicy policy = core_.config.consumer_migration_policy;
   if (policy != MigrationPolicy::kBidirectional && policy != MigrationPolicy::kDowngrade) return false;
-  const size_t remaining = state.size() - leaving.size();
+  const size_t remaining = group.member_count() - leaving.size();
   const auto leaving_classic =
       static_cast<size_t>(std::ranges::count_if(leaving, &ConsumerMember::is_classic));
-  if (remaining == 0 || remaining != state.classic_member_count() - leaving_classic ||
+  if (remaining == 0 || remaining != group.classic_member_count() - leaving_classic ||
       remaining > static_cast<size_t>(core_.config.group_max_size)) {
     return false;
   }
-  std::unique_ptr<Group> downgraded =
-      MakeDowngradedGroup(state, leaving, *consumers_.Topics(), core_.now.wall_ms);
+  std::unique_ptr<ClassicGroup> downgraded =
+      MakeDowngradedGroup(group, leaving, *consumers_.Topics(), core_.now.wall_ms);
   if (downgraded == nullptr) return false;
-  std::vector<Record> records = TombstonesOf(group);
+  std::vector<Record> records = core_.TombstonesOf(group);
   records.push_back(DowngradedGroupRecord(*downgraded));
   if (!FitsIntoOneBatch(records)) {
     log::LimitedInfo("coordinator",
@@ -223,14 +220,12 @@ bool GroupConverter::TryDowngrade(Group& group, const std::vector<const Consumer
   log::LimitedInfo("coordinator", "Converting consumer group {} with {} members to a classic group.",
                    group.id(), remaining);
   // If the write fails, the consumer group returns and gets new timers.
-  for (const ConsumerMember* member : state.SortedMembers()) {
-    core_.timers.Cancel(std::exchange(member->session.session_timer, kNoTimer));
-    consumers_.CancelRebalanceTimer(*member);
-  }
+  core_.DropGroup(group, ErrorCode::kRebalanceInProgress);
   downgraded->reservation.Swap(group.reservation);
-  Group& added = core_.PutGroup(std::move(downgraded));
+  ClassicGroup& added = *downgraded;
+  core_.PutGroup(std::move(downgraded));
   core_.AppendRecords(std::move(records));
-  for (Member& member : added.members()) classic_.RenewSession(added, member);
+  classic_.StartTimers(added);
   // The rebalance is needed even if no partition is free. Only a leader watches for new partitions, and no member
   // knows that it is the leader.
   classic_.Rebalance(added, "the last member that used the consumer protocol has left");

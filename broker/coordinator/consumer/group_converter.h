@@ -6,25 +6,31 @@
 #pragma once
 
 #include "broker/coordinator/classic/classic_membership.h"
-#include "broker/coordinator/consumer/consumer_membership.h"
+#include "broker/coordinator/consumer/consumer_group.h"
 
 namespace dohle::coordinator {
 
-class GroupConverter final : public GroupConversion {
- public:
-  // Registers itself with `consumers`. All arguments must outlive this object.
-  GroupConverter(ShardCore& core, ClassicMembership& classic, ConsumerMembership& consumers)
-      : core_(core), classic_(classic), consumers_(consumers) {
-    consumers_.set_conversion(this);
-  }
-  GroupConverter(const GroupConverter&) = delete;
-  GroupConverter& operator=(const GroupConverter&) = delete;
+class ConsumerMembership;
 
+// An error for a client, with the explanation that the response carries.
+struct ConsumerError {
+  ErrorCode code = ErrorCode::kNone;
+  std::string message;
+};
+
+class GroupConverter {
+ public:
+  // All arguments must outlive this object.
+  GroupConverter(ShardCore& core, ClassicMembership& classic, ConsumerMembership& consumers)
+      : core_(core), classic_(classic), consumers_(consumers) {}
+
+  // Replaces `group`, which must have members, with a consumer group.
   // Fails with GROUP_ID_NOT_FOUND if the policy forbids an upgrade, if the members are not consumers or use a
   // custom assignor, or if there are too many of them. Waiting requests receive REBALANCE_IN_PROGRESS.
-  std::optional<ConsumerError> Upgrade(const Call& call, Group& group) override;
-  // Converts the group if members remain and all of them are classic members. They are then asked to rejoin.
-  bool TryDowngrade(Group& group, const std::vector<const ConsumerMember*>& leaving) override;
+  std::optional<ConsumerError> Upgrade(const Call& call, ClassicGroup& group);
+  // Call it before the members `leaving` are removed. If other members remain and all of them are classic members,
+  // it replaces the group with a classic group of those, asks them to rejoin, and returns true.
+  bool TryDowngrade(ConsumerGroup& group, const std::vector<const ConsumerMember*>& leaving);
 
  private:
   ShardCore& core_;

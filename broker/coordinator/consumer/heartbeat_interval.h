@@ -2,7 +2,7 @@
 // member that takes part in a move is asked to send them more often. The function is pure.
 #pragma once
 
-#include "broker/coordinator/state/consumer_group.h"
+#include "broker/coordinator/consumer/consumer_group.h"
 
 namespace dohle::coordinator {
 

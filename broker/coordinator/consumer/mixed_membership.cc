@@ -6,7 +6,6 @@
 #include "absl/container/flat_hash_set.h"
 #include "broker/coordinator/classic/classic_join.h"
 #include "broker/coordinator/consumer/embedded_protocol.h"
-#include "broker/coordinator/state/group_limits.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -96,23 +95,22 @@ bool MustRejoin(const ConsumerGroup& group, const ConsumerMember& member) {
 
 }  // namespace
 
-void MixedMembership::Join(const Call& call, const kafka::JoinGroupRequest& request, Group& group) {
-  const ConsumerGroup& state = *group.consumer();
+void MixedMembership::Join(const Call& call, const kafka::JoinGroupRequest& request, ConsumerGroup& group) {
   const auto refuse = [this, &call](ErrorCode error) { core_.Respond(call.id, JoinError("", error)); };
   if (core_.config.consumer_migration_policy == MigrationPolicy::kDisabled ||
-      !SharesClassicProtocol(state, request)) {
+      !SharesClassicProtocol(group, request)) {
     return refuse(ErrorCode::kInconsistentGroupProtocol);
   }
   std::optional<EmbeddedSubscription> subscription =
       ReadEmbeddedSubscription(request.protocols.front().metadata.view(), *consumers_.Topics());
   if (!subscription) return refuse(ErrorCode::kInconsistentGroupProtocol);
-  const MemberLookup existing = LookUpJoiningMember(state, request);
+  const MemberLookup existing = LookUpJoiningMember(group, request);
   if (existing.error != ErrorCode::kNone) return refuse(existing.error);
   // A member that was removed must learn that it has lost its partitions. Otherwise it would commit their outdated
   // offsets with its new generation. Apache Kafka accepts such a join.
   const bool claims_partitions = existing.member == nullptr && !subscription->owned.empty();
   if (claims_partitions && !request.member_id.empty() &&
-      !group.pending_joins().contains(request.member_id.view()))
+      !group.pending_members.contains(request.member_id.view()))
     return refuse(ErrorCode::kUnknownMemberId);
   const std::string member_id = JoiningMemberId(core_.random, call, request);
   ConsumerMemberMetadata metadata = ClassicJoinMetadata(call, request, existing.member, *subscription);
@@ -121,30 +119,23 @@ void MixedMembership::Join(const Call& call, const kafka::JoinGroupRequest& requ
   if (request.member_id.empty() && !request.group_instance_id &&
       call.version >= kFirstJoinVersionWithKnownIds) {
     // Some clients still list their old partitions under a new ID. Only such IDs must be remembered.
-    if (claims_partitions) {
-      if (group.pending_joins().size() >= kMaxPendingMembers)
-        classic_.Remove(group, std::string(group.pending_joins_by_age().begin()->second));
-      classic_.AddPendingMember(group, member_id, request.session_timeout_ms);
-    }
+    if (claims_partitions)
+      group.pending_members.Add(core_.timers, member_id, core_.After(request.session_timeout_ms));
     return core_.Respond(call.id, JoinError(member_id, ErrorCode::kMemberIdRequired));
   }
-  classic_.Remove(group, member_id);  // The ID is no longer pending.
+  group.pending_members.Remove(core_.timers, member_id);
 
   const bool has_replaced_consumer = existing.member != nullptr && !existing.member->is_classic();
-  const ConsumerMember* member = nullptr;
-  {
-    ConsumerGroupWriter writer(core_, group);
-    if (existing.member != nullptr && existing.member->id != member_id)
-      consumers_.ReplaceStaticMember(writer, *existing.member, member_id);
-    const MemberUpdate update = consumers_.UpdateMember(writer, member_id, std::move(metadata));
-    consumers_.Advance(writer, update, &subscription->owned, call.client_host);
-    writer.Append();
-    member = update.member;
-  }
-  CompleteJoin(call, group, *member, has_replaced_consumer);
+  ConsumerGroupWriter writer(core_, group);
+  if (existing.member != nullptr && existing.member->id != member_id)
+    consumers_.ReplaceStaticMember(writer, *existing.member, member_id);
+  const MemberUpdate update = consumers_.UpdateMember(writer, member_id, std::move(metadata));
+  consumers_.Advance(writer, update, &subscription->owned, call.client_host);
+  writer.Append();
+  CompleteJoin(call, group, *update.member, has_replaced_consumer);
 }
 
-void MixedMembership::CompleteJoin(const Call& call, Group& group, const ConsumerMember& member,
+void MixedMembership::CompleteJoin(const Call& call, ConsumerGroup& group, const ConsumerMember& member,
                                    bool has_replaced_consumer) {
   consumers_.RenewSession(group, member);
   consumers_.StartRebalanceTimer(group, member);
@@ -154,22 +145,20 @@ void MixedMembership::CompleteJoin(const Call& call, Group& group, const Consume
   response.protocol_type = kafka::Text(kConsumerProtocolType);
   response.protocol_name = Own(member.metadata.classic->protocols.front().name);
   const std::string group_id = group.id();
-  if (has_replaced_consumer && consumers_.conversion() != nullptr &&
-      consumers_.conversion()->TryDowngrade(group, {})) {
+  if (has_replaced_consumer && consumers_.converter().TryDowngrade(group, {})) {
     // The member's SyncGroup goes to the classic group, which refuses other values with a fatal error.
-    const Group& classic = *core_.FindGroup(group_id);
+    const ClassicGroup& classic = *core_.Find<ClassicGroup>(group_id);
     response.generation_id = classic.generation();
     response.protocol_name = OwnOptional(classic.protocol_name());
   }
   core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
-void MixedMembership::Sync(const Call& call, const kafka::SyncGroupRequest& request, Group& group) {
-  const ConsumerGroup& state = *group.consumer();
+void MixedMembership::Sync(const Call& call, const kafka::SyncGroupRequest& request, ConsumerGroup& group) {
   const auto refuse = [this, &call](ErrorCode error) {
     core_.RespondWhenCommitted(call.id, SyncError(error));
   };
-  const MemberLookup found = LookUpClassicMember(state, request);
+  const MemberLookup found = LookUpClassicMember(group, request);
   if (found.member == nullptr) return refuse(found.error);
   const ConsumerMember& member = *found.member;
   const std::string& protocol = member.metadata.classic->protocols.front().name;
@@ -182,7 +171,7 @@ void MixedMembership::Sync(const Call& call, const kafka::SyncGroupRequest& requ
   if (!knows_protocol || (request.protocol_type && request.protocol_type->view() != kConsumerProtocolType))
     return refuse(ErrorCode::kInconsistentGroupProtocol);
   // A member that must revoke partitions keeps its old epoch, and learns from this response which ones to keep.
-  if (member.current.epoch < state.assignment_epoch() &&
+  if (member.current.epoch < group.assignment_epoch() &&
       member.current.state != ReconciliationState::kUnrevokedPartitions) {
     AwaitRejoin(group, member);
     return refuse(ErrorCode::kRebalanceInProgress);
@@ -196,9 +185,10 @@ void MixedMembership::Sync(const Call& call, const kafka::SyncGroupRequest& requ
   core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
-void MixedMembership::Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Group& group) {
+void MixedMembership::Heartbeat(const Call& call, const kafka::HeartbeatRequest& request,
+                                ConsumerGroup& group) {
   kafka::HeartbeatResponse response;
-  const MemberLookup found = LookUpClassicMember(*group.consumer(), request);
+  const MemberLookup found = LookUpClassicMember(group, request);
   response.error_code = Code(found.error);
   if (found.member != nullptr) {
     // The group may have only classic members, so their heartbeats must notice changes too.
@@ -207,7 +197,7 @@ void MixedMembership::Heartbeat(const Call& call, const kafka::HeartbeatRequest&
     if (group.Is(GroupState::kAssigning)) consumers_.UpdateTarget(writer, call.client_host);
     writer.Append();
     consumers_.RenewSession(group, *found.member);
-    if (MustRejoin(*group.consumer(), *found.member)) {
+    if (MustRejoin(group, *found.member)) {
       AwaitRejoin(group, *found.member);
       response.error_code = Code(ErrorCode::kRebalanceInProgress);
     }
@@ -215,20 +205,19 @@ void MixedMembership::Heartbeat(const Call& call, const kafka::HeartbeatRequest&
   core_.RespondWhenCommitted(call.id, response);
 }
 
-void MixedMembership::AwaitRejoin(Group& group, const ConsumerMember& member) {
+void MixedMembership::AwaitRejoin(ConsumerGroup& group, const ConsumerMember& member) {
   if (member.session.rebalance_timer == kNoTimer) consumers_.StartRebalanceTimer(group, member);
 }
 
-void MixedMembership::Leave(const Call& call, const kafka::LeaveGroupRequest& request, Group& group) {
-  const ConsumerGroup& state = *group.consumer();
+void MixedMembership::Leave(const Call& call, const kafka::LeaveGroupRequest& request, ConsumerGroup& group) {
   kafka::LeaveGroupResponse response;
   std::vector<const ConsumerMember*> leaving;
   absl::flat_hash_set<const ConsumerMember*> seen;
   for (const auto& identity : request.members) {
-    MemberLookup found = LookUpMember(state, identity.member_id, identity.group_instance_id);
+    MemberLookup found = LookUpMember(group, identity.member_id, identity.group_instance_id);
     // An administrator names a static member only by its instance ID.
     if (found.error == ErrorCode::kFencedInstanceId && identity.member_id.empty())
-      found = {state.FindStaticMember(identity.group_instance_id->view())};
+      found = {group.FindStaticMember(identity.group_instance_id->view())};
     response.members.push_back(
         LeaveResult(identity.member_id, View(identity.group_instance_id), found.error));
     if (found.member != nullptr && seen.insert(found.member).second) leaving.push_back(found.member);

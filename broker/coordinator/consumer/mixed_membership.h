@@ -8,7 +8,6 @@
 // The class is part of a shard's state machine: it acts on a ShardCore, performs no I/O and is not thread-safe.
 #pragma once
 
-#include "broker/coordinator/classic/classic_membership.h"
 #include "broker/coordinator/consumer/consumer_membership.h"
 #include "lib/kafka/messages/heartbeat_request.h"
 #include "lib/kafka/messages/join_group_request.h"
@@ -20,25 +19,24 @@ namespace dohle::coordinator {
 class MixedMembership {
  public:
   // All arguments must outlive this object.
-  MixedMembership(ShardCore& core, ClassicMembership& classic, ConsumerMembership& consumers)
-      : core_(core), classic_(classic), consumers_(consumers) {}
+  MixedMembership(ShardCore& core, ConsumerMembership& consumers) : core_(core), consumers_(consumers) {}
 
-  // In all methods, `group` must be a consumer group. Join() and Leave() may replace it with a classic group.
+  // Join() and Leave() may replace `group` with a classic group.
   // Join() is only for a group that has members.
-  void Join(const Call& call, const kafka::JoinGroupRequest& request, Group& group);
-  void Sync(const Call& call, const kafka::SyncGroupRequest& request, Group& group);
-  void Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, Group& group);
+  void Join(const Call& call, const kafka::JoinGroupRequest& request, ConsumerGroup& group);
+  void Sync(const Call& call, const kafka::SyncGroupRequest& request, ConsumerGroup& group);
+  void Heartbeat(const Call& call, const kafka::HeartbeatRequest& request, ConsumerGroup& group);
   // Also removes members that use the consumer protocol, because administrators remove members with this request.
-  void Leave(const Call& call, const kafka::LeaveGroupRequest& request, Group& group);
+  void Leave(const Call& call, const kafka::LeaveGroupRequest& request, ConsumerGroup& group);
 
  private:
   // Responds to the join of `member`, after it has converted the group if the join has made that possible.
-  void CompleteJoin(const Call& call, Group& group, const ConsumerMember& member, bool has_replaced_consumer);
+  void CompleteJoin(const Call& call, ConsumerGroup& group, const ConsumerMember& member,
+                    bool has_replaced_consumer);
   // Starts the time in which `member` must join again, unless it is running already.
-  void AwaitRejoin(Group& group, const ConsumerMember& member);
+  void AwaitRejoin(ConsumerGroup& group, const ConsumerMember& member);
 
   ShardCore& core_;
-  ClassicMembership& classic_;
   ConsumerMembership& consumers_;
 };
 

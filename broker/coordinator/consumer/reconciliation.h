@@ -5,7 +5,7 @@
 
 #include <optional>
 
-#include "broker/coordinator/state/consumer_group.h"
+#include "broker/coordinator/consumer/consumer_group.h"
 
 namespace dohle::coordinator {
 

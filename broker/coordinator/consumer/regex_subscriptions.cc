@@ -45,21 +45,18 @@ env::Task<void> RunRegexJob(RegexJob* job, const TopicFilter* may_describe) {
 }
 
 bool FinishRegexJob(ShardCore& core, ConsumerMembership& membership, RegexJob job, std::string_view address) {
-  Group* group = core.FindConsumerGroup(job.group_id);
-  if (group == nullptr || !group->consumer()->regex_counts().contains(job.regex)) return false;
-  ConsumerGroup& state = *group->consumer();
-  ConsumerGroupCache::RegexCheck& check = state.cache.regex_checks[job.regex];
+  ConsumerGroup* group = core.Find<ConsumerGroup>(job.group_id);
+  if (group == nullptr || !group->regex_counts().contains(job.regex)) return false;
+  ConsumerGroupCache::RegexCheck& check = group->cache.regex_checks[job.regex];
   if (job.metadata_version < check.version) return false;
   check.not_before = core.now.monotonic + kMinRegexPause;
   ResolvedRegex resolved{std::move(job.matches), job.topics->offset(), core.now.wall_ms};
-  const ResolvedRegex* old = state.FindResolvedRegex(job.regex);
+  const ResolvedRegex* old = group->FindResolvedRegex(job.regex);
   const bool changed = old == nullptr || old->topics != resolved.topics;
   if (changed) {
-    size_t bytes = ResolvedRegexBytes(job.regex, resolved) + state.NewTopicBytes(resolved.topics);
+    size_t bytes = ResolvedRegexBytes(job.regex, resolved) + group->NewTopicBytes(resolved.topics);
     if (old != nullptr) bytes -= std::min(bytes, ResolvedRegexBytes(job.regex, *old));
-    const ErrorCode error = core.admission.Reserve(*group, {.address = address, .member_bytes = bytes});
-    if (core.admission.Report(error, group->id(), address, core.now.monotonic) != ErrorCode::kNone)
-      return false;
+    if (core.Reserve(*group, {.address = address, .member_bytes = bytes}) != ErrorCode::kNone) return false;
     ConsumerGroupWriter writer(core, *group);
     writer.SetResolvedRegex(job.regex, std::move(resolved));
     membership.UpdateEpoch(writer, /*force=*/true);

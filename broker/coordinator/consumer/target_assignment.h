@@ -4,7 +4,7 @@
 #include <optional>
 #include <vector>
 
-#include "broker/coordinator/state/consumer_group.h"
+#include "broker/coordinator/consumer/consumer_group.h"
 
 namespace dohle::coordinator {
 

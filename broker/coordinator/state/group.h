@@ -1,32 +1,26 @@
-// The state of a group and its classic members, modeled on Kafka's ClassicGroup. Group only keeps the books.
-// The rebalance protocol, with its timers, records and responses, is in the directory classic/. A group that uses
-// the consumer protocol (KIP-848) has no classic state, and keeps its members in a ConsumerGroup.
+// Group is the state that every kind of group has, and the questions that the shared code asks about a
+// group. A derived class only keeps the books. Its protocol, with the timers and responses, is a GroupKind.
 //
-// The classes are part of a shard's state machine and are not thread-safe.
+// The class is part of a shard's state machine and is not thread-safe.
 #pragma once
 
 #include <cstdint>
 #include <list>
-#include <map>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
-
+#include "absl/functional/any_invocable.h"
 #include "broker/coordinator/runtime/effects.h"
 #include "broker/coordinator/state/group_budget.h"
 #include "broker/coordinator/state/subscribed_topics.h"
 #include "broker/coordinator/state/timer_queue.h"
-#include "lib/base/string_map.h"
 #include "lib/kafka/error_code.h"
 
 namespace dohle::coordinator {
 
 using kafka::ErrorCode;
-
-class ConsumerGroup;
 
 enum class GroupState : uint8_t {
   kEmpty,
@@ -40,214 +34,97 @@ enum class GroupState : uint8_t {
 // Returns the name that DescribeGroups reports, such as "PreparingRebalance".
 std::string_view ToString(GroupState state);
 
-// Only classic and consumer groups are served. Groups of the other types can exist in logs that Apache Kafka
-// wrote. The keys of their records are kept, so that these groups can be deleted.
+// The kinds of group that the Kafka protocol defines.
 enum class GroupType : uint8_t { kClassic, kConsumer, kShare, kStreams };
 std::string_view ToString(GroupType type);
 
-struct MemberProtocol {
-  std::string name;
-  std::string metadata;
-  friend bool operator==(const MemberProtocol&, const MemberProtocol&) = default;
+// Describes the members for the lag metrics. The views are valid until the group changes.
+struct MemberSummary {
+  std::vector<std::string_view> topics;      // The topics that the members consume.
+  std::vector<std::string_view> client_ids;  // One entry for each member whose assignment is known.
+  int32_t idle_members = 0;                  // The members that have no partition and wait for none.
+  int64_t assigned_ms = 0;                   // The wall-clock time of the last rebalance, if it is positive.
 };
 
-// Copies the protocols of a request or a record. If a name occurs more than once, only its first entry counts.
-template <typename Protocols>
-std::vector<MemberProtocol> DistinctProtocols(const Protocols& offered) {
-  std::vector<MemberProtocol> protocols;
-  std::set<std::string_view> names;
-  for (const auto& protocol : offered) {
-    if (!names.insert(protocol.name.view()).second) continue;
-    protocols.push_back({std::string(protocol.name.view()), std::string(protocol.metadata.view())});
-  }
-  protocols.shrink_to_fit();
-  return protocols;
-}
-
-struct Member {
-  std::string id;
-  std::optional<std::string> instance_id;  // Set only for static members (KIP-345).
-  std::string client_id;
-  std::string client_host;
-  int32_t rebalance_timeout_ms = 0;
-  int32_t session_timeout_ms = 0;
-  std::vector<MemberProtocol> protocols;  // In the member's order of preference. The names are distinct.
-  std::string assignment;                 // Change it only through Group::SetAssignment().
-
-  bool is_new = false;  // True until the member receives its first JoinGroup response.
-  std::optional<RequestId> awaiting_join;
-  std::optional<RequestId> awaiting_sync;
-  TimerId heartbeat_timer = kNoTimer;
-
-  // Returns the member's metadata for `protocol`, or null if the member does not support that protocol.
-  const std::string* MetadataFor(std::string_view protocol) const;
-  // Returns whether the member counts as alive without a heartbeat, because it is waiting in JoinGroup or
-  // SyncGroup. This does not apply to a new member, whose client may have given up unnoticed.
-  bool HasSatisfiedHeartbeat() const {
-    return !is_new && (awaiting_join.has_value() || awaiting_sync.has_value());
-  }
-};
-
-// These functions estimate memory for the budget. The arguments are the lengths of strings in bytes. The
-// estimates include the copies that indexes and timers hold.
-size_t ProtocolBytes(size_t name_size, size_t metadata_size);
-size_t ProtocolBytes(const std::vector<MemberProtocol>& protocols);
-size_t ProtocolTypeBytes(size_t protocol_type_size);
-size_t PendingMemberBytes(size_t group_id_size, size_t member_id_size);
-// Includes a waiting request, but not the protocols and the assignment. `client_size` is the sum of the
-// lengths of the client id and the client host.
-size_t MemberBytes(size_t group_id_size, size_t member_id_size, size_t client_size);
-
+// The default implementations of the virtual methods are right for a group without members.
 class Group {
  public:
-  Group(std::string id, int64_t now_ms);
-  ~Group();
+  Group(GroupType type, std::string id) : type_(type), id_(std::move(id)) {}
+  virtual ~Group() = default;
 
-  // Turns a new group into an empty consumer group, and sets `type` accordingly.
-  ConsumerGroup& MakeConsumerGroup();
-  // Returns null unless this is a consumer group.
-  ConsumerGroup* consumer() { return consumer_.get(); }
-  const ConsumerGroup* consumer() const { return consumer_.get(); }
-  // Returns the number of members of a classic group or a consumer group.
-  size_t member_count() const;
-
+  GroupType type() const { return type_; }
   const std::string& id() const { return id_; }
-  GroupState state() const { return consumer_ == nullptr ? state_ : ConsumerState(); }
-  GroupState previous_state() const { return previous_state_; }
   bool Is(GroupState wanted) const { return state() == wanted; }
-  int32_t generation() const { return generation_; }
-  const std::optional<std::string>& protocol_type() const { return protocol_type_; }
-  const std::optional<std::string>& protocol_name() const { return protocol_name_; }
-  const std::optional<std::string>& leader() const { return leader_; }
-  bool IsLeader(std::string_view member_id) const { return leader_ && *leader_ == member_id; }
-  // Returns the wall-clock time at which the group entered its state, or -1 if it was loaded from an old
-  // record without that time.
-  int64_t state_timestamp_ms() const { return state_timestamp_ms_; }
-  bool UsesConsumerProtocol() const { return protocol_type_ && *protocol_type_ == "consumer"; }
-  // Returns whether the group only stores committed offsets, which means that it has never had members.
-  bool IsSimple() const {
-    return consumer_ == nullptr && !protocol_type_ && Is(GroupState::kEmpty) && pending_joins_.empty();
+
+  virtual GroupState state() const { return GroupState::kEmpty; }
+  virtual size_t member_count() const { return 0; }
+  // Returns the estimated memory of everything but the offsets. It must take constant time.
+  virtual size_t member_bytes() const { return 0; }
+  // Returns the protocol type that ListGroups reports.
+  virtual std::string_view ListedProtocolType() const { return ToString(type_); }
+  // The summary includes only the topics that the filter accepts.
+  virtual MemberSummary SummarizeMembers(const SubscriptionParser::Filter&) const { return {}; }
+
+  // Returns whether a member may be consuming the topic. Its offsets then neither expire nor can be deleted.
+  virtual bool IsSubscribedTo(std::string_view /*topic*/) const { return false; }
+  // Returns the subscribed topics that the filter accepts, including those of members that are still joining.
+  virtual std::vector<std::string_view> Subscriptions(const SubscriptionParser::Filter&) const { return {}; }
+  // Returns kNone, or the error for an OffsetFetch request. Tools send no member ID and a negative epoch.
+  virtual ErrorCode ValidateFetch(std::string_view /*member_id*/, int32_t /*epoch*/) const {
+    return ErrorCode::kNone;
   }
+  // Returns whether OffsetDelete may remove the offsets of the topics that no member subscribes to.
+  virtual bool AllowsOffsetDeletion() const { return true; }
+  // Returns whether those offsets may expire now. An empty group expires with its last offset.
+  virtual bool AllowsExpiry() const { return true; }
+  // Returns the start of the retention period of an offset that was committed at `commit_ms`.
+  virtual int64_t RetentionStartMs(int64_t commit_ms) const { return commit_ms; }
+  // Returns whether members may be running, so that the group must be neither deleted nor replaced.
+  virtual bool IsInUse(int64_t /*now_ms*/) const { return !Is(GroupState::kEmpty); }
+  // Returns whether JoinGroup may replace the unused group with a classic group, which keeps the offsets.
+  virtual bool MayBecomeClassic() const { return true; }
 
-  // Restores the state from a GroupMetadataValue. The caller then adds the members with AddMember() and calls
-  // ComputeSubscriptions().
-  void Restore(int32_t generation, std::optional<std::string> protocol_type,
-               std::optional<std::string> protocol_name, std::optional<std::string> leader,
-               int64_t state_timestamp_ms, GroupState state);
+  // Returns the timers of the group and its members. They may include kNoTimer and timers that have fired.
+  virtual std::set<TimerId> Timers() const { return {}; }
+  // Returns tombstones for the records that describe the derived class's state, in any order.
+  virtual std::vector<Record> Tombstones() const { return {}; }
 
-  // Returns the members of a classic group in the order in which they joined.
-  std::list<Member>& members() { return members_; }
-  const std::list<Member>& members() const { return members_; }
-  Member* FindMember(std::string_view id);
-  // Returns the member ID of the static member with `instance_id`, or null if there is none.
-  const std::string* StaticMemberId(std::string_view instance_id) const;
-  // Adds `member`, whose ID must be new and whose protocols must pass Supports(). The first member sets the
-  // group's protocol type to `protocol_type`.
-  Member& AddMember(Member member, std::string_view protocol_type);
-  // Removes the member or pending member `id`. Returns the removed member, or nullopt if `id` was pending or
-  // unknown. If the leader is removed, the oldest remaining member becomes the leader.
-  std::optional<Member> RemoveMember(std::string_view id);
-  // Changes the ID of a static member and keeps its position. The member's waiting requests and its heartbeat
-  // timer are cleared, so the caller must have answered those requests and cancelled the timer.
-  Member& ReplaceStaticMember(std::string_view old_id, std::string new_id);
-  void SetProtocols(Member& member, std::vector<MemberProtocol> protocols);
-  void SetAssignment(Member& member, std::string_view assignment);
-  // Records that `member` waits in the JoinGroup `request`. It must not be waiting in another one.
-  void AwaitJoin(Member& member, RequestId request);
-  // Clears and returns the JoinGroup request in which `member` is waiting, if there is one.
-  std::optional<RequestId> TakeAwaitingJoin(Member& member);
-  size_t awaiting_join_count() const { return awaiting_join_count_; }
-
-  // Returns UNKNOWN_MEMBER_ID if there is no such member, FENCED_INSTANCE_ID if `instance_id` belongs to
-  // another member ID, and kNone otherwise.
-  ErrorCode ValidateMember(std::string_view member_id, std::optional<std::string_view> instance_id) const;
-
-  // Returns the pending members with their session timers. A pending member has received a member ID, but has
-  // not joined with it yet (KIP-394).
-  const StringMap<TimerId>& pending_joins() const { return pending_joins_; }
-  // Returns the same members, ordered from the oldest to the newest.
-  const std::map<TimerId, std::string>& pending_joins_by_age() const { return pending_joins_by_age_; }
-  void AddPendingMember(std::string member_id, TimerId session_timer);
-  // Returns the members that have not sent SyncGroup in this generation yet.
-  StringSet& pending_syncs() { return pending_syncs_; }
-
-  bool HasAllMembersJoined() const {
-    return members_.size() == awaiting_join_count_ && pending_joins_.empty();
-  }
-  int32_t RebalanceTimeoutMs() const;  // Returns the longest rebalance timeout of any member.
-  // Returns whether `protocol_type` matches the group's and all members support one of `protocols`. A group in
-  // the state Empty accepts any non-empty type and list.
-  bool Supports(std::string_view protocol_type, const std::vector<MemberProtocol>& protocols) const;
-  // Returns the protocol that most members prefer among those that all members support. The group must have
-  // members.
-  std::string SelectProtocol() const;
-  // Makes the result of SelectProtocol() the protocol of a restored group. Returns false if there is none.
-  bool AdoptCommonProtocol();
-  // Keeps the leader if it has rejoined, and otherwise elects a member that has. Returns false if no member
-  // has rejoined.
-  bool ElectJoinedLeader();
-  // Ends the join phase. The group becomes Empty if it has no members, and CompletingRebalance otherwise.
-  // The generation after INT32_MAX is 1.
-  void StartNextGeneration(int64_t now_ms);
-  // The legal transitions are Empty -> PreparingRebalance -> CompletingRebalance -> Stable, from the last two
-  // back to PreparingRebalance, and from PreparingRebalance to Empty.
-  void TransitionTo(GroupState state, int64_t now_ms);
-
-  // Computes the set of topics that the members subscribe to, if the group uses the consumer protocol.
-  void ComputeSubscriptions();
-  // Returns false if the members use another protocol, or if their subscriptions are malformed or too long.
-  bool KnowsSubscriptions() const { return subscribed_topics_.has_value(); }
-  // Returns whether a member subscribes to `topic`. If the subscriptions are unknown, a group that uses the
-  // consumer protocol counts as subscribed.
-  bool IsSubscribedTo(std::string_view topic) const;
-
-  // Returns the estimated memory of the members and pending members, with their protocols and assignments.
-  size_t member_bytes() const;
-  // Returns the part of member_bytes() that the pending members use.
-  size_t pending_bytes() const { return pending_bytes_; }
+  // Attributes the following calls of Remember() to the write at `position`. The initial position is kLoaded,
+  // whose changes cannot be reverted.
+  void BeginWrite(WritePosition position) { position_ = position; }
+  // Forgets the replaced values of the writes up to `committed`.
+  void Commit(WritePosition committed);
+  // Reverts the changes of all writes after `last_kept`. An override must call this method too.
+  virtual void Revert(WritePosition last_kept);
+  bool HasUncommittedChanges() const { return !undo_.empty(); }
 
   GroupReservation reservation;  // GroupAdmission maintains it.
-
-  // True if a member has joined during the initial rebalance delay, which extends that delay.
-  bool new_member_added = false;
-  TimerId join_timer = kNoTimer;
-  TimerId sync_timer = kNoTimer;
-  env::MonotonicTime rebalancing_since;  // The time at which the classic group last left Stable or Empty.
-
-  GroupType type = GroupType::kClassic;
-  // The keys of records in the log that the state above does not describe. These are all records of a share or
-  // streams group, and records that remain from an earlier type of the group.
+  // The keys of records in the log that Tombstones() omits, such as those of an earlier kind of the group.
   std::set<std::string> other_record_keys;
   // True if the log has records of an unknown type for this group. A newer broker may need its offsets.
   bool has_unknown_records = false;
 
+ protected:
+  // A setter passes the function that restores the value which it has replaced. A failed write is then reverted
+  // without a copy of the group. `restore` may call the setters.
+  void Remember(absl::AnyInvocable<void()> restore);
+
  private:
-  GroupState ConsumerState() const;
-  void CountProtocols(const Member& member, int change);
-  void RemovePendingMember(std::string_view id);
-  size_t BytesOf(const Member& member) const;
+  struct Undo {
+    WritePosition position;
+    absl::AnyInvocable<void()> restore;
+  };
 
-  std::string id_;
-  GroupState state_ = GroupState::kEmpty;
-  GroupState previous_state_ = GroupState::kDead;
-  int64_t state_timestamp_ms_;
-  int32_t generation_ = 0;
-  std::optional<std::string> protocol_type_;
-  std::optional<std::string> protocol_name_;
-  std::optional<std::string> leader_;
-
-  std::list<Member> members_;
-  StringMap<std::list<Member>::iterator> by_id_;
-  StringMap<std::string> static_members_;  // Maps each instance ID to its member ID.
-  StringMap<TimerId> pending_joins_;
-  std::map<TimerId, std::string> pending_joins_by_age_;
-  StringSet pending_syncs_;
-  StringMap<size_t> protocol_counts_;  // The number of members that support each protocol.
-  size_t awaiting_join_count_ = 0;
-  std::optional<TopicSet> subscribed_topics_;
-  size_t joined_bytes_ = 0;  // The sum of BytesOf() over `members_`.
-  size_t pending_bytes_ = 0;
-  std::unique_ptr<ConsumerGroup> consumer_;
+  const GroupType type_;
+  const std::string id_;
+  WritePosition position_ = kLoaded;
+  std::list<Undo> undo_;  // In the order of the changes.
 };
+
+// Returns `group` as the derived class T, which may be const. Returns null if it is null or of another kind.
+template <typename T, typename Base>
+T* GroupAs(Base* group) {
+  return group != nullptr && group->type() == T::kType ? static_cast<T*>(group) : nullptr;
+}
 
 }  // namespace dohle::coordinator

@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 
-#include "broker/coordinator/state/consumer_group.h"
 #include "broker/coordinator/state/group_limits.h"
 #include "lib/kafka/growth_announcement.h"
 
@@ -19,15 +18,6 @@ constexpr int64_t kMaxAnnouncedPartitions = 10'000;
 constexpr size_t kMaxReservedGroupIdBytes = 64;
 // A request adds no further start offsets after it has written this much.
 constexpr size_t kMaxStartOffsetBytesPerRequest = size_t{4} << 20;
-
-// Unlike Group::IsSubscribedTo(), this includes members that are still waiting for their first generation.
-std::vector<std::string_view> SubscriptionsOfMembers(const Group& group, SubscriptionParser parser) {
-  if (!group.UsesConsumerProtocol()) return {};
-  for (const Member& member : group.members()) {
-    for (const MemberProtocol& protocol : member.protocols) parser.AddSubscription(protocol.metadata);
-  }
-  return parser.TakeTopics();
-}
 
 bool BelongsToTopic(const CommittedOffset* offset, const Uuid& topic_id) {
   return offset != nullptr && (offset->topic_id.is_zero() || offset->topic_id == topic_id);
@@ -94,12 +84,9 @@ ErrorCode GrowthAnnouncements::Store(const Call& call, const std::string& reserv
   growth.offset_bytes = core_.offsets.TopicGrowthBytes(reserved_group, topic) +
                         core_.offsets.OffsetGrowthBytes(reserved_group, topic, kAnnouncementPartition, 0);
   Group* group = core_.FindGroup(reserved_group);
-  const ErrorCode error = group == nullptr ? core_.TryCreateGroup(reserved_group, growth)
-                                           : core_.admission.Reserve(*group, growth);
-  if (core_.admission.Report(error, reserved_group, call.client_host, core_.now.monotonic) !=
-      ErrorCode::kNone) {
-    return ErrorCode::kCoordinatorNotAvailable;
-  }
+  const ErrorCode error = group == nullptr ? core_.TryCreateGroup(GroupType::kClassic, reserved_group, growth)
+                                           : core_.Reserve(*group, growth);
+  if (error != ErrorCode::kNone) return ErrorCode::kCoordinatorNotAvailable;
   reserved_groups_.emplace(reserved_group);
   // The record is written even if it is unchanged. The write fails on a broker that has lost the shard
   // without noticing, and such a broker must not confirm the announcement.
@@ -109,26 +96,22 @@ ErrorCode GrowthAnnouncements::Store(const Call& call, const std::string& reserv
   return ErrorCode::kNone;
 }
 
-SubscriptionParser GrowthAnnouncements::GrowingTopicsParser() const {
-  return SubscriptionParser(
-      [this](std::string_view topic) { return FindFuturePartitions(topic).has_value(); });
+SubscriptionParser::Filter GrowthAnnouncements::GrowingTopics() const {
+  return [this](std::string_view topic) { return FindFuturePartitions(topic).has_value(); };
 }
 
 void GrowthAnnouncements::OnJoin(const Call& call, const kafka::JoinGroupRequest& request) {
   if (reserved_groups_.empty() || request.protocol_type.view() != "consumer") return;
-  SubscriptionParser parser = GrowingTopicsParser();
+  SubscriptionParser parser(GrowingTopics());
   for (const auto& protocol : request.protocols) parser.AddSubscription(protocol.metadata.view());
   for (const std::string_view topic : parser.TakeTopics()) AddStartOffsets(call, request.group_id, topic);
 }
 
-void GrowthAnnouncements::OnSync(const Call& call, const kafka::SyncGroupRequest& request) {
+void GrowthAnnouncements::OnSync(const Call& call, const Group& group) {
   if (reserved_groups_.empty()) return;
   // JoinGroup does not wait for its offsets, and their write may have failed.
-  const Group* group = core_.FindClassicGroup(request.group_id);
-  if (group == nullptr || !group->IsLeader(request.member_id)) return;
-  for (const std::string_view topic : SubscriptionsOfMembers(*group, GrowingTopicsParser())) {
-    AddStartOffsets(call, group->id(), topic);
-  }
+  for (const std::string_view topic : group.Subscriptions(GrowingTopics()))
+    AddStartOffsets(call, group.id(), topic);
 }
 
 void GrowthAnnouncements::OnCommit(const Call& call, const kafka::OffsetCommitRequest& request) {
@@ -198,14 +181,8 @@ bool GrowthAnnouncements::AddStartOffsetsToAllGroups(const Call& call, const Top
   for (const std::string& group_id : core_.GroupIds()) {
     const Group* group = core_.FindGroup(group_id);
     if (group == nullptr) continue;
-    const std::vector<std::string_view> subscribed =
-        SubscriptionsOfMembers(*group, SubscriptionParser(is_growing));
+    const std::vector<std::string_view> subscribed = group->Subscriptions(is_growing);
     TopicNames consumed(subscribed.begin(), subscribed.end());
-    if (const ConsumerGroup* consumers = group->consumer()) {
-      for (const auto& [topic, count] : consumers->subscribed_topics()) {
-        if (is_growing(topic)) consumed.insert(topic);
-      }
-    }
     if (const OffsetStore::Topics* offsets = core_.offsets.Find(group_id)) {
       for (const auto& [topic, partitions] : *offsets) {
         const auto name = growing.find(topic);
@@ -245,9 +222,7 @@ bool GrowthAnnouncements::AddStartOffsets(const Call& call, std::string_view gro
     GroupGrowth growth{.address = call.client_host, .unsolicited = true};
     growth.offset_bytes = core_.offsets.TopicGrowthBytes(group_id, topic) +
                           core_.offsets.OffsetGrowthBytes(group_id, topic, partition, 0);
-    const ErrorCode error = core_.admission.Reserve(*group, growth);
-    if (core_.admission.Report(error, group_id, call.client_host, core_.now.monotonic) != ErrorCode::kNone)
-      break;
+    if (core_.Reserve(*group, growth) != ErrorCode::kNone) break;
     Put(group_id, topic, partition, future->topic_id, 0, records);
     write_bytes += records.back().size();
     if (write_bytes < kSplitWriteBytes) continue;

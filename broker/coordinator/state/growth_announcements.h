@@ -22,7 +22,6 @@
 #include "broker/coordinator/state/shard_core.h"
 #include "lib/kafka/messages/join_group_request.h"
 #include "lib/kafka/messages/offset_commit_request.h"
-#include "lib/kafka/messages/sync_group_request.h"
 
 namespace dohle::coordinator {
 
@@ -48,7 +47,7 @@ class GrowthAnnouncements {
   // the request still succeeds, because any client can send an announcement and must not be able to stop
   // other groups that way.
   void OnJoin(const Call& call, const kafka::JoinGroupRequest& request);
-  void OnSync(const Call& call, const kafka::SyncGroupRequest& request);
+  void OnSync(const Call& call, const Group& group);  // Only for the leader's request.
   void OnCommit(const Call& call, const kafka::OffsetCommitRequest& request);
   // Does the same for a consumer group (KIP-848). Call it before a response with an assignment is held until
   // the shard's writes are committed.
@@ -70,8 +69,8 @@ class GrowthAnnouncements {
 
   ErrorCode Store(const Call& call, const std::string& reserved_group, std::string_view topic,
                   const Uuid& topic_id, int64_t partition_count);
-  // Returns a parser that collects only the topics whose growth is in progress.
-  SubscriptionParser GrowingTopicsParser() const;
+  // Returns a filter that accepts only the topics whose growth is in progress.
+  SubscriptionParser::Filter GrowingTopics() const;
   std::optional<FuturePartitions> FindFuturePartitions(std::string_view topic) const;
   bool HasOffset(std::string_view group_id, std::string_view topic, const Uuid& topic_id,
                  int32_t partition) const;

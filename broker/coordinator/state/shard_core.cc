@@ -2,29 +2,16 @@
 
 #include <algorithm>
 
-#include "broker/coordinator/state/consumer_group.h"
+#include "lib/kafka/codec.h"
 
 namespace dohle::coordinator {
 namespace {
 
-// Returns the timers of `group` and of its members. The result may include kNoTimer and timers that have fired.
-std::set<TimerId> TimersOfGroup(const Group& group) {
-  std::set<TimerId> ids = {group.join_timer, group.sync_timer};
-  for (const Member& member : group.members()) ids.insert(member.heartbeat_timer);
-  for (const auto& [timer, member_id] : group.pending_joins_by_age()) ids.insert(timer);
-  if (group.consumer() == nullptr) return ids;
-  for (const ConsumerMember* member : group.consumer()->UnorderedMembers()) {
-    ids.insert(member->session.session_timer);
-    ids.insert(member->session.rebalance_timer);
-  }
-  return ids;
-}
-
 // Reverts the writes after `last_kept`, and cancels the timers of the members that those writes had added.
-void RevertConsumerGroup(Group& group, WritePosition last_kept, TimerQueue& timers) {
-  const std::set<TimerId> before = TimersOfGroup(group);
-  group.consumer()->Revert(last_kept);
-  const std::set<TimerId> after = TimersOfGroup(group);
+void RevertGroup(Group& group, WritePosition last_kept, TimerQueue& timers) {
+  const std::set<TimerId> before = group.Timers();
+  group.Revert(last_kept);
+  const std::set<TimerId> after = group.Timers();
   for (const TimerId timer : before) {
     if (!after.contains(timer)) timers.Cancel(timer);
   }
@@ -47,14 +34,33 @@ std::vector<std::string> ShardCore::GroupIds() const {
   return ids;
 }
 
-Group* ShardCore::FindClassicGroup(std::string_view id) {
-  Group* group = FindGroup(id);
-  return group != nullptr && group->type == GroupType::kClassic ? group : nullptr;
+void ShardCore::AddKind(GroupType type, GroupKind* kind, std::initializer_list<int16_t> record_types) {
+  DOHLE_CHECK(!kinds_.contains(type));
+  kinds_[type] = kind;
+  for (const int16_t record_type : record_types) {
+    DOHLE_CHECK(!record_owners_.contains(record_type));
+    record_owners_[record_type] = type;
+  }
+  // Classic groups are added first. Their tombstone removes a group of any kind in Apache Kafka, so it is last.
+  tombstone_order_.insert(tombstone_order_.begin(), record_types);
 }
 
-Group* ShardCore::FindConsumerGroup(std::string_view id) {
-  Group* group = FindGroup(id);
-  return group != nullptr && group->consumer() != nullptr ? group : nullptr;
+std::optional<GroupType> ShardCore::OwnerOfRecord(int16_t record_type) const {
+  const auto found = record_owners_.find(record_type);
+  return found == record_owners_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::vector<Record> ShardCore::TombstonesOf(const Group& group) const {
+  std::vector<Record> tombstones = group.Tombstones();
+  for (const std::string& key : group.other_record_keys) tombstones.push_back({key, std::nullopt});
+  std::ranges::stable_sort(tombstones, {}, [this](const Record& record) {
+    return std::ranges::find(tombstone_order_, kafka::CoordinatorRecordType(record.key));
+  });
+  return tombstones;
+}
+
+ErrorCode ShardCore::Reserve(Group& group, const GroupGrowth& growth) {
+  return admission.Report(admission.Reserve(group, growth), group.id(), growth.address, now.monotonic);
 }
 
 const Group* ShardCore::FindCommittedGroup(std::string_view id) const {
@@ -64,18 +70,18 @@ const Group* ShardCore::FindCommittedGroup(std::string_view id) const {
   return group == nullptr ? nullptr : group->get();
 }
 
-Group& ShardCore::CreateGroup(std::string_view id) {
+Group& ShardCore::CreateGroup(GroupType type, std::string_view id) {
   DOHLE_CHECK(loading_);
-  return PutGroup(std::make_unique<Group>(std::string(id), now.wall_ms));
+  return PutGroup(KindOf(type).NewGroup(std::string(id)));
 }
 
-ErrorCode ShardCore::TryCreateGroup(std::string_view id, const GroupGrowth& growth) {
+ErrorCode ShardCore::TryCreateGroup(GroupType type, std::string_view id, const GroupGrowth& growth) {
   // Replacing a group with members would leave their waiting requests without a response.
   DOHLE_CHECK(FindGroup(id) == nullptr || FindGroup(id)->member_count() == 0);
-  auto group = std::make_unique<Group>(std::string(id), now.wall_ms);
-  const ErrorCode error = admission.Reserve(*group, growth);
+  auto group = KindOf(type).NewGroup(std::string(id));
+  const ErrorCode error = Reserve(*group, growth);
   if (error != ErrorCode::kNone) return error;
-  if (Group* replaced = FindClassicGroup(id)) DropGroup(*replaced, ErrorCode::kRebalanceInProgress);
+  if (Group* replaced = FindGroup(id)) DropGroup(*replaced, ErrorCode::kRebalanceInProgress);
   PutGroup(std::move(group));
   return ErrorCode::kNone;
 }
@@ -97,9 +103,9 @@ Group& ShardCore::PutGroup(std::unique_ptr<Group> group) {
   return added;
 }
 
-void ShardCore::BeginConsumerWrite(Group& group) {
+void ShardCore::BeginGroupWrite(Group& group) {
   DOHLE_CHECK(!loading_);
-  group.consumer()->BeginWrite(next_position());
+  group.BeginWrite(next_position());
   touched_.groups.push_back(group.id());
 }
 
@@ -199,7 +205,7 @@ void ShardCore::OnWritten(WritePosition position, int64_t base_offset, ErrorCode
       found->second.Commit(committed());
       // The oldest version is the one that this write has changed, even if a later write replaces it.
       const std::optional<std::unique_ptr<Group>>& group = found->second.Oldest();
-      if (group && (*group)->consumer() != nullptr) (*group)->consumer()->Commit(committed());
+      if (group) (*group)->Commit(committed());
       if (found->second.vacant()) groups_.erase(found);
     }
     SettleGroupsOf(touched.offsets);
@@ -221,7 +227,7 @@ std::set<std::string> ShardCore::OnWritesFailed(WritePosition first, ErrorCode e
       if (found->second.vacant()) groups_.erase(found);
       // The first visit of a group reverts all of its failed writes.
       if (!reverted.insert(id).second) continue;
-      if (Group* group = FindConsumerGroup(id)) RevertConsumerGroup(*group, last, timers);
+      if (Group* group = FindGroup(id)) RevertGroup(*group, last, timers);
     }
     SettleGroupsOf(touched.offsets);
   });
@@ -230,13 +236,8 @@ std::set<std::string> ShardCore::OnWritesFailed(WritePosition first, ErrorCode e
 
 void ShardCore::DropGroup(Group& group, ErrorCode error) {
   // A timer holds copies of IDs for as long as the client chooses, and the budget stops counting them with the group.
-  for (const TimerId timer : TimersOfGroup(group)) timers.Cancel(timer);
-  for (Member& member : group.members()) {
-    if (const auto waiting = group.TakeAwaitingJoin(member)) Respond(*waiting, JoinError(member.id, error));
-    if (const auto waiting = std::exchange(member.awaiting_sync, std::nullopt)) {
-      Respond(*waiting, SyncError(error));
-    }
-  }
+  for (const TimerId timer : group.Timers()) timers.Cancel(timer);
+  KindOf(group.type()).FailWaitingRequests(group, error);
 }
 
 }  // namespace dohle::coordinator

@@ -13,19 +13,12 @@
 #include "broker/coordinator/runtime/pending_writes.h"
 #include "broker/coordinator/state/group.h"
 #include "broker/coordinator/state/group_admission.h"
+#include "broker/coordinator/state/group_kind.h"
 #include "broker/coordinator/state/group_records.h"
 #include "broker/coordinator/state/responses.h"
 #include "lib/env/random.h"
 
 namespace dohle::coordinator {
-
-// Identifies a request, its API version and its client.
-struct Call {
-  RequestId id = 0;
-  int16_t version = 0;
-  std::string_view client_id;
-  std::string_view client_host;  // The client's address in Java's format, such as "/127.0.0.1".
-};
 
 class ShardCore {
  public:
@@ -41,25 +34,42 @@ class ShardCore {
   // Receives the duration of each completed rebalance. It may be empty.
   std::function<void(GroupType, absl::Duration)> on_rebalance;
 
+  // Returns the time `delay_ms` after the current operation.
+  env::MonotonicTime After(int64_t delay_ms) const { return now.monotonic + absl::Milliseconds(delay_ms); }
+
+  // Makes `kind` responsible for the groups of `type`. A kind calls this in its constructor. `record_types` must be
+  // in the order in which Apache Kafka deletes them, because it fails to load a log in which the tombstone of a
+  // member or a group precedes those of its parts.
+  void AddKind(GroupType type, GroupKind* kind, std::initializer_list<int16_t> record_types);
+  GroupKind& KindOf(GroupType type) const { return *kinds_.at(type); }
+  // Returns the type of the groups that write records of `record_type`, or nullopt if there is none.
+  std::optional<GroupType> OwnerOfRecord(int16_t record_type) const;
+  // Returns the tombstones for all records of `group` except its offsets, in a valid order.
+  std::vector<Record> TombstonesOf(const Group& group) const;
+
   // These methods return the newest version of a group, or null. A group's address is stable until its
   // removal is committed.
   Group* FindGroup(std::string_view id);
-  Group* FindClassicGroup(std::string_view id);
-  Group* FindConsumerGroup(std::string_view id);
+  template <typename T>
+  T* Find(std::string_view id) {
+    return GroupAs<T>(FindGroup(id));
+  }
   // Returns the group as of the last committed write, or null. It does not find a group whose creation is
   // uncommitted, and it still finds a group whose removal is uncommitted.
   const Group* FindCommittedGroup(std::string_view id) const;
   // Creates a group regardless of the memory limits. Use it only while loading.
-  Group& CreateGroup(std::string_view id);
+  Group& CreateGroup(GroupType type, std::string_view id);
   // Creates a group if memory can be reserved for it and for `growth`, and replaces any group with the same
-  // ID, which must have no members. Returns the result of GroupAdmission::Reserve().
-  ErrorCode TryCreateGroup(std::string_view id, const GroupGrowth& growth);
+  // ID, which must have no members. Returns the result of Reserve().
+  ErrorCode TryCreateGroup(GroupType type, std::string_view id, const GroupGrowth& growth);
+  // Returns the result of GroupAdmission::Reserve(), and reports a refusal in the metrics and the log.
+  ErrorCode Reserve(Group& group, const GroupGrowth& growth);
   // Calls GroupAdmission::Settle() if the group exists.
   void SettleGroup(std::string_view id);
   // Inserts `group`, and replaces any group with the same ID.
   Group& PutGroup(std::unique_ptr<Group> group);
-  // Makes the following changes of the consumer `group` part of the next AppendRecords() call.
-  void BeginConsumerWrite(Group& group);
+  // Makes the following changes of `group` part of the next AppendRecords() call.
+  void BeginGroupWrite(Group& group);
   // Removes a group as part of the next AppendRecords() call. Except while loading, it must have no members.
   void RemoveGroup(std::string_view id);
   const StringMap<Versioned<std::unique_ptr<Group>>>& groups() const { return groups_; }
@@ -98,13 +108,13 @@ class ShardCore {
   // These methods commit the writes up to `position`, or revert and fail those from `first` onwards.
   // `rejection` is the reason why the log has rejected the write, which must then be a single transactional one.
   void OnWritten(WritePosition position, int64_t base_offset, ErrorCode rejection = ErrorCode::kNone);
-  // Returns the IDs of the groups that the failed writes had created, replaced, removed or, in the case of consumer
-  // groups, changed. Their timers may be missing.
+  // Returns the IDs of the groups that the failed writes had created, replaced, removed or changed.
+  // Their timers may be missing.
   std::set<std::string> OnWritesFailed(WritePosition first, ErrorCode error);
   void ExpireWrites() { writes_.Expire(now.monotonic); }
   env::MonotonicTime NextDeadline() const { return std::min(timers.Next(), writes_.NextDeadline()); }
 
-  // Fails the waiting JoinGroup and SyncGroup requests of a group that is being discarded, and cancels its
+  // Fails the waiting requests of a group that is being discarded, and cancels its
   // timers. The group itself is not removed.
   void DropGroup(Group& group, ErrorCode error);
 
@@ -129,10 +139,11 @@ class ShardCore {
   void SettleGroupsOf(const std::vector<TouchedOffset>& touched);
   // Ends a transactional write. `first_offset` is the offset of its first record, or nullopt if it has failed.
   void EndTransactionalWrite(const Touched& touched, std::optional<int64_t> first_offset);
-  env::MonotonicTime WriteDeadline() const {
-    return now.monotonic + absl::Milliseconds(config.offsets_commit_timeout_ms);
-  }
+  env::MonotonicTime WriteDeadline() const { return After(config.offsets_commit_timeout_ms); }
 
+  std::map<GroupType, GroupKind*> kinds_;
+  std::map<int16_t, GroupType> record_owners_;
+  std::vector<int16_t> tombstone_order_;
   bool loading_ = false;
   ErrorCode rejection_ = ErrorCode::kNone;  // The argument of OnWritten() while that method runs.
   StringMap<Versioned<std::unique_ptr<Group>>> groups_;

@@ -14,23 +14,10 @@
 
 namespace dohle::coordinator {
 
-enum class TimerKind : uint8_t {
-  kHeartbeat,          // The session of a member or a pending member has expired.
-  kInitialRebalance,   // The initial rebalance delay of an empty group has ended.
-  kJoin,               // The time for the members to rejoin has ended.
-  kSync,               // The time for the members to send SyncGroup has ended.
-  kExpiry,             // The periodic check for expired offsets is due.
-  kConsumerSession,    // The session of a member of a consumer group has expired.
-  kConsumerRebalance,  // A member of a consumer group has exceeded its rebalance timeout.
-};
-
+// Names the owner of a timer. The owner recognizes the timer's purpose by its TimerId.
 struct Timer {
-  TimerKind kind;
   std::string group;
-  std::string member;        // Only for the timers of a member.
-  int32_t generation = 0;    // Only for kSync.
-  int32_t delay_ms = 0;      // Only for kInitialRebalance: the length of this delay.
-  int32_t remaining_ms = 0;  // Only for kInitialRebalance: the time by which it may still be extended.
+  std::string member;  // Only for the timers of a member.
 };
 
 using TimerId = uint64_t;

@@ -282,7 +282,7 @@ std::string ConsumerHarness::ShowReply(const Response& response) const {
 std::string ConsumerHarness::Dump(const GroupShard& shard) const {
   std::string text;
   const auto dump = [&](const GroupView& view) {
-    const ConsumerGroup* group = view.group.consumer();
+    const ConsumerGroup* group = GroupAs<const ConsumerGroup>(&view.group);
     if (group == nullptr) return;
     text += fmt::format("{} {} epoch={} hash={} target={}@{} bytes={} unstable={}\n", group->id(),
                         ToString(group->state()), group->epoch(), group->metadata_hash(),

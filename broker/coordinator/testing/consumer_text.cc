@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/coordinator/state/consumer_records.h"
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/testing/shard_text.h"
 #include "fmt/ranges.h"
 #include "lib/kafka/codec.h"

@@ -7,6 +7,7 @@
 #include <regex>
 #include <set>
 
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/state/group_records.h"
 #include "broker/coordinator/testing/consumer_text.h"
 #include "lib/base/check.h"
@@ -137,7 +138,8 @@ std::string ShowRecord(const Record& record) {
                               value.leader_epoch, value.metadata.view(), value.commit_timestamp,
                               value.expire_timestamp);
   }
-  if (GroupTypeOfRecord(type) == GroupType::kConsumer) return ShowConsumerRecord(record);
+  if ((type >= kGroupEpochRecordType && type <= kCurrentAssignmentRecordType) || type == kRegexRecordType)
+    return ShowConsumerRecord(record);
   return fmt::format("record of type {}{}", type, record.value ? "" : " tombstone");
 }
 
@@ -221,7 +223,7 @@ std::string ShowResponse(const Response& response) { return std::visit(ReplyText
 
 namespace {
 
-std::string DumpMember(const Member& member, const Group& group) {
+std::string DumpMember(const Member& member, const ClassicGroup& group) {
   const std::string* metadata = member.MetadataFor(group.protocol_name().value_or(""));
   return fmt::format(
       "  member {} instance={} client={}@{} rebalance={} session={} metadata={} assignment={}\n", member.id,
@@ -231,11 +233,12 @@ std::string DumpMember(const Member& member, const Group& group) {
 }
 
 std::string DumpGroup(const GroupView& view) {
-  const Group* group = &view.group;
-  std::string text = fmt::format("group {} {}\n", group->id(), ToString(group->type));
-  if (group->consumer() != nullptr) {
-    text += DumpConsumers(*group->consumer());
-  } else if (group->Is(GroupState::kStable) || (group->Is(GroupState::kEmpty) && group->protocol_type())) {
+  const auto* group = GroupAs<const ClassicGroup>(&view.group);
+  std::string text = fmt::format("group {} {}\n", view.group.id(), ToString(view.group.type()));
+  if (const auto* consumers = GroupAs<const ConsumerGroup>(&view.group)) {
+    text += DumpConsumers(*consumers);
+  } else if (group != nullptr &&
+             (group->Is(GroupState::kStable) || (group->Is(GroupState::kEmpty) && group->protocol_type()))) {
     text += fmt::format("  {} generation={} type={} protocol={} leader={} since={}\n",
                         ToString(group->state()), group->generation(), group->protocol_type().value_or("-"),
                         group->protocol_name().value_or("-"), group->leader().value_or("-"),

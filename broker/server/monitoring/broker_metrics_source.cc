@@ -9,8 +9,6 @@
 #include "broker/controller/metadata_limits.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_shard.h"
-#include "broker/coordinator/state/consumer_group.h"
-#include "broker/coordinator/state/subscribed_topics.h"
 #include "broker/coordinator/transaction/transaction_coordinator.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/replica/partition/partition_registry.h"
@@ -25,7 +23,6 @@
 #include "broker/server/network/kafka_server.h"
 #include "lib/env/env.h"
 #include "lib/env/time_slice.h"
-#include "lib/kafka/client/member_topics.h"
 #include "lib/kafka/lag/lag_series.h"
 #include "lib/kafka/volume_reserve.h"
 
@@ -62,27 +59,14 @@ void CountGroup(const coordinator::GroupView& view, GroupCounts* counts) {
   counts->dead += view.group.Is(GroupState::kDead);
   counts->preparing_rebalance += view.group.Is(GroupState::kPreparingRebalance);
   counts->completing_rebalance += view.group.Is(GroupState::kCompletingRebalance);
-  counts->classic += view.group.type == coordinator::GroupType::kClassic;
-  counts->consumer += view.group.type == coordinator::GroupType::kConsumer;
+  counts->classic += view.group.type() == coordinator::GroupType::kClassic;
+  counts->consumer += view.group.type() == coordinator::GroupType::kConsumer;
   counts->offsets += static_cast<int64_t>(view.offsets.size());
-  if (view.group.consumer() == nullptr) return;
+  if (view.group.type() != coordinator::GroupType::kConsumer) return;
   counts->consumer_empty += view.group.Is(GroupState::kEmpty);
   counts->consumer_assigning += view.group.Is(GroupState::kAssigning);
   counts->consumer_reconciling += view.group.Is(GroupState::kReconciling);
   counts->consumer_stable += view.group.Is(GroupState::kStable);
-}
-
-// Adds the subscribed topics and the members of a group of the consumer protocol (KIP-848).
-void AddConsumerMembers(const coordinator::ConsumerGroup& source, const metadata::MetadataImage& image,
-                        kafka::lag::ConsumerGroup* group) {
-  for (const auto& [topic, subscribers] : source.subscribed_topics()) {
-    if (image.topics.Find(topic) != nullptr) group->topics.try_emplace(topic);
-  }
-  if (source.assignment_timestamp_ms() > 0) group->assigned_ms = source.assignment_timestamp_ms();
-  for (const coordinator::ConsumerMember* member : source.SortedMembers()) {
-    group->idle_members += member->current.assigned.empty() && member->target.empty();
-    group->clients.push_back(kafka::OffsetLookups::HashClientId(member->metadata.client_id));
-  }
 }
 
 kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
@@ -96,25 +80,14 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
     if (topic == group.topics.end()) topic = group.topics.try_emplace(std::string(offset.topic)).first;
     topic->second[offset.partition] = offset.committed->offset;
   }
-  if (view.group.consumer() != nullptr) {
-    AddConsumerMembers(*view.group.consumer(), image, &group);
-    return group;
-  }
-  if (!view.group.UsesConsumerProtocol()) return group;
-  if (view.group.state_timestamp_ms() > 0) group.assigned_ms = view.group.state_timestamp_ms();
   // Members can name any number of topics, but only those that exist have a lag.
-  coordinator::SubscriptionParser parser(
+  const coordinator::MemberSummary members = view.group.SummarizeMembers(
       [&image](std::string_view topic) { return image.topics.Find(topic) != nullptr; });
-  for (const coordinator::Member& member : view.group.members()) {
-    // A member subscribes to the same topics in each of its protocols.
-    if (!member.protocols.empty()) parser.AddSubscription(member.protocols.front().metadata);
-    parser.AddAssignment(member.assignment);
-    if (view.group.Is(coordinator::GroupState::kStable))
-      group.clients.push_back(kafka::OffsetLookups::HashClientId(member.client_id));
-    group.idle_members += view.group.Is(coordinator::GroupState::kStable) &&
-                          kafka::client::IsEmptyAssignment(member.assignment);
-  }
-  for (const std::string_view topic : parser.TakeTopics()) group.topics.try_emplace(std::string(topic));
+  group.idle_members = members.idle_members;
+  if (members.assigned_ms > 0) group.assigned_ms = members.assigned_ms;
+  for (const std::string_view id : members.client_ids)
+    group.clients.push_back(kafka::OffsetLookups::HashClientId(id));
+  for (const std::string_view topic : members.topics) group.topics.try_emplace(std::string(topic));
   return group;
 }
 

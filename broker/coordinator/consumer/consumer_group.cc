@@ -1,8 +1,9 @@
-#include "broker/coordinator/state/consumer_group.h"
+#include "broker/coordinator/consumer/consumer_group.h"
 
 #include <algorithm>
 #include <utility>
 
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/state/shrink_table.h"
 #include "lib/base/check.h"
 
@@ -53,6 +54,41 @@ GroupState ConsumerGroup::state() const {
   return reconciled ? GroupState::kStable : GroupState::kReconciling;
 }
 
+MemberSummary ConsumerGroup::SummarizeMembers(const SubscriptionParser::Filter& keep) const {
+  MemberSummary summary{.topics = Subscriptions(keep), .assigned_ms = assignment_timestamp_ms_};
+  for (const ConsumerMember* member : SortedMembers()) {
+    summary.idle_members += member->current.assigned.empty() && member->target.empty();
+    summary.client_ids.push_back(member->metadata.client_id);
+  }
+  return summary;
+}
+
+std::vector<std::string_view> ConsumerGroup::Subscriptions(const SubscriptionParser::Filter& keep) const {
+  std::vector<std::string_view> topics;
+  for (const auto& [topic, count] : topic_counts_) {
+    if (keep(topic)) topics.push_back(topic);
+  }
+  return topics;
+}
+
+ErrorCode ConsumerGroup::ValidateFetch(std::string_view member_id, int32_t member_epoch) const {
+  if (member_id.empty() && member_epoch < 0) return ErrorCode::kNone;
+  const ConsumerMember* member = FindMember(member_id);
+  if (member == nullptr) return ErrorCode::kUnknownMemberId;
+  if (member_epoch == member->current.epoch) return ErrorCode::kNone;
+  return member->is_classic() ? ErrorCode::kIllegalGeneration : ErrorCode::kStaleMemberEpoch;
+}
+
+std::set<TimerId> ConsumerGroup::Timers() const {
+  std::set<TimerId> timers;
+  for (const auto& [member_id, member] : members_)
+    timers.insert({member->session.session_timer, member->session.rebalance_timer});
+  for (const auto& [timer, member_id] : pending_members.by_timer()) timers.insert(timer);
+  return timers;
+}
+
+std::vector<Record> ConsumerGroup::Tombstones() const { return ConsumerGroupTombstones(*this); }
+
 const ConsumerMember* ConsumerGroup::FindMember(std::string_view member_id) const {
   const auto found = members_.find(member_id);
   return found == members_.end() ? nullptr : found->second.get();
@@ -100,11 +136,6 @@ size_t ConsumerGroup::NewTopicBytes(const std::vector<std::string>& topics) cons
     if (!topic_counts_.contains(topic)) bytes += SubscribedTopicBytes(topic);
   }
   return bytes;
-}
-
-template <typename Restore>
-void ConsumerGroup::Remember(Restore restore) {
-  if (position_ != kLoaded) undo_.push_back({position_, std::move(restore)});
 }
 
 ConsumerMember& ConsumerGroup::FindOrAddMember(std::string_view member_id) {
@@ -205,20 +236,15 @@ void ConsumerGroup::SetResolvedRegex(std::string_view regex, std::optional<Resol
   });
 }
 
-void ConsumerGroup::Commit(WritePosition committed) {
-  while (!undo_.empty() && undo_.front().position <= committed) undo_.pop_front();
-}
-
 void ConsumerGroup::Revert(WritePosition last_kept) {
-  position_ = kLoaded;  // The setters must not remember the values that are being discarded.
-  for (; !undo_.empty() && undo_.back().position > last_kept; undo_.pop_back()) undo_.back().restore();
+  Group::Revert(last_kept);
   cache.regex_checks.clear();
   if (members_.empty() || state() == GroupState::kStable) cache.rebalancing_since.reset();
 }
 
 void ConsumerGroup::IndexMetadata(const ConsumerMember& member, const ConsumerMemberMetadata& metadata,
                                   bool add) {
-  AdjustCounter(bytes_, ConsumerMemberBytes(id_.size(), member.id.size(), metadata), add);
+  AdjustCounter(bytes_, ConsumerMemberBytes(id().size(), member.id.size(), metadata), add);
   if (metadata.instance_id) AdjustClaim(static_members_, *metadata.instance_id, member, add);
   if (!metadata.regex.empty()) AdjustCount(regex_counts_, metadata.regex, add);
   if (metadata.assignor) AdjustCount(assignor_counts_, *metadata.assignor, add);

@@ -1,4 +1,4 @@
-#include "broker/coordinator/state/consumer_member.h"
+#include "broker/coordinator/consumer/consumer_member.h"
 
 #include <algorithm>
 

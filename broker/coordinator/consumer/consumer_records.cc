@@ -1,4 +1,4 @@
-#include "broker/coordinator/state/consumer_records.h"
+#include "broker/coordinator/consumer/consumer_records.h"
 
 #include <algorithm>
 #include <utility>
@@ -154,16 +154,15 @@ void AppendMemberTombstones(std::string_view group_id, std::string_view member_i
   records->push_back(EncodeConsumerTombstone(MemberMetadataKey{group_id, member_id}));
 }
 
-void AppendGroupTombstones(const ConsumerGroup& group, std::vector<Record>* records) {
+std::vector<Record> ConsumerGroupTombstones(const ConsumerGroup& group) {
   const std::string_view id = group.id();
-  const auto first = static_cast<ptrdiff_t>(records->size());
-  for (const ConsumerMember* member : group.SortedMembers()) AppendMemberTombstones(id, member->id, records);
-  for (const auto& [regex, resolved] : group.resolved_regexes())
-    records->push_back(RegexTombstone(id, regex));
-  records->push_back(EncodeConsumerTombstone(TargetEpochKey{id}));
-  records->push_back(EncodeConsumerTombstone(kafka::ConsumerGroupPartitionMetadataKey{id}));
-  records->push_back(EncodeConsumerTombstone(kafka::ConsumerGroupMetadataKey{id}));
-  SortTombstones(std::span<Record>(records->begin() + first, records->end()));
+  std::vector<Record> records;
+  for (const ConsumerMember* member : group.SortedMembers()) AppendMemberTombstones(id, member->id, &records);
+  for (const auto& [regex, resolved] : group.resolved_regexes()) records.push_back(RegexTombstone(id, regex));
+  records.push_back(EncodeConsumerTombstone(TargetEpochKey{id}));
+  records.push_back(EncodeConsumerTombstone(kafka::ConsumerGroupPartitionMetadataKey{id}));
+  records.push_back(EncodeConsumerTombstone(kafka::ConsumerGroupMetadataKey{id}));
+  return records;
 }
 
 StatusOr<ConsumerMemberMetadata> DecodeMemberRecord(std::string_view value) {

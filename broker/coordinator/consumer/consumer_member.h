@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "broker/coordinator/assignors/assignor.h"
-#include "broker/coordinator/state/group.h"
+#include "broker/coordinator/classic/classic_group.h"
 
 namespace dohle::coordinator {
 

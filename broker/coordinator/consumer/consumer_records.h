@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/coordinator/state/consumer_group.h"
+#include "broker/coordinator/consumer/consumer_group.h"
 #include "lib/base/status.h"
 #include "lib/kafka/text.h"
 
@@ -30,10 +30,11 @@ Record RegexTombstone(std::string_view group_id, std::string_view regex);
 
 // Appends all records of `group`, which must have no resolved expressions.
 void AppendGroupRecords(const ConsumerGroup& group, std::vector<Record>* records);
-// These functions append tombstones in the only order that Apache Kafka can replay.
+// Appends tombstones in the only order that Apache Kafka can replay.
 void AppendMemberTombstones(std::string_view group_id, std::string_view member_id,
                             std::vector<Record>* records);
-void AppendGroupTombstones(const ConsumerGroup& group, std::vector<Record>* records);
+// Returns the tombstones for all records of `group`. ShardCore::TombstonesOf() orders them.
+std::vector<Record> ConsumerGroupTombstones(const ConsumerGroup& group);
 
 // These functions decode the value of a record. They return an error if it is malformed or has an unknown version.
 // The lists in the results are sorted and distinct, whatever their order in the record is.

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <algorithm>
-#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -15,8 +14,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/functional/any_invocable.h"
-#include "broker/coordinator/state/consumer_member.h"
+#include "broker/coordinator/consumer/consumer_member.h"
 #include "broker/coordinator/state/consumer_metadata.h"
 
 namespace dohle::coordinator {
@@ -54,27 +52,36 @@ struct ConsumerGroupCache {
   std::optional<env::MonotonicTime> rebalancing_since;
 };
 
-class ConsumerGroup {
+class ConsumerGroup final : public Group {
  public:
+  static constexpr GroupType kType = GroupType::kConsumer;
   using Counts = std::map<std::string, size_t, std::less<>>;
 
   // The memory for one partition in a target, in an assignment and in the index of owners.
   static constexpr size_t kBytesPerPartition = 128;
 
-  explicit ConsumerGroup(std::string id) : id_(std::move(id)) {}
-  ConsumerGroup(const ConsumerGroup&) = delete;
-  ConsumerGroup& operator=(const ConsumerGroup&) = delete;
+  explicit ConsumerGroup(std::string id) : Group(kType, std::move(id)) {}
 
-  const std::string& id() const { return id_; }
   // Returns kEmpty, kAssigning, kReconciling or kStable, in constant time.
-  GroupState state() const;
+  GroupState state() const override;
+  size_t member_count() const override { return members_.size(); }
+  size_t member_bytes() const override { return sizeof(*this) + memory_bytes() + pending_members.bytes(); }
+  bool IsSubscribedTo(std::string_view topic) const override { return topic_counts_.contains(topic); }
+  // A request that names a member needs that member's current epoch.
+  ErrorCode ValidateFetch(std::string_view member_id, int32_t member_epoch) const override;
+  MemberSummary SummarizeMembers(const SubscriptionParser::Filter& keep) const override;
+  std::vector<std::string_view> Subscriptions(const SubscriptionParser::Filter& keep) const override;
+  std::set<TimerId> Timers() const override;
+  std::vector<Record> Tombstones() const override;
+  // A member that is restored has no timers.
+  void Revert(WritePosition last_kept) override;
+
   int32_t epoch() const { return epoch_; }
   int64_t metadata_hash() const { return metadata_hash_; }
   int32_t assignment_epoch() const { return assignment_epoch_; }
   // Returns the wall-clock time at which the target was computed, or 0 if it is unknown (KIP-1263).
   int64_t assignment_timestamp_ms() const { return assignment_timestamp_ms_; }
 
-  size_t size() const { return members_.size(); }
   size_t classic_member_count() const { return classic_member_count_; }
   // Returns the number of members that are revoking partitions or waiting for partitions.
   size_t unstable_member_count() const { return unstable_member_count_; }
@@ -118,32 +125,17 @@ class ConsumerGroup {
   // Passing nullopt removes the entry.
   void SetResolvedRegex(std::string_view regex, std::optional<ResolvedRegex> resolved);
 
-  // Attributes the following changes to the write at `position`. The initial position is kLoaded, whose changes
-  // cannot be reverted.
-  void BeginWrite(WritePosition position) { position_ = position; }
-  // Forgets the replaced values of the writes up to `committed`.
-  void Commit(WritePosition committed);
-  // Reverts the changes of all writes after `last_kept`. A member that is restored has no timers.
-  void Revert(WritePosition last_kept);
-  bool HasUncommittedChanges() const { return !undo_.empty(); }
+  PendingMembers pending_members{id()};  // Only classic members request an ID.
 
   ConsumerGroupCache cache;
 
  private:
-  struct Undo {
-    WritePosition position;
-    absl::AnyInvocable<void()> restore;
-  };
-
-  template <typename Restore>
-  void Remember(Restore restore);
   ConsumerMember& FindOrAddMember(std::string_view member_id);
   // These methods add a member to the indexes and counters if `add` is true, and otherwise remove it.
   void IndexMetadata(const ConsumerMember& member, const ConsumerMemberMetadata& metadata, bool add);
   void IndexCurrent(const ConsumerMember& member, bool add);
   void CountTopics(const std::vector<std::string>& topics, bool add);
 
-  const std::string id_;
   int32_t epoch_ = 1;
   int64_t metadata_hash_ = 0;
   int32_t assignment_epoch_ = 1;
@@ -163,9 +155,6 @@ class ConsumerGroup {
   size_t unstable_member_count_ = 0;
   size_t target_partition_count_ = 0;
   size_t bytes_ = 0;
-
-  WritePosition position_ = kLoaded;
-  std::list<Undo> undo_;  // In the order of the changes.
 };
 
 }  // namespace dohle::coordinator
