@@ -192,6 +192,8 @@ void ConsumerGroup::RemoveMember(std::string_view member_id) {
   IndexMetadata(*member, member->metadata, false);
   IndexCurrent(*member, false);
   AdjustCounter(target_partition_count_, member->target.size(), false);
+  DOHLE_CHECK(!members_.empty() || (owners_.empty() && static_members_.empty() && regex_counts_.empty()));
+  DOHLE_CHECK(classic_member_count_ <= members_.size() && unstable_member_count_ <= members_.size());
   // The tables keep their capacity, which memory_bytes() does not count.
   ShrinkIfSparse(members_);
   ShrinkIfSparse(static_members_);

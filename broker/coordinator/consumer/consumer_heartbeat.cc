@@ -46,6 +46,7 @@ const ConsumerMember* FindSender(const ConsumerGroup& group, const ConsumerHeart
 }
 
 // A request with the previous epoch is valid, because the response with the current epoch may have been lost.
+// This is safe as long as the member claims no partition that it has already released.
 std::optional<ConsumerError> CheckMemberEpoch(const CurrentAssignment& current, int32_t epoch,
                                               const std::optional<AssignedPartitions>& owned) {
   if (current.state == ReconciliationState::kUnknown && (!owned || !owned->empty())) {
@@ -277,6 +278,7 @@ void ConsumerHeartbeats::Leave(const Call& call, const Request& request, Consume
   }
   // The member keeps its partitions for its successor until its session ends. The successor starts at the epoch 0,
   // and must be able to commit their offsets.
+  DOHLE_CHECK(request.member_epoch == kStaticLeaveEpoch && member.metadata.instance_id);
   CurrentAssignment away = member.current;
   away.epoch = kStaticLeaveEpoch;
   away.revoking.clear();

@@ -108,6 +108,8 @@ void FillUpgradedGroup(std::vector<UpgradedMember> members, int32_t epoch, Consu
   group.SetEpoch(epoch, 0);
   group.SetAssignmentEpoch(epoch, 0);
   for (UpgradedMember& member : members) {
+    for (const AssignedPartition& partition : member.assigned)
+      DOHLE_CHECK(group.OwnerOf(partition) == nullptr);
     CurrentAssignment current{.epoch = epoch, .previous_epoch = epoch};
     for (const AssignedPartition& partition : member.assigned) current.assigned.push_back({partition, epoch});
     group.SetMetadata(member.id, std::move(member.metadata));
@@ -118,6 +120,7 @@ void FillUpgradedGroup(std::vector<UpgradedMember> members, int32_t epoch, Consu
 
 // The member gets its current assignment and not its target, because other members may still own parts of that.
 Member ToDowngradedMember(const ConsumerMember& member, const TopicLookup& topics) {
+  DOHLE_CHECK(member.is_classic());
   return {.id = member.id,
           .instance_id = member.metadata.instance_id,
           .client_id = member.metadata.client_id,
@@ -199,6 +202,7 @@ std::optional<ConsumerError> GroupConverter::Upgrade(const Call& call, ClassicGr
 bool GroupConverter::TryDowngrade(ConsumerGroup& group, const std::vector<const ConsumerMember*>& leaving) {
   const MigrationPolicy policy = core_.config.consumer_migration_policy;
   if (policy != MigrationPolicy::kBidirectional && policy != MigrationPolicy::kDowngrade) return false;
+  DOHLE_CHECK(leaving.size() <= group.member_count());
   const size_t remaining = group.member_count() - leaving.size();
   const auto leaving_classic =
       static_cast<size_t>(std::ranges::count_if(leaving, &ConsumerMember::is_classic));

@@ -137,6 +137,7 @@ void MixedMembership::Join(const Call& call, const kafka::JoinGroupRequest& requ
 
 void MixedMembership::CompleteJoin(const Call& call, ConsumerGroup& group, const ConsumerMember& member,
                                    bool has_replaced_consumer) {
+  DOHLE_CHECK(member.is_classic() && !member.metadata.classic->protocols.empty());
   consumers_.RenewSession(group, member);
   consumers_.StartRebalanceTimer(group, member);
   kafka::JoinGroupResponse response;

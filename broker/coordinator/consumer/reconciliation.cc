@@ -59,6 +59,7 @@ CurrentAssignment StepTowardsTarget(const ConsumerGroup& group, const ConsumerMe
     next.state = ReconciliationState::kUnrevokedPartitions;
     return next;
   }
+  // The member has confirmed that it uses none of these partitions, so other members may now receive them.
   next.revoking.clear();
   next.epoch = group.assignment_epoch();
   // The previous epoch is the one that the member knows, even if several responses in a row were lost.
@@ -82,6 +83,7 @@ CurrentAssignment StepTowardsTarget(const ConsumerGroup& group, const ConsumerMe
 std::optional<CurrentAssignment> Reconcile(const ConsumerGroup& group, const ConsumerMember& member,
                                            const MemberReport& report, const ConsumerGroupRules& rules) {
   const CurrentAssignment& current = member.current;
+  DOHLE_CHECK(group.cache.topics_version.has_value());
   const bool revoking = MayOwnAny(report, current.revoking);
   const bool at_target =
       current.state == ReconciliationState::kStable && current.epoch == group.assignment_epoch();
@@ -89,6 +91,11 @@ std::optional<CurrentAssignment> Reconcile(const ConsumerGroup& group, const Con
   CurrentAssignment next =
       revoking ? ExtendRevocation(group, member) : StepTowardsTarget(group, member, report, rules);
   if (next == current) return std::nullopt;
+  // A member that is revoking partitions gets neither a new partition nor a new epoch.
+  for (const OwnedPartition& owned : next.revoking)
+    DOHLE_CHECK(FindOwned(next.assigned, owned.id) == nullptr);
+  DOHLE_CHECK(next.revoking.empty() || next.epoch == current.epoch);
+  DOHLE_CHECK(next.revoking.empty() || next.assigned.size() <= current.assigned.size());
   return next;
 }
 

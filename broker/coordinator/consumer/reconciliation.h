@@ -1,6 +1,13 @@
 // Moves one member of a consumer group towards its target (KIP-848), like Kafka's CurrentAssignmentBuilder. A
 // member first gives up the partitions that are not in its target. It then moves to the epoch of the target, and
 // receives each new partition as soon as no other member owns it. The function is pure.
+//
+// Two members never own a partition at the same time, for these reasons:
+// - A member owns a partition from the moment that it is assigned, even if the response is lost.
+// - The ownership ends only when the member reports a list without the partition, leaves, or is removed. A removed
+//   member may still be running, but its commits are refused.
+// - The release precedes the next owner's record in the log, and that owner's response waits for its record. A
+//   failed write or a new coordinator can therefore lose the release only if no client knows of the new owner.
 #pragma once
 
 #include <optional>

@@ -31,6 +31,25 @@ void MakeWriteError(TransactionResult& result, ErrorCode error) {
   }
 }
 
+// Checks the rules that give a transaction exactly one outcome. `next` is nullopt if the id is removed.
+void CheckSuccessor(const TransactionState& state, const std::optional<TransactionState>& next) {
+  using enum TransactionStatus;
+  // Without its id, a transaction would never get its markers, and would block read_committed consumers.
+  DOHLE_CHECK(next || !state.is_open());
+  if (!next) return;
+  // Some markers of a decision may already be written, so a decision is final.
+  DOHLE_CHECK(state.status != kPrepareCommit || next->status == kCompleteCommit);
+  DOHLE_CHECK(state.status != kPrepareAbort || next->status == kCompleteAbort);
+  DOHLE_CHECK(next->status != kPrepareCommit || state.status == kOngoing);
+  // The markers must reach every partition, under the producer id of the records.
+  DOHLE_CHECK(state.status != kOngoing || (next->is_open() && next->producer_id == state.producer_id));
+  DOHLE_CHECK(!next->is_prepared() || next->partitions == state.partitions);
+  DOHLE_CHECK(next->is_open() || next->partitions.empty());
+  // A lower epoch would admit a fenced producer. A new producer id starts at 0, between two transactions.
+  DOHLE_CHECK(next->epoch >= state.epoch || (next->epoch == 0 && !next->is_open()));
+  DOHLE_CHECK(next->is_prepared() || next->next_producer_id == kNoProducerId);
+}
+
 // Ids come from clients and can be long.
 std::string_view ShortId(std::string_view id) { return id.substr(0, 200); }
 
@@ -102,6 +121,7 @@ void TransactionShard::Decide(WaitingTransactionRequests::Waiting waiting, Insta
   const std::string_view id = call.transactional_id;
   Transition transition =
       DecideRequest(table_.Latest(id), call.request, Context(call.unused_producer_id, now));
+  DOHLE_CHECK(!transition.result.needs_producer_id || !transition.next);
   const bool must_wait = transition.next ? table_.UncommittedWrites(id) >= kMaxUncommittedWritesPerId
                                          : transition.result.error == ErrorCode::kConcurrentTransactions;
   if (must_wait) {
@@ -153,6 +173,7 @@ ErrorCode TransactionShard::Store(std::string_view id, std::optional<Transaction
     return ErrorCode::kCoordinatorNotAvailable;
   }
   const TransactionState* latest = table_.Latest(id);
+  if (latest != nullptr) CheckSuccessor(*latest, next);
   Change change{std::string(id), writes_.next_position(), std::nullopt,
                 latest != nullptr && latest->is_prepared()};
   if (prepared) {
@@ -170,6 +191,8 @@ ErrorCode TransactionShard::Store(std::string_view id, std::optional<Transaction
   return ErrorCode::kNone;
 }
 
+// The decision is replicated, so every later coordinator loads it and sends markers with the same outcome. The
+// coordinator epoch lets a partition reject the delayed markers of an earlier coordinator.
 void TransactionShard::StartMarkers(std::string_view id, Instant now) {
   const TransactionState* state = table_.Latest(id);
   DOHLE_CHECK(state != nullptr && state->is_prepared() && table_.UncommittedWrites(id) == 0);

@@ -89,6 +89,8 @@ Transition DecideInit(const TransactionState* state, ProducerIdAndEpoch producer
     return abort;
   }
   const bool current = !continues || (!replaced && producer.epoch == state->epoch);
+  // A retry gets the same epoch again. An instance that starts afresh clears `last_epoch`, so the producer that it
+  // has fenced cannot pass as a retry.
   const bool retry = !current && producer.epoch == state->last_epoch;
   if (!current && !retry) return Refuse(ErrorCode::kProducerFenced);
 
@@ -119,6 +121,7 @@ Transition DecideAdd(const TransactionState& state, const TransactionRequest& re
   PartitionSet missing = PartitionDifference(add.partitions, state.partitions);
   if (add.verify_only) return {{.unverified = std::move(missing)}, std::nullopt};
   const bool ongoing = state.status == TransactionStatus::kOngoing;
+  // No record is needed. The shard holds the result until the record that added the partitions is replicated.
   if (ongoing && missing.empty()) return {};
   TransactionState next = Successor(state, TransactionStatus::kOngoing, context.now_ms);
   if (!ongoing) next.start_ms = context.now_ms;
@@ -143,6 +146,8 @@ Transition DecideEndWithSameEpoch(const TransactionState& state, ProducerIdAndEp
 // Decides an EndTxn request of version 5 that belongs to the transaction which has just been completed.
 Transition DecideEndOfCompleted(const TransactionState& state, bool commit,
                                 const TransitionContext& context) {
+  // Repeating the stored outcome is safe, because the old epoch cannot belong to a later transaction.
+  DOHLE_CHECK(!state.is_open() && state.status != TransactionStatus::kEmpty);
   const bool committed = state.status == TransactionStatus::kCompleteCommit;
   if (commit != committed) return Refuse(commit ? ErrorCode::kProducerFenced : ErrorCode::kInvalidTxnState);
   if (state.epoch <= kLastProducerEpoch)
@@ -209,6 +214,7 @@ TransactionState CompleteTransaction(const TransactionState& state, int64_t now_
 }
 
 void RetireProducerId(TransactionState& state) {
+  DOHLE_CHECK(!state.is_open());
   state.epoch = INT16_MAX;
   state.last_epoch = kUnsetEpoch;
 }
