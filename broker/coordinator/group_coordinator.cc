@@ -112,17 +112,6 @@ env::Task<R> DescribeAll(
   co_return response;
 }
 
-// Returns the response in `outcome`. If the operation failed, returns `otherwise` with the error filled in.
-template <typename R>
-R Unwrap(GroupDriver::OperationResult outcome, R otherwise) {
-  if (outcome.error != ErrorCode::kNone) {
-    Response failed = std::move(otherwise);
-    MakeError(failed, outcome.error);
-    return std::get<R>(std::move(failed));
-  }
-  return std::get<R>(*std::move(outcome.response));
-}
-
 env::Task<void> DeleteTopics(std::shared_ptr<GroupDriver> shard,
                              std::shared_ptr<const std::vector<DeletedTopic>> topics) {
   // This number of turns can delete more offsets than fit into the memory budget. A limit is needed because a
@@ -228,7 +217,7 @@ env::Task<kafka::JoinGroupResponse> GroupCoordinator::JoinGroup(RequestOrigin or
     return effects;
   };
   auto outcome = co_await shards_->For(request.group_id).Execute(std::move(operation), /*writes=*/true);
-  co_return Unwrap(std::move(outcome), kafka::JoinGroupResponse());
+  co_return Unwrap<kafka::JoinGroupResponse>(std::move(outcome));
 }
 
 env::Task<kafka::SyncGroupResponse> GroupCoordinator::SyncGroup(const kafka::SyncGroupRequest& request,
@@ -247,7 +236,7 @@ env::Task<kafka::SyncGroupResponse> GroupCoordinator::SyncGroup(const kafka::Syn
     return effects;
   };
   auto outcome = co_await shards_->For(request.group_id).Execute(std::move(operation), /*writes=*/true);
-  co_return Unwrap(std::move(outcome), kafka::SyncGroupResponse());
+  co_return Unwrap<kafka::SyncGroupResponse>(std::move(outcome));
 }
 
 env::Task<kafka::HeartbeatResponse> GroupCoordinator::Heartbeat(const kafka::HeartbeatRequest& request,
@@ -288,7 +277,7 @@ env::Task<kafka::LeaveGroupResponse> GroupCoordinator::LeaveGroup(const kafka::L
     return shard.Leave({id, version, {}, {}}, normalized, now);
   };
   auto outcome = co_await shards_->For(request.group_id).Execute(std::move(operation));
-  response = Unwrap(std::move(outcome), kafka::LeaveGroupResponse());
+  response = Unwrap<kafka::LeaveGroupResponse>(std::move(outcome));
   if (version < 3 && response.error_code == 0 && !response.members.empty()) {
     response.error_code = response.members.front().error_code;
     response.members.clear();
@@ -308,7 +297,7 @@ env::Task<kafka::ConsumerGroupHeartbeatResponse> GroupCoordinator::ConsumerGroup
   };
   GroupDriver::Operation operation = std::cref(heartbeat);  // A reference needs no allocation.
   auto outcome = co_await driver.Execute(std::move(operation), /*writes=*/true);
-  auto response = Unwrap(std::move(outcome), kafka::ConsumerGroupHeartbeatResponse());
+  auto response = Unwrap<kafka::ConsumerGroupHeartbeatResponse>(std::move(outcome));
   if (!job || response.error_code != 0) co_return response;
   co_await RunRegexJob(&*job, &may_describe);
   bool changed = false;

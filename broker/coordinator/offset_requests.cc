@@ -5,7 +5,6 @@
 
 #include "broker/coordinator/offset_request_topics.h"
 #include "broker/coordinator/state/group_limits.h"
-#include "broker/coordinator/txn_offset_commit.h"
 #include "lib/env/time_slice.h"
 
 namespace dohle::coordinator {
@@ -90,6 +89,41 @@ env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitReque
     accepted.topics.push_back(std::move(good));
   }
   co_return accepted;
+}
+
+// The result borrows from `request`.
+kafka::OffsetCommitRequest ToOffsetCommit(const kafka::TxnOffsetCommitRequest& request) {
+  kafka::OffsetCommitRequest commit;
+  commit.group_id = request.group_id;
+  commit.generation_id_or_member_epoch = request.generation_id;
+  commit.member_id = request.member_id;
+  commit.group_instance_id = request.group_instance_id;
+  for (const auto& topic : request.topics) {
+    auto& converted = commit.topics.emplace_back();
+    converted.name = topic.name;
+    for (const auto& partition : topic.partitions) {
+      converted.partitions.push_back({partition.partition_index, partition.committed_offset,
+                                      partition.committed_leader_epoch, partition.committed_metadata});
+    }
+  }
+  return commit;
+}
+
+kafka::TxnOffsetCommitResponse ToTxnOffsetCommit(kafka::OffsetCommitResponse response, int16_t version) {
+  // Older clients treat COORDINATOR_LOAD_IN_PROGRESS as fatal (KAFKA-7296).
+  constexpr int16_t kFirstVersionWithLoadInProgress = 2;
+  kafka::TxnOffsetCommitResponse converted;
+  for (auto& topic : response.topics) {
+    auto& result = converted.topics.emplace_back();
+    result.name = std::move(topic.name);
+    for (auto& partition : topic.partitions) {
+      if (version < kFirstVersionWithLoadInProgress &&
+          partition.error_code == Code(ErrorCode::kCoordinatorLoadInProgress))
+        partition.error_code = Code(ErrorCode::kCoordinatorNotAvailable);
+      result.partitions.push_back({partition.partition_index, partition.error_code});
+    }
+  }
+  return converted;
 }
 
 // The producer of a transactional commit, and the function that verifies its transaction.
@@ -213,12 +247,7 @@ env::Task<kafka::OffsetDeleteResponse> ServeOffsetDelete(const GroupShards& shar
     return shard.Delete({id, 0, {}, {}}, accepted, now);
   };
   auto outcome = co_await shards.For(request.group_id).Execute(std::move(operation), /*writes=*/true);
-  kafka::OffsetDeleteResponse response;
-  if (outcome.error == ErrorCode::kNone) {
-    response = std::get<kafka::OffsetDeleteResponse>(*std::move(outcome.response));
-  } else {
-    response.error_code = Code(ToGroupError(outcome.error));
-  }
+  auto response = Unwrap<kafka::OffsetDeleteResponse>(std::move(outcome));
   if (response.error_code != 0) co_return response;
   DOHLE_CHECK(response.topics.size() == accepted.topics.size());
   for (auto& topic : response.topics) {

@@ -17,6 +17,17 @@ namespace dohle::coordinator {
 using GroupDriver = ShardDriver<GroupShard>;
 using GroupShards = ShardSet<GroupShard>;
 
+// Returns the response in `outcome`. If the operation failed, returns `otherwise` with the error filled in.
+template <typename R>
+R Unwrap(GroupDriver::OperationResult outcome, R otherwise = R()) {
+  if (outcome.error != ErrorCode::kNone) {
+    Response failed = std::move(otherwise);
+    MakeError(failed, outcome.error);
+    return std::get<R>(std::move(failed));
+  }
+  return std::get<R>(*std::move(outcome.response));
+}
+
 env::Task<kafka::OffsetCommitResponse> ServeOffsetCommit(const GroupShards& shards, const TopicLookup& topics,
                                                          const kafka::OffsetCommitRequest& request,
                                                          int16_t version, TopicFilter may_read,

@@ -16,13 +16,8 @@ kafka::ConsumerGroupDescribeResponse::Assignment DescribePartitions(const Assign
                                                                     const TopicLookup& topics) {
   kafka::ConsumerGroupDescribeResponse::Assignment assignment;
   auto& listed = assignment.topic_partitions;
-  for (const AssignedPartition& partition : partitions) {
-    if (listed.empty() || listed.back().topic_id != partition.topic) {
-      listed.emplace_back().topic_id = partition.topic;
-      listed.back().topic_name = Own(topics.NameOf(partition.topic).value_or(""));
-    }
-    listed.back().partitions.push_back(partition.partition);
-  }
+  for (const AssignedPartition& partition : partitions) ListPartition(partition, listed);
+  for (auto& topic : listed) topic.topic_name = Own(topics.NameOf(topic.topic_id).value_or(""));
   std::erase_if(listed, [](const auto& topic) { return topic.topic_name.empty(); });
   return assignment;
 }

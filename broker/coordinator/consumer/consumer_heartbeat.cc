@@ -71,12 +71,7 @@ std::optional<ConsumerError> CheckMemberEpoch(const CurrentAssignment& current, 
 
 kafka::ConsumerGroupHeartbeatResponse::Assignment ToResponseAssignment(const OwnedPartitions& assigned) {
   kafka::ConsumerGroupHeartbeatResponse::Assignment assignment;
-  auto& topics = assignment.topic_partitions;
-  for (const OwnedPartition& owned : assigned) {
-    if (topics.empty() || topics.back().topic_id != owned.id.topic)
-      topics.emplace_back().topic_id = owned.id.topic;
-    topics.back().partitions.push_back(owned.id.partition);
-  }
+  for (const OwnedPartition& owned : assigned) ListPartition(owned.id, assignment.topic_partitions);
   return assignment;
 }
 

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include <algorithm>
 #include "broker/coordinator/assignors/assignor.h"
 #include "broker/coordinator/classic/classic_group.h"
 
@@ -26,6 +27,26 @@ using OwnedPartitions = std::vector<OwnedPartition>;  // Distinct and in ascendi
 
 // Returns the entry for `partition`, or null.
 const OwnedPartition* FindOwned(const OwnedPartitions& owned, const AssignedPartition& partition);
+
+// Returns the distinct partitions in a message's list of topics, in ascending order.
+template <typename Topic>
+AssignedPartitions FlattenPartitions(const std::vector<Topic>& topics) {
+  AssignedPartitions all;
+  for (const Topic& topic : topics) {
+    for (const int32_t partition : topic.partitions) all.push_back({topic.topic_id, partition});
+  }
+  std::ranges::sort(all);
+  all.erase(std::unique(all.begin(), all.end()), all.end());
+  return all;
+}
+
+// Adds `partition` to a message's list of topics. The partitions of one topic must be added consecutively.
+template <typename Topic>
+void ListPartition(const AssignedPartition& partition, std::vector<Topic>& topics) {
+  if (topics.empty() || topics.back().topic_id != partition.topic)
+    topics.emplace_back().topic_id = partition.topic;
+  topics.back().partitions.push_back(partition.partition);
+}
 
 // The additional metadata of a member that uses JoinGroup and SyncGroup inside a consumer group.
 struct ClassicMemberMetadata {

@@ -43,9 +43,7 @@ Record EncodeConsumerTombstone(const Key& key) {
 std::vector<CurrentAssignmentValue::TopicPartitions> EncodeOwned(const OwnedPartitions& owned) {
   std::vector<CurrentAssignmentValue::TopicPartitions> topics;
   for (const OwnedPartition& partition : owned) {
-    if (topics.empty() || topics.back().topic_id != partition.id.topic)
-      topics.emplace_back().topic_id = partition.id.topic;
-    topics.back().partitions.push_back(partition.id.partition);
+    ListPartition(partition.id, topics);
     topics.back().assignment_epochs->push_back(partition.epoch);
   }
   return topics;
@@ -104,12 +102,7 @@ Record TargetEpochRecord(std::string_view group_id, int32_t epoch, int64_t times
 
 Record TargetRecord(std::string_view group_id, std::string_view member_id, const AssignedPartitions& target) {
   kafka::ConsumerGroupTargetAssignmentMemberValue value;
-  auto& topics = value.topic_partitions;
-  for (const AssignedPartition& partition : target) {
-    if (topics.empty() || topics.back().topic_id != partition.topic)
-      topics.emplace_back().topic_id = partition.topic;
-    topics.back().partitions.push_back(partition.partition);
-  }
+  for (const AssignedPartition& partition : target) ListPartition(partition, value.topic_partitions);
   return EncodeConsumerRecord(TargetKey{group_id, member_id}, value);
 }
 
@@ -189,13 +182,7 @@ StatusOr<ConsumerMemberMetadata> DecodeMemberRecord(std::string_view value) {
 StatusOr<AssignedPartitions> DecodeTargetRecord(std::string_view value) {
   kafka::ConsumerGroupTargetAssignmentMemberValue written;
   DOHLE_RETURN_IF_ERROR(kafka::DecodeVersionPrefixed(value, &written));
-  AssignedPartitions target;
-  for (const auto& topic : written.topic_partitions) {
-    for (const int32_t partition : topic.partitions) target.push_back({topic.topic_id, partition});
-  }
-  std::ranges::sort(target);
-  target.erase(std::unique(target.begin(), target.end()), target.end());
-  return target;
+  return FlattenPartitions(written.topic_partitions);
 }
 
 StatusOr<CurrentAssignment> DecodeCurrentAssignmentRecord(std::string_view value) {

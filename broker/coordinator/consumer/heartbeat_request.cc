@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/state/group_limits.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -60,12 +61,6 @@ bool SetsNewValue(const std::optional<kafka::Text>& field, const std::optional<s
   return field && (!old || field->view() != *old);
 }
 
-template <typename T>
-void SortAndDeduplicate(std::vector<T>& values) {
-  std::sort(values.begin(), values.end());
-  values.erase(std::unique(values.begin(), values.end()), values.end());
-}
-
 }  // namespace
 
 std::optional<ConsumerError> ValidateConsumerHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request,
@@ -107,12 +102,7 @@ bool IsFullHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request) {
 
 std::optional<AssignedPartitions> ReportedPartitions(const kafka::ConsumerGroupHeartbeatRequest& request) {
   if (!request.topic_partitions) return std::nullopt;
-  AssignedPartitions owned;
-  for (const auto& topic : *request.topic_partitions) {
-    for (const int32_t partition : topic.partitions) owned.push_back({topic.topic_id, partition});
-  }
-  SortAndDeduplicate(owned);
-  return owned;
+  return FlattenPartitions(*request.topic_partitions);
 }
 
 std::optional<ConsumerMemberMetadata> UpdatedMetadata(const ConsumerMemberMetadata& old, const Call& call,
@@ -137,12 +127,7 @@ std::optional<ConsumerMemberMetadata> UpdatedMetadata(const ConsumerMemberMetada
   // Assigning to the old string would keep its buffer, which the budget no longer counts.
   if (request.subscribed_topic_regex)
     std::string(request.subscribed_topic_regex->view()).swap(metadata.regex);
-  if (request.subscribed_topic_names) {
-    std::vector<std::string_view> names(request.subscribed_topic_names->begin(),
-                                        request.subscribed_topic_names->end());
-    SortAndDeduplicate(names);
-    metadata.topics = std::vector<std::string>(names.begin(), names.end());
-  }
+  if (request.subscribed_topic_names) metadata.topics = SortedTopicNames(*request.subscribed_topic_names);
   return metadata;
 }
 

@@ -14,15 +14,10 @@ struct ErrorMaker {
   ErrorCode append_error;
   ErrorCode error;
 
-  void operator()(kafka::JoinGroupResponse& response) const {
-    response = {};
-    response.error_code = Code(error);
-  }
-  void operator()(kafka::SyncGroupResponse& response) const { response = SyncError(error); }
-  void operator()(kafka::HeartbeatResponse& response) const { response.error_code = Code(error); }
-  void operator()(kafka::LeaveGroupResponse& response) const {
-    response.members.clear();
-    response.error_code = Code(error);
+  // Most responses have a top-level error code, and carry nothing else after an error.
+  template <typename R>
+  void operator()(R& response) const {
+    response = {.error_code = Code(error)};
   }
   void operator()(kafka::OffsetCommitResponse& response) const {
     for (auto& topic : response.topics) {
@@ -33,16 +28,8 @@ struct ErrorMaker {
     group.topics.clear();
     group.error_code = Code(ToFetchError(append_error));
   }
-  void operator()(kafka::OffsetDeleteResponse& response) const {
-    response.topics.clear();
-    response.error_code = Code(error);
-  }
   void operator()(kafka::DeleteGroupsResponse& response) const {
     for (auto& result : response.results) result.error_code = Code(error);
-  }
-  void operator()(kafka::ConsumerGroupHeartbeatResponse& response) const {
-    response = {};
-    response.error_code = Code(error);
   }
   void operator()(MarkerResponse& response) const { response.error = append_error; }
 };
@@ -70,12 +57,6 @@ ErrorCode ToGroupError(ErrorCode append_error) {
 kafka::JoinGroupResponse JoinError(std::string_view member_id, ErrorCode error) {
   kafka::JoinGroupResponse response;
   response.member_id = Own(member_id);
-  response.error_code = Code(error);
-  return response;
-}
-
-kafka::SyncGroupResponse SyncError(ErrorCode error) {
-  kafka::SyncGroupResponse response;
   response.error_code = Code(error);
   return response;
 }

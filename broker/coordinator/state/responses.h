@@ -52,7 +52,7 @@ inline std::optional<std::string_view> View(const std::optional<kafka::Text>& te
 ErrorCode ToGroupError(ErrorCode append_error);
 
 kafka::JoinGroupResponse JoinError(std::string_view member_id, ErrorCode error);
-kafka::SyncGroupResponse SyncError(ErrorCode error);
+inline kafka::SyncGroupResponse SyncError(ErrorCode error) { return {.error_code = Code(error)}; }
 kafka::LeaveGroupResponse::MemberResponse LeaveResult(std::string_view member_id,
                                                       std::optional<std::string_view> instance_id,
                                                       ErrorCode error);

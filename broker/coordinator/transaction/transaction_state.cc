@@ -5,6 +5,7 @@
 #include <iterator>
 #include <utility>
 
+#include "broker/coordinator/state/group_records.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/transaction_log_key.h"
 #include "lib/kafka/messages/transaction_log_value.h"
@@ -95,11 +96,8 @@ Record TransactionRecord(std::string_view transactional_id, const TransactionSta
   kafka::TransactionLogKey key;
   key.transactional_id = transactional_id;
   StatusOr<std::string> key_bytes = kafka::TryEncodeCoordinatorKey(key);
-  if (!key_bytes.ok()) return {"", std::nullopt, /*encoding_failed=*/true};
-  if (state == nullptr) return {*std::move(key_bytes), std::nullopt};
-  StatusOr<std::string> value = EncodeTransactionValue(*state, transaction_version);
-  if (!value.ok()) return {"", std::nullopt, /*encoding_failed=*/true};
-  return {*std::move(key_bytes), *std::move(value)};
+  if (state == nullptr) return MakeTombstone(std::move(key_bytes));
+  return MakeRecord(std::move(key_bytes), EncodeTransactionValue(*state, transaction_version));
 }
 
 StatusOr<std::string_view> DecodeTransactionKey(std::string_view key) {
