@@ -1,5 +1,7 @@
 // Tests the activation and the periodic tasks of the controller, with an in-memory log and simulated time.
 #include "broker/controller/controller.h"
+#include "broker/controller/create_topics.h"
+#include "broker/controller/decision_runner.h"
 #include "broker/controller/elections.h"
 #include "broker/controller/restart_permits.h"
 #include "broker/controller/testing/test_cluster.h"
@@ -11,8 +13,6 @@
 #include "lib/kafka/messages/broker_registration_request.h"
 #include "lib/kafka/messages/broker_registration_response.h"
 #include "lib/kafka/messages/controller_registration_request.h"
-#include "lib/kafka/messages/create_topics_request.h"
-#include "lib/kafka/messages/create_topics_response.h"
 #include "lib/kafka/messages/describe_quorum_request.h"
 #include "lib/kafka/messages/describe_quorum_response.h"
 #include "lib/kafka/messages/incremental_alter_configs_request.h"
@@ -84,16 +84,19 @@ TEST_F(ActiveControllerTest, ServesOnlyInTheEpochThatItWasActivatedFor) {
   Make();
   const kafka::CreateTopicsRequest request;
   EXPECT_FALSE(controller().is_active());
-  EXPECT_TRUE(absl::IsUnavailable(Await(controller().CreateTopics(request)).status()));
+  EXPECT_TRUE(absl::IsUnavailable(
+      Await(controller().runner().ServeClient(controller::CreateTopics, request)).status()));
   const LeaderEpoch first = log.Lead();
   // The node is the leader, but the controller is not active yet.
-  EXPECT_TRUE(absl::IsUnavailable(Await(controller().CreateTopics(request)).status()));
+  EXPECT_TRUE(absl::IsUnavailable(
+      Await(controller().runner().ServeClient(controller::CreateTopics, request)).status()));
   EXPECT_TRUE(Await(controller().Activate(first)).ok());
   EXPECT_TRUE(controller().is_active());
-  EXPECT_TRUE(Await(controller().CreateTopics(request)).ok());
+  EXPECT_TRUE(Await(controller().runner().ServeClient(controller::CreateTopics, request)).ok());
   controller().Resign();
   EXPECT_FALSE(controller().is_active());
-  EXPECT_TRUE(absl::IsUnavailable(Await(controller().CreateTopics(request)).status()));
+  EXPECT_TRUE(absl::IsUnavailable(
+      Await(controller().runner().ServeClient(controller::CreateTopics, request)).status()));
   EXPECT_TRUE(absl::IsUnavailable(Await(controller().RunPeriodicTasks()).status()));
 
   log.LoseLeadership();
@@ -101,10 +104,11 @@ TEST_F(ActiveControllerTest, ServesOnlyInTheEpochThatItWasActivatedFor) {
   EXPECT_TRUE(absl::IsUnavailable(Await(controller().Activate(first))));
   EXPECT_FALSE(controller().is_active());
   EXPECT_TRUE(Await(controller().Activate(second)).ok());
-  EXPECT_TRUE(Await(controller().CreateTopics(request)).ok());
+  EXPECT_TRUE(Await(controller().runner().ServeClient(controller::CreateTopics, request)).ok());
   // The node is elected in a new epoch before the controller is notified.
   log.Lead();
-  EXPECT_TRUE(absl::IsUnavailable(Await(controller().CreateTopics(request)).status()));
+  EXPECT_TRUE(absl::IsUnavailable(
+      Await(controller().runner().ServeClient(controller::CreateTopics, request)).status()));
 }
 
 TEST_F(ActiveControllerTest, RegistersItselfIfRegistrationIsMissing) {

@@ -2,14 +2,10 @@
 
 #include <algorithm>
 
-#include "broker/controller/acls.h"
 #include "broker/controller/alter_partition.h"
-#include "broker/controller/client_quotas.h"
 #include "broker/controller/configs.h"
-#include "broker/controller/create_topics.h"
 #include "broker/controller/decision_runner.h"
 #include "broker/controller/delegation_tokens.h"
-#include "broker/controller/delete_topics.h"
 #include "broker/controller/describe_quorum.h"
 #include "broker/controller/directories.h"
 #include "broker/controller/elections.h"
@@ -17,10 +13,8 @@
 #include "broker/controller/heartbeats.h"
 #include "broker/controller/periodic_tasks.h"
 #include "broker/controller/producer_ids.h"
-#include "broker/controller/reassignments.h"
 #include "broker/controller/registrations.h"
 #include "broker/controller/request_limits.h"
-#include "broker/controller/scram_credentials.h"
 #include "lib/base/log.h"
 #include "lib/kafka/messages/unregister_broker_request.h"
 
@@ -47,24 +41,12 @@ env::Task<void> ElectNow(DecisionRunner& runner) {
   (void)co_await runner.Write(std::move(decide));
 }
 
-template <typename Request, typename Response>
-using RequestDecision = Decision<Response> (*)(const DecisionContext&, const Request&);
-
 // Serves a request that a broker or another controller has sent.
 template <typename Request, typename Response>
 env::Task<StatusOr<Response>> ServeNode(DecisionRunner& runner, const Request& request,
                                         RequestDecision<Request, Response> decide) {
   return runner.Run<Response>(
       [&request, decide](const DecisionContext& context) { return decide(context, request); });
-}
-
-// Serves a request that a client has sent.
-template <typename Request, typename Response>
-env::Task<StatusOr<Response>> ServeClient(DecisionRunner& runner, const Request& request,
-                                          RequestDecision<Request, Response> decide) {
-  return runner.Run<Response>(
-      [&request, decide](const DecisionContext& context) { return decide(context, request); },
-      CountElements(request));
 }
 
 // Serves a client's change of configurations, and then runs elections if it has changed
@@ -125,28 +107,6 @@ std::optional<kafka::ControllerRegistrationRequest> Controller::RegistrationFor(
   return NeededRegistration(image, config_);
 }
 
-// ---- Topics
-
-env::Task<StatusOr<kafka::CreateTopicsResponse>> Controller::CreateTopics(
-    const kafka::CreateTopicsRequest& request) {
-  return ServeClient(*runner_, request, controller::CreateTopics);
-}
-
-env::Task<StatusOr<kafka::DeleteTopicsResponse>> Controller::DeleteTopics(
-    const kafka::DeleteTopicsRequest& request) {
-  return ServeClient(*runner_, request, controller::DeleteTopics);
-}
-
-env::Task<StatusOr<kafka::CreatePartitionsResponse>> Controller::CreatePartitions(
-    const kafka::CreatePartitionsRequest& request) {
-  return ServeClient(*runner_, request, controller::CreatePartitions);
-}
-
-env::Task<StatusOr<kafka::ElectLeadersResponse>> Controller::ElectLeaders(
-    const kafka::ElectLeadersRequest& request) {
-  return ServeClient(*runner_, request, controller::ElectLeaders);
-}
-
 // ---- Partitions
 
 env::Task<StatusOr<kafka::AlterPartitionResponse>> Controller::AlterPartition(
@@ -154,16 +114,6 @@ env::Task<StatusOr<kafka::AlterPartitionResponse>> Controller::AlterPartition(
   return runner_->Run<kafka::AlterPartitionResponse>([&request, version](const DecisionContext& context) {
     return controller::AlterPartition(context, request, version);
   });
-}
-
-env::Task<StatusOr<kafka::AlterPartitionReassignmentsResponse>> Controller::AlterPartitionReassignments(
-    const kafka::AlterPartitionReassignmentsRequest& request) {
-  return ServeClient(*runner_, request, controller::AlterPartitionReassignments);
-}
-
-env::Task<StatusOr<kafka::ListPartitionReassignmentsResponse>> Controller::ListPartitionReassignments(
-    const kafka::ListPartitionReassignmentsRequest& request) {
-  return ServeClient(*runner_, request, controller::ListPartitionReassignments);
 }
 
 // ---- Configurations and features
@@ -200,30 +150,6 @@ env::Task<StatusOr<kafka::UpdateFeaturesResponse>> Controller::UpdateFeatures(
   if (absl::IsUnavailable(raised)) co_return raised;
   if (!raised.ok()) co_return KraftVersionRefusal(*raise, raised);
   co_return response;
-}
-
-// ---- ACLs
-
-env::Task<StatusOr<kafka::CreateAclsResponse>> Controller::CreateAcls(
-    const kafka::CreateAclsRequest& request) {
-  return ServeClient(*runner_, request, controller::CreateAcls);
-}
-
-env::Task<StatusOr<kafka::DeleteAclsResponse>> Controller::DeleteAcls(
-    const kafka::DeleteAclsRequest& request) {
-  return ServeClient(*runner_, request, controller::DeleteAcls);
-}
-
-// ---- Quotas and credentials
-
-env::Task<StatusOr<kafka::AlterClientQuotasResponse>> Controller::AlterClientQuotas(
-    const kafka::AlterClientQuotasRequest& request) {
-  return ServeClient(*runner_, request, controller::AlterClientQuotas);
-}
-
-env::Task<StatusOr<kafka::AlterUserScramCredentialsResponse>> Controller::AlterUserScramCredentials(
-    const kafka::AlterUserScramCredentialsRequest& request) {
-  return ServeClient(*runner_, request, controller::AlterUserScramCredentials);
 }
 
 // ---- Delegation tokens

@@ -29,16 +29,10 @@
 namespace dohle::kafka {
 struct AllocateProducerIdsRequest;
 struct AllocateProducerIdsResponse;
-struct AlterClientQuotasRequest;
-struct AlterClientQuotasResponse;
 struct AlterConfigsRequest;
 struct AlterConfigsResponse;
-struct AlterPartitionReassignmentsRequest;
-struct AlterPartitionReassignmentsResponse;
 struct AlterPartitionRequest;
 struct AlterPartitionResponse;
-struct AlterUserScramCredentialsRequest;
-struct AlterUserScramCredentialsResponse;
 struct AssignReplicasToDirsRequest;
 struct AssignReplicasToDirsResponse;
 struct BrokerHeartbeatRequest;
@@ -47,26 +41,12 @@ struct BrokerRegistrationRequest;
 struct BrokerRegistrationResponse;
 struct ControllerRegistrationRequest;
 struct ControllerRegistrationResponse;
-struct CreateAclsRequest;
-struct CreateAclsResponse;
 struct CreateDelegationTokenRequest;
 struct CreateDelegationTokenResponse;
-struct CreatePartitionsRequest;
-struct CreatePartitionsResponse;
-struct CreateTopicsRequest;
-struct CreateTopicsResponse;
-struct DeleteAclsRequest;
-struct DeleteAclsResponse;
-struct DeleteTopicsRequest;
-struct DeleteTopicsResponse;
 struct DescribeQuorumRequest;
 struct DescribeQuorumResponse;
-struct ElectLeadersRequest;
-struct ElectLeadersResponse;
 struct IncrementalAlterConfigsRequest;
 struct IncrementalAlterConfigsResponse;
-struct ListPartitionReassignmentsRequest;
-struct ListPartitionReassignmentsResponse;
 struct Principal;
 struct UnregisterBrokerRequest;
 struct UnregisterBrokerResponse;
@@ -115,13 +95,9 @@ class Controller {
   std::optional<kafka::ControllerRegistrationRequest> RegistrationFor(
       const metadata::MetadataImage& image) const;
 
-  // ---- Topics
-  env::Task<StatusOr<kafka::CreateTopicsResponse>> CreateTopics(const kafka::CreateTopicsRequest& request);
-  // Deletes topics by name or by ID. Unknown topics get an error in the response.
-  env::Task<StatusOr<kafka::DeleteTopicsResponse>> DeleteTopics(const kafka::DeleteTopicsRequest& request);
-  env::Task<StatusOr<kafka::CreatePartitionsResponse>> CreatePartitions(
-      const kafka::CreatePartitionsRequest& request);
-  env::Task<StatusOr<kafka::ElectLeadersResponse>> ElectLeaders(const kafka::ElectLeadersRequest& request);
+  // Serves the requests of clients that need nothing but the metadata, such as those for topics, elections,
+  // reassignments, ACLs, quotas and credentials. Pass their decisions to DecisionRunner::ServeClient().
+  DecisionRunner& runner() { return *runner_; }
 
   // ---- Partitions
   //
@@ -129,12 +105,6 @@ class Controller {
   // KIP-966). `version` is the API version of the request. Version 2 has no broker epochs in the ISR.
   env::Task<StatusOr<kafka::AlterPartitionResponse>> AlterPartition(
       const kafka::AlterPartitionRequest& request, int16_t version);
-  // These methods start, cancel and list reassignments (KIP-455). The caller must already have restricted the
-  // request to the partitions that the client may see.
-  env::Task<StatusOr<kafka::AlterPartitionReassignmentsResponse>> AlterPartitionReassignments(
-      const kafka::AlterPartitionReassignmentsRequest& request);
-  env::Task<StatusOr<kafka::ListPartitionReassignmentsResponse>> ListPartitionReassignments(
-      const kafka::ListPartitionReassignmentsRequest& request);
 
   // ---- Configurations and features
   env::Task<StatusOr<kafka::IncrementalAlterConfigsResponse>> IncrementalAlterConfigs(
@@ -143,18 +113,6 @@ class Controller {
   // `version` is the API version of the request. Version 0 uses a different field to allow a downgrade.
   env::Task<StatusOr<kafka::UpdateFeaturesResponse>> UpdateFeatures(
       const kafka::UpdateFeaturesRequest& request, int16_t version);
-
-  // ---- ACLs (KIP-140)
-  env::Task<StatusOr<kafka::CreateAclsResponse>> CreateAcls(const kafka::CreateAclsRequest& request);
-  env::Task<StatusOr<kafka::DeleteAclsResponse>> DeleteAcls(const kafka::DeleteAclsRequest& request);
-
-  // ---- Quotas and credentials
-  //
-  // These functions store client quotas (KIP-546) and SCRAM credentials (KIP-554) in the metadata.
-  env::Task<StatusOr<kafka::AlterClientQuotasResponse>> AlterClientQuotas(
-      const kafka::AlterClientQuotasRequest& request);
-  env::Task<StatusOr<kafka::AlterUserScramCredentialsResponse>> AlterUserScramCredentials(
-      const kafka::AlterUserScramCredentialsRequest& request);
 
   // ---- Delegation tokens (KIP-48)
   //

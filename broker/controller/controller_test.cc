@@ -3,15 +3,12 @@
 #include <set>
 
 #include "broker/controller/api_error.h"
+#include "broker/controller/create_topics.h"
+#include "broker/controller/decision_runner.h"
+#include "broker/controller/delete_topics.h"
 #include "broker/controller/testing/test_node.h"
 #include "lib/kafka/messages/allocate_producer_ids_request.h"
 #include "lib/kafka/messages/allocate_producer_ids_response.h"
-#include "lib/kafka/messages/create_partitions_request.h"
-#include "lib/kafka/messages/create_partitions_response.h"
-#include "lib/kafka/messages/create_topics_request.h"
-#include "lib/kafka/messages/create_topics_response.h"
-#include "lib/kafka/messages/delete_topics_request.h"
-#include "lib/kafka/messages/delete_topics_response.h"
 #include "lib/kafka/messages/describe_quorum_request.h"
 #include "lib/kafka/messages/describe_quorum_response.h"
 #include "lib/kafka/messages/incremental_alter_configs_request.h"
@@ -43,7 +40,7 @@ class ControllerTest : public ::testing::Test {
     return request;
   }
   kafka::CreateTopicsResponse Create(const kafka::CreateTopicsRequest& request) {
-    auto response = node.Await(node.controller().CreateTopics(request));
+    auto response = node.Await(node.controller().runner().ServeClient(controller::CreateTopics, request));
     EXPECT_TRUE(response.ok()) << response.status();
     return *std::move(response);
   }
@@ -100,24 +97,24 @@ TEST_F(ControllerTest, CreatesGrowsAndDeletesTopics) {
   wanted.name = "demo";
   wanted.count = 5;
   wanted.assignments.reset();
-  auto grown = node.Await(node.controller().CreatePartitions(grow));
+  auto grown = node.Await(node.controller().runner().ServeClient(controller::CreatePartitions, grow));
   ASSERT_TRUE(grown.ok());
   EXPECT_EQ(grown->results.at(0).error_code, 0);
   EXPECT_EQ(node.image().topics.Find("demo")->partition_count(), 5);
   grow.topics[0].count = 3;
-  grown = node.Await(node.controller().CreatePartitions(grow));
+  grown = node.Await(node.controller().runner().ServeClient(controller::CreatePartitions, grow));
   EXPECT_EQ(grown->results.at(0).error_code, kafka::ToCode(ErrorCode::kInvalidPartitions));
   EXPECT_EQ(grown->results.at(0).error_message->view(),
             "The topic demo currently has 5 partition(s); 3 would not be an increase.");
 
   kafka::DeleteTopicsRequest remove;
   remove.topics.emplace_back().name = kafka::Text("demo");
-  auto removed = node.Await(node.controller().DeleteTopics(remove));
+  auto removed = node.Await(node.controller().runner().ServeClient(controller::DeleteTopics, remove));
   ASSERT_TRUE(removed.ok());
   EXPECT_EQ(removed->responses.at(0).error_code, 0);
   EXPECT_EQ(node.image().topics.Find("demo"), nullptr);
   EXPECT_TRUE(node.image().configs.Topic("demo").empty());
-  removed = node.Await(node.controller().DeleteTopics(remove));
+  removed = node.Await(node.controller().runner().ServeClient(controller::DeleteTopics, remove));
   EXPECT_EQ(removed->responses.at(0).error_code, kafka::ToCode(ErrorCode::kUnknownTopicOrPartition));
 }
 
@@ -263,7 +260,7 @@ env::Task<void> CreateMany(Controller* controller, int from, std::atomic<int>* l
     topic.name = "many-" + std::to_string(i);
     topic.num_partitions = 1;
     topic.replication_factor = 1;
-    auto response = co_await controller->CreateTopics(request);
+    auto response = co_await controller->runner().ServeClient(controller::CreateTopics, request);
     EXPECT_TRUE(response.ok() && response->topics.at(0).error_code == 0);
   }
   if (left->fetch_sub(1) == 1) done->set_value();

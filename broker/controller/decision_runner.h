@@ -13,6 +13,7 @@
 #include "absl/functional/any_invocable.h"
 #include "broker/controller/client_request_queue.h"
 #include "broker/controller/decision.h"
+#include "broker/controller/request_limits.h"
 #include "broker/controller/unclean_recovery.h"
 #include "broker/metadata/metadata_log.h"
 #include "lib/env/env.h"
@@ -30,6 +31,9 @@ StatusOr<MetadataImage> CheckReplayable(const MetadataImage& image, const metada
 
 template <typename Response>
 using ResponseDecision = absl::AnyInvocable<Decision<Response>(const DecisionContext&)>;
+
+template <typename Request, typename Response>
+using RequestDecision = Decision<Response> (*)(const DecisionContext&, const Request&);
 
 class DecisionRunner {
  public:
@@ -69,6 +73,15 @@ class DecisionRunner {
     const Status written = co_await std::move(write);
     if (!written.ok()) co_return written;
     co_return std::move(response);
+  }
+
+  // Calls Run() for the request of a client, with its limits. `request` must outlive the task.
+  template <typename Request, typename Response>
+  env::Task<StatusOr<Response>> ServeClient(RequestDecision<Request, Response> decide,
+                                            const Request& request) {
+    return Run<Response>(
+        [&request, decide](const DecisionContext& context) { return decide(context, request); },
+        CountElements(request));
   }
 
   // Returns the voters of the metadata quorum. Their progress is only known if this node is the leader.

@@ -47,8 +47,10 @@ Changes ElectSelected(const DecisionContext& context, std::optional<Election> el
   return changes;
 }
 
-Decision<kafka::ElectLeadersResponse> RefuseAll(const kafka::ElectLeadersRequest& request,
-                                                const ApiError& error) {
+}  // namespace
+
+Decision<kafka::ElectLeadersResponse> RejectElections(const kafka::ElectLeadersRequest& request,
+                                                      const ApiError& error) {
   auto decision = Reject<kafka::ElectLeadersResponse>(error);
   if (!request.topic_partitions.has_value()) return decision;
   for (const auto& topic : *request.topic_partitions) {
@@ -63,12 +65,10 @@ Decision<kafka::ElectLeadersResponse> RefuseAll(const kafka::ElectLeadersRequest
   return decision;
 }
 
-}  // namespace
-
 Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& context,
                                                    const kafka::ElectLeadersRequest& request) {
   if (request.election_type != kPreferredElection && request.election_type != kUncleanElection) {
-    return RefuseAll(
+    return RejectElections(
         request, MakeApiError(ErrorCode::kInvalidRequest, "Unknown election type {}", request.election_type));
   }
   Decision<kafka::ElectLeadersResponse> decision;
@@ -102,7 +102,7 @@ Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& contex
       }
     }
   }
-  if (decision.records.size() > kMaxRecordsPerRequest) return RefuseAll(request, TooManyRecords());
+  if (decision.records.size() > kMaxRecordsPerRequest) return RejectElections(request, TooManyRecords());
   return decision;
 }
 

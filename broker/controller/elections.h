@@ -11,6 +11,9 @@ namespace dohle::controller {
 // Runs a preferred or an unclean election for each requested partition, or for all if the list is null.
 Decision<kafka::ElectLeadersResponse> ElectLeaders(const DecisionContext& context,
                                                    const kafka::ElectLeadersRequest& request);
+// Returns the decision that reports `error` at the top level and for each requested partition.
+Decision<kafka::ElectLeadersResponse> RejectElections(const kafka::ElectLeadersRequest& request,
+                                                      const ApiError& error);
 
 // Applies `change` to the partitions for which `select` returns true, and appends a record for each partition
 // that changes. Returns false if it stopped because `records` reached kMaxRecordsPerBatch. Another call on

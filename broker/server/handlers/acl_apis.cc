@@ -6,15 +6,13 @@
 #include <utility>
 #include <vector>
 
+#include "broker/controller/acls.h"
+#include "broker/controller/decision_runner.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/config/abbreviate.h"
 #include "lib/env/address_bytes.h"
 #include "lib/env/limited_log.h"
-#include "lib/kafka/messages/create_acls_request.h"
-#include "lib/kafka/messages/create_acls_response.h"
-#include "lib/kafka/messages/delete_acls_request.h"
-#include "lib/kafka/messages/delete_acls_response.h"
 #include "lib/kafka/messages/describe_acls_request.h"
 #include "lib/kafka/messages/describe_acls_response.h"
 
@@ -85,7 +83,8 @@ env::Task<CreateAclsResponse> HandleCreateAcls(RequestContext& context, const Cr
     co_return response;
   }
   context.AllowNext();
-  StatusOr<CreateAclsResponse> outcome = co_await controller.CreateAcls(request);
+  StatusOr<CreateAclsResponse> outcome =
+      co_await controller.runner().ServeClient(controller::CreateAcls, request);
   if (outcome.ok()) {
     WarnOfUnmatchableHosts(request, *outcome);
     co_return std::move(*outcome);
@@ -105,7 +104,8 @@ env::Task<DeleteAclsResponse> HandleDeleteAcls(RequestContext& context, const De
     co_return response;
   }
   context.AllowNext();
-  StatusOr<DeleteAclsResponse> outcome = co_await controller.DeleteAcls(request);
+  StatusOr<DeleteAclsResponse> outcome =
+      co_await controller.runner().ServeClient(controller::DeleteAcls, request);
   if (outcome.ok()) co_return std::move(*outcome);
   FailAclEntries(context, count, ControllerError(outcome.status()), KeepMessage(context, outcome.status()),
                  &response.filter_results);

@@ -8,13 +8,13 @@
 #include <set>
 #include <string>
 
+#include "broker/controller/client_quotas.h"
+#include "broker/controller/decision_runner.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/handlers/stored_records.h"
 #include "lib/env/time_slice.h"
-#include "lib/kafka/messages/alter_client_quotas_request.h"
-#include "lib/kafka/messages/alter_client_quotas_response.h"
 #include "lib/kafka/messages/client_quota_record.h"
 #include "lib/kafka/messages/describe_client_quotas_request.h"
 #include "lib/kafka/messages/describe_client_quotas_response.h"
@@ -132,7 +132,7 @@ env::Task<kafka::AlterClientQuotasResponse> HandleAlterClientQuotas(
     RequestContext& context, const kafka::AlterClientQuotasRequest& request,
     controller::Controller& controller) {
   context.AllowNext();
-  auto outcome = co_await controller.AlterClientQuotas(request);
+  auto outcome = co_await controller.runner().ServeClient(controller::AlterClientQuotas, request);
   if (outcome.ok()) co_return std::move(*outcome);
   kafka::AlterClientQuotasResponse failed;
   if (!AdmitEntries(context, request.entries.size())) co_return failed;

@@ -307,9 +307,7 @@ env::Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(
     }
     const PartitionIndex end(topic->partition_count());
     if (room == 0) {
-      response.next_cursor.emplace();
-      response.next_cursor->topic_name = kafka::Text::Copy(name);
-      response.next_cursor->partition_index = first.value();
+      response.next_cursor = {kafka::Text::Copy(name), first.value()};
       break;
     }
     DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponseTopic described;
@@ -326,9 +324,7 @@ env::Task<DescribeTopicPartitionsResponse> HandleDescribeTopicPartitions(
     }
     response.topics.push_back(std::move(described));
     if (index < end) {
-      response.next_cursor.emplace();
-      response.next_cursor->topic_name = kafka::Text::Copy(name);
-      response.next_cursor->partition_index = index.value();
+      response.next_cursor = {kafka::Text::Copy(name), index.value()};
       break;
     }
   }

@@ -5,6 +5,9 @@
 #include <string>
 #include <utility>
 
+#include "broker/controller/decision_runner.h"
+#include "broker/controller/elections.h"
+#include "broker/controller/reassignments.h"
 #include "broker/controller/request_limits.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/network/dispatcher.h"
@@ -14,8 +17,6 @@
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/allocate_producer_ids_request.h"
 #include "lib/kafka/messages/allocate_producer_ids_response.h"
-#include "lib/kafka/messages/alter_partition_reassignments_request.h"
-#include "lib/kafka/messages/alter_partition_reassignments_response.h"
 #include "lib/kafka/messages/alter_partition_request.h"
 #include "lib/kafka/messages/alter_partition_response.h"
 #include "lib/kafka/messages/assign_replicas_to_dirs_request.h"
@@ -28,12 +29,8 @@
 #include "lib/kafka/messages/controller_registration_response.h"
 #include "lib/kafka/messages/describe_quorum_request.h"
 #include "lib/kafka/messages/describe_quorum_response.h"
-#include "lib/kafka/messages/elect_leaders_request.h"
-#include "lib/kafka/messages/elect_leaders_response.h"
 #include "lib/kafka/messages/envelope_request.h"
 #include "lib/kafka/messages/envelope_response.h"
-#include "lib/kafka/messages/list_partition_reassignments_request.h"
-#include "lib/kafka/messages/list_partition_reassignments_response.h"
 #include "lib/kafka/messages/unregister_broker_request.h"
 #include "lib/kafka/messages/unregister_broker_response.h"
 #include "lib/kafka/messages/update_features_request.h"
@@ -67,6 +64,13 @@ env::Task<StatusOr<Response>> Invoke(Controller& controller,
   return (controller.*method)(request, static_cast<Version>(version)...);
 }
 
+template <typename Request, typename Response>
+env::Task<StatusOr<Response>> Invoke(Controller& controller,
+                                     controller::RequestDecision<Request, Response> decide,
+                                     const Request& request, int16_t) {
+  return controller.runner().ServeClient(decide, request);
+}
+
 template <typename Request, typename Response, typename Method>
 env::Task<Response> CallController(RequestContext& context, const Request& request, Controller& controller,
                                    Method method) {
@@ -81,6 +85,15 @@ void AddControllerCall(ApiTable& table, Route route, kafka::VersionRange version
                        ControllerMethod<Request, Response, Version...> method, Controller& controller) {
   table.Add(route, versions, permission, &CallController<Request, Response, decltype(method)>, controller,
             method);
+}
+
+// Adds an API for clients whose handler only runs `decide`.
+template <typename Request, typename Response>
+void AddControllerCall(ApiTable& table, Route route, kafka::VersionRange versions,
+                       PermissionFor<Request, Response> permission,
+                       controller::RequestDecision<Request, Response> decide, Controller& controller) {
+  table.Add(route, versions, permission, &CallController<Request, Response, decltype(decide)>, controller,
+            decide);
 }
 
 // Serves BrokerRegistration (key 62), with which a broker registers with the active controller (KIP-631).
@@ -134,18 +147,9 @@ bool IsWorthListing(const Request& request) {
 
 kafka::ElectLeadersResponse RefuseElections(RequestContext&, const kafka::ElectLeadersRequest& request,
                                             ErrorCode refusal) {
-  kafka::ElectLeadersResponse response;
-  SetRefusal(refusal, &response);
-  if (!request.topic_partitions || !IsWorthListing(request)) return response;
-  for (const auto& topic : *request.topic_partitions) {
-    auto& refused = response.replica_election_results.emplace_back();
-    refused.topic = topic.topic;
-    for (const int32_t index : topic.partitions) {
-      refused.partition_result.emplace_back().partition_id = index;
-      SetRefusal(refusal, &refused.partition_result.back());
-    }
-  }
-  return response;
+  const controller::ApiError error(refusal, std::string(RefusalMessage(refusal)));
+  if (!IsWorthListing(request)) return controller::Reject<kafka::ElectLeadersResponse>(error).response;
+  return controller::RejectElections(request, error).response;
 }
 
 kafka::AlterPartitionReassignmentsResponse RefuseReassignments(
@@ -257,11 +261,11 @@ void AddControllerApis(ApiTable& table, controller::Controller& controller, Fail
   const OnCluster alter(AclOperation::kAlter);
   table.Add(Route::kActiveController, {0, 2}, describe, &HandleDescribeQuorum, controller);
   AddControllerCall(table, Route::kActiveController, {0, 2}, {alter, &RefuseElections},
-                    &Controller::ElectLeaders, controller);
+                    &controller::ElectLeaders, controller);
   AddControllerCall(table, Route::kActiveController, {0, 1}, {alter, &RefuseReassignments},
-                    &Controller::AlterPartitionReassignments, controller);
+                    &controller::AlterPartitionReassignments, controller);
   AddControllerCall(table, Route::kActiveController, {0, 0}, {describe, &RefuseReassignmentList},
-                    &Controller::ListPartitionReassignments, controller);
+                    &controller::ListPartitionReassignments, controller);
   AddControllerCall(table, Route::kActiveController, {0, 0}, alter, &Controller::UnregisterBroker,
                     controller);
   AddControllerCall(table, Route::kActiveController, {0, 2}, alter, &Controller::UpdateFeatures, controller);

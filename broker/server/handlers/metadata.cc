@@ -246,8 +246,7 @@ env::Task<std::vector<std::string>> ToCreate(bool creates_missing, const Distinc
 
 bool UsesTopicIdsTooEarly(int16_t version, const MetadataRequest& request) {
   if (version >= kFirstVersionWithLookupById || !request.topics) return false;
-  return std::any_of(request.topics->begin(), request.topics->end(),
-                     [](const auto& topic) { return !topic.name || topic.topic_id != TopicId(); });
+  return std::ranges::any_of(*request.topics, IsRequestedById);
 }
 
 // Builds the response that Apache Kafka sends when it rejects the whole request.

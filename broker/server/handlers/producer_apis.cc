@@ -38,22 +38,16 @@ kafka::InitProducerIdResponse RefuseProducer(RequestContext&, const kafka::InitP
 env::Task<kafka::InitProducerIdResponse> HandleInitProducerId(
     RequestContext& context, const kafka::InitProducerIdRequest& request, ProducerIdAllocator& producer_ids,
     coordinator::TransactionCoordinator& transactions) {
-  kafka::InitProducerIdResponse response;
-  response.producer_epoch = -1;
-  if ((request.producer_id == -1) != (request.producer_epoch == -1)) {
-    response.error_code = Code(kafka::ErrorCode::kInvalidRequest);
-    co_return response;
-  }
+  if ((request.producer_id == -1) != (request.producer_epoch == -1))
+    co_return RefuseProducer(context, request, kafka::ErrorCode::kInvalidRequest);
   if (request.transactional_id) {
     co_return co_await transactions.InitProducerId(request, context.api_version,
                                                    context.connection.client_address);
   }
   context.AllowNext();
   StatusOr<ProducerId> id = co_await producer_ids.Next();
-  if (!id.ok()) {
-    response.error_code = Code(kafka::ErrorCode::kCoordinatorLoadInProgress);
-    co_return response;
-  }
+  if (!id.ok()) co_return RefuseProducer(context, request, kafka::ErrorCode::kCoordinatorLoadInProgress);
+  kafka::InitProducerIdResponse response;
   response.producer_id = id->value();
   response.producer_epoch = 0;
   co_return response;

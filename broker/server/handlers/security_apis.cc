@@ -6,12 +6,12 @@
 #include <set>
 #include <string_view>
 
+#include "broker/controller/decision_runner.h"
+#include "broker/controller/scram_credentials.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/handlers/stored_records.h"
-#include "lib/kafka/messages/alter_user_scram_credentials_request.h"
-#include "lib/kafka/messages/alter_user_scram_credentials_response.h"
 #include "lib/kafka/messages/describe_user_scram_credentials_request.h"
 #include "lib/kafka/messages/describe_user_scram_credentials_response.h"
 #include "lib/kafka/messages/sasl_authenticate_request.h"
@@ -93,7 +93,7 @@ env::Task<kafka::AlterUserScramCredentialsResponse> HandleAlterUserScramCredenti
     RequestContext& context, const kafka::AlterUserScramCredentialsRequest& request,
     controller::Controller& controller) {
   context.AllowNext();
-  auto outcome = co_await controller.AlterUserScramCredentials(request);
+  auto outcome = co_await controller.runner().ServeClient(controller::AlterUserScramCredentials, request);
   if (outcome.ok()) co_return std::move(*outcome);
   kafka::AlterUserScramCredentialsResponse failed;
   if (!AdmitEntries(context, request.deletions.size() + request.upsertions.size())) co_return failed;

@@ -8,16 +8,13 @@
 #include <vector>
 
 #include "broker/controller/api_error.h"
+#include "broker/controller/create_topics.h"
+#include "broker/controller/decision_runner.h"
+#include "broker/controller/delete_topics.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/config/broker_config.h"
 #include "broker/server/handlers/topic_mutations.h"
 #include "lib/env/time_slice.h"
-#include "lib/kafka/messages/create_partitions_request.h"
-#include "lib/kafka/messages/create_partitions_response.h"
-#include "lib/kafka/messages/create_topics_request.h"
-#include "lib/kafka/messages/create_topics_response.h"
-#include "lib/kafka/messages/delete_topics_request.h"
-#include "lib/kafka/messages/delete_topics_response.h"
 
 namespace dohle::server {
 namespace {
@@ -49,6 +46,15 @@ std::vector<Result> TakeUnauthorizedTopics(const RequestContext& context, AclOpe
     return true;
   });
   return refused;
+}
+
+// Adds one entry for each topic, with the error of a failed call to the controller.
+template <typename Result, typename Topic>
+void FailTopics(const std::vector<Topic>& topics, const Status& status, std::vector<Result>* results) {
+  for (const Topic& topic : topics)
+    results->push_back({.name = topic.name,
+                        .error_code = Code(ControllerError(status)),
+                        .error_message = ControllerMessage(status)});
 }
 
 // Hides the settings of each new topic whose configuration the client may not describe (KIP-525).
@@ -115,7 +121,7 @@ env::Task<CreateTopicsResponse> HandleCreateTopics(RequestContext& context,
                     permitted ? *permitted : permitted.emplace(request), refused);
   }
   const CreateTopicsRequest& served = permitted ? *permitted : request;
-  auto outcome = co_await controller.CreateTopics(served);
+  auto outcome = co_await controller.runner().ServeClient(controller::CreateTopics, served);
   mutations.Settle(outcome.ok() ? &outcome->topics : nullptr);
   if (outcome.ok()) {
     if (context.api_version >= kFirstVersionWithConfigs) {
@@ -126,13 +132,7 @@ env::Task<CreateTopicsResponse> HandleCreateTopics(RequestContext& context,
     co_return std::move(*outcome);
   }
   CreateTopicsResponse failed;
-  for (const auto& requested : request.topics) {
-    CreateTopicsResponse::CreatableTopicResult result;
-    result.name = requested.name;
-    result.error_code = Code(ControllerError(outcome.status()));
-    result.error_message = ControllerMessage(outcome.status());
-    failed.topics.push_back(std::move(result));
-  }
+  FailTopics(request.topics, outcome.status(), &failed.topics);
   co_return failed;
 }
 
@@ -152,20 +152,14 @@ env::Task<kafka::CreatePartitionsResponse> HandleCreatePartitions(
   if (mutations.limited())
     mutations.Admit(metadata.Current()->topics, permitted ? *permitted : permitted.emplace(request), refused);
   const kafka::CreatePartitionsRequest& served = permitted ? *permitted : request;
-  auto outcome = co_await controller.CreatePartitions(served);
+  auto outcome = co_await controller.runner().ServeClient(controller::CreatePartitions, served);
   mutations.Settle(outcome.ok() ? &outcome->results : nullptr);
   if (outcome.ok()) {
     outcome->results.insert(outcome->results.end(), refused.begin(), refused.end());
     co_return std::move(*outcome);
   }
   kafka::CreatePartitionsResponse failed;
-  for (const auto& requested : request.topics) {
-    Result result;
-    result.name = requested.name;
-    result.error_code = Code(ControllerError(outcome.status()));
-    result.error_message = ControllerMessage(outcome.status());
-    failed.results.push_back(std::move(result));
-  }
+  FailTopics(request.topics, outcome.status(), &failed.results);
   co_return failed;
 }
 
@@ -265,7 +259,7 @@ env::Task<DeleteTopicsResponse> HandleDeleteTopics(RequestContext& context,
   if (mutations.limited())
     mutations.Admit(metadata.Current()->topics, permitted ? *permitted : permitted.emplace(request), refused);
   const DeleteTopicsRequest& served = permitted ? *permitted : request;
-  auto outcome = co_await controller.DeleteTopics(served);
+  auto outcome = co_await controller.runner().ServeClient(controller::DeleteTopics, served);
   mutations.Settle(outcome.ok() ? &outcome->responses : nullptr);
   if (outcome.ok()) {
     outcome->responses.insert(outcome->responses.end(), refused.begin(), refused.end());

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "broker/controller/controller.h"
+#include "broker/controller/create_topics.h"
+#include "broker/controller/decision_runner.h"
 #include "broker/server/metrics/error_tally.h"
 #include "lib/base/log.h"
 #include "lib/env/run_on.h"
@@ -21,8 +23,6 @@
 #include "lib/kafka/messages/broker_registration_response.h"
 #include "lib/kafka/messages/controller_registration_request.h"
 #include "lib/kafka/messages/controller_registration_response.h"
-#include "lib/kafka/messages/create_topics_request.h"
-#include "lib/kafka/messages/create_topics_response.h"
 #include "lib/kafka/messages/envelope_request.h"
 #include "lib/kafka/messages/envelope_response.h"
 
@@ -60,7 +60,9 @@ auto CallLocally(controller::Controller& c, const kafka::BrokerRegistrationReque
 auto CallLocally(controller::Controller& c, const kafka::ControllerRegistrationRequest& r) {
   return c.RegisterController(r);
 }
-auto CallLocally(controller::Controller& c, const kafka::CreateTopicsRequest& r) { return c.CreateTopics(r); }
+auto CallLocally(controller::Controller& c, const kafka::CreateTopicsRequest& r) {
+  return c.runner().ServeClient(controller::CreateTopics, r);
+}
 env::Task<StatusOr<kafka::EnvelopeResponse>> CallLocally(controller::Controller&,
                                                          const kafka::EnvelopeRequest&) {
   co_return MakeStatus(StatusCode::kAborted, "this node is the active controller");
