@@ -12,12 +12,13 @@ uint32_t BitOf(Enum value) {
 }
 
 template <typename Enum>
-uint32_t MaskOf(const std::vector<kafka::Text>& names, std::initializer_list<Enum> values) {
+uint32_t MaskOf(const std::vector<kafka::Text>& names, Enum last) {
   if (names.empty()) return UINT32_MAX;
   uint32_t mask = 0;
   for (const kafka::Text& name : names) {
     const absl::string_view trimmed = absl::StripAsciiWhitespace({name.data(), name.size()});
-    for (const Enum value : values) {
+    for (int i = 0; i <= static_cast<int>(last); ++i) {
+      const auto value = static_cast<Enum>(i);
       if (absl::EqualsIgnoreCase(trimmed, {ToString(value).data(), ToString(value).size()}))
         mask |= BitOf(value);
     }
@@ -28,12 +29,8 @@ uint32_t MaskOf(const std::vector<kafka::Text>& names, std::initializer_list<Enu
 }  // namespace
 
 GroupFilter::GroupFilter(const kafka::ListGroupsRequest& request)
-    : state_mask_(
-          MaskOf(request.states_filter,
-                 {GroupState::kEmpty, GroupState::kPreparingRebalance, GroupState::kCompletingRebalance,
-                  GroupState::kStable, GroupState::kDead, GroupState::kAssigning, GroupState::kReconciling})),
-      type_mask_(MaskOf(request.types_filter, {GroupType::kClassic, GroupType::kConsumer, GroupType::kShare,
-                                               GroupType::kStreams})) {}
+    : state_mask_(MaskOf(request.states_filter, GroupState::kLast)),
+      type_mask_(MaskOf(request.types_filter, GroupType::kLast)) {}
 
 bool GroupFilter::Matches(const Group& group) const {
   return (state_mask_ & BitOf(group.state())) != 0 && (type_mask_ & BitOf(group.type())) != 0;

@@ -23,8 +23,8 @@ class GroupReplay {
   // the record belongs to a transaction.
   //
   // Returns an error for a record that is malformed or has an unknown type or version. The state remains
-  // consistent. After an unreadable offset record, the previous offset of that partition stays in effect. Each
-  // GroupKind decides about its own records. A record of an unknown type keeps its group from expiring.
+  // consistent. After an unreadable offset record, the previous offset of that partition stays in effect.
+  // Each GroupKind decides about its own records. A record of an unknown type keeps its group from expiring.
   Status Replay(Offset offset, ProducerId producer, std::string_view key,
                 std::optional<std::string_view> value);
 

@@ -1,5 +1,5 @@
-// The state of a classic group and its members, modeled on Kafka's ClassicGroup. The class only keeps the books.
-// The rebalance protocol, with its timers, records and responses, is in classic_membership.h.
+// The state of a classic group and its members, modeled on Kafka's ClassicGroup. The class only keeps the
+// books. The rebalance protocol, with its timers, records and responses, is in classic_membership.h.
 //
 // The classes are part of a shard's state machine and are not thread-safe.
 #pragma once

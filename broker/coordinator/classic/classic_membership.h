@@ -19,7 +19,8 @@ namespace dohle::coordinator {
 kafka::JoinGroupResponse CurrentGeneration(const ClassicGroup& group, const Member& member,
                                            bool with_members);
 
-// Returns an entry of a DescribeGroups response. The state is Dead if `any` is null or is not a classic group.
+// Returns an entry of a DescribeGroups response. The state is Dead if `any` is null or is not a classic
+// group.
 kafka::DescribeGroupsResponse::DescribedGroup DescribeClassicGroup(std::string_view group_id,
                                                                    const Group* any, int16_t version);
 
@@ -32,12 +33,13 @@ class ClassicMembership final : public GroupKind {
   void Leave(const Call& call, const kafka::LeaveGroupRequest& request);
 
   std::unique_ptr<Group> NewGroup(std::string id) const override;
-  // A classic group has only one record, so this replaces the group at once. After an unreadable record, the group
-  // has no members and keeps its offsets.
+  // A classic group has only one record, so this replaces the group at once. After an unreadable record, the
+  // group has no members and keeps its offsets.
   Status Replay(std::string_view key, std::string_view value) override;
-  // A commit must come from a member of the current generation, unless the group is empty and the commit names no
-  // generation. It counts as a heartbeat. A commit in a transaction comes from a producer, so it does not. It is also
-  // accepted during a rebalance, and if it names neither a member nor a generation (KIP-447).
+  // A commit must come from a member of the current generation, unless the group is empty and the commit
+  // names no generation. It counts as a heartbeat. A commit in a transaction comes from a producer, so it
+  // does not. It is also accepted during a rebalance, and if it names neither a member nor a generation
+  // (KIP-447).
   ErrorCode AcceptCommit(Group& any, const Call& call, const kafka::OffsetCommitRequest& request,
                          bool transactional) override;
   void StartTimers(Group& any) override;

@@ -1,5 +1,6 @@
-// Encodes and decodes the record of a classic group in __consumer_offsets. Like Kafka 4.3.1, the encoders write
-// version 3 of GroupMetadataValue. If a field is too long, they set Record::encoding_failed. The functions are pure.
+// Encodes and decodes the record of a classic group in __consumer_offsets. Like Kafka 4.3.1, the encoders
+// write version 3 of GroupMetadataValue. If a field is too long, they set Record::encoding_failed. The
+// functions are pure.
 #pragma once
 
 #include "broker/coordinator/classic/classic_group.h"

@@ -1,5 +1,5 @@
-// PendingMembers holds the member IDs that a group has handed out with MEMBER_ID_REQUIRED, until their clients
-// join with them (KIP-394). Each ID has a timer. The class is not thread-safe.
+// PendingMembers holds the member IDs that a group has handed out with MEMBER_ID_REQUIRED, until their
+// clients join with them (KIP-394). Each ID has a timer. The class is not thread-safe.
 #pragma once
 
 #include <map>
@@ -25,8 +25,8 @@ class PendingMembers {
   void Add(TimerQueue& timers, std::string id, env::MonotonicTime deadline);
   // Removes `id` and cancels its timer. Does nothing if `id` is not pending.
   void Remove(TimerQueue& timers, std::string_view id);
-  // Removes the oldest IDs other than `spared_id` until at least `bytes` are freed. A client whose ID is removed
-  // receives UNKNOWN_MEMBER_ID and joins again.
+  // Removes the oldest IDs other than `spared_id` until at least `bytes` are freed. A client whose ID is
+  // removed receives UNKNOWN_MEMBER_ID and joins again.
   void Evict(TimerQueue& timers, size_t bytes, std::string_view spared_id = "");
 
  private:

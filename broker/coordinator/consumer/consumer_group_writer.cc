@@ -8,8 +8,8 @@
 namespace dohle::coordinator {
 namespace {
 
-// The loader and the upgrade leave each partition with one owner, whatever their input is. Every later change passes
-// this check, and reverting a write only returns to a state that has passed it.
+// The loader and the upgrade leave each partition with one owner, whatever their input is. Every later change
+// passes this check, and reverting a write only returns to a state that has passed it.
 void CheckSoleOwner(const ConsumerGroup& group, const ConsumerMember& member,
                     const OwnedPartitions& partitions) {
   DOHLE_CHECK(std::ranges::is_sorted(partitions, {}, &OwnedPartition::id));

@@ -23,8 +23,8 @@ constexpr size_t kMaxTargetWriteBytes = 256 * 1024;
 
 constexpr int16_t kFirstCommitWithMemberEpoch = 9;
 
-// If this holds, no other member can have owned one of the partitions since `epoch`. The commit therefore cannot
-// overwrite the progress of another member.
+// If this holds, no other member can have owned one of the partitions since `epoch`. The commit therefore
+// cannot overwrite the progress of another member.
 bool HasOwnedAllSince(const CurrentAssignment& current, const kafka::OffsetCommitRequest& request,
                       int32_t epoch) {
   for (const auto& topic : request.topics) {
@@ -97,7 +97,8 @@ ErrorCode ConsumerMembership::AcceptCommit(Group& any, const Call& call,
   if (member == nullptr) return ErrorCode::kUnknownMemberId;
   if (!transactional && !member->is_classic() && call.version < kFirstCommitWithMemberEpoch)
     return ErrorCode::kUnsupportedVersion;
-  // The epoch changes only after a revocation is confirmed, so the member can commit its last offsets before that.
+  // The epoch changes only after a revocation is confirmed, so the member can commit its last offsets before
+  // that.
   if (epoch == member->current.epoch) return ErrorCode::kNone;
   if (member->is_classic()) return ErrorCode::kIllegalGeneration;
   if (epoch >= 0 && epoch < member->current.epoch && HasOwnedAllSince(member->current, request, epoch))
@@ -179,7 +180,8 @@ const ConsumerMember& ConsumerMembership::ReplaceStaticMember(ConsumerGroupWrite
                                                               const ConsumerMember& previous,
                                                               std::string_view member_id) {
   DOHLE_CHECK(previous.metadata.instance_id && writer.group().FindMember(member_id) == nullptr);
-  // The removal and the successor are in one write, so no other member can see the partitions without an owner.
+  // The removal and the successor are in one write, so no other member can see the partitions without an
+  // owner.
   ConsumerMember copy = previous;
   writer.RemoveMember(previous);
   const ConsumerMember& member = writer.SetMetadata(member_id, std::move(copy.metadata));
@@ -308,7 +310,8 @@ void ConsumerMembership::Remove(ConsumerGroup& group, const std::vector<const Co
     writer.RemoveMember(*member);
     RemoveUnusedRegex(writer, regex);
   }
-  // The new epoch is in the same write, so every coordinator that sees the removal also computes a new target.
+  // The new epoch is in the same write, so every coordinator that sees the removal also computes a new
+  // target.
   UpdateEpoch(writer, /*force=*/true);
   writer.Append();
   TrackRebalance(writer.group());

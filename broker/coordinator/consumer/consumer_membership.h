@@ -41,7 +41,8 @@ class ConsumerMembership final : public GroupKind {
   // consumer_restore.h describes how these two methods treat unreadable records.
   Status Replay(std::string_view key, std::string_view value) override;
   std::vector<Record> Restore(Group& any, const NewestRecords& records) override;
-  // A member may commit with an older epoch if it has owned every partition of the request since then (KIP-1251).
+  // A member may commit with an older epoch if it has owned every partition of the request since then
+  // (KIP-1251).
   ErrorCode AcceptCommit(Group& any, const Call& call, const kafka::OffsetCommitRequest& request,
                          bool transactional) override;
   void StartTimers(Group& any) override;

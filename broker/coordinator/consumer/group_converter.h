@@ -28,8 +28,8 @@ class GroupConverter {
   // Fails with GROUP_ID_NOT_FOUND if the policy forbids an upgrade, if the members are not consumers or use a
   // custom assignor, or if there are too many of them. Waiting requests receive REBALANCE_IN_PROGRESS.
   std::optional<ConsumerError> Upgrade(const Call& call, ClassicGroup& group);
-  // Call it before the members `leaving` are removed. If other members remain and all of them are classic members,
-  // it replaces the group with a classic group of those, asks them to rejoin, and returns true.
+  // Call it before the members `leaving` are removed. If other members remain and all of them are classic
+  // members, it replaces the group with a classic group of those, asks them to rejoin, and returns true.
   bool TryDowngrade(ConsumerGroup& group, const std::vector<const ConsumerMember*>& leaving);
 
  private:

@@ -4,10 +4,11 @@
 //
 // Two members never own a partition at the same time, for these reasons:
 // - A member owns a partition from the moment that it is assigned, even if the response is lost.
-// - The ownership ends only when the member reports a list without the partition, leaves, or is removed. A removed
-//   member may still be running, but its commits are refused.
-// - The release precedes the next owner's record in the log, and that owner's response waits for its record. A
-//   failed write or a new coordinator can therefore lose the release only if no client knows of the new owner.
+// - The ownership ends only when the member reports a list without the partition, leaves, or is removed. A
+//   removed member may still be running, but its commits are refused.
+// - The release precedes the next owner's record in the log, and that owner's response waits for its record.
+//   A failed write or a new coordinator can therefore lose the release only if no client knows of the new
+//   owner.
 #pragma once
 
 #include <optional>

@@ -5,8 +5,9 @@
 namespace dohle::coordinator {
 namespace {
 
-// The heartbeats of the members are not served, so their sessions are assumed to end this long after the group was
-// loaded. It is the longest session timeout that Apache Kafka allows for share and streams groups by default.
+// The heartbeats of the members are not served, so their sessions are assumed to end this long after the
+// group was loaded. It is the longest session timeout that Apache Kafka allows for share and streams groups
+// by default.
 constexpr int64_t kUnservedSessionTimeoutMs = 60'000;
 
 struct PreservedGroup final : Group {
@@ -14,7 +15,8 @@ struct PreservedGroup final : Group {
 
   bool AllowsExpiry() const override { return false; }
   bool IsInUse(int64_t now_ms) const override { return now_ms < sessions_end_ms; }
-  // The positions of a share group are not committed offsets, so a classic group could not continue from them.
+  // The positions of a share group are not committed offsets, so a classic group could not continue from
+  // them.
   bool MayBecomeClassic() const override { return type() != GroupType::kShare; }
 
   int64_t sessions_end_ms = INT64_MIN;

@@ -6,7 +6,7 @@ namespace dohle::coordinator {
 
 std::string_view ToString(GroupState state) {
   constexpr std::string_view kNames[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable",
-                                         "Dead",  "Assigning",          "Reconciling"};
+                                         "Dead",  "Assigning",          "Reconciling",         "NotReady"};
   return kNames[static_cast<size_t>(state)];
 }
 

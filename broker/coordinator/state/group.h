@@ -28,14 +28,16 @@ enum class GroupState : uint8_t {
   kCompletingRebalance,  // Only for classic groups.
   kStable,
   kDead,
-  kAssigning,    // Only for consumer groups: the target assignment is outdated.
-  kReconciling,  // Only for consumer groups: a member has not reached the target assignment.
+  kAssigning,    // The target assignment is outdated.
+  kReconciling,  // A member has not reached the target assignment.
+  kNotReady,     // Only for streams groups: a topic of the topology is missing.
+  kLast = kNotReady,
 };
 // Returns the name that DescribeGroups reports, such as "PreparingRebalance".
 std::string_view ToString(GroupState state);
 
 // The kinds of group that the Kafka protocol defines.
-enum class GroupType : uint8_t { kClassic, kConsumer, kShare, kStreams };
+enum class GroupType : uint8_t { kClassic, kConsumer, kShare, kStreams, kLast = kStreams };
 std::string_view ToString(GroupType type);
 
 // Describes the members for the lag metrics. The views are valid until the group changes.
@@ -105,8 +107,8 @@ class Group {
   bool has_unknown_records = false;
 
  protected:
-  // A setter passes the function that restores the value which it has replaced. A failed write is then reverted
-  // without a copy of the group. `restore` may call the setters.
+  // A setter passes the function that restores the value which it has replaced. A failed write is then
+  // reverted without a copy of the group. `restore` may call the setters.
   void Remember(absl::AnyInvocable<void()> restore);
 
  private:

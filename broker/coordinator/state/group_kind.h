@@ -50,7 +50,8 @@ class GroupKind {
   // Handles a timer, and returns its work in bytes (see kMaxBytesPerTurn). The timer may belong to an earlier
   // group with the same ID, so the method must ignore a TimerId that the group does not hold.
   virtual size_t OnTimer(Group&, const TimerQueue::Due&) { return 0; }
-  // Responds with the error to the requests that wait for other members, because the group is being discarded.
+  // Responds with the error to the requests that wait for other members, because the group is being
+  // discarded.
   virtual void FailWaitingRequests(Group&, ErrorCode) {}
 };
 

@@ -41,7 +41,8 @@ void ShardCore::AddKind(GroupType type, GroupKind* kind, std::initializer_list<i
     DOHLE_CHECK(!record_owners_.contains(record_type));
     record_owners_[record_type] = type;
   }
-  // Classic groups are added first. Their tombstone removes a group of any kind in Apache Kafka, so it is last.
+  // Classic groups are added first. Their tombstone removes a group of any kind in Apache Kafka, so it is
+  // last.
   tombstone_order_.insert(tombstone_order_.begin(), record_types);
 }
 

@@ -37,9 +37,9 @@ class ShardCore {
   // Returns the time `delay_ms` after the current operation.
   env::MonotonicTime After(int64_t delay_ms) const { return now.monotonic + absl::Milliseconds(delay_ms); }
 
-  // Makes `kind` responsible for the groups of `type`. A kind calls this in its constructor. `record_types` must be
-  // in the order in which Apache Kafka deletes them, because it fails to load a log in which the tombstone of a
-  // member or a group precedes those of its parts.
+  // Makes `kind` responsible for the groups of `type`. A kind calls this in its constructor. `record_types`
+  // must be in the order in which Apache Kafka deletes them, because it fails to load a log in which the
+  // tombstone of a member or a group precedes those of its parts.
   void AddKind(GroupType type, GroupKind* kind, std::initializer_list<int16_t> record_types);
   GroupKind& KindOf(GroupType type) const { return *kinds_.at(type); }
   // Returns the type of the groups that write records of `record_type`, or nullopt if there is none.

@@ -191,8 +191,8 @@ ErrorCode TransactionShard::Store(std::string_view id, std::optional<Transaction
   return ErrorCode::kNone;
 }
 
-// The decision is replicated, so every later coordinator loads it and sends markers with the same outcome. The
-// coordinator epoch lets a partition reject the delayed markers of an earlier coordinator.
+// The decision is replicated, so every later coordinator loads it and sends markers with the same outcome.
+// The coordinator epoch lets a partition reject the delayed markers of an earlier coordinator.
 void TransactionShard::StartMarkers(std::string_view id, Instant now) {
   const TransactionState* state = table_.Latest(id);
   DOHLE_CHECK(state != nullptr && state->is_prepared() && table_.UncommittedWrites(id) == 0);

@@ -89,8 +89,8 @@ Transition DecideInit(const TransactionState* state, ProducerIdAndEpoch producer
     return abort;
   }
   const bool current = !continues || (!replaced && producer.epoch == state->epoch);
-  // A retry gets the same epoch again. An instance that starts afresh clears `last_epoch`, so the producer that it
-  // has fenced cannot pass as a retry.
+  // A retry gets the same epoch again. An instance that starts afresh clears `last_epoch`, so the producer
+  // that it has fenced cannot pass as a retry.
   const bool retry = !current && producer.epoch == state->last_epoch;
   if (!current && !retry) return Refuse(ErrorCode::kProducerFenced);
 
