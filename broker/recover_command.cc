@@ -48,6 +48,13 @@ class RecoverCommand {
     const std::vector<Report> reports = ReportsAfter(absl::ZeroDuration());
     for (const Report& node : reports) {
       if (node.leads && node.generation() > own) return Rejoin(node.generation());
+      if (node.leads && MayBelongToRival(own, node, reports)) {
+        return MakeStatus(StatusCode::kFailedPrecondition,
+                          "Do not run this node with its present disk, because it could form a second "
+                          "quorum. It has taken part in a recovery, but it is not a voter of the quorum that "
+                          "node {} leads. Keep a copy of the disk, and start the node with an empty one.",
+                          node.node);
+      }
     }
     DOHLE_ASSIGN_OR_RETURN(const recovery::Proposal proposal, Propose(reports));
     fmt::print("{} of {} addresses respond.\n{}", reports.size(), nodes_.size(), proposal.description);
@@ -64,6 +71,17 @@ class RecoverCommand {
   }
 
  private:
+  // Two recoveries that know nothing of each other choose the same generation, but never the same voters.
+  bool MayBelongToRival(int64_t own_generation, const Report& leader,
+                        const std::vector<Report>& reports) const {
+    const auto own = std::ranges::find(reports, config_.node_id.value(), &Report::node);
+    const auto voter = leader.voters.find(config_.node_id.value());
+    const bool votes = voter != leader.voters.end() && voter->second == ToString(identity_.directory_id);
+    const bool follows = own != reports.end() && own->voters == leader.voters;
+    return own_generation > leader.generation() ||
+           (own_generation > 0 && config_.controller_role && !votes && !follows);
+  }
+
   std::vector<Report> ReportsAfter(absl::Duration delay) {
     std::vector<Report> reports =
         env::RunAndWait(*env_.executors.front(), FetchReportsAfter(delay, &env_.transport, nodes_));

@@ -1,5 +1,7 @@
 #include "broker/startup/recovery_file.h"
 
+#include <utility>
+
 #include "broker/metadata/quorum_api.h"
 #include "broker/metadata/quorum_recovery.h"
 #include "lib/env/blocking_pool.h"
@@ -22,11 +24,13 @@ env::Task<void> RecoveryFile::Watch(metadata::QuorumApi* quorum, std::function<v
   const auto read = [this] { return env_.file_system.ReadFileToString(path_).value_or(""); };
   while (!co_await stop_.SleepFor(absl::Seconds(1))) {
     const std::string text = co_await env::RunBlocking<std::string>(env_.blocking_pool, read);
-    if (text == handled_ || stop_.stopped()) continue;
-    handled_ = text;
+    const bool changed = std::exchange(handled_, text) != text;
+    if (text.empty() || stop_.stopped()) continue;
     const std::optional<recovery::Request> request = recovery::ParseRequest(text);
     const std::optional<recovery::Report> own = co_await quorum->Report();
     if (!request || !own) continue;
+    // A superseded voter is watched continuously, because it votes again if it catches up with an old leader.
+    if (!changed && !(request->survivor < 0 && own->controller && own->end_offset > 0)) continue;
     if (request->Promotes(*own) || (request->Supersedes(own->generation()) && !own->abstains))
       co_return restart();
   }

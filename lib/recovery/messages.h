@@ -2,7 +2,7 @@
 // Report, proposal.h compares them, and a node receives the resulting Request as a file.
 //
 // Each recovery starts a new generation of the metadata log, which continues at the next multiple of
-// kGenerationOffsets. An offset therefore reveals which recoveries a log has seen, and it is never used twice.
+// kGenerationOffsets. An offset therefore reveals how many recoveries a log has seen.
 //
 // Both messages are one line of NAME=VALUE words. All functions are pure.
 #pragma once

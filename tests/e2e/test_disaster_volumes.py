@@ -40,7 +40,7 @@ def _recovered_with_only_copies(site):
 
 
 def _await_retained(site, count):
-    selector = "dohle.dev/retained-for=" + site.get("clusters", "main")["metadata"]["uid"]
+    selector = f"dohle.dev/retained-for=cluster.{site.get('clusters', 'main')['status']['clusterId']}.id"
     eventually(lambda: len(site.world.api.list("persistentvolumes", None, selector)) == count,
                f"{count} volumes are retained", deadlines.CHANGE_SEEN)
 

@@ -5,7 +5,7 @@ import shutil
 import signal
 
 from harness.scenario import check, contains, equal, eventually
-from local.operations import await_in_sync, await_scaled, uid_of, volume_of
+from local.operations import await_in_sync, await_scaled, damage_volume, uid_of, volume_of
 from local.world import LONG, condition, topic
 
 ORDERS = [f"order-{number:03}" for number in range(100)]
@@ -122,3 +122,52 @@ class TestAllClaimsDeleted:
         world.command("delete", "persistentvolumeclaim", "data-main-2")
         _approve(world, brokers=3)
         _await_recovered(world, [0, 1, 2])
+
+
+def _annotate(world, annotations):
+    manifest = world.cluster(brokers=3)
+    manifest["metadata"]["annotations"] = {f"dohle.dev/{key}": value for key, value in annotations.items()}
+    world.write("cluster.yaml", manifest)
+
+
+class TestDamagedVoters:
+    def test_both_volumes_can_be_replaced_after_the_recovery(self, world):
+        _start(world, brokers=3)
+        claims = {broker: uid_of(world, "PersistentVolumeClaim", f"data-main-{broker}") for broker in (0, 1)}
+        for broker in claims:
+            damage_volume(world, broker)
+        _annotate(world, {"approve": _recovery(world, "plan")["plan"]})
+        _recovery(world, "generation")
+        _annotate(world, {f"replace-volumes-{broker}": uid for broker, uid in claims.items()})
+        _await_recovered(world, [0, 1, 2])
+
+
+class TestOldVotersReturn:
+    def test_they_stop_voting_while_the_survivor_is_silent(self, world):
+        _start(world, brokers=3)
+        address = world.get("Pod", "main-broker-0")["status"]["podIP"] + ":9404"
+        absent = [world.signal_broker(signal.SIGSTOP, broker=broker) for broker in (0, 1)]
+        try:
+            _annotate(world, {"approve": _recovery(world, "plan")["plan"]})
+            _recovery(world, "request")
+            survivor = world.signal_broker(signal.SIGSTOP, broker=2)
+        finally:
+            for pid in absent:
+                os.kill(pid, signal.SIGCONT)
+        try:
+            eventually(lambda: "abstains=1" in world.page("/quorum", address), "the old voter abstains", LONG)
+        finally:
+            os.kill(survivor, signal.SIGCONT)
+        _await_recovered(world, [0, 1, 2])
+
+
+class TestRecreatedCluster:
+    def test_the_recovery_is_remembered_before_any_node_starts(self, world):
+        _start(world, brokers=3)
+        _empty_volumes(world, 0, 1)
+        _approve(world, brokers=3)
+        _await_recovered(world, [0, 1, 2])
+        world.delete("cluster.yaml")
+        eventually(lambda: not world.objects("Pod"), "the Pods are deleted", LONG)
+        world.write("cluster.yaml", world.cluster(brokers=3, hibernated=True))
+        equal({"generation": 1}, _recovery(world, "generation"), "the recovery")

@@ -7,6 +7,7 @@ import pytest
 
 from harness.scenario import contains, equal, eventually
 from harness.users import user
+from local.operations import await_scaled, uid_of
 from local.test_users import LocalSite
 from local.world import LONG, World, condition, topic
 
@@ -42,6 +43,57 @@ def test_cluster_over_retained_volumes(world, empty):
     equal(cluster_id, world.ready("Cluster", "main", LONG)["status"]["clusterId"], "the cluster id")
     world.write("cluster.yaml", world.cluster(brokers=4))
     world.await_brokers([0, 1, 2, 3])
+    world.await_records("ledger", RECORDS)
+
+
+def _prepared_claim(broker, **spec):
+    return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": f"data-main-{broker}"},
+            "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, **spec}}
+
+
+def test_prepared_claims_may_have_any_broker_id(world):
+    world.up(topic("ledger", partitions=1, replicas=1), brokers=2)
+    world.produce("ledger", RECORDS)
+    manifest = world.cluster(brokers=1)
+    manifest["metadata"]["annotations"] = {"dohle.dev/remove-brokers": "0"}
+    world.write("cluster.yaml", manifest)
+    await_scaled(world, [1])
+    world.stop()
+    shutil.rmtree(world.state / "objects")
+    shutil.rmtree(_volume(world, 0))
+    world.delete("cluster.yaml")
+    world.write("claim.yaml", _prepared_claim(1))
+    world.start().until("PersistentVolumeClaim", "data-main-1", bool, "the claim exists")
+    world.write("cluster.yaml", world.cluster(brokers=1))
+    world.ready("Cluster", "main", LONG)
+    world.await_records("ledger", RECORDS)
+
+
+def test_a_claim_that_waits_for_its_snapshot_is_kept(world):
+    snapshot = {"apiGroup": "snapshot.storage.k8s.io", "kind": "VolumeSnapshot", "name": "backup"}
+    world.write("class.yaml", {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "local",
+                               "metadata": {"name": "standard"}})
+    world.write("claim.yaml", _prepared_claim(0, storageClassName="restored", dataSource=snapshot))
+    claim = world.start().until("PersistentVolumeClaim", "data-main-0", bool, "the claim exists")
+    volume = {"name": "data", "size": "1Gi", "storageClassName": "standard"}
+    world.write("cluster.yaml", world.cluster(brokers=1, storage={"volumes": [volume]}))
+    world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("status") == "True", "it waits")
+    equal(claim["metadata"]["uid"], uid_of(world, "PersistentVolumeClaim", "data-main-0"), "the claim")
+
+
+def test_no_broker_starts_without_one_of_its_volumes(world):
+    storage = {"volumes": [{"name": name, "size": "1Gi"} for name in ("data", "more")]}
+    world.up(topic("ledger", partitions=4, replicas=3), brokers=3, storage=storage)
+    for partition in range(4):
+        world.produce("ledger", RECORDS[partition::4], "-p", partition)
+    world.delete("cluster.yaml")
+    eventually(lambda: not world.objects("Pod"), "the Pods are deleted", LONG)
+    world.write("cluster.yaml", world.cluster(brokers=3, storage={"volumes": storage["volumes"][:1]}))
+    world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == "UnlistedVolume",
+                "the omitted volume is reported")
+    equal([], world.objects("Pod"), "the Pods")
+    world.write("cluster.yaml", world.cluster(brokers=3, storage=storage))
+    world.ready("Cluster", "main", LONG)
     world.await_records("ledger", RECORDS)
 
 

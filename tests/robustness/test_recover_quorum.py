@@ -172,3 +172,17 @@ def test_metadata_is_older_than_the_partition_logs(new_cluster, tmp_path):
     replace_disks(lost)
     recover(survivor, "--yes")
     await_recovered(cluster, records)
+
+
+def test_a_disk_from_another_recovery_is_refused(new_cluster):
+    cluster = new_cluster(voters="dynamic")
+    first, second, third = start(cluster)
+    second.kill()
+    third.kill()
+    await_no_leader(cluster)
+    recover(first, "--yes")
+    first.kill()
+    second.launch()
+    await_no_leader(cluster)
+    recover(second, "--yes")
+    contains(recover(first, "--yes", code=1), "could form a second quorum", "the refusal")

@@ -273,6 +273,8 @@ RecoveryState ClusterPlanner::PlanRecovery(const ClusterSnapshot& observed) {
   for (const recovery::Report& report : observed.quorum_reports) {
     if (report.cluster_id == membership.quorum.cluster_id) input.reports.push_back(report);
   }
+  input.stored.generation =
+      std::max(input.stored.generation, KnownGeneration(observed.live, observation.observed_topology()));
   return recovery_.Update(input);
 }
 

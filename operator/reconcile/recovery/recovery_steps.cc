@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
@@ -17,13 +18,18 @@ namespace {
 
 constexpr const char* kRecoverAction = "RecoverQuorum";
 
-std::string RequestFor(const RecoveryState& state, int32_t node) {
-  if (state.request && state.request->survivor == node) return state.status.request;
-  return state.status.generation == 0 ? "" : Encode(recovery::Request{.generation = state.status.generation});
+std::string Announcement(int64_t generation) {
+  return generation == 0 ? "" : Encode(recovery::Request{.generation = generation});
 }
 
-void SetRequest(const std::string& request, DesiredObject* pod) {
-  pod->body["metadata"]["annotations"][std::string(resources::kQuorumRecoveryAnnotation)] = request;
+std::string RequestFor(const RecoveryState& state, int32_t node) {
+  if (state.request && state.request->survivor == node) return state.status.request;
+  // The survivor may already have begun, so old voters that return must not accept writes in the meantime.
+  return Announcement(state.request ? state.request->generation : state.status.generation);
+}
+
+void SetRequest(const std::string& request, DesiredObject* object) {
+  object->body["metadata"]["annotations"][std::string(resources::kQuorumRecoveryAnnotation)] = request;
 }
 
 PlannedStep RecoveryStatusStep(const RecoveryState& state, const ClusterResource& cluster) {
@@ -83,12 +89,24 @@ PlannedSteps RoleChangeSteps(int32_t survivor, const ClusterResource& cluster, c
 
 }  // namespace
 
+int64_t KnownGeneration(const LiveObjects& live, const Topology* topology) {
+  int64_t generation = topology == nullptr ? 0 : recovery::GenerationOf(topology->quorum.high_watermark);
+  for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
+    if (const auto recorded =
+            recovery::ParseRequest(claim->meta.Annotation(resources::kQuorumRecoveryAnnotation)))
+      generation = std::max(generation, recorded->generation);
+  }
+  return generation;
+}
+
 void LetSurvivorVote(const RecoveryState& state, Membership* membership) {
   if (state.request && !resources::IsDedicated(state.request->survivor)) membership->quorum.dedicated = false;
 }
 
 void AddRecoveryRequests(const RecoveryState& state, std::vector<DesiredObject>* desired) {
   for (DesiredObject& object : *desired) {
+    if (object.resource == k8s::kPersistentVolumeClaims && state.status.generation > 0)
+      SetRequest(Announcement(state.status.generation), &object);
     if (object.resource != k8s::kPods) continue;
     if (const std::string request = RequestFor(state, NodeOf(object)); !request.empty())
       SetRequest(request, &object);

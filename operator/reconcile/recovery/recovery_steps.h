@@ -1,7 +1,7 @@
 // Turns the state of a quorum recovery into steps. The functions are pure.
 //
 // A node reads its request from an annotation of its Pod and restarts inside its container. The Pod stays, because
-// it may be all that keeps a deleted claim alive. After the recovery, every Pod carries the new generation, so that
+// it may be all that keeps a deleted claim alive. From the approval on, every Pod carries the new generation, so that
 // a voter that returns with an older log cannot form a second quorum.
 #pragma once
 
@@ -16,11 +16,16 @@ namespace dohle::reconcile {
 
 inline constexpr std::string_view kReasonQuorumLost = "QuorumLost";
 
+// Returns the generation of the last finished recovery, as the claims record it or the quorum shows it. Unlike
+// the status, both outlive the Cluster resource. `topology` may be null.
+int64_t KnownGeneration(const LiveObjects& live, const Topology* topology);
+
 // Gives the brokers the controller role if the survivor is a broker. After the recovery, the ordinary switch to
 // dedicated controllers takes the role away again (see membership.h).
 void LetSurvivorVote(const RecoveryState& state, Membership* membership);
 
-// Annotates the Pods in `desired`, so that a new Pod has its request before its node starts.
+// Annotates the Pods in `desired`, so that a new Pod has its request before its node starts. It also records
+// the generation on the claims.
 void AddRecoveryRequests(const RecoveryState& state, std::vector<DesiredObject>* desired);
 
 // Returns the steps that report the recovery and deliver its requests.

@@ -27,13 +27,15 @@ void RecoveryTracker::FollowRequest(const RecoveryInput& input) {
   if (stored && (!request_ || stored->generation > request_->generation)) request_ = stored;
   if (!request_) return;
   approved_generation_ = std::max(approved_generation_, request_->generation);
-  bool has_leader = false;
+  bool has_leader = false, survivor_moved_on = false;
   for (const recovery::Report& node : input.reports) {
     if (node.generation() >= request_->generation) generation_ = std::max(generation_, request_->generation);
     has_leader = has_leader || node.leads;
+    if (node.node == request_->survivor) survivor_moved_on = node.end_offset != request_->end_offset;
   }
-  // If the old quorum has returned, a survivor that starts later must not replace it.
-  if (generation_ >= request_->generation || has_leader) request_.reset();
+  // A leader of the old quorum is not enough to withdraw the request. A silent survivor may have carried it out,
+  // and would later replace whatever that quorum has acknowledged.
+  if (generation_ >= request_->generation || (has_leader && survivor_moved_on)) request_.reset();
 }
 
 RecoveryState RecoveryTracker::Propose(const RecoveryInput& input) {

@@ -40,7 +40,7 @@ struct RecoveryInput {
 
 struct RecoveryState {
   api::QuorumRecoveryStatus status;
-  std::optional<recovery::Request> request;  // The approved request, until it has been carried out.
+  std::optional<recovery::Request> request;  // The approved request, while it can still take effect.
   bool may_return = false;                   // See recovery::Proposal.
 };
 

@@ -54,9 +54,11 @@ TEST_F(RecoveryTrackerTest, ASecondLossNeedsAnotherApproval) {
   EXPECT_EQ(input_.stored.generation, 1);
 }
 
-TEST_F(RecoveryTrackerTest, WithdrawsTheRequestIfTheOldQuorumReturns) {
+TEST_F(RecoveryTrackerTest, WithdrawsTheRequestOnlyIfTheSurvivorFollowsTheOldQuorum) {
   Approve();
   input_.reports.push_back({.node = 0, .leads = true, .end_offset = 11});
+  EXPECT_EQ(Pass(), "Recovering");
+  input_.reports[0].end_offset = 11;
   EXPECT_EQ(Pass(), "");
   EXPECT_EQ(input_.stored.request, "");
   EXPECT_EQ(input_.stored.generation, 0);

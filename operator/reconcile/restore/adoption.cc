@@ -7,8 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/java_text.h"
 #include "lib/base/log.h"
-#include "operator/reconcile/membership/membership.h"
+#include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/volumes/volume_trial.h"
@@ -73,30 +74,35 @@ env::Task<StatusOr<bool>> CanAdopt(k8s::Client* client, const ClusterResource* c
       cluster->meta.uid&& k8s::FindString(*current, "metadata.deletionTimestamp").empty();
 }
 
+// Returns the node that would use the claim `name`. Any id is possible, because brokers can be removed by id.
+std::optional<int32_t> NodeUsingClaim(const ClusterResource& cluster, std::string_view name) {
+  const std::optional<int32_t> id = ParseJavaInt(name.substr(name.rfind('-') + 1));
+  if (!id) return std::nullopt;
+  for (const api::StorageVolume& volume : resources::VolumesOf(cluster.spec, resources::RoleOf(*id))) {
+    if (name == resources::ClaimName(volume.name, cluster.meta.name.name, *id)) return id;
+  }
+  return std::nullopt;
+}
+
 env::Task<StatusOr<bool>> AdoptPreparedClaims(k8s::Client* client, const ClusterResource* cluster,
                                               const LiveObjects* live) {
   bool found = false;
-  const k8s::ObjectName& name = cluster->meta.name;
-  const Membership membership = ComputeMembership(*cluster, *live, nullptr);
-  for (const resources::Member& member : membership.members) {
-    const std::vector<api::StorageVolume> volumes = resources::VolumesOf(cluster->spec, member.role());
-    for (const api::StorageVolume& volume : volumes) {
-      const OwnedObject* known = FindClaim(*cluster, *live, volume.name, member.id);
-      if (known != nullptr && !known->meta.Annotation(kAdoptedAnnotation).empty()) continue;
-      const k8s::ObjectName key{name.ns, resources::ClaimName(volume.name, name.name, member.id)};
-      const StatusOr<k8s::Json> object = co_await client->Get(k8s::kPersistentVolumeClaims, key);
-      if (absl::IsNotFound(object.status())) continue;
-      if (!object.ok()) co_return object.status();
-      DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta claim, k8s::ReadMeta(*object));
-      const bool own =
-          IsPreparedClaim(k8s::kPersistentVolumeClaims, claim) || BelongsToCluster(claim, cluster->meta);
-      if (!own || claim.deleting()) continue;
-      // The informer has not delivered this claim yet, and a plan without it would overwrite its cluster id.
-      if (resources::ReadQuorum(claim) && NodeOf(claim) >= 0) co_return true;
-      found = true;
-      const Status adopted = co_await AdoptClaim(client, cluster, &claim, member.id);
-      DOHLE_CO_RETURN_IF_ERROR(adopted);
-    }
+  const k8s::ListOptions in_namespace{.ns = cluster->meta.name.ns};
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::vector<k8s::Json> objects,
+                            co_await k8s::ListAll(client, k8s::kPersistentVolumeClaims, in_namespace));
+  for (const k8s::Json& object : objects) {
+    DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta claim, k8s::ReadMeta(object));
+    const std::optional<int32_t> id = NodeUsingClaim(*cluster, claim.name.name);
+    const bool own =
+        IsPreparedClaim(k8s::kPersistentVolumeClaims, claim) || BelongsToCluster(claim, cluster->meta);
+    if (!id || !own || claim.deleting()) continue;
+    const OwnedObject* known = FindLive(*live, k8s::kPersistentVolumeClaims, claim.name);
+    if (known != nullptr && !known->meta.Annotation(kAdoptedAnnotation).empty()) continue;
+    // The informer has not delivered this claim yet, and a plan without it would overwrite its cluster id.
+    if (resources::ReadQuorum(claim) && NodeOf(claim) >= 0) co_return true;
+    found = true;
+    const Status adopted = co_await AdoptClaim(client, cluster, &claim, *id);
+    DOHLE_CO_RETURN_IF_ERROR(adopted);
   }
   co_return found;
 }

@@ -14,7 +14,9 @@
 #include "operator/reconcile/restore/adoption.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
+#include "operator/resources/node_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -65,6 +67,25 @@ bool MayMissExistingData(const ClusterResource& cluster, const Membership& membe
            claim.second->meta.Annotation(kAdoptedAnnotation) == "true" &&
            !HasAcceptedVolumes(FindPod(cluster, live, member->id), now_ms);
   });
+}
+
+// Returns why node `id` must not start because the spec omits one of its volumes, or "". The cluster would
+// continue without the partitions on that volume, and set them aside when the volume returns.
+std::string UnlistedVolumeOf(const ClusterResource& cluster, const LiveObjects& live, int32_t id) {
+  const std::vector<api::StorageVolume> volumes = resources::VolumesOf(cluster.spec, resources::RoleOf(id));
+  const std::string suffix = resources::ClaimName("", cluster.meta.name.name, id);
+  for (const auto& [key, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
+    if (!key.name.ends_with(suffix) || NodeOf(claim->meta) != id || claim->meta.deleting() ||
+        IsUnbound(*claim) || resources::ReadRemoval(claim->meta) == resources::Removal::kDone)
+      continue;
+    const std::string volume = key.name.substr(0, key.name.size() - suffix.size());
+    if (std::ranges::count(volumes, volume, &api::StorageVolume::name) > 0) continue;
+    return fmt::format(
+        "claim {} may hold data, but spec.storage.volumes lacks the volume {}; list the volumes in their "
+        "original order, or delete the claim if its data is not needed",
+        key.name, volume);
+  }
+  return "";
 }
 
 std::string ForeignVolumeAdvice(const kafka::ForeignDirectory& found, const resources::Quorum& quorum,
@@ -118,6 +139,8 @@ void ProtectExistingData(const ClusterResource& cluster, const Membership& membe
   for (DesiredObject& object : *desired) {
     if (voters_wait && object.resource == k8s::kPods && membership.quorum.IsInitialVoter(NodeOf(object)))
       object.blocked_by = "the other nodes first check whether their volumes hold an existing cluster";
+    if (object.resource == k8s::kPods && !UnlistedVolumeOf(cluster, live, NodeOf(object)).empty())
+      object.blocked_by = "the spec must first list all volumes of the node";
     if (object.resource != k8s::kPersistentVolumeClaims) continue;
     const OwnedObject* claim = FindLive(live, object.resource, KeyOf(object).name);
     if (claim == nullptr) continue;
@@ -137,6 +160,12 @@ PlannedSteps PlanVolumeIdentity(const ClusterResource& cluster, const Membership
   const std::optional<resources::Quorum> recorded = ReadClaims(cluster, live).quorum;
   for (const resources::Member& member : membership.members) {
     const OwnedObject* pod = FindPod(cluster, live, member.id);
+    if (const std::string unlisted = UnlistedVolumeOf(cluster, live, member.id);
+        member.runs && !unlisted.empty()) {
+      steps.push_back({.description = {"StartNode", resources::NodeObjectText(member.id),
+                                       "the node would start without a part of its data", unlisted},
+                       .degraded_reason = "UnlistedVolume"});
+    }
     if (pod == nullptr || pod->meta.deleting() || !BelongsToCluster(pod->meta, cluster.meta)) continue;
     const std::string id =
         k8s::FindString(k8s::ReadJson(pod->meta.Annotation(resources::kPodSettingsAnnotation)), "quorum.id");

@@ -34,12 +34,12 @@ void LearnClusterId(const ClusterResource& cluster, const LiveObjects& live, int
 
 // Marks the claims of foreign volumes in `desired`. It also blocks the Pods of the initial voters while
 // another node has adopted claims that may hold data, because the initial voters could form a new quorum
-// without that node.
+// without that node. Finally, it blocks the Pod of each node that has a claim which the spec does not list.
 void ProtectExistingData(const ClusterResource& cluster, const Membership& membership,
                          const LiveObjects& live, int64_t now_ms, std::vector<DesiredObject>* desired);
 
-// Returns a blocked step for each node with a foreign volume, and steps that delete the Pods with a
-// provisional id.
+// Returns a blocked step for each node with a foreign or unlisted volume, and steps that delete the Pods
+// with a provisional id.
 PlannedSteps PlanVolumeIdentity(const ClusterResource& cluster, const Membership& membership,
                                 const LiveObjects& live);
 

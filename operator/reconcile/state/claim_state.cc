@@ -85,6 +85,9 @@ bool HasTerminatingClaim(const ClusterResource& cluster, const LiveObjects& live
 }
 
 bool IsUnbound(const OwnedObject& claim) {
+  for (const char* source : {"spec.dataSource", "spec.dataSourceRef", "spec.selector"}) {
+    if (k8s::Find(*claim.body, source) != nullptr) return false;
+  }
   return k8s::FindString(*claim.body, "status.phase") == "Pending" &&
          k8s::FindString(*claim.body, "spec.volumeName").empty();
 }

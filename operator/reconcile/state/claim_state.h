@@ -37,7 +37,8 @@ void DropStaleObservers(const ClusterResource& cluster, const LiveObjects& live,
 // claim.
 bool HasTerminatingClaim(const ClusterResource& cluster, const LiveObjects& live, int32_t id);
 
-// Returns true if `claim` has never had a volume, so that it cannot hold data.
+// Returns true if `claim` cannot hold data: it has never had a volume, and it waits neither for a snapshot
+// nor for a particular volume.
 bool IsUnbound(const OwnedObject& claim);
 
 // Returns true if `claim` was deleted, and its volume only still exists because the node's Pod uses it.

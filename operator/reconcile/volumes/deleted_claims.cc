@@ -42,10 +42,10 @@ PlannedStep PatchVolume(const OwnedObject& volume, Json patch, std::string actio
 }
 
 // Returns a patch that sets the reclaim policy and the operator's marks. A null value removes a mark.
-Json PolicyPatch(std::string_view policy, Json cluster_uid, Json previous_policy) {
+Json PolicyPatch(std::string_view policy, Json owner, Json previous_policy) {
   Json patch;
   patch["spec"][kReclaimPolicy] = policy;
-  patch["metadata"]["labels"][std::string(kRetainedForLabel)] = std::move(cluster_uid);
+  patch["metadata"]["labels"][std::string(kRetainedForLabel)] = std::move(owner);
   patch["metadata"]["annotations"][kPreviousPolicyAnnotation] = std::move(previous_policy);
   return patch;
 }
@@ -77,12 +77,14 @@ bool HasBrokenVolume(const StorageInput& input, int32_t id) {
 
 PlannedStep DeletionWarning(const StorageInput& input, int32_t id, const OwnedObject& claim) {
   const std::string& cluster = input.cluster.meta.name.name;
-  const std::string advice = RetainedVolumeOf(input.storage, claim) != nullptr
-                                 ? fmt::format(
-                                       "The volume is retained, so if the replacement is blocked, `kubectl "
-                                       "dohle restart {} {}` attaches it to a new claim",
-                                       cluster, id)
-                                 : "Do not delete the Pod, because that can erase the volume";
+  const std::string advice =
+      RetainedVolumeOf(input.storage, claim) != nullptr
+          ? fmt::format(
+                "The volume is retained, so if the replacement is blocked, `kubectl "
+                "dohle restart {} {}` attaches it to a new claim",
+                cluster, id)
+          : "Do not delete the Pod, because that can erase the volume. If the node is down, retain and "
+            "reattach the volume by hand, as docs/how-to/recover.md describes";
   return {
       .description = {"KeepPod", resources::NodeObjectText(id), "the Pod keeps a deleted claim alive",
                       fmt::format("claim {} was deleted while Pod {} uses it. The operator moves the data to "
@@ -105,7 +107,7 @@ void ForbidEvictions(const StorageInput& input, int32_t id, std::vector<DesiredO
 
 // Decides whether the missing `claim` gets a new volume or its retained one.
 void ChooseVolume(const StorageInput& input, DesiredObject* claim) {
-  if (!input.storage.observed && !input.cluster.status.cluster_id.empty())
+  if (!input.storage.observed && !RetainedVolumeOwner(input.cluster, input.live).empty())
     claim->blocked_by = "the operator must first check whether the claim's previous volume still exists";
   const OwnedObject* latest = nullptr;
   for (const OwnedObject& volume : input.storage.retained) {
@@ -148,10 +150,14 @@ PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObj
     steps.push_back(DeletionWarning(input, id, *claims.front()));
     for (const OwnedObject* claim : claims) {
       const auto volume = input.storage.endangered.find(claim->meta.uid);
-      if (volume == input.storage.endangered.end() || HasBrokenVolume(input, id)) continue;
-      steps.push_back(PatchVolume(
-          volume->second, PolicyPatch("Retain", input.cluster.meta.uid, PolicyOf(volume->second)),
-          "RetainVolume", fmt::format("claim {} was deleted while it is in use", claim->meta.name.name)));
+      if (volume == input.storage.endangered.end()) continue;
+      // A broken volume gets no label, so it is never reattached. It is still kept if it may hold a last copy.
+      const bool broken = HasBrokenVolume(input, id);
+      if (broken && (PolicyOf(volume->second) == "Retain" || IsDispensable(input, id))) continue;
+      const Json owner = broken ? Json() : Json(RetainedVolumeOwner(input.cluster, input.live));
+      steps.push_back(
+          PatchVolume(volume->second, PolicyPatch("Retain", owner, PolicyOf(volume->second)), "RetainVolume",
+                      fmt::format("claim {} was deleted while it is in use", claim->meta.name.name)));
     }
   }
   for (DesiredObject& object : *desired) {

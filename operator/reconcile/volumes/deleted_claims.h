@@ -4,7 +4,8 @@
 // kept until volume_replacement.h has drained the node. In case the Pod is deleted anyway, the operator sets
 // the reclaim policy of the PersistentVolume to Retain, and binds the node's next claim to that volume unless
 // the other nodes have all of its data. It restores the policy afterwards. No finalizer is involved, so
-// nothing delays the deletion of a namespace.
+// nothing delays the deletion of a namespace. A volume on which its node fails is never reattached, and it is
+// retained only if it may hold a last copy.
 #pragma once
 
 #include <cstdint>

@@ -11,8 +11,8 @@ namespace dohle::reconcile {
 enum class WipeScope {
   kDirectory,  // One log directory, which is already offline.
   kBroker,     // All data of the broker, including its metadata log and its quorum state.
-  // All data of a non-voting broker whose Node is lost. One other in-sync replica is enough, because two
-  // such brokers would wait for each other forever after a recovery of the quorum.
+  // All data of a non-voting broker whose Node is lost or whose volume is damaged. One other in-sync replica
+  // is enough, because two such brokers would wait for each other forever after a recovery of the quorum.
   kLostNode,
 };
 

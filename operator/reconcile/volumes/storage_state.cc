@@ -95,11 +95,19 @@ std::string StorageState::Overdue(const api::StorageVolume& volume, const k8s::O
       classes ? "" : ", and the operator cannot check whether that class exists");
 }
 
+std::string RetainedVolumeOwner(const ClusterResource& cluster, const LiveObjects& live) {
+  const std::optional<resources::Quorum> quorum = ReadClaims(cluster, live).quorum;
+  const std::string id = quorum && quorum->formed ? quorum->cluster_id : cluster.status.cluster_id;
+  // The value of a label must begin and end with a letter or a digit, which a cluster id need not do.
+  return id.empty() ? "" : fmt::format("cluster.{}.id", id);
+}
+
 env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResource* cluster,
                                        const LiveObjects* live) {
   StorageState state;
   state.observed = true;
-  const std::string everything, ours = fmt::format("{}={}", kRetainedForLabel, cluster->meta.uid);
+  const std::string owner = RetainedVolumeOwner(*cluster, *live);
+  const std::string everything, ours = fmt::format("{}={}", kRetainedForLabel, owner);
   const Listing classes = co_await ListStorage(client, k8s::kStorageClasses, everything, &state.observed);
   if (classes) ReadClasses(*classes, *live, &state);
   const std::string selector = UsesStaticVolumes(cluster->spec, state) ? everything : ours;
@@ -107,7 +115,10 @@ env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResourc
   if (!volumes) co_return state;
   state.reads_volumes = true;
   for (const OwnedObject& volume : *volumes) {
-    if (volume.meta.Label(kRetainedForLabel) == cluster->meta.uid) state.retained.push_back(volume);
+    // A tenant can give a Cluster any id, so the volume must also come from the same namespace.
+    if (!owner.empty() && volume.meta.Label(kRetainedForLabel) == owner &&
+        k8s::FindString(*volume.body, "spec.claimRef.namespace") == cluster->meta.name.ns)
+      state.retained.push_back(volume);
     if (k8s::FindString(*volume.body, "status.phase") != "Available") continue;
     int64_t& largest = state.available_bytes[k8s::FindString(*volume.body, "spec.storageClassName")];
     largest = std::max(
@@ -121,7 +132,7 @@ env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResourc
     // A claim can name any volume, so only the volume's own reference proves that it belongs to this Cluster.
     if (!found.ok() || k8s::FindString(*found, "spec.claimRef.uid") != claim.meta.uid) continue;
     const StatusOr<OwnedObject> volume = ReadOwnedObject(*found);
-    if (volume.ok() && volume->meta.Label(kRetainedForLabel) != cluster->meta.uid)
+    if (volume.ok() && volume->meta.Label(kRetainedForLabel) != owner)
       state.endangered[claim.meta.uid] = *volume;
   }
   co_return state;

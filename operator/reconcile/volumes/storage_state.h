@@ -19,8 +19,12 @@ namespace dohle::reconcile {
 inline constexpr std::string_view kReasonClassNotFound = "StorageClassNotFound";
 inline constexpr std::string_view kReasonNotProvisioned = "VolumeNotProvisioned";
 
-// On a PersistentVolume: the UID of the Cluster for which the operator retains it (see deleted_claims.h).
+// On a PersistentVolume: identifies the cluster for which the operator retains it (see deleted_claims.h).
 inline constexpr std::string_view kRetainedForLabel = "dohle.dev/retained-for";
+
+// Returns the value of that label, or "" for a new cluster. It follows from the cluster id, so it stays the
+// same when the Cluster is deleted and applied again.
+std::string RetainedVolumeOwner(const ClusterResource& cluster, const LiveObjects& live);
 
 struct StorageState {
   // False if nothing was read or a request has failed. A missing permission is not a failure.

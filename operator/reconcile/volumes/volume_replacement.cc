@@ -149,7 +149,9 @@ std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& re
 // Returns an obstacle that the user must remove before the replacement can start, or "" if none is known.
 std::string PermanentBlocker(const Topology* topology, const VolumeReplacement& replacement, size_t members) {
   if (replacement.down && members > 1) {
-    const std::string blocker = WipeBlocker(*topology, NodeId(replacement.node), WipeScope::kBroker);
+    const NodeId id(replacement.node);
+    const std::string blocker =
+        WipeBlocker(*topology, id, IsVoter(*topology, id) ? WipeScope::kBroker : WipeScope::kLostNode);
     return blocker.empty() ? "" : blocker + "; bring back the other nodes, or repair this one";
   }
   if (!resources::IsDedicated(replacement.node))
