@@ -89,9 +89,8 @@ struct Operator::Parts {
         control(kafka, environment.clock),
         copies(environment.clock),
         clusters({gated, control, events, executor, environment.random, options.resources, options.ns,
-                  Observer(), reconcile::MakeHttpVersionFetcher(environment.transport, executor),
-                  reconcile::MakeHttpTrafficFetcher(environment.transport, executor), &copies,
-                  [this] { return IsLeader(); },
+                  Observer(), reconcile::MakeHttpVersionFetcher(environment.transport, executor), Samples(),
+                  &copies, [this] { return IsLeader(); },
                   reconcile::MakeHttpCertificatesFetcher(environment.transport, executor),
                   std::bind_front(recovery::FetchReports, &environment.transport)}),
         topics(
@@ -107,11 +106,14 @@ struct Operator::Parts {
              },
              options.bootstrap_servers_namespaces, options.own_ns, [this] { PublishDeletions(); }}),
         measurements({environment, executor, kafka, [this] { return MeasurementTargets(); },
-                      [this] { return IsLeader() && Synced(); }, options.partition_metrics}),
-        partition_scaler({environment, executor, [this](const std::string& key) { return MetricsPages(key); },
-                          [this](const std::string& key) { return measurements.Lag(key); }}),
-        broker_scaler({environment, executor, gated, events, kafka, clusters.clusters(),
-                       [this](const k8s::ObjectName& name) { return MetricsPages(ToString(name)); },
+                      [this] { return IsLeader() && Synced(); }, options.partition_metrics,
+                      [this](const std::string& key) {
+                        return std::min(partition_scaler.SampleInterval(key),
+                                        broker_scaler.SampleInterval(key));
+                      }}),
+        partition_scaler(
+            {executor, Samples(), [this](const std::string& key) { return measurements.Lag(key); }}),
+        broker_scaler({executor, gated, events, kafka, clusters.clusters(), Samples(),
                        [this](const k8s::ObjectName& name) { return clusters.BrokerAddress(name); },
                        [this] { return IsLeader(); },
                        [this](const k8s::ObjectName& name) { return clusters.LiveOf(name); }}),
@@ -147,6 +149,9 @@ struct Operator::Parts {
     topics.StartReconciling();
     users.StartReconciling();
     for (const auto& [name, cluster] : clusters.clusters().all()) users.ClusterChanged(name);
+  }
+  reconcile::SampleSource Samples() {
+    return [this](const std::string& key) { return measurements.Sample(key); };
   }
   runtime::ReconcileObserver Observer() {
     return [this](const std::string& controller, const Status& result, absl::Duration took) {
@@ -227,10 +232,9 @@ struct Operator::Parts {
             reconcile::OutageMessage(cluster->status)};
   }
 
-  std::vector<env::Endpoint> MetricsPages(const std::string& key) {
-    const size_t slash = key.find('/');
+  std::vector<env::Endpoint> MetricsPages(const k8s::ObjectName& name) {
     std::vector<env::Endpoint> pages;
-    for (std::string& host : clusters.BrokerHosts({key.substr(0, slash), key.substr(slash + 1)})) {
+    for (std::string& host : clusters.BrokerHosts(name)) {
       pages.push_back({std::move(host), static_cast<uint16_t>(api::kMetricsPort)});
     }
     return pages;
@@ -243,7 +247,7 @@ struct Operator::Parts {
       const reconcile::KafkaAddress address =
           clusters.BrokerAddress(name).value_or(reconcile::KafkaAddress{});
       targets.push_back({ToString(name), address.bootstrap, /*managed=*/true, cluster->status.cluster_id,
-                         MetricsPages(ToString(name)), address.security});
+                         MetricsPages(name), address.security});
     }
     for (const auto& [key, address] : topics.ExternalAddresses())
       targets.push_back({.key = key, .bootstrap = address.bootstrap, .security = address.security});

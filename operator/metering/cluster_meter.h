@@ -34,35 +34,28 @@ class ClusterMeter {
     bool groups_known = false;
   };
 
-  // `env` and `executor` must outlive the meter.
-  ClusterMeter(env::Env& env, env::Executor& executor)
-      : env_(env), executor_(executor), lag_meter_(env.clock) {}
+  // `clock` must outlive the meter.
+  explicit ClusterMeter(const env::Clock& clock) : clock_(clock), lag_meter_(clock) {}
 
   // Updates results(). `client` is null if the cluster is unreachable. The lag then keeps its last known
-  // value and the rates are unknown. `metrics_pages` are the addresses of the brokers' metrics pages.
-  // Without them, the rates in bytes are unknown.
-  env::Task<void> Measure(std::shared_ptr<kafka::client::ClusterClient> client,
-                          std::vector<env::Endpoint> metrics_pages);
+  // value and the rates are unknown. `sample` must be new and not null. If it has no brokers, the rates in
+  // bytes are unknown.
+  env::Task<void> Measure(std::shared_ptr<kafka::client::ClusterClient> client, reconcile::SampleRef sample);
+  // Returns true if there was exactly one measurement, so that the next one yields the first rates.
+  bool AwaitsRates() const { return measurements_ == 1; }
 
   const Results& results() const { return results_; }
 
  private:
-  struct Page {
-    reconcile::BrokerCounters counters;
-    reconcile::BrokerPageInfo info;
-  };
-
   env::Task<Status> RefreshTopicsAndGroups(kafka::client::ClusterClient* client);
-  env::Task<void> ReadPage(env::Endpoint endpoint, std::vector<Page>* pages);
   env::Task<void> ReadStoredBytes(kafka::client::ClusterClient* client);
 
-  env::Env& env_;
-  env::Executor& executor_;
+  const env::Clock& clock_;
   reconcile::GroupCollector groups_;
   // Unset until the cluster has responded once.
   std::optional<std::vector<kafka::lag::TopicLeaders>> topics_;
   kafka::lag::LagMeter lag_meter_;
-  int measurements_ = 0;
+  int64_t measurements_ = 0;
   Results results_;
 };
 

@@ -1,8 +1,11 @@
 #include "operator/metering/measurements.h"
 
+#include <algorithm>
 #include <limits>
 #include <utility>
 
+#include "lib/env/for_each_bounded.h"
+#include "lib/http/http_client.h"
 #include "lib/kafka/lag/lag_series.h"
 #include "operator/metering/cluster_meter.h"
 #include "operator/metering/metric_labels.h"
@@ -13,8 +16,16 @@ namespace dohle {
 namespace {
 
 constexpr absl::Duration kActivityCheckInterval = absl::Milliseconds(250);
-// A rate needs two measurements, so the second measurement of a cluster follows soon after the first.
-constexpr absl::Duration kSecondMeasurementDelay = absl::Seconds(1);
+// All intervals are rounded up to a multiple of this one.
+constexpr absl::Duration kPollInterval = absl::Seconds(1);
+constexpr absl::Duration kPageTimeout = absl::Seconds(3);
+constexpr size_t kMaxPageBytes = size_t{32} << 20;
+constexpr size_t kConcurrentPages = 8;
+// Large pages lengthen the autoscalers' interval to stay below this rate, but only up to kMaxPagePause.
+constexpr double kPageBytesPerSecond = 2 << 20;
+constexpr absl::Duration kMaxPagePause = absl::Seconds(30);
+// A sample expires if its successor is late by this time.
+constexpr absl::Duration kSampleGracePeriod = absl::Seconds(5);
 
 // Writes the start or the end offset of each partition.
 void SampleOffsets(std::string_view key, const kafka::lag::LagSnapshot& snapshot,
@@ -33,8 +44,7 @@ void SampleOffsets(std::string_view key, const kafka::lag::LagSnapshot& snapshot
 }  // namespace
 
 struct Measurements::Cluster {
-  Cluster(env::Env& env, env::Executor& executor, std::string cluster_id)
-      : id(std::move(cluster_id)), meter(env, executor) {}
+  Cluster(const env::Clock& clock, std::string cluster_id) : id(std::move(cluster_id)), meter(clock) {}
 
   const ClusterMeter::Results& results() const { return meter.results(); }
 
@@ -53,10 +63,11 @@ env::Task<void> Measurements::Run(env::StopSignal* stop) {
       UpdateTargets();
       size_t topics = 0;
       for (const Cluster* cluster : MeasuredClusters()) topics += cluster->results().lag->topics.size();
-      pause = reconcile::ResyncInterval(kMeasureInterval, topics);
-      for (const auto& [key, known] : targets_) {
-        if (!std::exchange(known->identifying, true)) env::Spawn(options_.executor, Visit(known, stop));
-      }
+      const absl::Duration lag_interval = reconcile::ResyncInterval(kMeasureInterval, topics);
+      const env::MonotonicTime now = options_.env.clock.Now();
+      for (const auto& [key, known] : targets_)
+        env::Spawn(options_.executor, Poll(known, now, lag_interval, stop));
+      pause = kPollInterval;
     } else {
       targets_.clear();
     }
@@ -93,7 +104,7 @@ void Measurements::AssignClusters() {
       // A Topic may still name the address of a deleted Cluster. Start a new meter in that case, so that the
       // measurements of the Cluster are no longer published.
       if (cluster == nullptr || cluster->managed != managed) {
-        cluster = std::make_shared<Cluster>(options_.env, options_.executor, known->cluster_id);
+        cluster = std::make_shared<Cluster>(options_.env.clock, known->cluster_id);
       }
       cluster->key = key;
       cluster->managed = managed;
@@ -102,8 +113,63 @@ void Measurements::AssignClusters() {
   }
 }
 
-env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known, env::StopSignal* stop) {
-  if (stop->stopped()) co_return;
+absl::Duration Measurements::SampleInterval(const KnownTarget& known) const {
+  const auto lag = Lag(known.target.key);
+  const absl::Duration usual = reconcile::ResyncInterval(kMeasureInterval, lag ? lag->topics.size() : 0);
+  if (!options_.autoscaling_interval) return usual;
+  const absl::Duration pause =
+      std::min(absl::Seconds(static_cast<double>(known.page_bytes) / kPageBytesPerSecond), kMaxPagePause);
+  return std::min(usual, std::max(options_.autoscaling_interval(known.target.key), pause));
+}
+
+env::Task<void> Measurements::Poll(std::shared_ptr<KnownTarget> known, env::MonotonicTime now,
+                                   absl::Duration lag_interval, env::StopSignal* stop) {
+  if (known->sampling || stop->stopped()) co_return;
+  if (known->cluster != nullptr && known->cluster->meter.AwaitsRates()) lag_interval = kPollInterval;
+  const bool lag_due = !known->visited_at || now - *known->visited_at >= lag_interval;
+  if (!lag_due && now - known->sample->time < SampleInterval(*known)) co_return;
+
+  known->sampling = true;
+  known->page_bytes = 0;
+  const std::vector<env::Endpoint> pages = known->target.metrics_pages;
+  const auto sample = std::make_shared<reconcile::ClusterSample>();
+  const auto fetch = [&](size_t i) { return FetchPage(pages[i], sample.get(), &known->page_bytes); };
+  co_await env::ForEachBounded(pages.size(), kConcurrentPages, fetch);
+  sample->time = now;
+  sample->expires = options_.env.clock.Now() + SampleInterval(*known) + kSampleGracePeriod;
+  sample->complete = !pages.empty() && sample->brokers.size() == pages.size();
+  known->sample = sample;
+  // Measuring the lag can take long, and must not delay the next sample.
+  known->sampling = false;
+
+  if (!lag_due || stop->stopped()) co_return;
+  known->visited_at = now;
+  co_await Visit(std::move(known));
+}
+
+env::Task<void> Measurements::FetchPage(env::Endpoint endpoint, reconcile::ClusterSample* sample,
+                                        size_t* page_bytes) {
+  const auto page = std::make_shared<reconcile::BrokerPage>();
+  reconcile::MetricsParser parser = reconcile::BrokerPageParser(page.get());
+  http::HttpGetOptions options;
+  options.timeout = kPageTimeout;
+  options.max_body_bytes = kMaxPageBytes;
+  // The page of a broker with thousands of topics has several megabytes, so it is parsed as it arrives.
+  options.on_body = [&parser, page_bytes](std::string_view piece) {
+    *page_bytes += piece.size();
+    parser.Feed(piece);
+  };
+  // The broker reads its counters when the request arrives, however long the page then takes to transfer.
+  const env::MonotonicTime requested = options_.env.clock.Now();
+  const StatusOr<http::HttpClientResponse> response =
+      co_await http::HttpGet(options_.env.transport, options_.executor, endpoint, "/metrics", options);
+  if (!response.ok() || response->status != 200) co_return;
+  parser.Finish();
+  sample->brokers[endpoint.host] = {requested, page};
+}
+
+env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known) {
+  if (std::exchange(known->identifying, true)) co_return;
   std::shared_ptr<kafka::client::ClusterClient> client;
   const reconcile::KafkaAddress address{known->target.bootstrap, known->target.security};
   if (const auto kafka = options_.kafka.Get(address); kafka.ok()) {
@@ -122,16 +188,12 @@ env::Task<void> Measurements::Visit(std::shared_ptr<KnownTarget> known, env::Sto
   // Several targets can lead to this cluster. The first target that responds is used for the measurement. The
   // cluster counts as unreachable only if no target has responded recently.
   const env::MonotonicTime now = options_.executor.clock().Now();
-  const absl::Duration recently = client != nullptr ? kMeasureInterval / 2 : kMeasureInterval * 2;
+  const absl::Duration interval = cluster->meter.AwaitsRates() ? kPollInterval : kMeasureInterval;
+  const absl::Duration recently = client != nullptr ? interval / 2 : kMeasureInterval * 2;
   if (cluster->reached_at && now - *cluster->reached_at < recently) co_return;
   if (client != nullptr) cluster->reached_at = now;
   cluster->busy = true;
-  const bool first = cluster->results().lag == nullptr;
-  co_await cluster->meter.Measure(client, known->target.metrics_pages);
-  if (first && client != nullptr) {
-    const bool stopped = co_await stop->SleepFor(kSecondMeasurementDelay);
-    if (!stopped) co_await cluster->meter.Measure(client, known->target.metrics_pages);
-  }
+  co_await cluster->meter.Measure(client, known->sample);
   cluster->busy = false;
 }
 
@@ -153,6 +215,11 @@ std::vector<const Measurements::Cluster*> Measurements::MeasuredClusters() const
 std::shared_ptr<const kafka::lag::LagSnapshot> Measurements::Lag(const std::string& key) const {
   const Cluster* cluster = Find(key);
   return cluster == nullptr ? nullptr : cluster->results().lag;
+}
+
+reconcile::SampleRef Measurements::Sample(const std::string& key) const {
+  const auto found = targets_.find(key);
+  return found == targets_.end() ? nullptr : found->second->sample;
 }
 
 std::optional<reconcile::TopicMetrics> Measurements::Of(const std::string& key,

@@ -1,6 +1,9 @@
 // Measures lag and throughput every few seconds, for the statuses of Topics, the partition autoscaler and the
 // operator's metrics. All functions must be called on one executor.
 //
+// This is the only code that fetches the brokers' metrics pages. It publishes them as immutable samples, which
+// the balancer and the autoscalers use too.
+//
 // A Kafka cluster is identified by its cluster id. It is measured and published once, however many addresses
 // lead to it, and only by the operator that leads. The brokers of a Cluster resource publish the kafka_*
 // series themselves, so the operator publishes those series only for other clusters.
@@ -17,6 +20,7 @@
 #include "lib/env/stop_signal.h"
 #include "lib/kafka/lag/lag_snapshot.h"
 #include "operator/reconcile/kafka/kafka_address.h"
+#include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/topic/topic_plan.h"
 #include "operator/runtime/metrics.h"
 
@@ -53,6 +57,8 @@ class Measurements {
     // measurements and pauses.
     std::function<bool()> active;
     bool partition_metrics = true;  // If false, no kafka_* series is published.
+    // Returns how often the autoscalers need a sample of the target `key`. It is infinite if they need none.
+    std::function<absl::Duration(const std::string& key)> autoscaling_interval = nullptr;
   };
   explicit Measurements(Options options) : options_(std::move(options)) {}
 
@@ -67,6 +73,8 @@ class Measurements {
   // Returns the latest lag in the cluster of the target `key`, or null if there is no measurement. The
   // snapshot may be old, because it is kept while the cluster is unreachable.
   std::shared_ptr<const kafka::lag::LagSnapshot> Lag(const std::string& key) const;
+  // Returns the latest sample of the target `key`, or null if there is none.
+  reconcile::SampleRef Sample(const std::string& key) const;
 
   // Writes the latest measurements to `sink` as metrics. Writes nothing while Options::active returns false.
   void Collect(runtime::MetricSink& sink) const;
@@ -75,13 +83,22 @@ class Measurements {
   struct Cluster;
   struct KnownTarget {
     Target target;
+    reconcile::SampleRef sample;
+    size_t page_bytes = 0;  // The size of the pages behind `sample`.
+    bool sampling = false;
+    std::optional<env::MonotonicTime> visited_at;  // When the lag was last due.
     bool identifying = false;
     std::string cluster_id;  // The last id that was seen at this target.
     std::shared_ptr<Cluster> cluster;
   };
 
   void UpdateTargets();
-  env::Task<void> Visit(std::shared_ptr<KnownTarget> known, env::StopSignal* stop);
+  absl::Duration SampleInterval(const KnownTarget& known) const;
+  // Takes a sample if one is due, and then measures the lag if that is due too.
+  env::Task<void> Poll(std::shared_ptr<KnownTarget> known, env::MonotonicTime now,
+                       absl::Duration lag_interval, env::StopSignal* stop);
+  env::Task<void> FetchPage(env::Endpoint endpoint, reconcile::ClusterSample* sample, size_t* page_bytes);
+  env::Task<void> Visit(std::shared_ptr<KnownTarget> known);
   void AssignClusters();
   // Returns the clusters that have been measured, each one once.
   std::vector<const Cluster*> MeasuredClusters() const;

@@ -3,6 +3,7 @@
 No record may be lost, and the status must explain a refusal to scale.
 """
 
+import itertools
 import re
 import time
 
@@ -116,6 +117,27 @@ class TestLag:
             load.end()
             readers.process.stdin.close()
             readers.finish()
+
+
+class TestFetches:
+    def test_autoscalers_share_one_fetch_per_second(self, world):
+        """The status, the balancer and both autoscalers use the same fetches of a broker's metrics."""
+        world.up(scaled("idle"),
+                 autoscaling={"minBrokers": 1, "maxBrokers": 2, "targetBytesPerSecondPerBroker": "100M"})
+        world.until("Topic", "idle",
+                    lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "WithinTargets",
+                    "the partition autoscaler has measured the load", LONG)
+        world.until("Cluster", "main", lambda c: c["status"].get("autoscaling"), "the broker autoscaler runs")
+        own_fetches = itertools.count(1)
+
+        def operator_fetches():
+            return world.broker_total("dohle_metrics_scrapes_total") - next(own_fetches)
+
+        began, before = time.monotonic(), operator_fetches()
+        eventually(lambda: operator_fetches() >= before + 30, "the operator has fetched 30 pages", LONG)
+        fetches, seconds = operator_fetches() - before, time.monotonic() - began
+        print(f"The operator fetched {fetches:.0f} pages in {seconds:.1f} s.")
+        check(fetches <= seconds + 1.5, f"the operator fetched {fetches:.0f} pages in {seconds:.1f} s")
 
 
 class TestBrokers:

@@ -1,5 +1,5 @@
 // Tests the Cluster autoscaler against an in-memory API server, in simulated time. Each broker is only a
-// metrics endpoint, and one fake server answers all Kafka requests.
+// metrics page, and one fake server answers all Kafka requests.
 
 #include "operator/reconcile/scalers/broker_scaler.h"
 
@@ -12,7 +12,6 @@
 #include <string>
 #include <vector>
 
-#include "lib/http/http_server.h"
 #include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
@@ -23,6 +22,7 @@
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 #include "operator/reconcile/membership/testing/test_objects.h"
+#include "operator/reconcile/scraping/testing/test_sample.h"
 #include "operator/resources/names.h"
 #include "tests/operator/api_fixture.h"
 
@@ -43,7 +43,6 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
       : ApiFixture(1),
         clusters_(*store_, node_.env().random, {k8s::kClusters, "", {}}, &reconcile::ReadCluster),
         kafka_(node_.env().transport, node_.env().blocking_pool, executor_) {
-    for (int id = 0; id < 3; ++id) Serve(fmt::format("broker-{}", id));
     Do(clusters_.Run(stop_));
     StartScaler();
   }
@@ -53,8 +52,7 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
     scaler_stop_ = std::make_unique<env::StopSignal>();
     scaler_ = std::make_unique<reconcile::autoscaling::BrokerScaler>(
         reconcile::autoscaling::BrokerScaler::Dependencies{
-            node_.env(), executor_, *store_, events_, kafka_, clusters_,
-            [this](const k8s::ObjectName&) { return pages_; },
+            executor_, *store_, events_, kafka_, clusters_, [this](const std::string&) { return Sample(); },
             [this](const k8s::ObjectName&) { return kafka_address_; }, [] { return true; },
             [this](const k8s::ObjectName& name) {
               return reconcile::ConvergedObjects(*clusters_.Get(name));
@@ -62,24 +60,14 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
     Do(scaler_->Run(scaler_stop_.get()));
   }
 
-  // Serves a broker's metrics. The count of received bytes grows by `load_` per second.
-  env::Task<http::HttpResponse> Page() {
-    http::HttpResponse response;
+  // Returns the metrics of the brokers. Their counts of received bytes grow by `load_` per second.
+  reconcile::SampleRef Sample() {
+    const env::MonotonicTime time = executor_.clock().Now() + -sample_age_;
     const double seconds = absl::ToDoubleSeconds(world_.now() - env::MonotonicTime());
-    response.body = fmt::format(
-        "kafka_server_brokertopicmetrics_bytesin_total {:.0f}\n"
-        "kafka_server_brokertopicmetrics_bytesout_total 0\n"
-        "process_cpu_seconds_total 0\n",
-        load_ * seconds);
-    co_return response;
-  }
-  void Serve(const std::string& host) {
-    std::vector<http::HttpRoute> routes;
-    routes.push_back({"/metrics", [this] { return Page(); }});
-    const env::Endpoint endpoint{"", 9404};
-    servers_.push_back(
-        http::HttpServer::Listen(world_.AddNode(host).env(), endpoint, std::move(routes)).value());
-    pages_.push_back({host, 9404});
+    const reconcile::BrokerPage page{.cpu_seconds = 0, .bytes_in = load_ * seconds, .bytes_out = 0};
+    std::map<std::string, reconcile::BrokerPage> pages;
+    for (int id = 0; id < brokers_; ++id) pages[std::to_string(id)] = page;
+    return reconcile::TestSample(time, pages);
   }
 
   // Simulates three brokers whose disks are filled to `disk_share`, and a topic with `replicas` replicas.
@@ -155,14 +143,25 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
   env::StopSignal stop_;
   runtime::Informer<reconcile::ClusterResource> clusters_;
   reconcile::KafkaClients kafka_;
-  std::vector<std::unique_ptr<http::HttpServer>> servers_;
-  std::vector<env::Endpoint> pages_;
+  int brokers_ = 3;
+  absl::Duration sample_age_;
   std::unique_ptr<kafka::client::TestBroker> broker_;
   std::optional<reconcile::KafkaAddress> kafka_address_;
   double load_ = 20 * kMiB;
   std::unique_ptr<env::StopSignal> scaler_stop_;
   std::unique_ptr<reconcile::autoscaling::BrokerScaler> scaler_;
 };
+
+TEST_F(BrokerScalerTest, DoesNotScaleOnExpiredSamples) {
+  sample_age_ = absl::Seconds(11);
+  CreateCluster(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
+                                         "targetBytesPerSecondPerBroker": "10Mi"}})");
+  world_.RunFor(absl::Minutes(5));
+  EXPECT_EQ(Brokers(), 3);
+  sample_age_ = absl::ZeroDuration();
+  world_.RunFor(absl::Seconds(90));
+  EXPECT_EQ(Brokers(), 6);
+}
 
 TEST_F(BrokerScalerTest, ScalesOutThroughTheScaleSubresource) {
   CreateCluster(R"({"brokers": 3, "autoscaling": {"minBrokers": 3, "maxBrokers": 8,
@@ -196,7 +195,7 @@ TEST_F(BrokerScalerTest, DoesNotScaleInBelowReplicationFactor) {
   CreateCluster(
       R"({"brokers": 6, "autoscaling": {"minBrokers": 1, "maxBrokers": 8, "scaleInStabilizationSeconds": 60,
                                          "targetBytesPerSecondPerBroker": "10Mi"}})");
-  for (const char* name : {"broker-3", "broker-4", "broker-5"}) Serve(name);
+  brokers_ = 6;
   world_.RunFor(absl::Minutes(2));
   EXPECT_EQ(Brokers(), 6) << "the Cluster is not Ready";
   Do(MarkReady(6));

@@ -35,6 +35,7 @@
 {"dohle_memory_pool_used_bytes", kGauge, "pool", "The memory that is charged to a pool. It can exceed the limit for a short time."},
 {"dohle_metadata_limit", kGauge, "kind", "The total limit of a kind of metadata, in the unit of dohle_metadata_used."},
 {"dohle_metadata_used", kGauge, "kind", "The amount of a kind of metadata. It counts entries, unless the name of the kind ends in bytes."},
+{"dohle_metrics_scrapes_total", kCounter, "", "The number of times that the node has generated this page."},
 {"dohle_partition_bytes_in_total", kCounter, "topic,partition", "Bytes that producers wrote to the partition on this broker. Only the leader reports it."},
 {"dohle_partition_bytes_out_total", kCounter, "topic,partition", "Bytes that consumers read from the partition on this broker. Only the leader reports it."},
 {"dohle_partition_keys", kGauge, "topic,partition", "1 if a record of the partition has a key, 0 if none has, and -1 while the leader has not checked all records."},

@@ -334,6 +334,7 @@ env::Task<std::string> BrokerMetricsSource::Scrape(metrics::Registry& registry) 
   const replica::LogsHealth logs = co_await components_.check_logs();
 
   Exposition out;
+  WriteMetric(out, "dohle_metrics_scrapes_total", ++scrapes_);
   WriteBroker(*image, idle_ratio, out);
   WriteRaft(idle_ratio, out);
   if (config_.controller_role) WriteController(*image, idle_ratio, out);

@@ -85,6 +85,7 @@ class BrokerMetricsSource {
   absl::Duration busy_before_;
   env::MonotonicTime rate_since_;
   int64_t metadata_end_before_ = 0;
+  int64_t scrapes_ = 0;
 };
 
 }  // namespace dohle::server

@@ -1,9 +1,9 @@
 # Pure logic that decides when a topic needs more partitions and when a Cluster needs more or fewer brokers.
 dohle_library(reconcile_autoscaling
-  SRCS broker_decider.cc broker_page.cc partition_decider.cc rate_history.cc scaler_report.cc sliding_extremes.cc
-  DEPS operator_api reconcile_scraping)
+  SRCS broker_decider.cc partition_decider.cc rate_history.cc scaler_report.cc sliding_extremes.cc
+  DEPS operator_api)
 
 dohle_test(reconcile_autoscaling_test
-  SRCS broker_decider_test.cc broker_page_test.cc testing/test_loads.cc partition_decider_test.cc rate_history_test.cc
+  SRCS broker_decider_test.cc testing/test_loads.cc partition_decider_test.cc rate_history_test.cc
        scaler_report_test.cc sliding_extremes_test.cc
   DEPS reconcile_autoscaling)

@@ -43,7 +43,8 @@ int32_t ApplyMinGrowth(int32_t partitions, double wanted) {
 std::optional<PartitionDecision> DecideByThroughput(const PartitionLimits& limits,
                                                     const PartitionObservation& observed,
                                                     const PartitionScalingState& state) {
-  if (limits.bytes_per_second <= 0) return std::nullopt;
+  // The windows end at the last known rate, which may be old if the current rate is unknown.
+  if (limits.bytes_per_second <= 0 || !observed.bytes_in_per_second) return std::nullopt;
   const double target_rate = limits.bytes_per_second * observed.partitions;
   std::optional<PartitionDecision> found;
   for (const GrowthThreshold& threshold : kGrowthThresholds) {

@@ -1,7 +1,7 @@
-# Measures the traffic of a Cluster, and turns the plans of the library below into its steps.
+# Tracks the traffic of a Cluster, and turns the plans of the library below into its steps.
 dohle_library(reconcile_balancer
   SRCS balance_steps.cc balancer.cc broker_traffic.cc remaining_moves.cc
-  DEPS reconcile_balancing reconcile_membership http)
+  DEPS reconcile_balancing reconcile_membership reconcile_scraping)
 
 dohle_test(reconcile_balancer_test
   SRCS balance_steps_test.cc broker_traffic_test.cc scale_in_test.cc volume_replacement_drain_test.cc
@@ -13,11 +13,10 @@ set(DOHLE_PROFILE common)
 # Pure logic that plans the placement of replicas from a Topology (reconcile/kafka/topology.h).
 dohle_library(reconcile_balancing
   SRCS balance_plan.cc balance_summary.cc balance_history.cc balance_wave.cc copy_permits.cc destination.cc disks.cc fair_shares.cc hard_goals.cc leader_search.cc
-       leader_spread.cc leadership.cc load_bands.cc load_goals.cc placement.cc replication_throttle.cc traffic_goal.cc traffic_history.cc traffic_page.cc
-  DEPS base reconcile_scraping absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::function_ref)
+       leader_spread.cc leadership.cc load_bands.cc load_goals.cc placement.cc replication_throttle.cc traffic_goal.cc traffic_history.cc
+  DEPS base absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::function_ref)
 
 dohle_test(reconcile_balancing_test
   SRCS balance_plan_test.cc balance_property_test.cc copy_permits_test.cc fair_shares_test.cc traffic_goal_test.cc traffic_history_test.cc
-       traffic_page_test.cc
   DEPS reconcile_balancing env_sim
   TIMEOUT 600)

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "lib/env/sim/sim_world.h"
 #include "operator/reconcile/balancing/testing/test_topology.h"
+#include "operator/reconcile/scraping/testing/test_sample.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -11,36 +11,30 @@ namespace {
 // Broker N leads partition N of topic "t" and receives 1,000 * (N + 1) bytes per second.
 class BrokerTrafficTest : public testing::Test {
  protected:
-  env::Task<StatusOr<TrafficPage>> FetchPage(std::string pod_ip) {
-    ++requests_;
-    if (pod_ip == silent_pod_) co_return MakeStatus(StatusCode::kUnavailable, "the broker does not answer");
-    const int broker = std::stoi(pod_ip);
-    TrafficPage page;
-    TrafficPage::Partition& partition = page.topics["t"].partitions[broker];
-    partition.bytes_in = 1000.0 * (broker + 1) * absl::ToDoubleSeconds(node_.env().clock.Now() - start_);
-    co_return page;
-  }
-
   // Measures and then lets `pause` pass.
   void Measure(absl::Duration pause) {
-    std::vector<PodState> pods(2);
-    for (size_t i = 0; i < pods.size(); ++i) {
-      pods[i].id = NodeId(static_cast<int32_t>(i));
-      pods[i].pod_ip = pods[i].uid = std::to_string(i);
-      pods[i].ready = true;
+    std::vector<PodState> pods;
+    std::map<std::string, BrokerPage> pages;
+    for (int32_t id = 0; id < 2; ++id) {
+      PodState& pod = pods.emplace_back();
+      pod.id = NodeId(id);
+      pod.pod_ip = std::to_string(id);
+      if (pod.pod_ip == silent_pod_) continue;
+      pages[pod.pod_ip].topics["t"].partitions[swapped_ ? 1 - id : id].bytes.in =
+          1000.0 * (id + 1) * absl::ToDoubleSeconds(now_ - counters_start_);
     }
-    env::Spawn(*node_.env().executors[0], traffic_.Measure({"ns", "quickstart"}, pods, &topology_));
-    world_.RunFor(pause);
+    traffic_.Update(TestSample(now_, pages), now_, pods, &topology_);
+    now_ = now_ + pause;
+  }
+  double RecentRate(size_t partition) const {
+    return topology_.partitions[partition].recent_traffic.in_bytes_per_second;
   }
 
-  env::SimWorld world_{1};
-  env::SimNode& node_ = world_.AddNode("operator");
-  const env::MonotonicTime start_ = node_.env().clock.Now();
+  env::MonotonicTime now_, counters_start_;
   Topology topology_ = TopologyText("broker 0\nbroker 1\ntopic t\nt-0..1 over=0,1\n").topology;
   std::string silent_pod_;
-  int requests_ = 0;
-  BrokerTraffic traffic_{[this](std::string pod_ip) { return FetchPage(std::move(pod_ip)); },
-                         node_.env().clock};
+  bool swapped_ = false;  // True if the brokers have exchanged their partitions.
+  BrokerTraffic traffic_;
 };
 
 TEST_F(BrokerTrafficTest, MeasuresEachPartitionAndKeepsTheRatesOfASilentBroker) {
@@ -56,10 +50,26 @@ TEST_F(BrokerTrafficTest, MeasuresEachPartitionAndKeepsTheRatesOfASilentBroker) 
   EXPECT_NEAR(topology_.partitions[1].steady_traffic.in_bytes_per_second, 2000, 1);
 }
 
-TEST_F(BrokerTrafficTest, FrequentReconcilesAndFencedBrokersCauseNoRequests) {
-  topology_.brokers[1].fenced = true;
+TEST_F(BrokerTrafficTest, FrequentReconcilesAddNoRounds) {
   for (int i = 0; i < 40; ++i) Measure(absl::Milliseconds(200));
-  EXPECT_EQ(requests_, 2);
+  EXPECT_TRUE(topology_.traffic_pending);
+}
+
+TEST_F(BrokerTrafficTest, IgnoresAFencedBroker) {
+  topology_.brokers[1].fenced = true;
+  for (int i = 0; i < 2; ++i) Measure(absl::Seconds(10));
+  EXPECT_EQ(RecentRate(0), 1000);
+  EXPECT_EQ(RecentRate(1), 0);
+}
+
+TEST_F(BrokerTrafficTest, KeepsTheRateAfterACounterResetOrALeaderChange) {
+  for (int i = 0; i < 2; ++i) Measure(absl::Seconds(10));
+  counters_start_ = now_;
+  Measure(absl::Seconds(10));
+  EXPECT_EQ(RecentRate(0), 1000);
+  swapped_ = true;
+  Measure(absl::Seconds(10));
+  EXPECT_EQ(RecentRate(0), 1000);
 }
 
 }  // namespace

@@ -5,13 +5,20 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "lib/base/string_map.h"
-#include "operator/reconcile/balancing/traffic_page.h"
 #include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
+
+// The rates of one partition during one round.
+struct TrafficSample {
+  std::string topic;
+  int32_t partition = 0;
+  ClientTraffic traffic;
+};
 
 // A rate that follows lasting changes and ignores spikes, pauses and noise. Its value changes only when five
 // of the last seven samples lie more than 3 % above it, or five lie more than 3 % below it. It then becomes

@@ -37,12 +37,11 @@ ClusterController::ClusterController(Dependencies dependencies)
       addressing_(dependencies.options.addressing),
       clusters_(dependencies.client, dependencies.random, {k8s::kClusters, dependencies.ns, {}},
                 &ReadCluster),
-      reconciler_({dependencies.client, dependencies.kafka, dependencies.events,
-                   dependencies.executor.clock(), clusters_,
-                   [this](const k8s::ObjectName& cluster) { return LiveOf(cluster); }, dependencies.options,
-                   credentials_, dependencies.fetch_certificates, dependencies.fetch_version,
-                   dependencies.fetch_traffic, dependencies.copies, dependencies.is_leader,
-                   dependencies.fetch_reports}),
+      reconciler_(
+          {dependencies.client, dependencies.kafka, dependencies.events, dependencies.executor.clock(),
+           clusters_, [this](const k8s::ObjectName& cluster) { return LiveOf(cluster); },
+           dependencies.options, credentials_, dependencies.fetch_certificates, dependencies.fetch_version,
+           dependencies.samples, dependencies.copies, dependencies.is_leader, dependencies.fetch_reports}),
       controller_(
           "cluster", dependencies.executor, dependencies.random,
           [this](k8s::ObjectName name) { return reconciler_.Reconcile(std::move(name)); },

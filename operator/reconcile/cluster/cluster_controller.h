@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
-#include "operator/reconcile/balancing/broker_traffic.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/cluster/broker_versions.h"
 #include "operator/reconcile/cluster/cluster_reconciler.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_control.h"
+#include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/pod_state.h"
@@ -35,7 +35,7 @@ class ClusterController {
     std::string ns;  // The namespace to watch, or "" for all namespaces.
     runtime::ReconcileObserver observer;
     VersionFetcher fetch_version = nullptr;  // If it is not set, the brokers' versions stay unknown.
-    TrafficFetcher fetch_traffic = nullptr;  // If it is not set, all partitions count as idle.
+    SampleSource samples = nullptr;          // If it is not set, all partitions count as idle.
     // Lets the Topic reconciler copy replicas once the replication throttle covers them. It may be null if
     // the copies of Topics need no permits.
     CopyPermits* copies = nullptr;

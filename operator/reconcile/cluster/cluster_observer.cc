@@ -43,10 +43,10 @@ std::vector<env::Endpoint> ReportEndpoints(const ClusterObservation& observation
 }  // namespace
 
 ClusterObserver::ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version,
-                                 TrafficFetcher fetch_traffic)
+                                 SampleSource samples)
     : dependencies_(std::move(dependencies)),
       versions_(std::move(fetch_version)),
-      traffic_(std::move(fetch_traffic), dependencies_.clock) {}
+      samples_(std::move(samples)) {}
 
 env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const ClusterResource> cluster,
                                                     std::shared_ptr<const ClientSecurity> security) {
@@ -59,7 +59,10 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   const std::vector<PodState> with_version = LivePods(*cluster, dependencies_.live(name));
   const std::vector<std::string> versions = co_await versions_.Get(name, with_version);
   for (size_t i = 0; i < with_version.size(); ++i) observation.versions[with_version[i].id] = versions[i];
-  if (observation.observe_status.ok()) co_await traffic_.Measure(name, pods, &observation.topology);
+  if (observation.observe_status.ok() && samples_) {
+    histories_[name].traffic.Update(samples_(ToString(name)), dependencies_.clock.Now(), pods,
+                                    &observation.topology);
+  }
   if (dependencies_.options.addressing == resources::Addressing::kDns) {
     const LiveObjects before = dependencies_.live(name);
     observation.racks = co_await FindRacks(&dependencies_.client, cluster, before);
@@ -162,7 +165,6 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
 
 void ClusterObserver::Forget(const k8s::ObjectName& cluster) {
   versions_.Forget(cluster);
-  traffic_.Forget(cluster);
   histories_.erase(cluster);
 }
 

@@ -48,7 +48,7 @@ class ClusterObserver {
     resources::Options options;
     QuorumReportFetcher fetch_reports = nullptr;
   };
-  ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version, TrafficFetcher fetch_traffic);
+  ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version, SampleSource samples);
 
   // Observes `cluster`, which must outlive the result. It never fails, because a Kafka cluster that does not
   // answer is a valid observation. It also runs the canary when a probe is due, which writes to the Kafka
@@ -63,6 +63,7 @@ class ClusterObserver {
 
  private:
   struct History {
+    BrokerTraffic traffic;
     UnreachableVoterTracker unreachable_voters;
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
     // True if the previous pass set the condition RoutesReady, which the cached status may not show yet.
@@ -83,7 +84,7 @@ class ClusterObserver {
 
   const Dependencies dependencies_;
   BrokerVersions versions_;
-  BrokerTraffic traffic_;
+  const SampleSource samples_;
   std::map<k8s::ObjectName, History> histories_;
 };
 

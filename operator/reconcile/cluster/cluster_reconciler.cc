@@ -69,9 +69,8 @@ ClusterReconciler::ClusterReconciler(Dependencies dependencies)
       reporter_(dependencies_.events, dependencies_.clock),
       observer_({dependencies_.client, dependencies_.kafka, dependencies_.clock, rolls_, dependencies_.live,
                  dependencies_.options, dependencies_.fetch_reports},
-                dependencies_.fetch_version, dependencies_.fetch_traffic),
-      executor_({dependencies_.client, dependencies_.kafka, dependencies_.events, expected_, reporter_,
-                 dependencies_.is_leader}) {}
+                dependencies_.fetch_version, dependencies_.samples),
+      executor_({dependencies_.client, dependencies_.kafka, expected_, reporter_, dependencies_.is_leader}) {}
 
 env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name) {
   Ref cluster = dependencies_.clusters.Get(name);

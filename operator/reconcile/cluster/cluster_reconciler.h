@@ -12,7 +12,6 @@
 
 #include "lib/env/executor.h"
 #include "operator/k8s/client.h"
-#include "operator/reconcile/balancing/broker_traffic.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/certificates/certificate_keeper.h"
 #include "operator/reconcile/cluster/broker_versions.h"
@@ -24,6 +23,7 @@
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/rolling/roll_monitor.h"
+#include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/status/cluster_observation.h"
@@ -54,7 +54,7 @@ class ClusterReconciler {
     CredentialStore& credentials;
     CertificatesFetcher fetch_certificates = nullptr;
     VersionFetcher fetch_version = nullptr;
-    TrafficFetcher fetch_traffic = nullptr;
+    SampleSource samples = nullptr;
     CopyPermits* copies = nullptr;  // It may be null if the copies of Topics need no permits.
     // Returns true if this operator is the elected leader. It is checked before each action in Kafka, just as
     // `client` checks it before each write. If it is not set, acting is always allowed.

@@ -10,7 +10,6 @@
 #include <utility>
 
 #include "operator/reconcile/cluster/expectations.h"
-#include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_action.h"
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/plan/planned_step.h"
@@ -25,7 +24,6 @@ class StepExecutor {
   struct Dependencies {
     k8s::Client& client;
     KafkaControl& kafka;
-    EventSink& events;
     Expectations& expected;    // The executor records each write to Kubernetes in it.
     StatusReporter& reporter;  // The executor reports each completed step to it.
     // Returns true if this operator is the elected leader. If it is not set, acting is always allowed.

@@ -8,7 +8,6 @@
 
 #include "absl/strings/numbers.h"
 #include "lib/base/log.h"
-#include "lib/http/http_client.h"
 #include "operator/api/time_text.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/common/message_text.h"
@@ -18,9 +17,8 @@
 namespace dohle::reconcile::autoscaling {
 namespace {
 
-constexpr absl::Duration kScrapeTimeout = absl::Seconds(3);
-constexpr size_t kMaxMetricsPageBytes = size_t{32} << 20;
 constexpr int64_t kDiskRefreshIntervalMs = 30'000;
+constexpr int64_t kMaxDiskAgeMs = 3 * kDiskRefreshIntervalMs;
 // The minimum interval between status writes without scaling. The figures change with every observation.
 constexpr int64_t kMinStatusIntervalMs = 30'000;
 constexpr int64_t kRetryMs = 60'000;
@@ -133,8 +131,14 @@ BrokerScaler::Cluster& BrokerScaler::ClusterOf(const ClusterResource& resource) 
 
 env::Task<void> BrokerScaler::Evaluate(Ref resource) {
   Cluster& cluster = ClusterOf(*resource);
-  const BrokerObservation observed = co_await Observe(resource, &cluster);
-  if (dependencies_.is_leader() && NowMs() >= cluster.retry_ms) {
+  const bool disks_due = !cluster.disks_ms || NowMs() - *cluster.disks_ms >= kDiskRefreshIntervalMs;
+  if (disks_due) co_await ReadDiskUsage(resource, &cluster);
+  const SampleRef sample = dependencies_.samples(ToString(resource->meta.name));
+  const bool sampled = cluster.window.Advance(sample, dependencies_.executor.clock().Now());
+  if (sampled && dependencies_.is_leader() && NowMs() >= cluster.retry_ms) {
+    // Read the Cluster again, because it may have changed during the requests above.
+    const Ref latest = dependencies_.clusters.Get(resource->meta.name);
+    const BrokerObservation observed = Observe(latest == nullptr ? *resource : *latest, cluster);
     const BrokerLimits limits = LimitsOf(*resource->spec.autoscaling);
     BrokerDecision decision = DecideBrokers(limits, observed, cluster.state);
     cluster.report = BrokerReport(limits, observed, decision);
@@ -143,44 +147,30 @@ env::Task<void> BrokerScaler::Evaluate(Ref resource) {
   cluster.busy = false;
 }
 
-env::Task<BrokerObservation> BrokerScaler::Observe(Ref resource, Cluster* cluster) {
-  BrokerObservation observed;
-  const double cores = CoresOf(resource->spec.resources);
-  const std::vector<env::Endpoint> pages = dependencies_.metrics_pages(resource->meta.name);
-  std::vector<std::string> brokers;
-  for (const env::Endpoint& page : pages) {
-    brokers.push_back(ToString(page));
-    co_await ReadPage(page, cores, cluster, &observed.readings);
+BrokerObservation BrokerScaler::Observe(const ClusterResource& resource, const Cluster& cluster) const {
+  BrokerObservation observed{.time_ms = NowMs(),
+                             .brokers = resource.spec.brokers,
+                             .readings = cluster.disks,
+                             .scale_in_blocker = ScaleInBlocker(resource),
+                             .max_replication_factor = cluster.max_replication_factor};
+  if (cluster.disks_ms && observed.time_ms - *cluster.disks_ms > kMaxDiskAgeMs) {
+    observed.readings.clear();
+    if (observed.scale_in_blocker.empty()) observed.scale_in_blocker = "the usage of the disks is unknown";
   }
-  cluster->rates.KeepOnly(brokers);
-  if (!cluster->disks_ms || NowMs() - *cluster->disks_ms >= kDiskRefreshIntervalMs) {
-    co_await ReadDiskUsage(resource, cluster);
+  const double cores = CoresOf(resource.spec.resources);
+  for (const BrokerInterval& broker : cluster.window.brokers()) {
+    BrokerReading& reading = observed.readings.emplace_back();
+    const std::optional<double> in = broker.Rate(&BrokerPage::bytes_in);
+    const std::optional<double> out = broker.Rate(&BrokerPage::bytes_out);
+    if (in && out) reading.bytes_per_second = *in + *out;
+    if (const auto cpu = broker.Rate(&BrokerPage::cpu_seconds)) reading.cpu_share = *cpu / cores;
   }
-  observed.readings.insert(observed.readings.end(), cluster->disks.begin(), cluster->disks.end());
-  observed.time_ms = NowMs();
-  observed.max_replication_factor = cluster->max_replication_factor;
-  // Read the Cluster again, because it may have changed during the requests above.
-  const Ref now = dependencies_.clusters.Get(resource->meta.name);
-  observed.brokers = now == nullptr ? resource->spec.brokers : now->spec.brokers;
-  observed.scale_in_blocker = ScaleInBlocker(now == nullptr ? *resource : *now);
-  co_return observed;
+  return observed;
 }
 
-env::Task<void> BrokerScaler::ReadPage(env::Endpoint page, double cores, Cluster* cluster,
-                                       std::vector<BrokerReading>* readings) {
-  BrokerPageReader reader;
-  http::HttpGetOptions options;
-  options.timeout = kScrapeTimeout;
-  options.max_body_bytes = kMaxMetricsPageBytes;
-  options.on_body = [&reader](std::string_view piece) { reader.Feed(piece); };
-  const StatusOr<http::HttpClientResponse> response =
-      co_await http::HttpGet(dependencies_.env.transport, dependencies_.executor, page, "/metrics", options);
-  if (!response.ok() || response->status != 200) co_return;
-  const BrokerRates rates = cluster->rates.Add(ToString(page), NowMs(), reader.Finish());
-  BrokerReading reading;
-  reading.bytes_per_second = rates.bytes_per_second;
-  if (rates.cpu) reading.cpu_share = *rates.cpu / cores;
-  readings->push_back(reading);
+absl::Duration BrokerScaler::SampleInterval(const std::string& key) const {
+  const auto has_key = [&](const auto& entry) { return ToString(entry.first) == key; };
+  return std::ranges::any_of(clusters_, has_key) ? kBrokerEvaluationInterval : absl::InfiniteDuration();
 }
 
 env::Task<void> BrokerScaler::ReadDiskUsage(Ref resource, Cluster* cluster) {

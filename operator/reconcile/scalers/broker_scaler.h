@@ -1,4 +1,4 @@
-// The autoscaler for Clusters that have spec.autoscaling. It measures the load of their brokers every few
+// The autoscaler for Clusters that have spec.autoscaling. It evaluates the load of their brokers every few
 // seconds and writes the result of DecideBrokers() to the scale subresource, as a HorizontalPodAutoscaler
 // would. The ClusterReconciler then adds or removes the brokers. The autoscaler also writes
 // status.autoscaling, with its own field manager.
@@ -22,10 +22,10 @@
 #include "lib/env/stop_signal.h"
 #include "operator/k8s/client.h"
 #include "operator/reconcile/autoscaling/broker_decider.h"
-#include "operator/reconcile/autoscaling/broker_page.h"
 #include "operator/reconcile/autoscaling/scaler_report.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
+#include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/runtime/informer.h"
@@ -39,14 +39,12 @@ class BrokerScaler {
  public:
   // The dependencies of the autoscaler. All referenced objects must outlive it.
   struct Dependencies {
-    env::Env& env;
     env::Executor& executor;
     k8s::Client& client;
     EventSink& events;
     KafkaClients& kafka;
     const runtime::Informer<ClusterResource>& clusters;
-    // Returns the metrics endpoints of a Cluster's ready brokers.
-    std::function<std::vector<env::Endpoint>(const k8s::ObjectName& cluster)> metrics_pages;
+    SampleSource samples;
     // Returns the "host:port" of a ready broker, or nullopt if there is none.
     std::function<std::optional<KafkaAddress>(const k8s::ObjectName& cluster)> address;
     // Returns true if this operator is the elected leader.
@@ -65,6 +63,8 @@ class BrokerScaler {
 
   // Returns the latest evaluation of each Cluster that is being autoscaled, for metrics.
   ScalerReports Reports() const;
+  // Returns how often the autoscaler needs a sample of the cluster `key`. It is infinite if it needs none.
+  absl::Duration SampleInterval(const std::string& key) const;
 
  private:
   using Ref = std::shared_ptr<const ClusterResource>;
@@ -72,7 +72,7 @@ class BrokerScaler {
     std::string uid;
     BrokerScalingState state;
     ScalerReport report;
-    BrokerRateMeter rates;
+    SampleWindow window;
     std::vector<BrokerReading> disks;
     int32_t max_replication_factor = 1;
     std::optional<int64_t> disks_ms;
@@ -84,9 +84,7 @@ class BrokerScaler {
 
   env::Task<void> Evaluate(Ref resource);
   Cluster& ClusterOf(const ClusterResource& resource);
-  env::Task<BrokerObservation> Observe(Ref resource, Cluster* cluster);
-  env::Task<void> ReadPage(env::Endpoint page, double cores, Cluster* cluster,
-                           std::vector<BrokerReading>* readings);
+  BrokerObservation Observe(const ClusterResource& resource, const Cluster& cluster) const;
   env::Task<void> ReadDiskUsage(Ref resource, Cluster* cluster);
   env::Task<void> ApplyDecision(Ref resource, Cluster* cluster, BrokerDecision decision);
   env::Task<void> Scale(Ref resource, Cluster* cluster, BrokerDecision* decision);

@@ -4,15 +4,15 @@
 #include <utility>
 
 #include "lib/base/log.h"
-#include "lib/http/http_client.h"
 #include "lib/kafka/messages/describe_configs_request.h"
 #include "lib/kafka/messages/describe_configs_response.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
 
-constexpr absl::Duration kPageTimeout = absl::Seconds(2);
-constexpr size_t kMaxPageBytes = size_t{32} << 20;
+constexpr absl::Duration kPartitionSampleInterval = absl::Seconds(1);
+// The longest time for which a new sample goes unnoticed.
+constexpr absl::Duration kNewSampleCheckInterval = absl::Milliseconds(200);
 constexpr int64_t kBrokerCountIntervalMs = 30'000;
 // A request for more partitions expires if it has not been applied within this time.
 constexpr int64_t kGrowthRequestTtlMs = 60'000;
@@ -108,21 +108,22 @@ env::Task<void> PartitionScaler::Run(TopicController* topics, env::StopSignal* s
     });
     for (const auto& [key, group] : topics->groups()) {
       const auto known = clusters_.find(key);
-      if (known != clusters_.end() && (known->second.busy || known->second.next_ms > NowMs())) continue;
+      if (known != clusters_.end() && known->second.busy) continue;
       const auto scaled = scaled_.find(key);
-      if (scaled == scaled_.end()) {
+      const SampleRef sample = dependencies_.samples(key);
+      if (scaled == scaled_.end() || sample == nullptr) {
         if (known != clusters_.end()) clusters_.erase(known);
         continue;
       }
+      if (group.reconciler->client() == nullptr) continue;
+      if (!clusters_[key].window.Advance(sample, dependencies_.executor.clock().Now())) continue;
       EvaluationInput input{scaled->second, group.reconciler->client(),
                             ReplicasOf(group.reconciler->topics())};
-      if (input.client == nullptr) continue;
       clusters_[key].busy = true;
       // Each cluster has its own task, so that an unresponsive one does not delay the others.
       env::Spawn(dependencies_.executor, EvaluateAndNotify(key, std::move(input), topics, stop));
     }
-    const bool stopped = co_await stop->SleepFor(kPartitionEvaluationInterval);
-    if (stopped) break;
+    co_await stop->SleepFor(scaled_.empty() ? kPartitionSampleInterval : kNewSampleCheckInterval);
   }
 }
 
@@ -140,7 +141,6 @@ env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input
     names.emplace(resource->KafkaName(), &*resource->spec.autoscaling);
   Cluster& cluster = clusters_[key];
   std::erase_if(cluster.topics, [&](const auto& entry) { return !names.contains(entry.first); });
-  const bool all_responded = co_await ReadPages(key, &names);
   std::vector<std::string> requested;
   for (const auto& [name, autoscaling] : names) requested.push_back(name);
   std::vector<StatusOr<kafka::client::TopicDescription>> described =
@@ -153,15 +153,17 @@ env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input
   const StringMap<bool> compacted = co_await FindCompacted(&input.client->client, &requested);
   GroupsByTopic groups = NewLag(key, cluster, existing, names);
   co_await CountConsumers(admin, &groups, &names);
+  const ClusterSample& sample = *cluster.window.latest();
+  // The requests above can take long. The rates and the keys are then unknown.
+  const bool fresh = dependencies_.executor.clock().Now() <= sample.expires;
   bool changed = false;
   for (const auto& topic : existing) {
     PartitionObservation observed;
-    observed.time_ms = NowMs();
+    observed.time_ms = sample.time.nanoseconds() / 1'000'000;
     observed.partitions = static_cast<int32_t>(topic.partitions.size());
-    if (all_responded) observed.bytes_in_per_second = cluster.rates.Of(topic.name).in;
+    if (fresh) observed.bytes_in_per_second = cluster.window.BytesInPerSecond(topic.name);
     Topic& known = cluster.topics[topic.name];
-    // A broker that did not respond may have taken over a partition from one that did.
-    observed.keyless = all_responded && IsKeyless(cluster.keyless, topic.name, observed.partitions);
+    observed.keyless = fresh && sample.IsKeyless(topic.name, observed.partitions);
     if (const auto found = compacted.find(topic.name); found != compacted.end())
       observed.compacted = found->second;
     observed.max_partitions_that_fit = MaxPartitionsThatFit(topic, cluster.brokers, input.replicas);
@@ -172,48 +174,11 @@ env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input
     known.report = PartitionReport(LimitsOf(*names.at(topic.name)), observed, known.state,
                                    known.scaling.decision, known.report);
   }
-  const double pause_ms = 1000 * cluster.page_bytes / kPageBytesPerSecond;
-  cluster.next_ms = NowMs() + static_cast<int64_t>(pause_ms);
   co_return changed;
 }
 
-// Scrapes the brokers' metrics. Returns true if every broker responded.
-env::Task<bool> PartitionScaler::ReadPages(std::string key, const Names* names) {
-  const std::vector<env::Endpoint> pages = dependencies_.metrics_pages(key);
-  std::vector<std::string> brokers;
-  bool all_responded = !pages.empty();
-  Cluster& cluster = clusters_[key];
-  cluster.page_bytes = 0;
-  cluster.keyless.clear();
-  for (const auto& [name, autoscaling] : *names) cluster.keyless.try_emplace(name);
-  for (const env::Endpoint& page : pages) {
-    brokers.push_back(ToString(page));
-    http::HttpGetOptions options;
-    options.timeout = kPageTimeout;
-    options.max_body_bytes = kMaxPageBytes;
-    StringMap<TopicBytes> totals;
-    TopicBytesReader reader(&totals, nullptr, &cluster.keyless);
-    options.on_body = [&reader, &cluster](std::string_view piece) {
-      cluster.page_bytes += static_cast<double>(piece.size());
-      reader.Feed(piece);
-    };
-    const StatusOr<http::HttpClientResponse> response = co_await http::HttpGet(
-        dependencies_.env.transport, dependencies_.executor, page, "/metrics", options);
-    if (!response.ok() || response->status != 200) {
-      all_responded = false;
-      continue;
-    }
-    reader.Finish();
-    StringMap<TopicBytes> kept;
-    for (const auto& [name, autoscaling] : *names) {
-      const auto found = totals.find(name);
-      // A topic that was never written to has no counters on the page, so they count as zero.
-      kept.emplace(name, found == totals.end() ? TopicBytes() : found->second);
-    }
-    cluster.rates.Add(brokers.back(), NowMs(), std::move(kept));
-  }
-  cluster.rates.KeepOnly(brokers);
-  co_return all_responded;
+absl::Duration PartitionScaler::SampleInterval(const std::string& key) const {
+  return scaled_.contains(key) ? kPartitionSampleInterval : absl::InfiniteDuration();
 }
 
 env::Task<void> PartitionScaler::CountBrokers(Cluster* cluster, kafka::client::Admin* admin) {

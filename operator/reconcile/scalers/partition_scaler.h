@@ -1,4 +1,4 @@
-// The autoscaler for Topics that have spec.autoscaling. It measures their load every second and stores the
+// The autoscaler for Topics that have spec.autoscaling. It evaluates each sample of their load and stores the
 // latest decision for each topic. It notifies the TopicController of new decisions, and the TopicReconciler
 // then adds the partitions.
 //
@@ -20,26 +20,19 @@
 #include "lib/env/stop_signal.h"
 #include "lib/kafka/lag/lag_snapshot.h"
 #include "operator/reconcile/autoscaling/scaler_report.h"
-#include "operator/reconcile/topic/broker_bytes.h"
+#include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/topic/topic_controller.h"
 #include "operator/reconcile/topic/topic_scaling.h"
 
 namespace dohle::reconcile::autoscaling {
 
-// The interval between measurements. It is longer for a cluster whose metrics pages are so large that
-// scraping them would exceed kPageBytesPerSecond.
-inline constexpr absl::Duration kPartitionEvaluationInterval = absl::Seconds(1);
-inline constexpr double kPageBytesPerSecond = 2 << 20;
-
 class PartitionScaler {
  public:
   // The dependencies of the autoscaler, which must outlive it. `key` is the KafkaKey() of a Kafka cluster.
   struct Dependencies {
-    env::Env& env;
     env::Executor& executor;
-    // Returns the metrics endpoints of the brokers. The result is empty for an external cluster, whose topics
-    // can therefore only scale on lag.
-    std::function<std::vector<env::Endpoint>(const std::string& key)> metrics_pages;
+    // The samples of an external cluster have no brokers, so its topics can only scale on lag.
+    SampleSource samples;
     // Returns the latest consumer lag, or null if it has not been measured yet.
     std::function<std::shared_ptr<const kafka::lag::LagSnapshot>(const std::string& key)> lag;
   };
@@ -55,6 +48,8 @@ class PartitionScaler {
   std::optional<TopicScaling> Of(const std::string& key, const std::string& topic) const;
   // Returns the latest evaluation of each topic that is being autoscaled, for metrics.
   ScalerReports Reports() const;
+  // Returns how often the autoscaler needs a sample of the cluster `key`. It is infinite if it needs none.
+  absl::Duration SampleInterval(const std::string& key) const;
 
  private:
   struct Topic {
@@ -64,14 +59,11 @@ class PartitionScaler {
     int64_t requested_ms = 0;  // The time when scaling.partitions was last set.
   };
   struct Cluster {
-    TopicByteRates rates;
-    KeylessPartitions keyless;  // The result of the latest scrape.
+    SampleWindow window;
     std::map<std::string, Topic, std::less<>> topics;
     std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // The snapshot that was last evaluated.
     std::optional<int64_t> brokers_ms;                   // The time when the brokers were last counted.
     int64_t brokers = 0;
-    double page_bytes = 0;  // The size of the metrics pages in the last measurement.
-    int64_t next_ms = 0;
     bool busy = false;  // True while this cluster is being evaluated.
   };
   using Topics = std::vector<kafka::client::TopicDescription>;
@@ -89,13 +81,11 @@ class PartitionScaler {
                                     env::StopSignal* stop);
   // Evaluates the topics of one cluster. Returns true if the reconciler must be notified.
   env::Task<bool> Evaluate(std::string key, EvaluationInput input);
-  env::Task<bool> ReadPages(std::string key, const Names* names);
   env::Task<void> CountBrokers(Cluster* cluster, kafka::client::Admin* admin);
   GroupsByTopic NewLag(const std::string& key, Cluster& cluster, const Topics& topics,
                        const Names& names) const;
   env::Task<void> CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics, const Names* names);
   bool Decide(Topic& topic, const api::TopicAutoscaling& autoscaling, const PartitionObservation& observed);
-  int64_t NowMs() const { return dependencies_.executor.clock().Now().nanoseconds() / 1'000'000; }
 
   const Dependencies dependencies_;
   std::map<std::string, Cluster> clusters_;

@@ -14,10 +14,6 @@
 
 namespace dohle::reconcile {
 
-// The counters of client traffic. A broker publishes them for each topic, and without labels as totals.
-inline constexpr std::string_view kBytesInMetric = "kafka_server_brokertopicmetrics_bytesin_total";
-inline constexpr std::string_view kBytesOutMetric = "kafka_server_brokertopicmetrics_bytesout_total";
-
 // One line of a page. It is valid only during the callback that receives it.
 struct MetricSample {
   std::string_view name;

@@ -1,6 +1,6 @@
 # Reconciles Topics through the Kafka protocol, and measures their throughput and consumer lag.
 dohle_library(reconcile_topic
-  SRCS broker_bytes.cc consumer_lag.cc external_cluster.cc group_collector.cc growth_fallback.cc growth_plan.cc
+  SRCS consumer_lag.cc external_cluster.cc group_collector.cc growth_fallback.cc growth_plan.cc
        partition_growth.cc
        deletion_checks.cc deletion_store.cc deletion_sweeper.cc pending_deletion.cc
        topic_actions.cc topic_brokers.cc topic_config.cc topic_controller.cc topic_decision.cc topic_deletion.cc
@@ -11,12 +11,10 @@ dohle_library(reconcile_topic
        kafka_client kafka_lag nlohmann_json::nlohmann_json)
 
 dohle_test(reconcile_topic_test
-  SRCS ../common/resync_interval_test.cc broker_bytes_test.cc consumer_lag_test.cc external_cluster_test.cc
+  SRCS ../common/resync_interval_test.cc consumer_lag_test.cc external_cluster_test.cc
        growth_plan_test.cc topic_actions_test.cc
        pending_deletion_test.cc
        topic_config_test.cc topic_observer_test.cc topic_owners_test.cc topic_plan_test.cc topic_reassigner_test.cc
        topic_reconciler_test.cc topic_record_test.cc topic_replication_test.cc topic_throttle_test.cc
        topic_throughput_test.cc topic_tracker_test.cc topic_writer_test.cc
   DEPS reconcile_topic env_sim)
-
-dohle_fuzz(broker_bytes_fuzz SRCS broker_bytes_fuzz.cc DEPS reconcile_topic)

@@ -1,7 +1,6 @@
 #include "operator/reconcile/topic/topic_throughput.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <utility>
 
 namespace dohle::reconcile {
@@ -9,24 +8,23 @@ namespace {
 
 // Traffic that is older than this, or than three measurements, is not added to the current rate.
 constexpr int64_t kOldestCountedTrafficMs = 60'000;
-// A process derives its start time from the boot time, which the kernel reports in whole seconds.
-constexpr int64_t kStartTimeErrorMs = 1000;
 
 }  // namespace
 
 void TopicThroughput::Add(int64_t now_ms, const std::vector<kafka::lag::TopicBounds>& topics,
-                          std::vector<BrokerCounters> brokers) {
+                          const ClusterSample& sample) {
   if (previous_ms_ && now_ms < *previous_ms_) *this = TopicThroughput();  // The clock was set back.
   if (!first_ms_) first_ms_ = now_ms;
   AddRecords(topics);
-  AddBytes(now_ms, std::move(brokers));
+  AddBytes(now_ms, sample);
   for (auto& [name, topic] : topics_) {
-    topic.samples.push_back({now_ms, topic.total});
+    topic.samples.push_back({now_ms, sample.time, topic.total});
     while (topic.samples.size() > 2 && now_ms - topic.samples[1].time_ms >= kThroughputWindowMs) {
       topic.samples.erase(topic.samples.begin());
     }
   }
   previous_ms_ = now_ms;
+  previous_bytes_time_ = sample.time;
 }
 
 void TopicThroughput::AddRecords(const std::vector<kafka::lag::TopicBounds>& topics) {
@@ -37,7 +35,7 @@ void TopicThroughput::AddRecords(const std::vector<kafka::lag::TopicBounds>& top
         before != known.end() && before->second.id == bounds.id) {
       topic = std::move(before->second);
     } else if (previous_ms_) {
-      topic.samples.push_back({*previous_ms_, {}});
+      topic.samples.push_back({*previous_ms_, previous_bytes_time_, {}});
     }
     topic.id = bounds.id;
     // A partition that has appeared since the previous measurement started at offset 0.
@@ -53,34 +51,26 @@ void TopicThroughput::AddRecords(const std::vector<kafka::lag::TopicBounds>& top
   }
 }
 
-void TopicThroughput::AddBytes(int64_t now_ms, std::vector<BrokerCounters> brokers) {
+void TopicThroughput::AddBytes(int64_t now_ms, const ClusterSample& sample) {
   const int64_t oldest_ms =
       now_ms - std::max(kOldestCountedTrafficMs, 3 * (now_ms - previous_ms_.value_or(now_ms)));
   absl::erase_if(brokers_, [&](const auto& entry) { return entry.second.seen_ms < oldest_ms; });
-  for (BrokerCounters& counters : brokers) {
-    const auto known = brokers_.find(counters.address);
-    const bool same_process =
-        known != brokers_.end() &&
-        std::abs(known->second.counters.start_time_ms - counters.start_time_ms) <= kStartTimeErrorMs;
+  for (const auto& [host, broker] : sample.brokers) {
+    const BrokerPage& page = *broker.page;
+    const auto previous = std::exchange(brokers_[host], {now_ms, broker.page}).page;
+    const bool same_process = previous != nullptr && previous->IsSameProcess(page);
     // The counters of a process that started recently began at zero. Those of any other unknown process only
     // serve as the base for the next measurement.
     const bool new_process =
-        previous_ms_ && counters.start_time_ms + kStartTimeErrorMs >= std::max(oldest_ms, *first_ms_);
-    for (const auto& [name, bytes] : counters.topics) {
+        previous_ms_ && page.start_time_ms + BrokerPage::kStartTimeErrorMs >= std::max(oldest_ms, *first_ms_);
+    if (!same_process && !new_process) continue;
+    for (const auto& [name, counters] : page.topics) {
       const auto topic = topics_.find(name);
-      if (topic == topics_.end() || (!same_process && !new_process)) continue;
-      // A broker creates the counters of a topic with the first request, for example after a leader has
-      // moved.
-      TopicBytes before;
-      if (same_process) {
-        const StringMap<TopicBytes>& earlier = known->second.counters.topics;
-        if (const auto found = earlier.find(name); found != earlier.end()) before = found->second;
-      }
-      topic->second.total.bytes_in += CounterIncrease(before.in, bytes.in);
-      topic->second.total.bytes_out += CounterIncrease(before.out, bytes.out);
+      if (topic == topics_.end()) continue;
+      const ByteCounts before = same_process ? previous->TopicOrEmpty(name).bytes : ByteCounts();
+      topic->second.total.bytes_in += CounterIncrease(before.in, counters.bytes.in);
+      topic->second.total.bytes_out += CounterIncrease(before.out, counters.bytes.out);
     }
-    Broker& broker = brokers_[counters.address];
-    broker = {now_ms, std::move(counters)};
   }
 }
 
@@ -89,11 +79,12 @@ std::optional<Throughput> TopicThroughput::Of(std::string_view name) const {
   if (topic == topics_.end()) return std::nullopt;
   const Sample& first = topic->second.samples.front();
   const Sample& last = topic->second.samples.back();
-  if (last.time_ms <= first.time_ms) return std::nullopt;
+  if (last.time_ms <= first.time_ms || last.bytes_time <= first.bytes_time) return std::nullopt;
   const double seconds = static_cast<double>(last.time_ms - first.time_ms) / 1000;
+  const double bytes_seconds = absl::ToDoubleSeconds(last.bytes_time - first.bytes_time);
   return Throughput{(last.total.records_in - first.total.records_in) / seconds,
-                    (last.total.bytes_in - first.total.bytes_in) / seconds,
-                    (last.total.bytes_out - first.total.bytes_out) / seconds};
+                    (last.total.bytes_in - first.total.bytes_in) / bytes_seconds,
+                    (last.total.bytes_out - first.total.bytes_out) / bytes_seconds};
 }
 
 }  // namespace dohle::reconcile

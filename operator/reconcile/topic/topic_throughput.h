@@ -14,19 +14,12 @@
 
 #include "lib/base/string_map.h"
 #include "lib/kafka/lag/lag_snapshot.h"
-#include "operator/reconcile/topic/broker_bytes.h"
+#include "operator/reconcile/scraping/cluster_sample.h"
 
 namespace dohle::reconcile {
 
 // A rate is the average over at least this time, once that much history exists.
 inline constexpr int64_t kThroughputWindowMs = 15'000;
-
-// The counters from the metrics page of one broker.
-struct BrokerCounters {
-  std::string address;
-  int64_t start_time_ms = 0;  // The time when the broker's process started, or 0 if that is unknown.
-  StringMap<TopicBytes> topics;
-};
 
 struct Throughput {
   double records_in = 0;
@@ -36,17 +29,17 @@ struct Throughput {
 
 class TopicThroughput {
  public:
-  // Adds a measurement of all topics and of the brokers that responded. Other topics are forgotten. Times are
-  // in milliseconds since the epoch.
-  void Add(int64_t now_ms, const std::vector<kafka::lag::TopicBounds>& topics,
-           std::vector<BrokerCounters> brokers);
+  // Adds a measurement of all topics and of the brokers that responded. Other topics are forgotten. `now_ms` is
+  // the time of `topics` in milliseconds since the epoch. `sample` must be newer than the previous one.
+  void Add(int64_t now_ms, const std::vector<kafka::lag::TopicBounds>& topics, const ClusterSample& sample);
 
   // Returns the rates per second, or nothing if the topic is unknown or there was only one measurement.
   std::optional<Throughput> Of(std::string_view topic) const;
 
  private:
   struct Sample {
-    int64_t time_ms = 0;
+    int64_t time_ms = 0;            // When the records were counted.
+    env::MonotonicTime bytes_time;  // When the bytes were counted.
     Throughput total;
   };
   struct Topic {
@@ -57,16 +50,17 @@ class TopicThroughput {
   };
   struct Broker {
     int64_t seen_ms = 0;
-    BrokerCounters counters;
+    std::shared_ptr<const BrokerPage> page;
   };
 
   void AddRecords(const std::vector<kafka::lag::TopicBounds>& topics);
-  void AddBytes(int64_t now_ms, std::vector<BrokerCounters> brokers);
+  void AddBytes(int64_t now_ms, const ClusterSample& sample);
 
   StringMap<Topic> topics_;
-  StringMap<Broker> brokers_;  // The key is the address.
+  StringMap<Broker> brokers_;  // The key is the host.
   std::optional<int64_t> first_ms_;
   std::optional<int64_t> previous_ms_;
+  env::MonotonicTime previous_bytes_time_;
 };
 
 }  // namespace dohle::reconcile

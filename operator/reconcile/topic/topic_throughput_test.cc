@@ -2,22 +2,28 @@
 
 #include <gtest/gtest.h>
 
+#include "operator/reconcile/scraping/testing/test_sample.h"
+
 namespace dohle::reconcile {
 namespace {
 
 class TopicThroughputTest : public testing::Test {
  protected:
   // Adds a measurement of topic t, five seconds after the previous one.
-  void Measure(const std::vector<std::optional<int64_t>>& ends, std::vector<BrokerCounters> brokers = {}) {
+  void Measure(const std::vector<std::optional<int64_t>>& ends,
+               const std::map<std::string, BrokerPage>& pages = {}) {
     kafka::lag::TopicBounds topic{"t", id_, {}};
     for (const std::optional<int64_t>& end : ends) {
       topic.partitions.push_back(end ? std::optional(kafka::lag::LogBounds{0, *end}) : std::nullopt);
     }
     now_ms_ += 5000;
-    throughput_.Add(now_ms_, {topic}, std::move(brokers));
+    throughput_.Add(now_ms_, {topic}, *TestSample(env::MonotonicTime() + absl::Milliseconds(now_ms_), pages));
   }
-  static BrokerCounters Page(std::string address, double bytes_in, int64_t start_time_ms = 1) {
-    return {std::move(address), start_time_ms, {{"t", {bytes_in, 0}}}};
+  static std::pair<std::string, BrokerPage> Page(std::string address, double bytes_in,
+                                                 int64_t start_time_ms = 1) {
+    BrokerPage page{.start_time_ms = start_time_ms};
+    page.topics["t"].bytes.in = bytes_in;
+    return {std::move(address), page};
   }
   Throughput Rates() const { return throughput_.Of("t").value(); }
 
@@ -47,7 +53,7 @@ TEST_F(TopicThroughputTest, ARecreatedTopicStartsAtZero) {
 }
 
 TEST_F(TopicThroughputTest, StaysConstantThroughLeaderMovesAndRestarts) {
-  Measure({0}, {Page("a", 9000), {"b", 1, {}}});
+  Measure({0}, {Page("a", 9000), {"b", BrokerPage()}});
   Measure({0}, {Page("a", 9200), Page("b", 300)});
   EXPECT_EQ(Rates().bytes_in, 100) << "a broker that has just become a leader";
   Measure({0}, {Page("b", 800)});

@@ -1,0 +1,56 @@
+// The values that the operator takes from the metrics page of a broker. The code does no I/O.
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "lib/base/string_map.h"
+#include "operator/reconcile/scraping/metrics_parser.h"
+
+namespace dohle::reconcile {
+
+// The bytes that a broker has received from producers and sent to consumers.
+struct ByteCounts {
+  double in = 0;
+  double out = 0;
+};
+
+// The state of one broker at one moment. Counters start at zero when the broker starts.
+struct BrokerPage {
+  struct Partition {
+    ByteCounts bytes;
+    bool keyless = false;  // True if the partition is known to have no record with a key.
+  };
+  struct Topic {
+    ByteCounts bytes;
+    std::map<int32_t, Partition> partitions;  // The partitions that the broker leads, by index.
+  };
+  // Further topics on a page are ignored, which bounds the memory use.
+  static constexpr size_t kMaxTopics = 100'000;
+  // A process derives its start time from the boot time, which the kernel reports in whole seconds.
+  static constexpr int64_t kStartTimeErrorMs = 1000;
+
+  // The time when the process started, in milliseconds since the epoch, or 0 if it is unknown.
+  int64_t start_time_ms = 0;
+  // The totals of the broker. A field is unset if the page lacks it.
+  std::optional<double> cpu_seconds, bytes_in, bytes_out;
+  StringMap<Topic> topics;
+  // The positions of the groups that have not committed an offset, by group, topic and partition.
+  StringMap<std::map<std::string, std::map<int32_t, int64_t>, std::less<>>> start_offsets;
+
+  // Returns the values of a topic. They are zero if the page lacks the topic, because a broker creates the
+  // counters of a topic only with the first request.
+  const Topic& TopicOrEmpty(std::string_view name) const;
+  // Returns false if the broker has restarted between this page and `other`.
+  bool IsSameProcess(const BrokerPage& other) const;
+};
+
+// Returns a parser that fills in `page`, which must outlive it. It ignores lines that it does not understand.
+MetricsParser BrokerPageParser(BrokerPage* page);
+
+// Returns by how much a counter has risen. A counter that has decreased is assumed to have restarted at zero.
+inline double CounterIncrease(double before, double now) { return now >= before ? now - before : now; }
+
+}  // namespace dohle::reconcile

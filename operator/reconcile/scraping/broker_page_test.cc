@@ -1,0 +1,58 @@
+#include "operator/reconcile/scraping/broker_page.h"
+
+#include <gtest/gtest.h>
+
+namespace dohle::reconcile {
+namespace {
+
+BrokerPage ParsePage(std::string_view text, size_t piece_size = 7) {
+  BrokerPage page;
+  MetricsParser parser = BrokerPageParser(&page);
+  for (size_t at = 0; at < text.size(); at += piece_size) parser.Feed(text.substr(at, piece_size));
+  parser.Finish();
+  return page;
+}
+
+TEST(BrokerPageTest, ReadsAPageThatIsSplitAtAnyPosition) {
+  constexpr std::string_view kText = R"(# TYPE process_cpu_seconds_total counter
+process_cpu_seconds_total 12.5
+process_cpu_seconds_total_of_another 99
+process_start_time_seconds 1700000000.5
+kafka_server_brokertopicmetrics_bytesin_total 107
+kafka_server_brokertopicmetrics_bytesin_total{a="b,}",topic="x\"y"} 1e3 1700000000
+kafka_server_brokertopicmetrics_bytesout_total{topic="t",} 5
+dohle_partition_bytes_in_total{topic="t",partition="0"} 3
+dohle_partition_bytes_out_total{topic="t",partition="1"} 4
+dohle_partition_keys{topic="t",partition="0"} 0
+dohle_partition_keys{topic="t",partition="1"} -1
+dohle_partition_keys{topic="t",partition="2"} 1
+dohle_consumergroup_start_offset{consumergroup="g",topic="t",partition="9"} 42)";
+  for (size_t size = 1; size <= kText.size(); ++size) {
+    const BrokerPage page = ParsePage(kText, size);
+    EXPECT_EQ(page.cpu_seconds, 12.5);
+    EXPECT_EQ(page.start_time_ms, 1'700'000'000'500);
+    EXPECT_EQ(page.bytes_in, 107);
+    EXPECT_EQ(page.bytes_out, std::nullopt);
+    EXPECT_EQ(page.TopicOrEmpty("x\"y").bytes.in, 1000);
+    EXPECT_EQ(page.start_offsets.at("g").at("t").at(9), 42);
+    const BrokerPage::Topic& topic = page.TopicOrEmpty("t");
+    EXPECT_EQ(topic.bytes.out, 5);
+    ASSERT_EQ(topic.partitions.size(), 3u);
+    EXPECT_EQ(topic.partitions.at(0).bytes.in, 3);
+    EXPECT_EQ(topic.partitions.at(1).bytes.out, 4);
+    for (const auto& [index, partition] : topic.partitions) EXPECT_EQ(partition.keyless, index == 0);
+  }
+}
+
+TEST(BrokerPageTest, IgnoresMalformedLines) {
+  const std::string name = "kafka_server_brokertopicmetrics_bytesin_total";
+  for (const char* rest :
+       {"{", "{}", "{} 5", "{topic} 5", "{topic=\"} 5", "{topic=\"a\"", "{topic=\"a\"}", "{topic=\"a\"} x",
+        "{topic=\"a\"} -1", "{topic=\"a\"} NaN", "{topic=\"a\"} +Inf", "{topic=\"\"} 5", "{topic=\"a\\"}) {
+    EXPECT_TRUE(ParsePage(name + rest).topics.empty()) << rest;
+    EXPECT_EQ(ParsePage(name + rest + "\n" + name + "{topic=\"b\"} 1\r\n").topics.size(), 1u) << rest;
+  }
+}
+
+}  // namespace
+}  // namespace dohle::reconcile

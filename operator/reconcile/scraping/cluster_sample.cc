@@ -1,0 +1,53 @@
+#include "operator/reconcile/scraping/cluster_sample.h"
+
+#include <set>
+#include <utility>
+
+namespace dohle::reconcile {
+
+bool ClusterSample::IsKeyless(std::string_view topic, int32_t partitions) const {
+  // A broker that did not respond may have taken over a partition from one that did.
+  if (!complete) return false;
+  std::set<int32_t> seen;
+  for (const auto& [host, broker] : brokers) {
+    for (const auto& [index, partition] : broker.page->TopicOrEmpty(topic).partitions) {
+      if (!partition.keyless) return false;
+      if (index < partitions) seen.insert(index);
+    }
+  }
+  return std::ssize(seen) == partitions;
+}
+
+std::optional<double> BrokerInterval::Rate(std::optional<double> BrokerPage::* total) const {
+  const std::optional<double> first = (*before).*total, last = (*after).*total;
+  if (!first || !last || *last < *first) return std::nullopt;
+  return (*last - *first) / seconds;
+}
+
+bool SampleWindow::Advance(SampleRef sample, env::MonotonicTime now) {
+  if (sample == nullptr || sample == latest_ || now > sample->expires) return false;
+  const SampleRef previous = std::exchange(latest_, std::move(sample));
+  brokers_.clear();
+  if (previous == nullptr) return true;
+  for (const auto& [host, after] : latest_->brokers) {
+    const auto found = previous->brokers.find(host);
+    if (found == previous->brokers.end()) continue;
+    const ClusterSample::Broker& before = found->second;
+    if (after.time > before.time && after.page->IsSameProcess(*before.page))
+      brokers_.push_back({host, before.page, after.page, absl::ToDoubleSeconds(after.time - before.time)});
+  }
+  return true;
+}
+
+std::optional<double> SampleWindow::BytesInPerSecond(std::string_view topic) const {
+  if (latest_ == nullptr || !latest_->complete || brokers_.size() < latest_->brokers.size())
+    return std::nullopt;
+  double rate = 0;
+  for (const BrokerInterval& broker : brokers_) {
+    const double before = broker.before->TopicOrEmpty(topic).bytes.in;
+    rate += CounterIncrease(before, broker.after->TopicOrEmpty(topic).bytes.in) / broker.seconds;
+  }
+  return rate;
+}
+
+}  // namespace dohle::reconcile
