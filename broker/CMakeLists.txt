@@ -17,15 +17,17 @@ add_subdirectory(migrate)
 configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/broker/version.h @ONLY)
 
 # The library that assembles a broker from its components, the command-line library, and the program.
-dohle_library(broker
+dohle_library(broker PROFILE broker_compact
   SRCS broker.cc
   DEPS broker_startup)
 
-dohle_library(broker_command_line SRCS command_line.cc DEPS base_command_line)
+dohle_library(broker_command_line PROFILE broker_compact SRCS command_line.cc DEPS base_command_line)
 
-dohle_program(dohle-broker
+dohle_program(dohle-broker PROFILE broker_compact
   SRCS main.cc migrate_command.cc recover_command.cc storage_command.cc
-  DEPS broker broker_command_line broker_migrate env_posix)
+  # The linker keeps the first copy of a template instantiation, so the libraries of the data path come first.
+  DEPS env_posix broker_network broker_handlers broker_fetch broker_replica broker_storage kafka_messages broker_metadata
+       broker broker_command_line broker_migrate)
 
 dohle_test(broker_command_line_test
   SRCS command_line_test.cc

@@ -20,6 +20,10 @@ function(dohle_profile name)
   if(DOHLE_HARDEN AND NOT ARG_OPTIMIZE STREQUAL "-O0" AND NOT DOHLE_SANITIZE AND NOT DOHLE_FUZZ)
     target_compile_options(${name}_profile INTERFACE $<$<NOT:$<CONFIG:Debug>>:-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2>)
   endif()
+  # LLVM's fast instruction selector saves a sixth of the time, and makes the code one percent larger.
+  if(ARG_OPTIMIZE STREQUAL "-Oz" AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND NOT DOHLE_BATCH_BYTES EQUAL 0)
+    target_compile_options(${name}_profile INTERFACE "SHELL:-mllvm -fast-isel")
+  endif()
   if(ARG_NO_EXCEPTIONS)
     target_compile_options(${name}_profile INTERFACE -fno-exceptions)
   endif()
@@ -39,22 +43,18 @@ function(dohle_profile name)
   endif()
 endfunction()
 
-# The broker is optimised for speed. Code that mostly waits for the network, such as the operator, is optimised for
+# The broker's data path is optimised for speed. Code that runs rarely or mostly waits, such as the operator, is optimised for
 # size, which compiles faster. Optimising a test would take longer than running it.
 #
 # Exceptions add a quarter to the compiler's time, so production code has them only where it calls a library that throws.
 # `plain` is for such adapters, and `tool` is for code that only the build or the tests run.
 dohle_profile(common HEADERS common NO_EXCEPTIONS)
 dohle_profile(broker HEADERS common broker NO_EXCEPTIONS AFTER kafka_protocol)
+dohle_profile(broker_compact HEADERS common broker OPTIMIZE -Oz NO_EXCEPTIONS AFTER kafka_protocol)
 dohle_profile(compact HEADERS common client OPTIMIZE -Oz NO_EXCEPTIONS AFTER kafka_protocol)
 dohle_profile(operator HEADERS common client operator OPTIMIZE -Oz NO_EXCEPTIONS AFTER kafka_protocol)
 # Without exceptions, a misuse of nlohmann-json would abort the program without any message.
 target_compile_options(operator_profile INTERFACE "-DJSON_THROW_USER(error)=std::__throw_logic_error(__PRETTY_FUNCTION__)")
-# LLVM's fast instruction selector saves a sixth of the operator's build, and makes its code one percent larger.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND NOT DOHLE_BATCH_BYTES EQUAL 0)
-  target_compile_options(operator_profile INTERFACE "SHELL:-mllvm -fast-isel")
-  target_compile_options(compact_profile INTERFACE "SHELL:-mllvm -fast-isel")
-endif()
 dohle_profile(plain OPTIMIZE -Oz)
 dohle_profile(tool OPTIMIZE -O0)
 if(DOHLE_TESTS)

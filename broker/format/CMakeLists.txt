@@ -1,5 +1,5 @@
 # Formats and opens the storage directories of a node.
-dohle_library(broker_format
+dohle_library(broker_format PROFILE broker_compact
   SRCS auto_format.cc directory_identity.cc enforced_identity.cc initial_controllers.cc metadata_directory.cc
        scram_users.cc
   DEPS broker_config broker_metadata)

@@ -13,4 +13,4 @@ add_subdirectory(tls)
 add_subdirectory(handlers)
 add_subdirectory(monitoring)
 
-dohle_library(broker_server DEPS broker_authentication broker_handlers broker_monitoring)
+dohle_library(broker_server DEPS broker_authentication broker_admin_handlers broker_monitoring)

@@ -1,5 +1,5 @@
 # Creates the components of a node from its configuration.
-dohle_library(broker_startup
+dohle_library(broker_startup PROFILE broker_compact
   SRCS component_options.cc control_plane.cc data_plane.cc listeners.cc node_authorization.cc node_security.cc
        group_plane.cc recovery_file.cc transaction_participant.cc transaction_plane.cc
   DEPS broker_format broker_server)

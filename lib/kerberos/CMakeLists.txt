@@ -1,5 +1,5 @@
 # The SASL mechanism GSSAPI, with MIT Kerberos.
-dohle_library(kerberos
+dohle_library(kerberos PROFILE compact
   SRCS gss.cc gssapi_client.cc gssapi_server.cc name_rules.cc replay_cache.cc serial_pool.cc
   DEPS regex sasl PkgConfig::KRB5)
 

@@ -1,6 +1,6 @@
 set(DOHLE_PROFILE broker)
 
-dohle_library(sim_workload
+dohle_library(sim_workload PROFILE broker_compact
   SRCS admin.cc checkers.cc client.cc cluster.cc consumer.cc control.cc faults.cc group_member.cc
     hostile_client.cc hostile_requests.cc producer.cc quorum.cc reassigner.cc replicas.cc scenario.cc
     request_duplicator.cc voters.cc

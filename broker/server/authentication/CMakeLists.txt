@@ -1,5 +1,5 @@
 # Authenticates the connections of SASL listeners, and provides the logins of a node.
-dohle_library(broker_authentication
+dohle_library(broker_authentication PROFILE broker_compact
   SRCS gssapi_factory.cc mechanism_factory.cc node_authentication.cc oauth_factory.cc sasl_session.cc stored_accounts.cc
        user_revocation.cc
   DEPS broker_api oauth kerberos sasl)

@@ -1,5 +1,5 @@
 # The settings that are stored in the metadata and can change while the broker runs.
-dohle_library(broker_dynamic_config
+dohle_library(broker_dynamic_config PROFILE broker_compact
   SRCS config_validator.cc live_config.cc loggers.cc stored_config_monitor.cc topic_log_config.cc
   DEPS broker_authorizer broker_config broker_controller)
 

@@ -1,5 +1,5 @@
 # This node's dealings with the active controller, and the detection of failed brokers.
-dohle_library(broker_node
+dohle_library(broker_node PROFILE broker_compact
   SRCS alter_partition_sender.cc auto_topic_creation.cc envelope.cc
        awaited_heartbeats.cc controller_lifecycle.cc
        departed_brokers.cc failure_detector.cc ping.cc ping_monitor.cc ping_sender.cc producer_id_allocator.cc

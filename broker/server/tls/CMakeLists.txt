@@ -1,5 +1,5 @@
 # The certificates of the TLS listeners, their replacement, and the limits on handshakes.
-dohle_library(broker_tls
+dohle_library(broker_tls PROFILE broker_compact
   SRCS credentials.cc handshake_table.cc listener_tls.cc node_tls.cc optional_tls.cc tls_acceptor.cc
   DEPS broker_api broker_dynamic_config tls)
 

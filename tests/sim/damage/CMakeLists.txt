@@ -1,4 +1,4 @@
-dohle_library(sim_damage
+dohle_library(sim_damage PROFILE broker_compact
   SRCS auditor.cc combination.cc disk_image.cc ledger.cc requests.cc scenario.cc stopped_cluster.cc
   DEPS sim_transactions)
 

@@ -1,4 +1,4 @@
-dohle_library(sim_groups
+dohle_library(sim_groups PROFILE broker_compact
   SRCS application.cc checkers.cc classic_membership.cc consumer_membership.cc member.cc scenario.cc topics.cc
   DEPS sim_workload)
 

@@ -1,4 +1,4 @@
-dohle_library(sim_transactions
+dohle_library(sim_transactions PROFILE broker_compact
   SRCS checkers.cc copier.cc disruptor.cc history.cc inspector.cc log_checkers.cc producer.cc reader.cc scenario.cc
     writer.cc
   DEPS sim_workload)
