@@ -2,7 +2,7 @@
 dohle_library(sasl PROFILE compact
   SRCS jaas.cc login.cc plain.cc reauthenticating_connection.cc sasl_transport.cc scram_client.cc scram_messages.cc
        scram_server.cc
-  DEPS kafka kafka_scram env)
+  DEPS kafka_connection kafka_scram env)
 
 dohle_test(sasl_test
   SRCS jaas_test.cc mechanisms_test.cc

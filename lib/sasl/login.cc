@@ -7,9 +7,9 @@
 #include <utility>
 #include <vector>
 
+#include "lib/kafka/client/connection.h"
 #include "lib/kafka/endian.h"
 #include "lib/kafka/error_code.h"
-#include "lib/kafka/messages/request_header.h"
 #include "lib/kafka/messages/sasl_authenticate_request.h"
 #include "lib/kafka/messages/sasl_authenticate_response.h"
 #include "lib/kafka/messages/sasl_handshake_request.h"
@@ -22,7 +22,7 @@ using kafka::client::AnyRequest;
 using kafka::client::AwaitResponse;
 using kafka::client::RawResponse;
 
-// In this version of both APIs, a request header has version 1, and a response header is a correlation id.
+// In this version of both APIs, a response header is a correlation id.
 constexpr int16_t kLoginVersion = 1;
 constexpr int32_t kMaxLoginResponseBytes = 64 << 10;
 constexpr int kMaxLoginSteps = 16;
@@ -30,16 +30,9 @@ constexpr int kMaxLoginSteps = 16;
 }  // namespace
 
 env::Task<Status> Login::Send(AnyRequest request) {
-  kafka::RequestHeader header;
-  header.request_api_key = static_cast<int16_t>(request.key());
-  header.request_api_version = kLoginVersion;
-  header.correlation_id = ++correlation_id_;
-  header.client_id = options_.client_id;
-  kafka::Writer writer;
-  writer.Int32(static_cast<int32_t>(EncodedSize(header, 1) + request.Size(kLoginVersion)));
-  Encode(header, 1, writer);
-  request.Write(kLoginVersion, writer);
-  DOHLE_CO_ASSIGN_OR_RETURN(const std::string bytes, kafka::Flatten(writer.Finish()));
+  DOHLE_CO_ASSIGN_OR_RETURN(
+      const std::string bytes,
+      EncodeRequestFrame(request, kLoginVersion, ++correlation_id_, options_.client_id));
   co_return co_await env::WriteAll(connection_, bytes);
 }
 

@@ -59,16 +59,13 @@ void BrokerConnection::Close() {
 
 bool BrokerConnection::closed() const { return !state_->failure.ok(); }
 
-StatusOr<BrokerConnection::Frame> BrokerConnection::Prepare(const AnyRequest& request, int16_t version) {
-  Frame frame;
-  frame.correlation_id = state_->next_correlation_id;
-  // The ID wraps to 0, as it does in Apache Kafka's client.
-  state_->next_correlation_id = frame.correlation_id == INT32_MAX ? 0 : frame.correlation_id + 1;
+StatusOr<std::string> EncodeRequestFrame(const AnyRequest& request, int16_t version, int32_t correlation_id,
+                                         std::string_view client_id) {
   RequestHeader header;
   header.request_api_key = static_cast<int16_t>(request.key());
   header.request_api_version = version;
-  header.correlation_id = frame.correlation_id;
-  header.client_id = state_->options.client_id;
+  header.correlation_id = correlation_id;
+  header.client_id = client_id;
   const int16_t header_version = RequestHeaderVersion(request.key(), version);
   const size_t size = EncodedSize(header, header_version) + request.Size(version);
   Writer writer(sizeof(int32_t) + size);
@@ -76,22 +73,22 @@ StatusOr<BrokerConnection::Frame> BrokerConnection::Prepare(const AnyRequest& re
   Encode(header, header_version, writer);
   request.Write(version, writer);
   EncodedMessage message = writer.Finish();
-  if (message.splices.empty() && message.error == nullptr) {
-    frame.bytes = std::move(message.bytes);
-  } else {
-    DOHLE_ASSIGN_OR_RETURN(frame.bytes, Flatten(message));
-  }
-  return frame;
+  if (message.splices.empty() && message.error == nullptr) return std::move(message.bytes);
+  return Flatten(message);
 }
 
 env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, int16_t version) {
-  StatusOr<Frame> prepared = Prepare(request, version);
-  if (!prepared.ok()) co_return prepared.status();
+  const int32_t correlation_id = state_->next_correlation_id;
+  // The ID wraps to 0, as it does in Apache Kafka's client.
+  state_->next_correlation_id = correlation_id == INT32_MAX ? 0 : correlation_id + 1;
+  StatusOr<std::string> frame =
+      EncodeRequestFrame(request, version, correlation_id, state_->options.client_id);
+  if (!frame.ok()) co_return frame.status();
   const std::shared_ptr<State> state = state_;
   if (!state->failure.ok()) co_return state->failure;
   auto pending = std::make_shared<env::OneShot<State::Received>>();
-  state->waiting.emplace(prepared->correlation_id, pending);
-  Status sent = Send(std::move(prepared->bytes));
+  state->waiting.emplace(correlation_id, pending);
+  Status sent = Send(*std::move(frame));
   if (!sent.ok()) co_return sent;
   std::optional<State::Received> received = co_await pending->WaitFor(state->options.request_timeout);
   if (!received) {

@@ -37,6 +37,10 @@ struct ConnectionOptions {
   size_t max_response_bytes = size_t{64} << 20;
 };
 
+// Returns `request` as it is sent, with its size and its header. Returns kInvalidArgument if it cannot be encoded.
+StatusOr<std::string> EncodeRequestFrame(const AnyRequest& request, int16_t version, int32_t correlation_id,
+                                         std::string_view client_id);
+
 class BrokerConnection {
  public:
   // Connects to `endpoint`. The caller must run on `executor`. Returns kUnavailable or kDeadlineExceeded if
@@ -68,14 +72,9 @@ class BrokerConnection {
   bool closed() const;
 
  private:
-  struct Frame {
-    int32_t correlation_id = 0;
-    std::string bytes;
-  };
   struct State;
   explicit BrokerConnection(std::shared_ptr<State> state) : state_(std::move(state)) {}
 
-  StatusOr<Frame> Prepare(const AnyRequest& request, int16_t version);
   Status Send(std::string bytes);
   static env::Task<void> WriteRequests(std::shared_ptr<State> state);
   // Reads the next response. `arrived` buffers the bytes that were read beyond the end of a response.
