@@ -16,6 +16,7 @@
 #include "operator/api/encode.h"
 #include "operator/api/fields.h"
 #include "operator/api/owned_config.h"
+#include "operator/k8s/object.h"
 
 namespace dohle::api {
 namespace {
@@ -37,12 +38,6 @@ constexpr std::string_view kSupportedNodeFields[] = {"name", "env", "envFrom", "
 
 bool IsOneOf(std::span<const std::string_view> names, std::string_view name) {
   return std::ranges::find(names, name) != names.end();
-}
-
-// Returns the string at `key` of `object`, or an empty string if there is none.
-std::string StringField(const Json& object, const char* key) {
-  const auto found = object.find(key);
-  return found != object.end() && found->is_string() ? found->get<std::string>() : "";
 }
 
 // Returns the absolute form of a mount path, with a slash after each component.
@@ -73,14 +68,14 @@ class PodTemplateChecker {
     for (const auto& [at, volume] : Items(path, spec, "volumes", "name")) CheckVolume(at, *volume);
     for (const auto& [at, container] : Items(path, spec, "containers", "name")) {
       CheckContainerName(at, *container);
-      if (StringField(*container, "name") == kNodeContainerName) {
+      if (k8s::FindString(*container, "name") == kNodeContainerName) {
         CheckNodeContainer(at, *container);
       } else {
         CheckAddedContainer(at, *container);
       }
     }
     for (const auto& [at, container] : Items(path, spec, "initContainers", "name")) {
-      if (StringField(*container, "name") == kNodeContainerName)
+      if (k8s::FindString(*container, "name") == kNodeContainerName)
         Report(at + ".name", "must not be broker, which is the node's own container. Choose another name");
       CheckContainerName(at, *container);
       CheckAddedContainer(at, *container);
@@ -109,7 +104,7 @@ class PodTemplateChecker {
       std::string at = fmt::format("{}.{}[{}]", path, key, i);
       if (!item.is_object()) {
         Report(std::move(at), "must be an object");
-      } else if (required != nullptr && StringField(item, required).empty()) {
+      } else if (required != nullptr && k8s::FindString(item, required).empty()) {
         Report(fmt::format("{}.{}", at, required), "is required and must be a string");
       } else {
         items.emplace_back(std::move(at), &item);
@@ -134,7 +129,7 @@ class PodTemplateChecker {
   }
 
   void CheckVolume(const std::string& path, const Json& volume) {
-    const std::string name = StringField(volume, "name");
+    const std::string name = k8s::FindString(volume, "name");
     if (name != "config" && name != "pod" && !name.starts_with("volume-")) return;
     Report(path + ".name", fmt::format("must not be {}, because the names config, pod and volume-* belong to "
                                        "the operator's volumes. Choose another name",
@@ -142,7 +137,7 @@ class PodTemplateChecker {
   }
 
   void CheckContainerName(const std::string& path, const Json& container) {
-    const std::string name = StringField(container, "name");
+    const std::string name = k8s::FindString(container, "name");
     if (name == kRackContainerName)
       Report(path + ".name", "must not be rack, which is the operator's init container. Choose another name");
     if (!container_names_.insert(name).second)
@@ -153,14 +148,14 @@ class PodTemplateChecker {
     CheckNodeFields(path, container);
     Items(path, container, "envFrom", nullptr);
     for (const auto& [at, variable] : Items(path, container, "env", "name")) {
-      const std::string name = StringField(*variable, "name");
+      const std::string name = k8s::FindString(*variable, "name");
       if (IsOneOf(kReservedVariables, name))
         Report(at + ".name", fmt::format("must not be {}, which is reserved. Choose another name", name));
       if (const OwnedConfig* owned = OwnedConfigOfVariable(name))
         Report(at + ".name", fmt::format("must not be {}. {}", name, owned->advice));
     }
     for (const auto& [at, mount] : Items(path, container, "volumeMounts", "mountPath")) {
-      const std::string directory = NormalizedMountPath(StringField(*mount, "mountPath"));
+      const std::string directory = NormalizedMountPath(k8s::FindString(*mount, "mountPath"));
       for (const std::string_view reserved : kReservedPaths) {
         if (!directory.starts_with(reserved) && !reserved.starts_with(directory)) continue;
         Report(at + ".mountPath", fmt::format("overlaps {}, which the node needs. Choose another path",
@@ -171,7 +166,7 @@ class PodTemplateChecker {
   }
 
   void CheckAddedContainer(const std::string& path, const Json& container) {
-    if (StringField(container, "image").empty()) {
+    if (k8s::FindString(container, "image").empty()) {
       Report(path + ".image",
              "is required for an additional container. To change the node's own container, list it in "
              "containers with the name broker");
@@ -179,10 +174,10 @@ class PodTemplateChecker {
     // All containers of a Pod share its ports, and the Services find their targets by name.
     for (const auto& [at, port] : Items(path, container, "ports", nullptr)) {
       const auto number = port->find("containerPort");
-      const std::string protocol = StringField(*port, "protocol");
+      const std::string protocol = k8s::FindString(*port, "protocol");
       const bool tcp = number != port->end() && (protocol.empty() || protocol == "TCP");
       for (const auto& [used_name, used_number] : ports_) {
-        if (StringField(*port, "name") != used_name && !(tcp && *number == used_number)) continue;
+        if (k8s::FindString(*port, "name") != used_name && !(tcp && *number == used_number)) continue;
         Report(at, fmt::format("conflicts with the node's port {} ({}). Choose another name and number",
                                used_name, used_number));
       }

@@ -8,7 +8,7 @@
 
 #include "operator/api/config_value.h"
 #include "operator/api/nearest_name.h"
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 
 namespace dohle::api {
 namespace {
@@ -147,8 +147,8 @@ void Reader::Time(const Field& field, int64_t& ms) {
   const Json* json = FindField(field);
   if (json == nullptr) return;
   if (!json->is_string()) return ReportWrongType(field, "a time", *json);
-  const auto read = ParseTimestamp(json->get_ref<const std::string&>());
-  if (!read) return ReportError(field, "must be a time such as 2026-11-21T12:00:00Z");
+  const auto read = k8s::ParseTime(json->get_ref<const std::string&>());
+  if (!read.ok()) return ReportError(field, "must be a time such as 2026-11-21T12:00:00Z");
   ms = *read;
 }
 

@@ -7,7 +7,7 @@
 #include "lib/base/xoshiro.h"
 #include "operator/api/nearest_name.h"
 #include "operator/api/quantity.h"
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 
 namespace dohle::api {
 namespace {
@@ -108,11 +108,11 @@ TEST(QuantityTest, IsWrittenInTheLargestUnitWithoutAFraction) {
 }
 
 TEST(TimeTextTest, ThereAndBack) {
-  EXPECT_EQ(FormatTimestamp(0), "1970-01-01T00:00:00Z");
-  EXPECT_EQ(ParseTimestamp("2026-11-21T12:00:00Z"), 1795262400000);
-  EXPECT_EQ(ParseTimestamp("2026-11-21T13:00:00.250+01:00"), 1795262400250);
+  EXPECT_EQ(k8s::FormatTime(0), "1970-01-01T00:00:00Z");
+  EXPECT_EQ(k8s::ParseTime("2026-11-21T12:00:00Z").value(), 1795262400000);
+  EXPECT_EQ(k8s::ParseTime("2026-11-21T13:00:00.250+01:00").value(), 1795262400250);
   for (const char* text : {"", "now", "infinite-future", "2026-11-21", "2026-13-01T00:00:00Z"}) {
-    EXPECT_EQ(ParseTimestamp(text), std::nullopt) << text;
+    EXPECT_FALSE(k8s::ParseTime(text).ok()) << text;
   }
 }
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "operator/api/encode.h"
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 
 namespace dohle::api {
 namespace {
@@ -38,7 +38,7 @@ void Writer::Text(const Field& field, std::string& value, bool& present) {
 }
 
 void Writer::Time(const Field& field, int64_t& ms) {
-  Set(field, ms != 0 ? Json(FormatTimestamp(ms)) : Json());
+  Set(field, ms != 0 ? Json(k8s::FormatTime(ms)) : Json());
 }
 
 void Writer::Choice(const Field& field, std::span<const std::string_view> names, size_t& index) {

@@ -44,7 +44,7 @@ std::string Cell(const Json& object, const api::Column& column, int64_t now_ms) 
   if (!value->is_string()) return k8s::WriteJson(*value);
   const auto& text = value->get_ref<const std::string&>();
   if (column.type != "date") return text;
-  return api::ShortDuration((now_ms - api::ParseTimestamp(text).value_or(now_ms)) / 1000);
+  return api::ShortDuration((now_ms - k8s::ParseTime(text).value_or(now_ms)) / 1000);
 }
 
 }  // namespace

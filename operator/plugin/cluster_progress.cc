@@ -8,7 +8,6 @@
 #include "absl/strings/ascii.h"
 #include "lib/base/byte_size_text.h"
 #include "operator/api/cluster.h"
-#include "operator/api/time_text.h"
 #include "operator/k8s/object.h"
 
 namespace dohle::plugin {
@@ -47,7 +46,7 @@ Amount AmountOf(const Json& progress, std::string_view total_field, std::string_
 
 bool HasStaleHeartbeat(const Json& cluster, int64_t now_ms) {
   const std::string heartbeat = FindString(cluster, "status.lastHeartbeatTime");
-  return now_ms - api::ParseTimestamp(heartbeat).value_or(now_ms) > kMaxHeartbeatAgeMs;
+  return now_ms - k8s::ParseTime(heartbeat).value_or(now_ms) > kMaxHeartbeatAgeMs;
 }
 
 }  // namespace

@@ -162,34 +162,31 @@ Json Volumes(const ClusterContext& subject, const Member& member) {
   return volumes;
 }
 
-// Returns the init container that waits for the rack. It requests the same resources as the broker, which
-// costs nothing, because the two containers never run at the same time.
-Json RackContainer(const ClusterContext& subject) {
-  const api::ClusterSpec& spec = subject.spec;
-  return {{"name", kRackContainer},
+Json ContainerOfImage(const ClusterContext& subject, Role role, std::string_view name) {
+  return {{"name", name},
           {"image", ImageOf(subject)},
-          {"imagePullPolicy", spec.image_pull_policy},
+          {"imagePullPolicy", subject.spec.image_pull_policy},
           {"command", Json::array({"/dohle-broker"})},
-          {"args", Json::array({"await-file", fmt::format("{}/{}", kPodInfoMountPath, kRackNodeFile)})},
-          {"resources", ParsedOr(spec.resources, Json::object())},
-          {"volumeMounts",
-           Json::array({{{"name", "pod"}, {"mountPath", kPodInfoMountPath}, {"readOnly", true}}})},
+          {"resources", ParsedOr(ResourcesOf(subject.spec, role), Json::object())},
           {"securityContext", ContainerSecurity()}};
 }
 
+// Returns the init container that waits for the rack. It requests the same resources as the broker, which
+// costs nothing, because the two containers never run at the same time.
+Json RackContainer(const ClusterContext& subject) {
+  Json container = ContainerOfImage(subject, Role::kBroker, kRackContainer);
+  container["args"] = Json::array({"await-file", fmt::format("{}/{}", kPodInfoMountPath, kRackNodeFile)});
+  container["volumeMounts"][0] = {{"name", "pod"}, {"mountPath", kPodInfoMountPath}, {"readOnly", true}};
+  return container;
+}
+
 Json Container(const ClusterContext& subject, const Member& member, const std::string& advertised) {
-  const api::ClusterSpec& spec = subject.spec;
-  Json container = {{"name", kBrokerContainer},
-                    {"image", ImageOf(subject)},
-                    {"imagePullPolicy", spec.image_pull_policy},
-                    {"command", Json::array({"/dohle-broker"})},
-                    {"args", Arguments(subject, member, advertised)},
-                    {"env", Environment(subject, member)},
-                    {"ports", Ports(subject, member)},
-                    {"resources", ParsedOr(ResourcesOf(spec, member.role()), Json::object())},
-                    {"volumeMounts", Mounts(subject, member.role())},
-                    {"securityContext", ContainerSecurity()}};
-  AddProbes(PodTemplateOf(spec, member.role()), container);
+  Json container = ContainerOfImage(subject, member.role(), kBrokerContainer);
+  container["args"] = Arguments(subject, member, advertised);
+  container["env"] = Environment(subject, member);
+  container["ports"] = Ports(subject, member);
+  container["volumeMounts"] = Mounts(subject, member.role());
+  AddProbes(PodTemplateOf(subject.spec, member.role()), container);
   return container;
 }
 

@@ -21,14 +21,8 @@ api::PodTemplate EffectiveTemplate(const ClusterContext& subject, Role role) {
                                                         : api::PodTemplate{};
 }
 
-// Returns the list `key` of `object`, or an empty list if there is none.
-Json ListField(const Json& object, const char* key) {
-  const Json* list = k8s::Find(object, key);
-  return list != nullptr && list->is_array() ? *list : Json::array();
-}
-
 void AppendList(const Json& from, const char* key, Json& to) {
-  for (Json& item : ListField(from, key)) to[key].push_back(std::move(item));
+  for (const Json& item : k8s::FindList(from, key)) to[key].push_back(item);
 }
 
 void MergeSecurityContext(const Json& from, Json& to) {
@@ -58,7 +52,7 @@ void ApplyPodTemplate(const ClusterContext& subject, Role role, Json& pod_spec) 
   }
   MergeSecurityContext(stated, pod_spec);
   AppendList(stated, "volumes", pod_spec);
-  for (const Json& container : ListField(stated, "containers")) {
+  for (const Json& container : k8s::FindList(stated, "containers")) {
     if (k8s::FindString(container, "name") != kBrokerContainer) {
       pod_spec["containers"].push_back(WithRestrictedDefaults(container));
       continue;
@@ -70,7 +64,7 @@ void ApplyPodTemplate(const ClusterContext& subject, Role role, Json& pod_spec) 
     if (pod_spec.contains("initContainers"))
       MergeSecurityContext(container, pod_spec["initContainers"].front());
   }
-  for (const Json& container : ListField(stated, "initContainers"))
+  for (const Json& container : k8s::FindList(stated, "initContainers"))
     pod_spec["initContainers"].push_back(WithRestrictedDefaults(container));
 }
 

@@ -111,9 +111,7 @@ Json ConfigVolume(const ClusterContext& subject) {
 }
 
 std::string PropertiesMapOf(const Json& pod) {
-  const Json* volumes = k8s::Find(pod, "spec.volumes");
-  if (volumes == nullptr || !volumes->is_array()) return "";
-  for (const Json& volume : *volumes) {
+  for (const Json& volume : k8s::FindList(pod, "spec.volumes")) {
     if (k8s::FindString(volume, "name") == kConfigVolume) return k8s::FindString(volume, "configMap.name");
   }
   return "";

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <initializer_list>
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "operator/api/fields.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
@@ -61,21 +61,12 @@ DesiredObject BootstrapService(const ClusterContext& subject) {
                   {"ports", std::move(ports)}});
 }
 
-std::string Replace(std::string text,
-                    std::initializer_list<std::pair<std::string_view, std::string>> placeholders) {
-  for (const auto& [from, to] : placeholders) {
-    for (size_t at = 0; (at = text.find(from, at)) != std::string::npos; at += to.size()) {
-      text.replace(at, from.size(), to);
-    }
-  }
-  return text;
-}
-
 // Returns `metadata` with its placeholders replaced. `id` is the broker's id as text.
 api::Metadata Expanded(const ClusterContext& subject, api::Metadata metadata, const std::string& id) {
   for (api::StringPairs* pairs : {&metadata.labels, &metadata.annotations}) {
     for (auto& [key, value] : *pairs)
-      value = Replace(value, {{"{id}", id}, {"{cluster}", subject.name()}, {"{namespace}", subject.ns()}});
+      value = absl::StrReplaceAll(
+          value, {{"{id}", id}, {"{cluster}", subject.name()}, {"{namespace}", subject.ns()}});
   }
   return metadata;
 }
@@ -86,7 +77,7 @@ Json ExternalServiceSpec(const Listener& listener, std::optional<int32_t> node_p
   Json spec = {{"type", "ClusterIP"}, {"ports", Json::array({Port(listener)})}};
   if (listener.type == ListenerType::kGateway) return spec;
   const api::ExternalAccess& access = listener.external;
-  spec["type"] = listener.type == ListenerType::kNodePort ? "NodePort" : "LoadBalancer";
+  spec["type"] = api::Name(listener.type);
   spec["externalTrafficPolicy"] =
       access.traffic_policy.value_or(default_policy) == api::TrafficPolicy::kLocal ? "Local" : "Cluster";
   if (node_port) spec["ports"].front()["nodePort"] = *node_port;
@@ -156,19 +147,20 @@ Address AddressOf(const ClusterContext& subject, const Listener& listener, int32
   Address address = DefaultAddress(subject, listener, id, facts);
   const std::string number = fmt::format("{}", id);
   if (listener.advertised_host) {
-    address.host = Replace(*listener.advertised_host, {{"{id}", number},
-                                                       {"{podIP}", "$(POD_IP)"},
-                                                       {"{pod}", "$(POD_NAME)"},
-                                                       {"{nodeIP}", "$(NODE_IP)"},
-                                                       {"{cluster}", subject.name()},
-                                                       {"{namespace}", subject.ns()}});
+    address.host = absl::StrReplaceAll(*listener.advertised_host, {{"{id}", number},
+                                                                   {"{podIP}", "$(POD_IP)"},
+                                                                   {"{pod}", "$(POD_NAME)"},
+                                                                   {"{nodeIP}", "$(NODE_IP)"},
+                                                                   {"{cluster}", subject.name()},
+                                                                   {"{namespace}", subject.ns()}});
   }
   if (listener.advertised_port) {
     const bool unknown =
         listener.advertised_port->find("{nodePort}") != std::string::npos && facts.node_port == 0;
-    address.port = unknown ? ""
-                           : Replace(*listener.advertised_port,
-                                     {{"{id}", number}, {"{nodePort}", fmt::format("{}", facts.node_port)}});
+    address.port =
+        unknown ? ""
+                : absl::StrReplaceAll(*listener.advertised_port,
+                                      {{"{id}", number}, {"{nodePort}", fmt::format("{}", facts.node_port)}});
   }
   return address;
 }
@@ -182,15 +174,13 @@ ServiceAddresses FactsOf(const ServiceAddressesByName& services, const std::stri
 
 ServiceAddresses ReadServiceAddresses(const Json& service) {
   ServiceAddresses facts;
-  const Json* ports = k8s::Find(service, "spec.ports");
-  if (ports != nullptr && ports->is_array() && !ports->empty()) {
-    const int64_t port = k8s::FindInt(ports->front(), "nodePort", 0);
+  if (const Json& ports = k8s::FindList(service, "spec.ports"); !ports.empty()) {
+    const int64_t port = k8s::FindInt(ports.front(), "nodePort", 0);
     facts.node_port = port > 0 && port <= 65535 ? static_cast<int32_t>(port) : 0;
   }
-  const Json* ingress = k8s::Find(service, "status.loadBalancer.ingress");
-  if (ingress != nullptr && ingress->is_array() && !ingress->empty()) {
-    facts.load_balancer = k8s::FindString(ingress->front(), "hostname");
-    if (facts.load_balancer.empty()) facts.load_balancer = k8s::FindString(ingress->front(), "ip");
+  if (const Json& ingress = k8s::FindList(service, "status.loadBalancer.ingress"); !ingress.empty()) {
+    facts.load_balancer = k8s::FindString(ingress.front(), "hostname");
+    if (facts.load_balancer.empty()) facts.load_balancer = k8s::FindString(ingress.front(), "ip");
   }
   return facts;
 }
@@ -204,12 +194,8 @@ DesiredObject BuildHeadlessService(const ClusterContext& subject, Role role) {
   }
   if (brokers && subject.has_inter_broker_port())
     ports.push_back(Port({.name = std::string(kInterBrokerPortName), .port = api::kReplicationPort}));
-  ports.push_back({{"name", "controller"},
-                   {"port", api::kControllerPort},
-                   {"targetPort", "controller"},
-                   {"protocol", "TCP"}});
-  ports.push_back(
-      {{"name", "metrics"}, {"port", api::kMetricsPort}, {"targetPort", "metrics"}, {"protocol", "TCP"}});
+  ports.push_back(Port({.name = "controller", .port = api::kControllerPort}));
+  ports.push_back(Port({.name = "metrics", .port = api::kMetricsPort}));
   // Nodes must resolve each other's names before they are ready.
   return Service(subject,
                  brokers ? HeadlessServiceName(subject.name()) : ControllerServiceName(subject.name()),
@@ -254,7 +240,7 @@ std::string AdvertisedHost(const ClusterContext& subject, const Listener& listen
   const std::string host = AddressOf(subject, listener, id, service).host;
   if (pod_ip.empty() && host.find("$(POD_IP)") != std::string::npos) return "";
   if (node_ip.empty() && host.find("$(NODE_IP)") != std::string::npos) return "";
-  return Replace(
+  return absl::StrReplaceAll(
       host, {{"$(POD_NAME)", PodName(subject.name(), id)}, {"$(POD_IP)", pod_ip}, {"$(NODE_IP)", node_ip}});
 }
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 #include "operator/pki/issuer.h"
 
 namespace dohle::reconcile {
@@ -45,8 +45,8 @@ std::optional<AuthorityStep> ChooseSuccessor(const Authority& authority, const A
     return AuthorityStep{AuthorityAction::kBegin, "the spec no longer names a Secret"};
   const pki::Certificate& certificate = authority.current.certificate();
   if (facts.now_ms < pki::RenewalTimeMs(certificate, facts.renew_at_percent)) return std::nullopt;
-  return AuthorityStep{AuthorityAction::kBegin, fmt::format("its validity ends at {}",
-                                                            api::FormatTimestamp(certificate.not_after_ms))};
+  return AuthorityStep{AuthorityAction::kBegin,
+                       fmt::format("its validity ends at {}", k8s::FormatTime(certificate.not_after_ms))};
 }
 
 // Returns the wait that precedes the next step, or nullopt if it is over. The wait for clients ends at
@@ -59,7 +59,7 @@ std::optional<AuthorityStep> AwaitDistribution(const Authority& authority, const
   const int64_t end_ms = std::min(authority.distributed_ms + grace_ms, limit_ms);
   if (facts.now_ms >= end_ms) return std::nullopt;
   return AuthorityStep{
-      .reason = fmt::format("clients have until {} to load {}", api::FormatTimestamp(end_ms), subject),
+      .reason = fmt::format("clients have until {} to load {}", k8s::FormatTime(end_ms), subject),
       .due_ms = end_ms};
 }
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/resources/secrets.h"
 
@@ -85,7 +85,7 @@ class CertificateReporter {
                                                      : "the replacement of an authority is not finished";
       AddProblem(expired ? "CertificateExpired" : "CertificateExpiring",
                  fmt::format("the certificate {} in the Secret {} {} at {}; {}.{}{}", entry.name, secret,
-                             expired ? "expired" : "expires", api::FormatTimestamp(certificate.not_after_ms),
+                             expired ? "expired" : "expires", k8s::FormatTime(certificate.not_after_ms),
                              advice, progress_.empty() ? "" : " ", fmt::join(progress_, " ")));
     }
     ReconcileAt(entry.renewal_ms);

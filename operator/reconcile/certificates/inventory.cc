@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 #include "operator/resources/secrets.h"
 
 namespace dohle::reconcile {
@@ -51,8 +51,8 @@ StatusOr<pki::Identity> ReadProvidedAuthority(const StoredSecrets& secrets, cons
   const pki::Certificate& certificate = secret.identity.certificate();
   if (!certificate.ValidAt(now_ms)) {
     return UnusableSecret(name, fmt::format("its certificate is only valid from {} to {}",
-                                            api::FormatTimestamp(certificate.not_before_ms),
-                                            api::FormatTimestamp(certificate.not_after_ms)));
+                                            k8s::FormatTime(certificate.not_before_ms),
+                                            k8s::FormatTime(certificate.not_after_ms)));
   }
   // Some clients accept only a chain that ends in a root.
   AddCertificates(secret.authorities, &secret.identity.chain);

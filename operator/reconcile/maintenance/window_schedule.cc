@@ -10,7 +10,7 @@
 #include "lib/base/check.h"
 #include "lib/env/time_zone.h"
 #include "operator/api/maintenance_fields.h"
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -33,10 +33,10 @@ absl::TimeZone ZoneOf(const api::Maintenance& maintenance) {
 std::optional<int64_t> OpenUntilMs(const ClusterResource& cluster) {
   // The API server would reject a status whose closesAt has a year with five digits.
   constexpr int64_t kYear10000Ms = 253'402'300'800'000;
-  const std::optional<int64_t> until_ms =
-      api::ParseTimestamp(cluster.meta.Annotation(resources::kOpenWindowAnnotation));
-  if (until_ms && *until_ms >= kYear10000Ms) return std::nullopt;
-  return until_ms;
+  const StatusOr<int64_t> until_ms =
+      k8s::ParseTime(cluster.meta.Annotation(resources::kOpenWindowAnnotation));
+  if (!until_ms.ok() || *until_ms >= kYear10000Ms) return std::nullopt;
+  return *until_ms;
 }
 
 // Appends the occurrences of `window` that begin from the day before `today` until kLookAheadDays after it.

@@ -6,7 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/api/decode.h"
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -25,12 +25,12 @@ class WindowScheduleTest : public testing::Test {
     return api::ToString(decoded.errors);
   }
   api::MaintenanceStatus At(const std::string& utc) const {
-    return WindowsAt(cluster_, api::ParseTimestamp(utc + ":00Z").value()).value();
+    return WindowsAt(cluster_, k8s::ParseTime(utc + ":00Z").value()).value();
   }
   // Describes the window for restarts at a time in UTC.
   std::string RestartsAt(const std::string& utc) const {
     const api::WindowStatus window = At(utc).restarts;
-    const auto text = [](int64_t ms) { return ms == 0 ? "never" : api::FormatTimestamp(ms).substr(0, 16); };
+    const auto text = [](int64_t ms) { return ms == 0 ? "never" : k8s::FormatTime(ms).substr(0, 16); };
     return (window.open ? "open" : text(window.opens_ms)) + " until " + text(window.closes_ms);
   }
   void OpenUntil(const std::string& value) {
@@ -80,7 +80,7 @@ TEST_F(WindowScheduleTest, WorkWithoutAWindowMayAlwaysRun) {
   ASSERT_EQ(Configure("UTC", R"({"start":"01:00","end":"02:00","appliesTo":"Rebalancing"})"), "");
   EXPECT_EQ(RestartsAt("2027-01-01T12:00"), "open until never");
   EXPECT_FALSE(At("2027-01-01T12:00").rebalancing.open);
-  EXPECT_EQ(NextWindowChangeMs(At("2027-01-01T12:00")), api::ParseTimestamp("2027-01-02T01:00:00Z"));
+  EXPECT_EQ(NextWindowChangeMs(At("2027-01-01T12:00")), k8s::ParseTime("2027-01-02T01:00:00Z").value());
 }
 
 TEST_F(WindowScheduleTest, AnnotationOpensTheWindowUntilItExpires) {

@@ -8,7 +8,7 @@
 
 #include "absl/strings/numbers.h"
 #include "lib/base/log.h"
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
@@ -29,8 +29,8 @@ k8s::Json EncodeScaling(const api::AutoscalingStatus& status) {
   k8s::Json json = {{"desired", status.wanted},
                     {"reason", status.reason},
                     {"message", status.message},
-                    {"since", api::FormatTimestamp(status.since_ms)}};
-  if (status.scaled_ms != 0) json["lastScaleTime"] = api::FormatTimestamp(status.scaled_ms);
+                    {"since", k8s::FormatTime(status.since_ms)}};
+  if (status.scaled_ms != 0) json["lastScaleTime"] = k8s::FormatTime(status.scaled_ms);
   return json;
 }
 

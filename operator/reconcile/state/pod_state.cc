@@ -9,7 +9,6 @@
 #include <nlohmann/json.hpp>
 #include <string_view>
 
-#include "operator/api/time_text.h"
 #include "operator/k8s/object.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/resources/names.h"
@@ -46,8 +45,7 @@ std::string TerminationMessage(std::string message) {
 // still serve while such a container fails, so the failure must not be mistaken for a crash of the broker.
 void ReadSidecar(const Json& container, PodState& state) {
   const int64_t restarts = FindInt(container, "restartCount", 0);
-  const int64_t started_ms =
-      api::ParseTimestamp(FindString(container, "state.running.startedAt")).value_or(0);
+  const int64_t started_ms = k8s::ParseTime(FindString(container, "state.running.startedAt")).value_or(0);
   state.sidecar_restarts += restarts;
   state.sidecar_started_ms = std::max(state.sidecar_started_ms, started_ms);
   const bool backs_off = FindString(container, "state.waiting.reason") == "CrashLoopBackOff";
@@ -71,7 +69,7 @@ void ReadMemoryKill(const Json& container, const std::string& limit, PodState& s
   if (FindString(*end, "reason") != "OOMKilled" &&
       FindString(*end, "message").find("OOM-killed") == std::string::npos)
     return;
-  state.out_of_memory_ms = api::ParseTimestamp(FindString(*end, "finishedAt")).value_or(0);
+  state.out_of_memory_ms = k8s::ParseTime(FindString(*end, "finishedAt")).value_or(0);
   state.out_of_memory = fmt::format(
       "the {} in Pod {} was killed because it ran out of memory {}; raise spec.{}resources.{}.memory",
       resources::ComponentOf(state.id.value()), state.name,
@@ -176,7 +174,7 @@ PodState Read(const OwnedObject& pod) {
     const std::string status = FindString(condition, "status");
     if (type == "Ready") {
       state.ready = status == "True" && !state.deleting;
-      state.ready_since_ms = api::ParseTimestamp(FindString(condition, "lastTransitionTime")).value_or(0);
+      state.ready_since_ms = k8s::ParseTime(FindString(condition, "lastTransitionTime")).value_or(0);
     }
     if (type == "PodScheduled" && status == "False") {
       state.problem_reason = "Unschedulable";
@@ -193,8 +191,8 @@ PodState Read(const OwnedObject& pod) {
     // While the container is terminated, lastState describes the exit before the latest one.
     state.exit_code = FindInt(container, "state.terminated.exitCode",
                               FindInt(container, "lastState.terminated.exitCode", 0));
-    if (const auto started_ms = api::ParseTimestamp(FindString(container, "state.running.startedAt")))
-      state.started_ms = std::max(state.started_ms, *started_ms);
+    const auto started_ms = k8s::ParseTime(FindString(container, "state.running.startedAt"));
+    if (started_ms.ok()) state.started_ms = std::max(state.started_ms, *started_ms);
   }
   for (const char* containers : {"status.initContainerStatuses", "status.containerStatuses"}) {
     for (const Json& container : k8s::FindList(body, containers)) ReadContainer(container, state);

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/plan_id.h"
 
@@ -88,7 +88,7 @@ std::string Reason(const UpgradeInput& input, const UpgradePlan& plan) {
       "the operator raises {}, because {} has been running on {} since {}; this rules out a downgrade to "
       "versions without these levels",
       levels, VersionName(plan.status), CountText(input.brokers.size(), "broker"),
-      api::FormatTimestamp(plan.status.since_ms));
+      k8s::FormatTime(plan.status.since_ms));
 }
 
 std::string UpgradeBlocker(const UpgradeInput& input, const UpgradePlan& plan) {
@@ -107,7 +107,7 @@ std::string UpgradeBlocker(const UpgradeInput& input, const UpgradePlan& plan) {
   if (input.now_ms >= until_ms) return "";
   return fmt::format(
       "the soak period lasts until {}; to end it early, run `kubectl dohle approve CLUSTER {}`",
-      api::FormatTimestamp(until_ms), plan.status.plan);
+      k8s::FormatTime(until_ms), plan.status.plan);
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "operator/api/quantity.h"
-#include "operator/api/time_text.h"
+#include "operator/k8s/object.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -29,7 +29,7 @@ void ReadCondition(const Json& condition, Claim* claim) {
   if (resize <= claim->resize) return;
   claim->resize = resize;
   claim->resize_message = message;
-  claim->resize_since_ms = api::ParseTimestamp(FindString(condition, "lastTransitionTime")).value_or(0);
+  claim->resize_since_ms = k8s::ParseTime(FindString(condition, "lastTransitionTime")).value_or(0);
 }
 
 }  // namespace
