@@ -5,7 +5,7 @@ dohle_library(operator_local
        schema_validator.cc secret_files.cc secret_rules.cc selector.cc service_proxy.cc store_watch.cc
        yaml_document.cc yaml_scalar.cc
   THROWING_SRCS yaml_builder.cc
-  DEPS k8s operator_api http nlohmann_json::nlohmann_json yaml-cpp)
+  DEPS operator_reflector operator_api http nlohmann_json::nlohmann_json yaml-cpp)
 
 dohle_test(operator_local_test
   SRCS api_store_test.cc cel_test.cc crd_admission_test.cc field_ownership_test.cc garbage_collector_test.cc

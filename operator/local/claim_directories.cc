@@ -56,8 +56,8 @@ ClaimDirectories::ClaimDirectories(env::Env& env, env::Executor& executor, k8s::
       client_(client),
       data_directory_(std::move(data_directory)),
       in_use_(std::move(in_use)),
-      follower_(client, k8s::kPersistentVolumeClaims,
-                [this](const auto& name, const auto& object, const auto&) { OnClaim(name, object); }) {}
+      follower_(client, env.random, k8s::kPersistentVolumeClaims,
+                [this](const auto& name, const auto& object) { OnClaim(name, object); }) {}
 
 env::Task<void> ClaimDirectories::Run() { return follower_.Run(); }
 

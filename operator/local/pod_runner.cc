@@ -71,8 +71,8 @@ PodRunner::PodRunner(env::Env& env, env::Executor& executor, k8s::Client& client
       client_(client),
       launcher_(launcher),
       options_(std::move(options)),
-      pod_follower_(client, k8s::kPods,
-                    [this](const auto& name, const auto& object, const auto&) { OnPod(name, object); }),
+      pod_follower_(client, env.random, k8s::kPods,
+                    [this](const auto& name, const auto& object) { OnPod(name, object); }),
       claims_(env, executor, client, options_.data_directory,
               [this](const ObjectName& claim) { return ClaimInUse(claim); }),
       secrets_(env, executor, client, options_.data_directory) {}

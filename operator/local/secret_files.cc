@@ -16,8 +16,7 @@ SecretFiles::SecretFiles(env::Env& env, env::Executor& executor, k8s::Client& cl
     : file_system_(env.file_system),
       executor_(executor),
       data_directory_(std::move(data_directory)),
-      secrets_(client, k8s::kSecrets, [this](const auto& name, const auto&, const auto&) { Refresh(name); }) {
-}
+      secrets_(client, env.random, k8s::kSecrets, [this](const auto& name, const auto&) { Refresh(name); }) {}
 
 env::Task<void> SecretFiles::Run() {
   // An earlier process may have stopped before it removed the files of a deleted Secret.

@@ -62,8 +62,8 @@ ServiceProxy::ServiceProxy(env::Env& env, env::Executor& executor, k8s::Client& 
     : env_(env),
       executor_(executor),
       host_(std::move(host)),
-      services_(client, k8s::kServices, [this](const auto&, const auto&, const auto&) { OnService(); }),
-      pods_(client, k8s::kPods, [](const auto&, const auto&, const auto&) {}) {}
+      services_(client, env.random, k8s::kServices, [this](const auto&, const auto&) { OnService(); }),
+      pods_(client, env.random, k8s::kPods, [](const auto&, const auto&) {}) {}
 
 ServiceProxy::~ServiceProxy() = default;
 

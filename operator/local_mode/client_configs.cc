@@ -174,9 +174,9 @@ ClientConfigWriter::ClientConfigWriter(env::Env& env, env::Executor& executor, k
     : file_system_(env.file_system),
       executor_(executor),
       data_directory_(std::move(data_directory)),
-      clusters_(client, k8s::kClusters, [this](const auto&...) { changed_ = true; }),
-      users_(client, k8s::kUsers, [this](const auto&...) { changed_ = true; }),
-      secrets_(client, k8s::kSecrets, [this](const auto&...) { changed_ = true; }) {}
+      clusters_(client, env.random, k8s::kClusters, [this](const auto&...) { changed_ = true; }),
+      users_(client, env.random, k8s::kUsers, [this](const auto&...) { changed_ = true; }),
+      secrets_(client, env.random, k8s::kSecrets, [this](const auto&...) { changed_ = true; }) {}
 
 env::Task<void> ClientConfigWriter::Run() {
   // An earlier process may have stopped before it removed the files of a deleted User.

@@ -1,6 +1,9 @@
+# Local mode needs only this part, so the kubectl plugin does not link prometheus-cpp.
+dohle_library(operator_reflector SRCS reflector.cc DEPS k8s)
+
 dohle_library(operator_runtime
-  SRCS controller.cc election.cc gated_client.cc leader_election.cc metrics.cc reflector.cc work_queue.cc
-  DEPS k8s operator_api http prometheus-cpp::core)
+  SRCS controller.cc election.cc gated_client.cc leader_election.cc metrics.cc work_queue.cc
+  DEPS operator_reflector operator_api http prometheus-cpp::core)
 
 dohle_test(operator_runtime_test
   SRCS election_test.cc work_queue_test.cc
