@@ -19,7 +19,7 @@ configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/operator/version.h @ON
 # The assembled operator, which works with any API server.
 dohle_library(operator
   SRCS operator.cc
-  DEPS reconcile_cluster reconcile_scalers reconcile_topic reconcile_user k8s operator_runtime http operator_console operator_metering)
+  DEPS ${DOHLE_CONTROLLERS} reconcile_scalers k8s operator_runtime http operator_console operator_metering)
 
 dohle_program(dohle-operator
   SRCS main.cc

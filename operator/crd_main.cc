@@ -1,6 +1,6 @@
 // dohle-crd generates the CRDs and their reference from operator/api, or checks that they are up to date.
 //
-//   dohle-crd --write ROOT    Writes manifests/{crds/*,kustomization}.yaml and docs/crd-reference.md below ROOT.
+//   dohle-crd --write ROOT    Writes the CRDs, their kustomization.yaml and their reference below ROOT.
 //   dohle-crd --check ROOT    Exits with code 1 if --write would change any of these files.
 
 #include <cstdio>

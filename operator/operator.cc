@@ -1,6 +1,6 @@
 #include "operator/operator.h"
 
-#include <set>
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -10,19 +10,16 @@
 #include "lib/http/http_server.h"
 #include "lib/recovery/report_client.h"
 #include "operator/k8s/event_recorder.h"
-#include "operator/metering/certificate_metrics.h"
+#include "operator/metering/autoscaler_metrics.h"
 #include "operator/metering/measurements.h"
-#include "operator/metering/work_metrics.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/cluster/cluster_controller.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/reconcile/scalers/broker_scaler.h"
 #include "operator/reconcile/scalers/partition_scaler.h"
-#include "operator/reconcile/status/cluster_status.h"
 #include "operator/reconcile/topic/topic_controller.h"
 #include "operator/reconcile/user/user_controller.h"
-#include "operator/resources/broker_config.h"
 #include "operator/runtime/gated_client.h"
 #include "operator/runtime/leader_election.h"
 #include "operator/runtime/metrics.h"
@@ -31,7 +28,10 @@ namespace dohle {
 namespace {
 
 using reconcile::ClusterController;
+using reconcile::ResourceController;
 using reconcile::TopicController;
+using reconcile::UserController;
+using reconcile::autoscaling::PartitionScaler;
 
 // Sends events to the API server and counts them in the metrics.
 class RecordedEvents : public reconcile::EventSink {
@@ -40,16 +40,16 @@ class RecordedEvents : public reconcile::EventSink {
       : recorder_(recorder), metrics_(metrics) {}
   void Normal(const k8s::Resource& resource, const k8s::ObjectMeta& regarding, std::string_view reason,
               std::string_view action, std::string note) override {
-    Record(resource, regarding, k8s::EventType::kNormal, reason, action, note);
+    Send(resource, regarding, k8s::EventType::kNormal, reason, action, note);
   }
   void Warning(const k8s::Resource& resource, const k8s::ObjectMeta& regarding, std::string_view reason,
                std::string_view action, std::string note) override {
-    Record(resource, regarding, k8s::EventType::kWarning, reason, action, note);
+    Send(resource, regarding, k8s::EventType::kWarning, reason, action, note);
   }
 
  private:
-  void Record(const k8s::Resource& resource, const k8s::ObjectMeta& regarding, k8s::EventType type,
-              std::string_view reason, std::string_view action, const std::string& note) {
+  void Send(const k8s::Resource& resource, const k8s::ObjectMeta& regarding, k8s::EventType type,
+            std::string_view reason, std::string_view action, const std::string& note) {
     metrics_.EventRecorded(reason);
     recorder_.Record({resource.ApiVersion(), std::string(resource.kind), regarding.name, regarding.uid}, type,
                      reason, action, note);
@@ -65,16 +65,6 @@ http::HttpResponse Text(int status, std::string body) {
   return response;
 }
 
-// Writes one sample for each condition: 1 for True, 0 for False and -1 for Unknown.
-void SampleConditions(const std::vector<api::Condition>& conditions, runtime::MetricLabels labels,
-                      runtime::MetricSink* sink) {
-  labels.emplace_back("condition", "");
-  for (const api::Condition& condition : conditions) {
-    labels.back().second = condition.type;
-    sink->Sample(labels, condition.status == "True" ? 1 : condition.status == "False" ? 0 : -1);
-  }
-}
-
 }  // namespace
 
 struct Operator::Parts {
@@ -88,38 +78,53 @@ struct Operator::Parts {
         kafka(environment.transport, environment.blocking_pool, executor),
         control(kafka, environment.clock),
         copies(environment.clock),
-        clusters({gated, control, events, executor, environment.random, options.resources, options.ns,
-                  Observer(), reconcile::MakeHttpVersionFetcher(environment.transport, executor), Samples(),
-                  &copies, [this] { return IsLeader(); },
-                  reconcile::MakeHttpCertificatesFetcher(environment.transport, executor),
-                  std::bind_front(recovery::FetchReports, &environment.transport)}),
-        topics(
-            {environment, executor, gated, events, options.ns, [this] { return IsLeader(); },
-             [this](const k8s::ObjectName& name) { return Locate(name); },
-             [this](const std::string& key, const std::string& topic) { return measurements.Of(key, topic); },
-             Observer(),
-             [this](const std::string& key, const std::string& topic) {
-               return partition_scaler.Of(key, topic);
-             },
-             [this](const std::string& key, const std::set<std::string>& requested) {
-               return copies.Request(key, requested);
-             },
-             options.bootstrap_servers_namespaces, options.own_ns, [this] { PublishDeletions(); }}),
-        measurements({environment, executor, kafka, [this] { return MeasurementTargets(); },
-                      [this] { return IsLeader() && Synced(); }, options.partition_metrics,
-                      [this](const std::string& key) {
-                        return std::min(partition_scaler.SampleInterval(key),
-                                        broker_scaler.SampleInterval(key));
-                      }}),
-        partition_scaler(
-            {executor, Samples(), [this](const std::string& key) { return measurements.Lag(key); }}),
-        broker_scaler({executor, gated, events, kafka, clusters.clusters(), Samples(),
-                       [this](const k8s::ObjectName& name) { return clusters.BrokerAddress(name); },
-                       [this] { return IsLeader(); },
-                       [this](const k8s::ObjectName& name) { return clusters.LiveOf(name); }}),
-        users({environment, executor, gated, kafka, events, options.ns, [this] { return IsLeader(); },
-               [this](const k8s::ObjectName& name) { return LocateForUsers(name); }, Observer()}) {
-    ConnectUsers();
+        context{.env = environment,
+                .executor = executor,
+                .client = gated,
+                .events = events,
+                .ns = options.ns,
+                .is_leader = [this] { return IsLeader(); },
+                .observer = std::bind_front(&runtime::OperatorMetrics::Reconciled, &metrics)},
+        clusters(
+            context,
+            {.kafka = control,
+             .options = options.resources,
+             .fetch_version = reconcile::MakeHttpVersionFetcher(environment.transport, executor),
+             .fetch_certificates = reconcile::MakeHttpCertificatesFetcher(environment.transport, executor),
+             .fetch_reports = std::bind_front(recovery::FetchReports, &environment.transport),
+             .samples = Samples(),
+             .copies = &copies}),
+        topics(context, {.locate = Lookup(),
+                         .metrics = std::bind_front(&Measurements::Of, &measurements),
+                         .scaling = std::bind_front(&PartitionScaler::Of, &partition_scaler),
+                         .copies = &copies,
+                         .bootstrap_servers_namespaces = options.bootstrap_servers_namespaces,
+                         .own_ns = options.own_ns,
+                         .on_deletions_changed = [this] { PublishDeletions(); }}),
+        users(context, kafka, Lookup()),
+        measurements({.env = environment,
+                      .executor = executor,
+                      .kafka = kafka,
+                      .targets = [this] { return MeasurementTargets(); },
+                      .active = [this] { return IsLeader() && Synced(); },
+                      .partition_metrics = options.partition_metrics,
+                      .autoscaling_interval =
+                          [this](const std::string& key) {
+                            return std::min(partition_scaler.SampleInterval(key),
+                                            broker_scaler.SampleInterval(key));
+                          }}),
+        partition_scaler({.executor = executor,
+                          .samples = Samples(),
+                          .lag = std::bind_front(&Measurements::Lag, &measurements)}),
+        broker_scaler({.executor = executor,
+                       .client = gated,
+                       .events = events,
+                       .kafka = kafka,
+                       .clusters = clusters.clusters(),
+                       .samples = Samples(),
+                       .locate = Lookup(),
+                       .is_leader = context.is_leader,
+                       .live = std::bind_front(&ClusterController::LiveOf, &clusters)}) {
     if (options.lease) {
       election.emplace(client, environment.clock, environment.random, *options.lease, options.identity,
                        options.election, [this](bool leads) {
@@ -127,37 +132,31 @@ struct Operator::Parts {
                        });
     }
     clusters.clusters().AddHandler([this](const auto& before, const auto& after) {
-      topics.ClusterChanged(after != nullptr ? after->meta.name : before->meta.name);
+      for (ResourceController* controller : controllers)
+        controller->ClusterChanged((after != nullptr ? after : before)->meta.name);
     });
+    clusters.credentials().AddHandler(std::bind_front(&UserController::ClusterChanged, &users));
+    clusters.credentials().SetOutdatedUsers(std::bind_front(&UserController::CountOutdated, &users));
     clusters.reconciler().SetStatusHook([this](const auto& cluster, api::ClusterStatus& status) {
       status.pending_topic_deletions = topics.deletions().current()
                                            ? topics.PendingDeletionsOf(cluster.meta.name, status.cluster_id)
                                            : cluster.status.pending_topic_deletions;
     });
-    copies.OnRequest([this](const std::string& key) {
-      const size_t slash = key.find('/');
-      clusters.Wake({key.substr(0, slash), key.substr(slash + 1)});
-    });
+    copies.OnRequest(std::bind_front(&ClusterController::Wake, &clusters));
     metrics.AddSource([this](runtime::MetricSink& sink) { Collect(sink); });
   }
 
   bool IsLeader() const { return !election || election->IsLeader(); }
-  bool Synced() const { return clusters.synced() && topics.synced(); }
+  bool Synced() const { return std::ranges::all_of(controllers, &ResourceController::synced); }
   void Lead() {
     if (!Synced()) return;  // LeadWhenSynced() calls this function again.
-    clusters.StartReconciling();
-    topics.StartReconciling();
-    users.StartReconciling();
-    for (const auto& [name, cluster] : clusters.clusters().all()) users.ClusterChanged(name);
+    for (ResourceController* controller : controllers) {
+      controller->StartReconciling();
+      for (const auto& [name, cluster] : clusters.clusters().all()) controller->ClusterChanged(name);
+    }
   }
-  reconcile::SampleSource Samples() {
-    return [this](const std::string& key) { return measurements.Sample(key); };
-  }
-  runtime::ReconcileObserver Observer() {
-    return [this](const std::string& controller, const Status& result, absl::Duration took) {
-      metrics.Reconciled(controller, result, took);
-    };
-  }
+  reconcile::SampleSource Samples() { return std::bind_front(&Measurements::Sample, &measurements); }
+  reconcile::ClusterLookup Lookup() { return std::bind_front(&ClusterController::Locate, &clusters); }
 
   env::Task<void> Elect(env::RunningTasks::Hold) { co_await election->Run(stop); }
 
@@ -169,37 +168,6 @@ struct Operator::Parts {
     if (IsLeader()) Lead();
   }
 
-  reconcile::KafkaCluster Locate(const k8s::ObjectName& name) {
-    using State = reconcile::KafkaCluster::State;
-    reconcile::KafkaCluster located;
-    located.name = "Cluster " + name.name;
-    const auto cluster = clusters.clusters().Get(name);
-    if (cluster == nullptr) {
-      located.state = State::kNotFound;
-    } else if (cluster->meta.deleting()) {
-      located.state = State::kDeleting;
-    } else if (std::string outage = reconcile::OutageMessage(cluster->status); !outage.empty()) {
-      located.state = State::kNotReady;
-      located.outage = true;
-      located.message = std::move(outage);
-    } else if (const auto address = clusters.BrokerAddress(name)) {
-      located.unwritable_topics = clusters.reconciler().UnwritableTopics(name);
-      located.state = State::kReady;
-      located.paused = cluster->spec.paused;
-      located.bootstrap = address->bootstrap;
-      located.security = address->security;
-      located.brokers = cluster->spec.brokers;
-      located.ready_brokers = cluster->status.ready_replicas;
-      located.max_moves_in_flight = cluster->spec.balance.max_moves_in_flight;
-      located.default_replicas = resources::DefaultTopicReplicas(cluster->spec);
-    } else {
-      located.state = State::kNotReady;
-      const api::Condition* ready = api::FindCondition(cluster->status.conditions, "Ready");
-      located.message = ready == nullptr ? "" : ready->message;
-    }
-    return located;
-  }
-
   void PublishDeletions() {
     for (const auto& [name, cluster] : clusters.clusters().all()) {
       const api::ClusterStatus& status = cluster->status;
@@ -207,29 +175,6 @@ struct Operator::Parts {
           !topics.PendingDeletionsOf(name, status.cluster_id).empty())
         clusters.Wake(name);
     }
-  }
-
-  void ConnectUsers() {
-    clusters.clusters().AddHandler([this](const auto& before, const auto& after) {
-      users.ClusterChanged((after != nullptr ? after : before)->meta.name);
-    });
-    clusters.credentials().AddHandler(std::bind_front(&reconcile::UserController::ClusterChanged, &users));
-    clusters.credentials().SetOutdatedUsers(
-        std::bind_front(&reconcile::UserController::CountOutdated, &users));
-    metrics.AddSource([this](runtime::MetricSink& sink) { users.Collect(sink); });
-  }
-
-  reconcile::UserCluster LocateForUsers(const k8s::ObjectName& name) {
-    const auto cluster = clusters.clusters().Get(name);
-    if (cluster == nullptr || cluster->meta.deleting()) return {};
-    auto credentials = clusters.credentials().Get(name);
-    if (credentials != nullptr && credentials->cluster_uid != cluster->meta.uid) credentials = nullptr;
-    const api::Certificates& settings = cluster->spec.certificates;
-    return {cluster->meta,
-            clusters.BrokerAddress(name),
-            {std::move(credentials), int64_t{settings.validity_seconds} * 1000, settings.renew_at_percent},
-            cluster->status.cluster_id,
-            reconcile::OutageMessage(cluster->status)};
   }
 
   std::vector<env::Endpoint> MetricsPages(const k8s::ObjectName& name) {
@@ -245,7 +190,7 @@ struct Operator::Parts {
     std::vector<Measurements::Target> targets;
     for (const auto& [name, cluster] : clusters.clusters().all()) {
       const reconcile::KafkaAddress address =
-          clusters.BrokerAddress(name).value_or(reconcile::KafkaAddress{});
+          clusters.Locate(name).address.value_or(reconcile::KafkaAddress{});
       targets.push_back({ToString(name), address.bootstrap, /*managed=*/true, cluster->status.cluster_id,
                          MetricsPages(name), address.security});
     }
@@ -257,99 +202,12 @@ struct Operator::Parts {
   void Collect(runtime::MetricSink& sink) {
     sink.Gauge("dohle_operator_leader", "1 if this operator is the leader, and 0 otherwise.");
     sink.Sample({}, IsLeader() ? 1 : 0);
-    sink.Gauge("dohle_operator_queue_depth", "The number of resources that are waiting to be reconciled.");
-    sink.Sample({{"controller", "cluster"}}, static_cast<double>(clusters.queue().depth()));
     sink.Gauge("dohle_operator_events_dropped",
                "The number of Events that were dropped instead of being written.");
     sink.Sample({}, static_cast<double>(recorder.counts().dropped));
-    const auto& statuses = clusters.reconciler().statuses();
-    sink.Gauge("dohle_cluster_condition",
-               "The status of a Cluster's condition: 1 for True, 0 for False and -1 for Unknown.");
-    for (const auto& [name, status] : statuses) {
-      SampleConditions(status.conditions, {{"namespace", name.ns}, {"dohle_cluster", name.name}}, &sink);
-    }
-    struct Figure {
-      const char* name;
-      const char* help;
-      api::Observed<int64_t> (*value)(const api::ClusterStatus&);
-    };
-    static constexpr Figure kFigures[] = {
-        {"dohle_cluster_offline_partitions", "The number of partitions without a leader.",
-         [](const api::ClusterStatus& s) { return s.offline_partitions; }},
-        {"dohle_cluster_under_replicated_partitions",
-         "The number of partitions with a replica that is out of sync.",
-         [](const api::ClusterStatus& s) { return s.under_replicated_partitions; }},
-        {"dohle_cluster_topics_at_risk",
-         "The number of topics that the failure of one broker would make unavailable.",
-         [](const api::ClusterStatus& s) { return s.fault_tolerance.topics_at_risk; }},
-        {"dohle_cluster_brokers_ready", "The number of ready brokers.",
-         [](const api::ClusterStatus& s) { return api::Observed<int64_t>(s.ready_replicas); }},
-    };
-    for (const Figure& figure : kFigures) {
-      sink.Gauge(figure.name, figure.help);
-      for (const auto& [name, status] : statuses) {
-        const api::Observed<int64_t> value = figure.value(status);
-        if (!value.known()) continue;
-        sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}},
-                    static_cast<double>(*value.get()));
-      }
-    }
-    sink.Gauge(
-        "dohle_cluster_plan_steps",
-        "The number of pending plan steps, excluding those that wait for a scheduled time or an approval.");
-    for (const auto& [name, steps] : clusters.reconciler().DueSteps()) {
-      sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, static_cast<double>(steps));
-    }
-    sink.Gauge("dohle_cluster_canary_seconds",
-               "The highest latency from producing a canary record to consuming it, over all partitions, "
-               "during the last rolling restart.");
-    for (const auto& [name, took] : clusters.reconciler().rolls().CanaryLatencies()) {
-      sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, absl::ToDoubleSeconds(took));
-    }
-    sink.Gauge("dohle_cluster_brokers",
-               "The desired number of brokers, or 0 while the Cluster is hibernated.");
-    for (const auto& [name, cluster] : clusters.clusters().all()) {
-      const int32_t requested = cluster->spec.hibernated ? 0 : cluster->spec.brokers;
-      sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}}, requested);
-    }
-    sink.Gauge("dohle_topic_condition",
-               "The status of a Topic's condition: 1 for True, 0 for False and -1 for Unknown.");
-    for (const auto& [name, topic] : topics.topics().all()) {
-      const std::string cluster = topic->spec.cluster.value_or("");
-      SampleConditions(topic->status.conditions,
-                       {{"namespace", name.ns}, {"dohle_cluster", cluster}, {"topic", name.name}}, &sink);
-    }
+    for (const ResourceController* controller : controllers) controller->Collect(sink);
     measurements.Collect(sink);
-    if (IsLeader()) CollectWork(sink);
-  }
-
-  void CollectWork(runtime::MetricSink& sink) {
-    sink.Gauge("dohle_topic_deletion_timestamp_seconds",
-               "The Unix time after which the topic of a deleted Topic will be deleted.");
-    for (const auto& [name, deletion] : topics.deletions().records()) {
-      const std::string cluster = deletion->topic.spec.cluster.value_or("");
-      sink.Sample({{"namespace", deletion->ns()},
-                   {"dohle_cluster", cluster},
-                   {"topic", name},
-                   {"topic_id", deletion->topic_id()}},
-                  static_cast<double>(deletion->delete_after_ms) / 1000);
-    }
-    std::vector<ClusterWork> work;
-    for (const auto& [name, status] : clusters.reconciler().statuses()) {
-      const auto cluster = clusters.clusters().Get(name);
-      if (cluster == nullptr) continue;
-      work.push_back({ToString(name), api::PhaseName(status.phase),
-                      cluster->spec.balance.tolerance_percent / 100.0,
-                      clusters.reconciler().ProgressOf(name)});
-      const reconcile::LiveObjects live = clusters.LiveOf(name);
-      for (const auto& [claim, object] : reconcile::ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
-        const int32_t id = reconcile::NodeOf(object->meta);
-        if (id >= 0) work.back().claims.push_back({std::to_string(id), claim.name});
-      }
-    }
-    CollectCertificates(clusters.reconciler().statuses(), sink);
-    CollectClusterWork(work, env.clock.Now().nanoseconds() / 1'000'000, sink);
-    CollectAutoscalers(broker_scaler.Reports(), partition_scaler.Reports(), sink);
+    if (IsLeader()) CollectAutoscalers(broker_scaler.Reports(), partition_scaler.Reports(), sink);
   }
 
   env::Env& env;
@@ -364,12 +222,14 @@ struct Operator::Parts {
   reconcile::KafkaClients kafka;
   reconcile::KafkaAdminControl control;
   reconcile::CopyPermits copies;
+  const reconcile::ControllerContext context;
   ClusterController clusters;
   TopicController topics;
+  UserController users;
+  const std::vector<ResourceController*> controllers = {&clusters, &topics, &users};
   Measurements measurements;
-  reconcile::autoscaling::PartitionScaler partition_scaler;
+  PartitionScaler partition_scaler;
   reconcile::autoscaling::BrokerScaler broker_scaler;
-  reconcile::UserController users;
   env::StopSignal stop;
   std::unique_ptr<http::HttpServer> http;
 };
@@ -388,9 +248,7 @@ env::Task<Status> Operator::Start() {
   auto http = http::HttpServer::Listen(p.env, p.options.http, std::move(routes));
   if (!http.ok()) co_return http.status();
   p.http = std::move(*http);
-  p.clusters.Watch(p.stop);
-  p.topics.Watch(p.stop);
-  p.users.Watch(p.stop);
+  for (ResourceController* controller : p.controllers) controller->Watch(p.stop);
   if (p.election) env::Spawn(p.executor, p.Elect(p.electing.Take()));
   env::Spawn(p.executor, p.recorder.Run());
   env::Spawn(p.executor, p.LeadWhenSynced());
@@ -417,9 +275,7 @@ env::Task<void> Operator::Stop() {
   if (p.http != nullptr) p.http->Stop();
   p.recorder.Stop();
   p.kafka.Close();
-  co_await p.clusters.Stop();
-  co_await p.topics.Stop();
-  co_await p.users.Stop();
+  for (ResourceController* controller : p.controllers) co_await controller->Stop();
   // Wait until the Lease is released or the requests for that have timed out. Either takes seconds at most.
   co_await p.electing.WaitUntilIdle();
 }
@@ -428,7 +284,7 @@ env::Endpoint Operator::http() const { return parts_->http->local(); }
 bool Operator::synced() const { return parts_->Synced(); }
 
 std::map<k8s::ObjectName, api::ClusterStatus> Operator::clusters() const {
-  return parts_->clusters.reconciler().statuses();
+  return parts_->clusters.reconciler().reporter().statuses();
 }
 
 uint64_t Operator::topic_changes() const { return parts_->topics.topics().changes(); }

@@ -1,4 +1,4 @@
 # Measures the consumer lag and the throughput of Kafka clusters, and describes the operator's work as metrics.
 dohle_library(operator_metering
-  SRCS certificate_metrics.cc cluster_meter.cc measurements.cc work_metrics.cc
+  SRCS cluster_meter.cc measurements.cc autoscaler_metrics.cc
   DEPS reconcile_topic operator_runtime kafka_lag http)

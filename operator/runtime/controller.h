@@ -39,7 +39,7 @@ class Controller {
   // Queued names are discarded, and the controller cannot be started again.
   env::Task<void> Stop();
 
-  WorkQueue& queue() { return *queue_; }
+  WorkQueue& queue() const { return *queue_; }
 
  private:
   env::Task<void> Work(env::RunningTasks::Hold);

@@ -95,4 +95,12 @@ std::string OperatorMetrics::Collect() const {
   return prometheus::TextSerializer().Serialize(parts_->registry.Collect()) + text.Take();
 }
 
+void SampleConditions(const std::vector<api::Condition>& conditions, MetricLabels labels, MetricSink* sink) {
+  labels.emplace_back("condition", "");
+  for (const api::Condition& condition : conditions) {
+    labels.back().second = condition.type;
+    sink->Sample(labels, condition.status == "True" ? 1 : condition.status == "False" ? 0 : -1);
+  }
+}
+
 }  // namespace dohle::runtime

@@ -15,6 +15,7 @@
 
 #include "absl/time/time.h"
 #include "lib/base/status.h"
+#include "operator/api/condition.h"
 
 namespace dohle::runtime {
 
@@ -30,6 +31,9 @@ class MetricSink {
   // Adds a sample to the current family.
   virtual void Sample(const MetricLabels& labels, double value) = 0;
 };
+// Writes one sample for each condition: 1 for True, 0 for False and -1 for Unknown.
+void SampleConditions(const std::vector<api::Condition>& conditions, MetricLabels labels, MetricSink* sink);
+
 using MetricSource = std::function<void(MetricSink&)>;
 
 class OperatorMetrics {

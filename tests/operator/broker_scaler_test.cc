@@ -53,7 +53,8 @@ class BrokerScalerTest : public ApiFixture, public testing::Test {
     scaler_ = std::make_unique<reconcile::autoscaling::BrokerScaler>(
         reconcile::autoscaling::BrokerScaler::Dependencies{
             executor_, *store_, events_, kafka_, clusters_, [this](const std::string&) { return Sample(); },
-            [this](const k8s::ObjectName&) { return kafka_address_; }, [] { return true; },
+            [this](const k8s::ObjectName&) { return reconcile::LocatedCluster{.address = kafka_address_}; },
+            [] { return true; },
             [this](const k8s::ObjectName& name) {
               return reconcile::ConvergedObjects(*clusters_.Get(name));
             }});

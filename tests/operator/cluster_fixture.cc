@@ -35,18 +35,13 @@ void ClusterFixture::StartOperator(reconcile::KafkaControl& kafka, reconcile::Ve
   }
   stop_ = std::make_unique<env::StopSignal>();
   controller_ = std::make_unique<reconcile::ClusterController>(
-      reconcile::ClusterController::Dependencies{*faulty_,
-                                                 kafka,
-                                                 events_,
-                                                 executor_,
-                                                 node_.env().random,
-                                                 options_,
-                                                 "",
-                                                 {},
-                                                 std::move(fetch_version),
-                                                 nullptr,
-                                                 nullptr,
-                                                 [this] { return is_leader_; }});
+      reconcile::ControllerContext{.env = node_.env(),
+                                   .executor = executor_,
+                                   .client = *faulty_,
+                                   .events = events_,
+                                   .is_leader = [this] { return is_leader_; }},
+      reconcile::ClusterDependencies{
+          .kafka = kafka, .options = options_, .fetch_version = std::move(fetch_version)});
   Do(Start(controller_.get(), stop_.get()));
 }
 

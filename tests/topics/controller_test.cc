@@ -24,15 +24,13 @@ class TopicControllerTest : public testing::Test {
       : seed_(env::TestSeed()),
         trace_(__FILE__, __LINE__, testing::Message() << "DOHLE_SEED=" << seed_),
         fixture_(seed_),
-        controller_({fixture_.env(),
-                     fixture_.executor(),
-                     *fixture_.api,
-                     fixture_.events,
-                     "",
-                     {},
-                     [this](const k8s::ObjectName&) { return fixture_.kafka; },
-                     {},
-                     {}}),
+        controller_({fixture_.env(), fixture_.executor(), *fixture_.api, fixture_.events},
+                    {.locate =
+                         [this](const k8s::ObjectName&) {
+                           return reconcile::LocatedCluster{
+                               .resource = std::make_shared<reconcile::ClusterResource>(),
+                               .address = reconcile::KafkaAddress{fixture_.kafka.bootstrap}};
+                         }}),
         kafka_(fixture_.env().transport, fixture_.env().blocking_pool, fixture_.executor()),
         measurements_({fixture_.env(), fixture_.executor(), kafka_, [this] { return targets_; },
                        [this] { return is_leader_; }}) {

@@ -2,7 +2,7 @@
 
 namespace dohle::reconcile {
 
-bool CopyPermits::Request(const std::string& cluster, const std::set<std::string>& topics) {
+bool CopyPermits::Request(const k8s::ObjectName& cluster, const std::set<std::string>& topics) {
   Requested(cluster);
   bool all = true;
   for (const std::string& topic : topics) {
@@ -14,7 +14,7 @@ bool CopyPermits::Request(const std::string& cluster, const std::set<std::string
   return all;
 }
 
-std::set<std::string> CopyPermits::Requested(const std::string& cluster) {
+std::set<std::string> CopyPermits::Requested(const k8s::ObjectName& cluster) {
   std::set<std::string> requested;
   const auto requests = requests_.find(cluster);
   if (requests == requests_.end()) return requested;
@@ -24,7 +24,7 @@ std::set<std::string> CopyPermits::Requested(const std::string& cluster) {
   return requested;
 }
 
-void CopyPermits::Permit(const std::string& cluster, const std::set<std::string>& topics) {
+void CopyPermits::Permit(const k8s::ObjectName& cluster, const std::set<std::string>& topics) {
   const auto requests = requests_.find(cluster);
   if (requests == requests_.end()) return;
   for (const std::string& topic : topics) {

@@ -12,6 +12,7 @@
 #include <string>
 
 #include "lib/env/clock.h"
+#include "operator/k8s/resource.h"
 
 namespace dohle::reconcile {
 
@@ -20,21 +21,21 @@ inline constexpr absl::Duration kCopyPermitTtl = absl::Seconds(10);
 
 class CopyPermits {
  public:
-  // `clock` must outlive this object. All methods identify a Cluster as "NAMESPACE/NAME".
+  // `clock` must outlive this object.
   explicit CopyPermits(const env::Clock& clock) : clock_(clock) {}
   // Sets a callback that Request() calls just before it returns false.
-  void OnRequest(std::function<void(const std::string& cluster)> requested) {
+  void OnRequest(std::function<void(const k8s::ObjectName& cluster)> requested) {
     on_request_ = std::move(requested);
   }
 
   // Requests permits for `topics` and returns true if all of them are granted. Repeat the call until it
   // succeeds, and call it again right before the copies start.
-  bool Request(const std::string& cluster, const std::set<std::string>& topics);
+  bool Request(const k8s::ObjectName& cluster, const std::set<std::string>& topics);
   // Returns the topics with a request that has not expired, whether it was granted or not.
-  std::set<std::string> Requested(const std::string& cluster);
+  std::set<std::string> Requested(const k8s::ObjectName& cluster);
   // Grants the requests for `topics`. Topics without a request are ignored. Permits for other topics are not
   // revoked, so a permit lasts until its request expires.
-  void Permit(const std::string& cluster, const std::set<std::string>& topics);
+  void Permit(const k8s::ObjectName& cluster, const std::set<std::string>& topics);
 
  private:
   struct PermitRequest {
@@ -42,9 +43,9 @@ class CopyPermits {
     bool permitted = false;
   };
   const env::Clock& clock_;
-  std::function<void(const std::string& cluster)> on_request_;
+  std::function<void(const k8s::ObjectName& cluster)> on_request_;
   // The requests are keyed by cluster and then by topic.
-  std::map<std::string, std::map<std::string, PermitRequest>> requests_;
+  std::map<k8s::ObjectName, std::map<std::string, PermitRequest>> requests_;
 };
 
 }  // namespace dohle::reconcile

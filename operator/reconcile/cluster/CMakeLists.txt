@@ -1,7 +1,7 @@
 # The reconcile loop of Clusters, which observes, asks the other directories for steps, acts and writes the
 # status.
 dohle_library(reconcile_cluster
-  SRCS broker_count_writer.cc broker_versions.cc cluster_controller.cc cluster_observer.cc cluster_planner.cc
+  SRCS broker_count_writer.cc broker_versions.cc cluster_controller.cc cluster_metrics.cc cluster_observer.cc cluster_planner.cc
        cluster_reconciler.cc step_executor.cc
   DEPS operator_runtime reconcile_certificates reconcile_config reconcile_recovery reconcile_restore reconcile_rolling
        reconcile_status http)

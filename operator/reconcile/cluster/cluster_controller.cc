@@ -6,8 +6,10 @@
 #include <array>
 #include <utility>
 
+#include "operator/reconcile/cluster/cluster_metrics.h"
 #include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/networking/network_policies.h"
+#include "operator/reconcile/status/cluster_status.h"
 #include "operator/resources/names.h"
 
 namespace dohle::reconcile {
@@ -32,34 +34,30 @@ bool SameDesiredState(const k8s::ObjectMeta& a, const k8s::ObjectMeta& b) {
 
 }  // namespace
 
-ClusterController::ClusterController(Dependencies dependencies)
-    : executor_(dependencies.executor),
+ClusterController::ClusterController(ControllerContext context, const ClusterDependencies& dependencies)
+    : context_(std::move(context)),
       addressing_(dependencies.options.addressing),
-      clusters_(dependencies.client, dependencies.random, {k8s::kClusters, dependencies.ns, {}},
-                &ReadCluster),
-      reconciler_(
-          {dependencies.client, dependencies.kafka, dependencies.events, dependencies.executor.clock(),
-           clusters_, [this](const k8s::ObjectName& cluster) { return LiveOf(cluster); },
-           dependencies.options, credentials_, dependencies.fetch_certificates, dependencies.fetch_version,
-           dependencies.samples, dependencies.copies, dependencies.is_leader, dependencies.fetch_reports}),
+      clusters_(context_.client, context_.env.random, {k8s::kClusters, context_.ns, {}}, &ReadCluster),
+      reconciler_(context_, dependencies, clusters_, std::bind_front(&ClusterController::LiveOf, this),
+                  credentials_),
       controller_(
-          "cluster", dependencies.executor, dependencies.random,
+          "cluster", context_.executor, context_.env.random,
           [this](k8s::ObjectName name) { return reconciler_.Reconcile(std::move(name)); },
-          dependencies.observer) {
+          context_.observer) {
   clusters_.AddHandler([this](const auto& before, const auto& after) {
     // Ignore changes of the status, which the operator writes itself.
     if (before != nullptr && after != nullptr && SameDesiredState(before->meta, after->meta)) return;
     controller_.queue().Add(after != nullptr ? after->meta.name : before->meta.name);
   });
-  for (const k8s::Resource* resource : kOwnedKinds) AddKind(dependencies, *resource);
-  WatchNetworkPolicies(dependencies);
+  for (const k8s::Resource* resource : kOwnedKinds) AddKind(*resource);
+  WatchNetworkPolicies();
 }
 
 // A Cluster's policies depend on all other policies in its namespace, so this informer has no selector.
-void ClusterController::WatchNetworkPolicies(const Dependencies& dependencies) {
+void ClusterController::WatchNetworkPolicies() {
   auto informer = std::make_unique<OwnedInformer>(
-      dependencies.client, dependencies.random,
-      runtime::Reflector::Scope{k8s::kNetworkPolicies, dependencies.ns, {}}, &ReadNetworkPolicy);
+      context_.client, context_.env.random, runtime::Reflector::Scope{k8s::kNetworkPolicies, context_.ns, {}},
+      &ReadNetworkPolicy);
   informer->SetIndex([](const OwnedObject& policy) { return policy.meta.name.ns; });
   informer->AddHandler([this](const auto& before, const auto& after) {
     const k8s::ObjectName& name = (after != nullptr ? after : before)->meta.name;
@@ -71,12 +69,12 @@ void ClusterController::WatchNetworkPolicies(const Dependencies& dependencies) {
   kinds_.push_back({k8s::kNetworkPolicies, std::move(informer)});
 }
 
-void ClusterController::AddKind(const Dependencies& dependencies, const k8s::Resource& resource) {
+void ClusterController::AddKind(const k8s::Resource& resource) {
   k8s::Selector owned;
   owned.labels = fmt::format("{}={}", resources::kManagedByLabel, resources::kManagedBy);
   auto informer = std::make_unique<OwnedInformer>(
-      dependencies.client, dependencies.random,
-      runtime::Reflector::Scope{resource, dependencies.ns, std::move(owned)}, &ReadOwnedObject);
+      context_.client, context_.env.random,
+      runtime::Reflector::Scope{resource, context_.ns, std::move(owned)}, &ReadOwnedObject);
   informer->SetIndex(&ClusterOf);
   informer->AddHandler([this, resource](const auto& before, const auto& after) {
     const OwnedObject& object = after != nullptr ? *after : *before;
@@ -97,8 +95,8 @@ LiveObjects ClusterController::LiveOf(const k8s::ObjectName& cluster) const {
 }
 
 void ClusterController::Watch(env::StopSignal& stop) {
-  env::Spawn(executor_, clusters_.Run(stop));
-  for (const Kind& kind : kinds_) env::Spawn(executor_, kind.informer->Run(stop));
+  env::Spawn(context_.executor, clusters_.Run(stop));
+  for (const Kind& kind : kinds_) env::Spawn(context_.executor, kind.informer->Run(stop));
 }
 
 void ClusterController::StartReconciling() {
@@ -126,15 +124,32 @@ std::vector<std::string> ClusterController::BrokerHosts(const k8s::ObjectName& n
   return hosts;
 }
 
-std::optional<KafkaAddress> ClusterController::BrokerAddress(const k8s::ObjectName& name) const {
-  const std::vector<PodState> pods = ReadyBrokers(name);
-  if (pods.empty()) return std::nullopt;
+LocatedCluster ClusterController::Locate(const k8s::ObjectName& name) const {
   const std::shared_ptr<const ClusterResource> cluster = clusters_.Get(name);
+  if (cluster == nullptr) return {};
+  LocatedCluster located{.resource = cluster,
+                         .outage = OutageMessage(cluster->status),
+                         .unwritable_topics = reconciler_.reporter().UnwritableTopics(name)};
+  // The store may still hold the credentials of a deleted Cluster of the same name.
+  const auto credentials = credentials_.Get(name);
+  if (credentials != nullptr && credentials->cluster_uid == cluster->meta.uid)
+    located.credentials = credentials;
+  const std::vector<PodState> pods = ReadyBrokers(name);
+  if (pods.empty()) return located;
   StatusOr<KafkaAddress> address =
       ProbeAddress(*cluster, ReadInternalTls(*cluster, LiveOf(name)), pods.front(), addressing_,
                    OperatorSecurity(credentials_, cluster->meta));
-  if (!address.ok()) return std::nullopt;
-  return *std::move(address);
+  if (address.ok()) located.address = *std::move(address);
+  return located;
+}
+
+void ClusterController::Collect(runtime::MetricSink& sink) const {
+  sink.Gauge("dohle_operator_queue_depth", "The number of resources that are waiting to be reconciled.");
+  sink.Sample({{"controller", "cluster"}}, static_cast<double>(controller_.queue().depth()));
+  CollectClusterState(clusters_, reconciler_, sink);
+  if (!context_.is_leader()) return;
+  CollectClusterWork(clusters_, reconciler_.reporter(), std::bind_front(&ClusterController::LiveOf, this),
+                     context_.env.clock.Now().nanoseconds() / 1'000'000, sink);
 }
 
 bool ClusterController::synced() const {

@@ -42,11 +42,13 @@ std::vector<env::Endpoint> ReportEndpoints(const ClusterObservation& observation
 
 }  // namespace
 
-ClusterObserver::ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version,
-                                 SampleSource samples)
-    : dependencies_(std::move(dependencies)),
-      versions_(std::move(fetch_version)),
-      samples_(std::move(samples)) {}
+ClusterObserver::ClusterObserver(const ControllerContext& context, const ClusterDependencies& dependencies,
+                                 RollMonitor& rolls, LiveLookup live)
+    : context_(context),
+      dependencies_(dependencies),
+      rolls_(rolls),
+      live_(std::move(live)),
+      versions_(dependencies.fetch_version) {}
 
 env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const ClusterResource> cluster,
                                                     std::shared_ptr<const ClientSecurity> security) {
@@ -54,33 +56,32 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   ClusterSnapshot observed;
   ClusterObservation& observation = observed.observation;
   observation.cluster = cluster.get();
-  const std::vector<PodState> pods = LiveBrokerPods(*cluster, dependencies_.live(name));
+  const std::vector<PodState> pods = LiveBrokerPods(*cluster, live_(name));
   co_await ObserveKafka(cluster, pods, security, &observation);
-  const std::vector<PodState> with_version = LivePods(*cluster, dependencies_.live(name));
+  const std::vector<PodState> with_version = LivePods(*cluster, live_(name));
   const std::vector<std::string> versions = co_await versions_.Get(name, with_version);
   for (size_t i = 0; i < with_version.size(); ++i) observation.versions[with_version[i].id] = versions[i];
-  if (observation.observe_status.ok() && samples_) {
-    histories_[name].traffic.Update(samples_(ToString(name)), dependencies_.clock.Now(), pods,
+  if (observation.observe_status.ok() && dependencies_.samples) {
+    histories_[name].traffic.Update(dependencies_.samples(ToString(name)), context_.env.clock.Now(), pods,
                                     &observation.topology);
   }
   if (dependencies_.options.addressing == resources::Addressing::kDns) {
-    const LiveObjects before = dependencies_.live(name);
-    observation.racks = co_await FindRacks(&dependencies_.client, cluster, before);
-    if (MayHaveRoutes(*cluster)) observed.routes = co_await ListRoutes(&dependencies_.client, name);
+    const LiveObjects before = live_(name);
+    observation.racks = co_await FindRacks(&context_.client, cluster, before);
+    if (MayHaveRoutes(*cluster)) observed.routes = co_await ListRoutes(&context_.client, name);
   }
   const std::vector<env::Endpoint> reporters = ReportEndpoints(observation, with_version);
   if (dependencies_.fetch_reports) observed.quorum_reports = co_await dependencies_.fetch_reports(reporters);
-  const LiveObjects for_nodes = dependencies_.live(name);
-  observed.nodes =
-      co_await FindNodeStates(&dependencies_.client, for_nodes, dependencies_.clock.WallTimeMs());
+  const LiveObjects for_nodes = live_(name);
+  observed.nodes = co_await FindNodeStates(&context_.client, for_nodes, context_.env.clock.WallTimeMs());
   observed.storage = co_await ObserveStorageIfNeeded(&observation);
 
   // Read the objects after all requests, so that the plan is based on the latest state.
-  observed.live = dependencies_.live(name);
-  DropStaleObservers(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.topology.quorum);
+  observed.live = live_(name);
+  DropStaleObservers(*cluster, observed.live, context_.env.clock.WallTimeMs(), &observation.topology.quorum);
   observation.membership =
       ComputeMembership(*cluster, observed.live, observation.observed_topology(), &observed.storage);
-  LearnClusterId(*cluster, observed.live, dependencies_.clock.WallTimeMs(), &observation.membership);
+  LearnClusterId(*cluster, observed.live, context_.env.clock.WallTimeMs(), &observation.membership);
   observation.membership.internal_tls = PlanInternalTls(ReadInternalTls(*cluster, observed.live));
   observation.pods = NodePods(*cluster, observation.membership, observed.live);
   observation.listeners =
@@ -97,11 +98,11 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
 
 env::Task<StorageState> ClusterObserver::ObserveStorageIfNeeded(const ClusterObservation* observation) {
   const ClusterResource& cluster = *observation->cluster;
-  const LiveObjects live = dependencies_.live(cluster.meta.name);
+  const LiveObjects live = live_(cluster.meta.name);
   const Membership membership = ComputeMembership(cluster, live, observation->observed_topology());
   bool& may_retain = histories_[cluster.meta.name].may_retain_volumes;
   if (!may_retain && !HasUnsettledClaim(cluster, membership.members, live)) co_return StorageState();
-  StorageState storage = co_await ObserveStorage(&dependencies_.client, &cluster, &live);
+  StorageState storage = co_await ObserveStorage(&context_.client, &cluster, &live);
   may_retain = !storage.observed || !storage.retained.empty();
   co_return storage;
 }
@@ -117,7 +118,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
                                               std::shared_ptr<const ClientSecurity> security,
                                               ClusterObservation* observation) {
   observation->observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
-  const InternalTlsState tls = ReadInternalTls(*cluster, dependencies_.live(cluster->meta.name));
+  const InternalTlsState tls = ReadInternalTls(*cluster, live_(cluster->meta.name));
   std::vector<KafkaAddress> addresses;
   for (const PodState& pod : pods) {
     if (!pod.ready) continue;
@@ -131,7 +132,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   }
   // Without a quorum, the brokers do not respond, and a missing broker may be the only controller. Use a
   // short timeout, so that the missing Pod is recreated soon.
-  const bool quorum_in_doubt = LacksControllerMajority(*cluster, dependencies_.live(cluster->meta.name));
+  const bool quorum_in_doubt = LacksControllerMajority(*cluster, live_(cluster->meta.name));
   const bool all_brokers_ready = std::ssize(addresses) >= cluster->spec.brokers;
   absl::Duration timeout =
       all_brokers_ready && !quorum_in_doubt ? absl::InfiniteDuration() : kObserveTimeoutWithMissingNodes;
@@ -142,7 +143,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
   for (const KafkaAddress& address : addresses) {
     // Run the canary first, so that the observed state of the replicas is as fresh as possible. The
     // canary needs the quorum to create its topic, however, so it runs last while the quorum is in doubt.
-    if (!quorum_in_doubt) co_await dependencies_.rolls.RunCanaryIfDue(cluster, address);
+    if (!quorum_in_doubt) co_await rolls_.RunCanaryIfDue(cluster, address);
     env::Task<StatusOr<Topology>> observe_task = dependencies_.kafka.Observe(address);
     StatusOr<Topology> topology = co_await env::WithTimeout(timeout, std::move(observe_task));
     // A broker that has no quorum leader explains more than another broker that does not respond.
@@ -152,9 +153,9 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
     timeout = kObserveTimeoutWithMissingNodes;
     if (!topology.ok() && quorum_in_doubt) break;  // Every other broker would time out too.
     if (!topology.ok()) continue;
-    if (quorum_in_doubt) co_await dependencies_.rolls.RunCanaryIfDue(cluster, address);
+    if (quorum_in_doubt) co_await rolls_.RunCanaryIfDue(cluster, address);
     observation->topology = *std::move(topology);
-    history.unreachable_voters.Observe(dependencies_.clock.Now().nanoseconds() / 1'000'000,
+    history.unreachable_voters.Observe(context_.env.clock.Now().nanoseconds() / 1'000'000,
                                        &observation->topology.quorum);
     observation->bootstrap = address;
     history.last_responder = address.bootstrap;

@@ -11,7 +11,10 @@
 #include <vector>
 
 #include "operator/reconcile/balancing/broker_traffic.h"
+#include "operator/reconcile/balancing/copy_permits.h"
+#include "operator/reconcile/certificates/load_monitor.h"
 #include "operator/reconcile/cluster/broker_versions.h"
+#include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/healing/node_states.h"
 #include "operator/reconcile/kafka/kafka_control.h"
 #include "operator/reconcile/membership/voters.h"
@@ -36,19 +39,26 @@ struct ClusterSnapshot {
   std::vector<recovery::Report> quorum_reports;
 };
 
+// The dependencies of the controller of Clusters and of its parts, besides the ControllerContext. The
+// referenced objects must outlive the controller.
+struct ClusterDependencies {
+  KafkaControl& kafka;
+  resources::Options options;
+  VersionFetcher fetch_version;            // If it is not set, the brokers' versions stay unknown.
+  CertificatesFetcher fetch_certificates;  // If it is not set, all nodes count as up to date.
+  QuorumReportFetcher fetch_reports;       // If it is not set, no recovery is proposed.
+  SampleSource samples;                    // If it is not set, all partitions count as idle.
+  CopyPermits* copies = nullptr;           // It may be null if the copies of Topics need no permits.
+};
+
+// Returns the objects that carry the label of a Cluster.
+using LiveLookup = std::function<LiveObjects(const k8s::ObjectName& cluster)>;
+
 class ClusterObserver {
  public:
-  // The referenced objects must outlive the observer. `live` returns the objects with a Cluster's label.
-  struct Dependencies {
-    k8s::Client& client;
-    KafkaControl& kafka;
-    const env::Clock& clock;
-    RollMonitor& rolls;
-    std::function<LiveObjects(const k8s::ObjectName& cluster)> live;
-    resources::Options options;
-    QuorumReportFetcher fetch_reports = nullptr;
-  };
-  ClusterObserver(Dependencies dependencies, VersionFetcher fetch_version, SampleSource samples);
+  // The referenced objects must outlive the observer.
+  ClusterObserver(const ControllerContext& context, const ClusterDependencies& dependencies,
+                  RollMonitor& rolls, LiveLookup live);
 
   // Observes `cluster`, which must outlive the result. It never fails, because a Kafka cluster that does not
   // answer is a valid observation. It also runs the canary when a probe is due, which writes to the Kafka
@@ -82,9 +92,11 @@ class ClusterObserver {
   // Returns true if the Cluster needs routes or may still have some.
   bool MayHaveRoutes(const ClusterResource& cluster);
 
-  const Dependencies dependencies_;
+  const ControllerContext& context_;
+  const ClusterDependencies& dependencies_;
+  RollMonitor& rolls_;
+  const LiveLookup live_;
   BrokerVersions versions_;
-  const SampleSource samples_;
   std::map<k8s::ObjectName, History> histories_;
 };
 

@@ -287,8 +287,7 @@ BalanceSteps ClusterPlanner::PlanMoves(const ClusterSnapshot& observed,
                       RememberedLiveConfig(cluster, observed.live), RequestedCopies(cluster),
                       dependencies_.rolls.IsRolling(cluster.meta.name), MonotonicMs(),
                       WindowBlocker(cluster, windows.rebalancing)});
-  if (dependencies_.copies != nullptr)
-    dependencies_.copies->Permit(ToString(cluster.meta.name), moves.permitted);
+  if (dependencies_.copies != nullptr) dependencies_.copies->Permit(cluster.meta.name, moves.permitted);
   return moves;
 }
 
@@ -336,7 +335,7 @@ ClusterPlanner::Repairs ClusterPlanner::PlanRepairs(const ClusterSnapshot& obser
 
 std::set<std::string> ClusterPlanner::RequestedCopies(const ClusterResource& cluster) const {
   if (dependencies_.copies == nullptr) return {};
-  return dependencies_.copies->Requested(ToString(cluster.meta.name));
+  return dependencies_.copies->Requested(cluster.meta.name);
 }
 
 }  // namespace dohle::reconcile

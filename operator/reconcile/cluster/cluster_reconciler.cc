@@ -61,19 +61,23 @@ bool IsOnlyDelayed(const ClusterObservation& observation) {
 
 }  // namespace
 
-ClusterReconciler::ClusterReconciler(Dependencies dependencies)
-    : dependencies_(std::move(dependencies)),
-      expected_(dependencies_.clock),
+ClusterReconciler::ClusterReconciler(const ControllerContext& context, ClusterDependencies dependencies,
+                                     const runtime::Informer<ClusterResource>& clusters, LiveLookup live,
+                                     CredentialStore& credentials)
+    : context_(context),
+      dependencies_(std::move(dependencies)),
+      clusters_(clusters),
+      live_(std::move(live)),
+      credentials_(credentials),
+      expected_(context_.env.clock),
 
-      rolls_(dependencies_.kafka, dependencies_.clock),
-      reporter_(dependencies_.events, dependencies_.clock),
-      observer_({dependencies_.client, dependencies_.kafka, dependencies_.clock, rolls_, dependencies_.live,
-                 dependencies_.options, dependencies_.fetch_reports},
-                dependencies_.fetch_version, dependencies_.samples),
-      executor_({dependencies_.client, dependencies_.kafka, expected_, reporter_, dependencies_.is_leader}) {}
+      rolls_(dependencies_.kafka, context_.env.clock),
+      reporter_(context_.events, context_.env.clock),
+      observer_(context_, dependencies_, rolls_, live_),
+      executor_({context_.client, dependencies_.kafka, expected_, reporter_, context_.is_leader}) {}
 
 env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name) {
-  Ref cluster = dependencies_.clusters.Get(name);
+  Ref cluster = clusters_.Get(name);
   // A Cluster that was deleted and recreated between two passes must not inherit the old state.
   const auto known = states_.find(name);
   if (cluster == nullptr || (known != states_.end() && known->second.uid != cluster->meta.uid)) {
@@ -81,12 +85,12 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     observer_.Forget(name);
     rolls_.Forget(name);
     states_.erase(name);
-    dependencies_.credentials.Set(name, nullptr);
+    credentials_.Set(name, nullptr);
   }
   if (cluster == nullptr) co_return std::nullopt;
-  const LiveObjects live = dependencies_.live(name);
+  const LiveObjects live = live_(name);
   if (cluster->meta.deleting()) {
-    const Status finalized = co_await FinalizeCluster(&dependencies_.client, cluster.get(), &live);
+    const Status finalized = co_await FinalizeCluster(&context_.client, cluster.get(), &live);
     if (!finalized.ok() && !absl::IsCancelled(finalized)) co_return finalized;
     co_return std::nullopt;
   }
@@ -96,7 +100,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   if (!*prepared) co_return std::optional(kClusterPoll);
   // A paused Cluster needs the field too, because the scale subresource reads it.
   if (cluster->brokers_omitted && cluster->errors.empty()) {
-    const Status stored = co_await WriteBrokerCount(&dependencies_.client, cluster);
+    const Status stored = co_await WriteBrokerCount(&context_.client, cluster);
     // In both cases the Cluster has a newer version, which is reconciled next.
     if (stored.ok() || absl::IsAborted(stored)) co_return std::optional(kRollPoll);
     if (!absl::IsCancelled(stored))
@@ -108,7 +112,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
 }
 
 env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObjects* live) {
-  k8s::Client* client = &dependencies_.client;
+  k8s::Client* client = &context_.client;
   StatusOr<std::optional<PlannedStep>> awaited = co_await AwaitRestore(client, cluster.get(), live);
   if (!awaited.ok()) co_return awaited.status();
   StateOf(*cluster).awaited = *awaited;
@@ -128,13 +132,13 @@ env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObje
 }
 
 env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
-  const env::MonotonicTime observed_at = dependencies_.clock.Now();
+  const env::MonotonicTime observed_at = context_.env.clock.Now();
   State& state = StateOf(*cluster);
   ClusterSnapshot observed = co_await ObserveAndPlan(cluster, &state);
   ClusterObservation& observation = observed.observation;
   // The observation can take seconds. If the Cluster was since deleted with --cascade=orphan, this plan would
   // restore the owner references, and the garbage collector would then delete every Pod.
-  const Ref latest = dependencies_.clusters.Get(cluster->meta.name);
+  const Ref latest = clusters_.Get(cluster->meta.name);
   if (latest == nullptr || latest->meta.uid != cluster->meta.uid || latest->meta.deleting())
     co_return std::optional(kRollPoll);
   // Without its certificate, the operator would mistake a healthy Cluster for an unreachable one.
@@ -156,7 +160,7 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
   const bool catches_up = status.phase == api::ClusterPhase::kUpdating && lagging != nullptr && *lagging > 0;
   absl::Duration resync = catches_up ? RollPollInterval(observation.topology) : Resync(observation.topology);
   resync =
-      std::min(resync, UntilNextChange(status, observation.certificates, dependencies_.clock.WallTimeMs()));
+      std::min(resync, UntilNextChange(status, observation.certificates, context_.env.clock.WallTimeMs()));
   // Poll, because no notification announces that the last copy has ended and the throttle can be removed.
   if (observation.plan.throttle_bytes_per_second > 0 || observation.operation)
     resync = std::min(resync, kClusterPoll);
@@ -182,19 +186,18 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
 
 ClusterReconciler::State& ClusterReconciler::StateOf(const ClusterResource& cluster) {
   if (const auto known = states_.find(cluster.meta.name); known != states_.end()) return known->second;
-  const Dependencies& d = dependencies_;
-  State state{
-      cluster.meta.uid, ClusterPlanner({d.clock, d.options, expected_, rolls_, d.copies}),
-      CertificateKeeper({d.client, d.events, d.clock, d.options, d.credentials, d.fetch_certificates})};
+  const ClusterDependencies& d = dependencies_;
+  State state{cluster.meta.uid, ClusterPlanner({context_.env.clock, d.options, expected_, rolls_, d.copies}),
+              CertificateKeeper({context_.client, context_.events, context_.env.clock, d.options,
+                                 credentials_, d.fetch_certificates})};
   return states_.emplace(cluster.meta.name, std::move(state)).first->second;
 }
 
 env::Task<ClusterSnapshot> ClusterReconciler::ObserveAndPlan(Ref cluster, State* state) {
-  LiveObjects live = dependencies_.live(cluster->meta.name);
+  LiveObjects live = live_(cluster->meta.name);
   CertificateReport certificates;
   if (!state->awaited) certificates = co_await state->certificates.Reconcile(cluster, std::move(live));
-  const std::shared_ptr<const ClientSecurity> security =
-      OperatorSecurity(dependencies_.credentials, cluster->meta);
+  const std::shared_ptr<const ClientSecurity> security = OperatorSecurity(credentials_, cluster->meta);
   ClusterSnapshot observed = co_await observer_.Observe(cluster, security);
   // Nothing may be awaited from here on, because the plan must be based on the latest objects.
   state->certificates.Review(*cluster, observed.observation.membership, observed.live, &certificates);
@@ -221,7 +224,7 @@ absl::Duration ClusterReconciler::Poll(const ClusterObservation& observation) co
 }
 
 absl::Duration ClusterReconciler::Resync(const Topology& topology) const {
-  const size_t partitions = topology.partitions.size() * dependencies_.clusters.all().size();
+  const size_t partitions = topology.partitions.size() * clusters_.all().size();
   return std::min(ResyncInterval(kClusterResync, partitions), kMaxClusterResync);
 }
 
@@ -232,21 +235,21 @@ std::map<k8s::ObjectName, int64_t> ClusterReconciler::DueSteps() const {
 }
 
 env::Task<Status> ClusterReconciler::WriteStatus(Ref cluster, api::ClusterStatus status) {
-  const int64_t now_ms = dependencies_.clock.WallTimeMs();
+  const int64_t now_ms = context_.env.clock.WallTimeMs();
   if (status_hook_) status_hook_(*cluster, status);
   status.heartbeat_ms = cluster->status.heartbeat_ms;
   // The heartbeat lies in the future if a clock has been set back.
   const bool recent = std::abs(now_ms - status.heartbeat_ms) < api::kHeartbeatIntervalMs;
   if (recent && api::EncodeStatus(status) == api::EncodeStatus(cluster->status)) co_return OkStatus();
   status.heartbeat_ms = now_ms;
-  const Status written = co_await k8s::ApplyStatus(&dependencies_.client, k8s::kClusters, cluster->meta,
+  const Status written = co_await k8s::ApplyStatus(&context_.client, k8s::kClusters, cluster->meta,
                                                    api::EncodeStatus(std::move(status)));
   // The Cluster was deleted in the meantime.
   if (absl::IsNotFound(written)) co_return OkStatus();
   // The CRDs of another version reject the status. The reconciler must not act then, because the status holds
   // state that it depends on.
   if (absl::IsInvalidArgument(written)) {
-    dependencies_.events.Warning(
+    context_.events.Warning(
         k8s::kClusters, cluster->meta, kReasonStatusRefused, "WriteStatus",
         fmt::format("The operator cannot manage this Cluster, because the API server rejects its status. "
                     "Install the CRDs that match the operator's version. The error was: {}",

@@ -10,20 +10,14 @@
 #include <map>
 #include <memory>
 
-#include "lib/env/executor.h"
-#include "operator/k8s/client.h"
-#include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/certificates/certificate_keeper.h"
-#include "operator/reconcile/cluster/broker_versions.h"
 #include "operator/reconcile/cluster/cluster_observer.h"
 #include "operator/reconcile/cluster/cluster_planner.h"
 #include "operator/reconcile/cluster/expectations.h"
 #include "operator/reconcile/cluster/step_executor.h"
-#include "operator/reconcile/common/event_sink.h"
-#include "operator/reconcile/kafka/kafka_control.h"
+#include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/rolling/roll_monitor.h"
-#include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/status/cluster_observation.h"
@@ -42,26 +36,10 @@ inline constexpr absl::Duration kClusterPoll = absl::Seconds(1);
 
 class ClusterReconciler {
  public:
-  // The dependencies, which must outlive the reconciler. `live` returns the objects with a Cluster's label.
-  struct Dependencies {
-    k8s::Client& client;
-    KafkaControl& kafka;
-    EventSink& events;
-    const env::Clock& clock;
-    const runtime::Informer<ClusterResource>& clusters;
-    std::function<LiveObjects(const k8s::ObjectName& cluster)> live;
-    resources::Options options;
-    CredentialStore& credentials;
-    CertificatesFetcher fetch_certificates = nullptr;
-    VersionFetcher fetch_version = nullptr;
-    SampleSource samples = nullptr;
-    CopyPermits* copies = nullptr;  // It may be null if the copies of Topics need no permits.
-    // Returns true if this operator is the elected leader. It is checked before each action in Kafka, just as
-    // `client` checks it before each write. If it is not set, acting is always allowed.
-    std::function<bool()> is_leader = nullptr;
-    QuorumReportFetcher fetch_reports = nullptr;
-  };
-  explicit ClusterReconciler(Dependencies dependencies);
+  // The referenced objects must outlive the reconciler.
+  ClusterReconciler(const ControllerContext& context, ClusterDependencies dependencies,
+                    const runtime::Informer<ClusterResource>& clusters, LiveLookup live,
+                    CredentialStore& credentials);
 
   // Runs one reconcile pass for the Cluster `name`. Returns the delay until the next pass, nullopt if the
   // Cluster is gone or being deleted, or the error of a failed step or status write. No step is executed if
@@ -83,14 +61,8 @@ class ClusterReconciler {
   const RollMonitor& rolls() const { return rolls_; }
   // Returns the result of CountDue() for the plan of each Cluster, for metrics.
   std::map<k8s::ObjectName, int64_t> DueSteps() const;
-  // Returns the latest status of each existing Cluster, for metrics.
-  const std::map<k8s::ObjectName, api::ClusterStatus>& statuses() const { return reporter_.statuses(); }
-  // See StatusReporter::UnwritableTopics().
-  std::map<std::string, std::string> UnwritableTopics(const k8s::ObjectName& cluster) const {
-    return reporter_.UnwritableTopics(cluster);
-  }
-  // Returns the progress of the work on a Cluster, for metrics.
-  WorkProgress ProgressOf(const k8s::ObjectName& cluster) const { return reporter_.ProgressOf(cluster); }
+  // Returns the latest status and progress of each Cluster.
+  const StatusReporter& reporter() const { return reporter_; }
 
  private:
   using Ref = std::shared_ptr<const ClusterResource>;
@@ -119,7 +91,11 @@ class ClusterReconciler {
   // Updates the certificates, observes the Cluster, and plans its steps if the spec is valid.
   env::Task<ClusterSnapshot> ObserveAndPlan(Ref cluster, State* state);
 
-  Dependencies dependencies_;
+  const ControllerContext& context_;
+  const ClusterDependencies dependencies_;
+  const runtime::Informer<ClusterResource>& clusters_;
+  const LiveLookup live_;
+  CredentialStore& credentials_;
   StatusHook status_hook_;
   Expectations expected_;
   RollMonitor rolls_;

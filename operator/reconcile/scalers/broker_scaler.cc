@@ -174,7 +174,7 @@ absl::Duration BrokerScaler::SampleInterval(const std::string& key) const {
 }
 
 env::Task<void> BrokerScaler::ReadDiskUsage(Ref resource, Cluster* cluster) {
-  const std::optional<KafkaAddress> address = dependencies_.address(resource->meta.name);
+  const std::optional<KafkaAddress> address = dependencies_.locate(resource->meta.name).address;
   if (!address) co_return;
   const StatusOr<std::shared_ptr<KafkaClient>> kafka = dependencies_.kafka.Get(*address);
   if (!kafka.ok()) co_return;

@@ -24,6 +24,7 @@
 #include "operator/reconcile/autoscaling/broker_decider.h"
 #include "operator/reconcile/autoscaling/scaler_report.h"
 #include "operator/reconcile/common/event_sink.h"
+#include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/kafka/kafka_clients.h"
 #include "operator/reconcile/scraping/cluster_sample.h"
 #include "operator/reconcile/state/cluster_resource.h"
@@ -45,8 +46,7 @@ class BrokerScaler {
     KafkaClients& kafka;
     const runtime::Informer<ClusterResource>& clusters;
     SampleSource samples;
-    // Returns the "host:port" of a ready broker, or nullopt if there is none.
-    std::function<std::optional<KafkaAddress>(const k8s::ObjectName& cluster)> address;
+    ClusterLookup locate;
     // Returns true if this operator is the elected leader.
     std::function<bool()> is_leader;
     // Returns the objects that belong to a Cluster. The scaler reads the sizes of the claims.

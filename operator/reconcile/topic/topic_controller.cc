@@ -9,12 +9,44 @@
 #include "lib/env/sleep.h"
 #include "operator/api/kinds.h"
 #include "operator/reconcile/topic/deletion_checks.h"
+#include "operator/resources/broker_config.h"
 
 namespace dohle::reconcile {
 namespace {
 
 // Marks bootstrap servers in a key. The name of a Cluster cannot begin with this character.
 constexpr char kBootstrapServersPrefix = '=';
+
+KafkaCluster KafkaClusterOf(const k8s::ObjectName& name, LocatedCluster located) {
+  using State = KafkaCluster::State;
+  KafkaCluster kafka;
+  kafka.name = "Cluster " + name.name;
+  const ClusterResource* cluster = located.resource.get();
+  if (cluster == nullptr) {
+    kafka.state = State::kNotFound;
+  } else if (cluster->meta.deleting()) {
+    kafka.state = State::kDeleting;
+  } else if (!located.outage.empty()) {
+    kafka.state = State::kNotReady;
+    kafka.outage = true;
+    kafka.message = std::move(located.outage);
+  } else if (const auto& address = located.address) {
+    kafka.unwritable_topics = std::move(located.unwritable_topics);
+    kafka.state = State::kReady;
+    kafka.paused = cluster->spec.paused;
+    kafka.bootstrap = address->bootstrap;
+    kafka.security = address->security;
+    kafka.brokers = cluster->spec.brokers;
+    kafka.ready_brokers = cluster->status.ready_replicas;
+    kafka.max_moves_in_flight = cluster->spec.balance.max_moves_in_flight;
+    kafka.default_replicas = resources::DefaultTopicReplicas(cluster->spec);
+  } else {
+    kafka.state = State::kNotReady;
+    const api::Condition* ready = api::FindCondition(cluster->status.conditions, "Ready");
+    kafka.message = ready == nullptr ? "" : ready->message;
+  }
+  return kafka;
+}
 
 }  // namespace
 
@@ -30,12 +62,12 @@ std::string KafkaKey(const TopicResource& topic) {
   return key;
 }
 
-TopicController::TopicController(Dependencies dependencies)
-    : dependencies_(std::move(dependencies)),
-      topics_(dependencies_.client, dependencies_.env.random,
-              {k8s::kTopics, dependencies_.ns, {}, /*may_be_missing=*/true}, &ReadTopicResource),
-      deletions_(dependencies_.client, dependencies_.own_ns, dependencies_.ns,
-                 [this] { OnDeletionsChanged(); }) {
+TopicController::TopicController(ControllerContext context, Dependencies dependencies)
+    : context_(std::move(context)),
+      dependencies_(std::move(dependencies)),
+      topics_(context_.client, context_.env.random, {k8s::kTopics, context_.ns, {}, /*may_be_missing=*/true},
+              &ReadTopicResource),
+      deletions_(context_.client, dependencies_.own_ns, context_.ns, [this] { OnDeletionsChanged(); }) {
   topics_.SetIndex(&KafkaKey);
   topics_.AddHandler([this](const auto& before, const auto& after) {
     owners_.Update(before, IfCompeting(after));
@@ -51,12 +83,12 @@ TopicController::TopicController(Dependencies dependencies)
   });
 }
 
-void TopicController::Watch(env::StopSignal& stop) { env::Spawn(dependencies_.executor, topics_.Run(stop)); }
+void TopicController::Watch(env::StopSignal& stop) { env::Spawn(context_.executor, topics_.Run(stop)); }
 
 void TopicController::StartReconciling() {
   reconciling_ = true;
   deletions_.Invalidate();  // Another leader may have changed them.
-  env::Spawn(dependencies_.executor, LoadDeletions());
+  env::Spawn(context_.executor, LoadDeletions());
   for (const auto& [name, topic] : topics_.all()) Wake(KafkaKey(*topic));
 }
 
@@ -109,7 +141,7 @@ env::Task<Status> TopicController::CheckQuota(std::string ns) {
   if (pending == 0) co_return OkStatus();
   const int64_t topics =
       std::ranges::count_if(topics_.all(), [&](const auto& entry) { return entry.first.ns == ns; });
-  co_return co_await CheckTopicQuota(&dependencies_.client, ns, topics, pending);
+  co_return co_await CheckTopicQuota(&context_.client, ns, topics, pending);
 }
 
 void TopicController::ClusterChanged(const k8s::ObjectName& cluster) {
@@ -124,19 +156,18 @@ void TopicController::Wake(const std::string& key) {
   worker.changed = true;
   if (worker.wake != nullptr) worker.wake->Set(true);
   if (worker.reconciler != nullptr) return;
-  worker.reconciler =
-      std::make_unique<TopicReconciler>(dependencies_.env, dependencies_.executor, dependencies_.client,
-                                        dependencies_.events, owners_, dependencies_.is_leader);
+  worker.reconciler = std::make_unique<TopicReconciler>(context_.env, context_.executor, context_.client,
+                                                        context_.events, owners_, context_.is_leader);
   const TopicResource& topic = topics.empty() ? pending_.at(key).front()->topic : *topics.begin()->second;
+  worker.cluster = {topic.meta.name.ns, topic.spec.cluster.value_or("")};
   if (!topic.spec.cluster) {
-    worker.external = std::make_unique<ExternalCluster>(dependencies_.client, dependencies_.executor.clock(),
-                                                        topic, dependencies_.bootstrap_servers_namespaces);
+    worker.external = std::make_unique<ExternalCluster>(context_.client, context_.executor.clock(), topic,
+                                                        dependencies_.bootstrap_servers_namespaces);
   }
-  ++running_;
-  env::Spawn(dependencies_.executor, Loop(key, &worker));
+  env::Spawn(context_.executor, Loop(key, &worker, running_.Take()));
 }
 
-env::Task<void> TopicController::Loop(std::string key, ClusterWorker* worker) {
+env::Task<void> TopicController::Loop(std::string key, ClusterWorker* worker, env::RunningTasks::Hold) {
   while (!stopped_) {
     worker->wake = std::make_shared<env::OneShot<bool>>();
     const auto linger = worker->wake;
@@ -145,14 +176,13 @@ env::Task<void> TopicController::Loop(std::string key, ClusterWorker* worker) {
     worker->wake = std::make_shared<env::OneShot<bool>>();
     worker->changed = false;
     if (stopped_) break;
-    const env::MonotonicTime began = dependencies_.executor.clock().Now();
+    const env::MonotonicTime began = context_.executor.clock().Now();
     if (worker->external != nullptr) co_await worker->external->Refresh();
     co_await LoadDeletions();
     if (stopped_) break;
     TopicInputs inputs = InputsOf(key, *worker);
     const absl::Duration requeue_after = co_await worker->reconciler->RunOnce(std::move(inputs));
-    if (dependencies_.observer)
-      dependencies_.observer("topic", OkStatus(), dependencies_.executor.clock().Now() - began);
+    if (context_.observer) context_.observer("topic", OkStatus(), context_.executor.clock().Now() - began);
     // End the loop some time after the last Topic was deleted. A new Topic creates a new worker.
     if (!worker->changed && worker->reconciler->idle() && topics_.Under(key).empty() &&
         !pending_.contains(key))
@@ -162,7 +192,6 @@ env::Task<void> TopicController::Loop(std::string key, ClusterWorker* worker) {
   }
   // Stop() iterates over the workers, so they must not be erased during shutdown.
   if (!stopped_) groups_.erase(key);
-  if (--running_ == 0 && all_ended_ != nullptr) all_ended_->Set(true);
 }
 
 TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorker& worker) {
@@ -180,13 +209,13 @@ TopicInputs TopicController::InputsOf(const std::string& key, const ClusterWorke
       return entry.second->meta.deleting() && entry.second->meta.HasFinalizer(api::kTopicFinalizer);
     });
   };
-  inputs.check_quota = [this, key] { return CheckQuota(key.substr(0, key.find('/'))); };
+  inputs.check_quota = [this, ns = worker.cluster.ns] { return CheckQuota(ns); };
   if (worker.external != nullptr) {
     inputs.cluster = worker.external->cluster();
   } else {
-    const size_t slash = key.find('/');
-    inputs.cluster = dependencies_.locate({key.substr(0, slash), key.substr(slash + 1)});
-    if (dependencies_.may_copy) inputs.may_copy = std::bind_front(dependencies_.may_copy, key);
+    inputs.cluster = KafkaClusterOf(worker.cluster, dependencies_.locate(worker.cluster));
+    if (dependencies_.copies != nullptr)
+      inputs.may_copy = std::bind_front(&CopyPermits::Request, dependencies_.copies, worker.cluster);
   }
   if (dependencies_.metrics) inputs.metrics = std::bind_front(dependencies_.metrics, key);
   if (dependencies_.scaling) inputs.scaling = std::bind_front(dependencies_.scaling, key);
@@ -217,9 +246,29 @@ env::Task<void> TopicController::Stop() {
     worker.reconciler->Close();
     if (worker.wake != nullptr) worker.wake->Set(true);
   }
-  if (running_ == 0) co_return;
-  all_ended_ = std::make_shared<env::OneShot<bool>>();
-  co_await all_ended_->WaitForever();
+  co_await running_.WaitUntilIdle();
+}
+
+void TopicController::Collect(runtime::MetricSink& sink) const {
+  sink.Gauge("dohle_topic_condition",
+             "The status of a Topic's condition: 1 for True, 0 for False and -1 for Unknown.");
+  for (const auto& [name, topic] : topics_.all()) {
+    const std::string cluster = topic->spec.cluster.value_or("");
+    runtime::SampleConditions(topic->status.conditions,
+                              {{"namespace", name.ns}, {"dohle_cluster", cluster}, {"topic", name.name}},
+                              &sink);
+  }
+  if (!context_.is_leader()) return;
+  sink.Gauge("dohle_topic_deletion_timestamp_seconds",
+             "The Unix time after which the topic of a deleted Topic will be deleted.");
+  for (const auto& [name, deletion] : deletions_.records()) {
+    const std::string cluster = deletion->topic.spec.cluster.value_or("");
+    sink.Sample({{"namespace", deletion->ns()},
+                 {"dohle_cluster", cluster},
+                 {"topic", name},
+                 {"topic_id", deletion->topic_id()}},
+                static_cast<double>(deletion->delete_after_ms) / 1000);
+  }
 }
 
 }  // namespace dohle::reconcile

@@ -11,9 +11,10 @@
 #include <string>
 #include <vector>
 
-#include "lib/env/env.h"
 #include "lib/env/one_shot.h"
-#include "lib/env/stop_signal.h"
+#include "lib/env/running_tasks.h"
+#include "operator/reconcile/balancing/copy_permits.h"
+#include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/topic/external_cluster.h"
 #include "operator/reconcile/topic/topic_reconciler.h"
 #include "operator/runtime/controller.h"
@@ -24,26 +25,16 @@ namespace dohle::reconcile {
 // The delay before each reconcile pass. Changes that arrive during this time are handled in the same pass.
 inline constexpr absl::Duration kTopicBatchDelay = absl::Milliseconds(20);
 
-class TopicController {
+class TopicController : public ResourceController {
  public:
   // The dependencies of the controller. In the callbacks, `key` is the KafkaKey() of a Kafka cluster.
   struct Dependencies {
-    env::Env& env;
-    env::Executor& executor;
-    k8s::Client& client;
-    EventSink& events;
-    std::string ns;                   // The namespace to watch, or "" for all namespaces.
-    std::function<bool()> is_leader;  // Returns true if this operator is the elected leader.
-    // Returns the current address and state of the Kafka cluster that a Cluster resource describes.
-    std::function<KafkaCluster(const k8s::ObjectName& cluster)> locate;
+    ClusterLookup locate;
     // Returns the measurements of a topic, or nullopt if there are none yet. This callback is optional.
     std::function<std::optional<TopicMetrics>(const std::string& key, const std::string& topic)> metrics;
-    runtime::ReconcileObserver observer;
     // Returns the autoscaler's decision for a topic, if there is one. This callback is optional.
     std::function<std::optional<TopicScaling>(const std::string& key, const std::string& topic)> scaling;
-    // Returns true if the replicas of these topics may be copied now (see copy_permits.h). If this callback
-    // is not set, copying is always allowed.
-    std::function<bool(const std::string& key, const std::set<std::string>& topics)> may_copy;
+    CopyPermits* copies = nullptr;  // If it is null, copying replicas is always allowed.
     // The namespaces whose Topics may use spec.bootstrapServers.
     NamespaceAllowList bootstrap_servers_namespaces = {};
     // The namespace in which the pending deletions are stored. Tenants must not be able to write there.
@@ -52,24 +43,18 @@ class TopicController {
     std::function<void()> on_deletions_changed = nullptr;
   };
   // The objects that `dependencies` refers to must outlive the controller.
-  explicit TopicController(Dependencies dependencies);
+  TopicController(ControllerContext context, Dependencies dependencies);
 
-  // Starts the informer, which runs until `stop` is signalled. Nothing is reconciled before
-  // StartReconciling() is called.
-  void Watch(env::StopSignal& stop);
-  // Starts to reconcile all Topics. Call it each time that this operator becomes the leader.
-  void StartReconciling();
-  // Stops accepting work and completes when all reconcile loops have ended. Call it after signalling the
-  // StopSignal that was passed to Watch().
-  env::Task<void> Stop();
-
-  // Notifies the controller that a Cluster has changed, so that its Topics are reconciled again.
-  void ClusterChanged(const k8s::ObjectName& cluster);
+  void Watch(env::StopSignal& stop) override;
+  bool synced() const override { return topics_.synced(); }
+  void StartReconciling() override;
+  env::Task<void> Stop() override;
+  void ClusterChanged(const k8s::ObjectName& cluster) override;
+  void Collect(runtime::MetricSink& sink) const override;
 
   // Notifies the controller that the autoscaler has new decisions for Topics of the Kafka cluster `key`.
   void ScalingChanged(const std::string& key) { Wake(key); }
 
-  bool synced() const { return topics_.synced(); }
   const runtime::Informer<TopicResource>& topics() const { return topics_; }
   const DeletionStore& deletions() const { return deletions_; }
   // Returns the pending deletions for the status of a Cluster, including those of Topics that reached it through
@@ -79,6 +64,7 @@ class TopicController {
 
   // The state of the reconcile loop of one Kafka cluster.
   struct ClusterWorker {
+    k8s::ObjectName cluster;  // An external cluster has only the namespace of its Topics.
     std::unique_ptr<TopicReconciler> reconciler;
     std::unique_ptr<ExternalCluster> external;  // Null for a Cluster resource.
     std::shared_ptr<env::OneShot<bool>> wake;
@@ -92,7 +78,7 @@ class TopicController {
 
  private:
   void Wake(const std::string& key);
-  env::Task<void> Loop(std::string key, ClusterWorker* worker);
+  env::Task<void> Loop(std::string key, ClusterWorker* worker, env::RunningTasks::Hold);
   TopicInputs InputsOf(const std::string& key, const ClusterWorker& worker);
   // Completes when the pending deletions have been read, or when the controller stops.
   env::Task<void> LoadDeletions();
@@ -101,7 +87,8 @@ class TopicController {
   // Returns `topic` if it may own a Kafka topic or become its next owner, and null otherwise.
   TopicRef IfCompeting(const TopicRef& topic) const;
 
-  Dependencies dependencies_;
+  const ControllerContext context_;
+  const Dependencies dependencies_;
   runtime::Informer<TopicResource> topics_;
   TopicOwners owners_;  // Shared by all workers, because several workers can lead to the same Kafka cluster.
   DeletionStore deletions_;
@@ -110,8 +97,7 @@ class TopicController {
   std::map<std::string, ClusterWorker> groups_;
   bool reconciling_ = false;
   bool stopped_ = false;
-  int running_ = 0;
-  std::shared_ptr<env::OneShot<bool>> all_ended_;
+  env::RunningTasks running_;
 };
 
 // Returns the key of the Kafka cluster that `topic` refers to. The key is "NAMESPACE/CLUSTER" for a Cluster

@@ -72,9 +72,9 @@ env::Task<bool> TopicReassigner::Throttle(KafkaClient* kafka, const TopicSnapsho
                                           std::set<std::string> copied) {
   // Keep recent requests too, because Topics that are not part of this pass may also be waiting for the
   // throttle.
-  const std::string& bootstrap = snapshot->observed.cluster.bootstrap;
-  copies_.Request(bootstrap, copied);
-  const TopicThrottle plan = PlanTopicThrottle(snapshot->topology, copies_.Requested(bootstrap));
+  const k8s::ObjectName cluster{.name = snapshot->observed.cluster.bootstrap};
+  copies_.Request(cluster, copied);
+  const TopicThrottle plan = PlanTopicThrottle(snapshot->topology, copies_.Requested(cluster));
   may_be_throttled_ = plan.throttle_active;
   if (plan.changes.changes.empty()) co_return plan.may_copy;
   const Status set = co_await kafka->cluster_admin.AlterConfigs(ToConfigChanges(plan.changes));

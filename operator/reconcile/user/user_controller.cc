@@ -21,26 +21,38 @@ bool NeedsUserPass(const UserResource& before, const UserResource& after) {
          before.annotations_hash != after.annotations_hash || before.meta.deleting() != after.meta.deleting();
 }
 
+UserCluster UserClusterOf(const LocatedCluster& located) {
+  if (located.resource == nullptr || located.resource->meta.deleting()) return {};
+  const api::Certificates& settings = located.resource->spec.certificates;
+  return {
+      .meta = located.resource->meta,
+      .address = located.address,
+      .issuer = {located.credentials, int64_t{settings.validity_seconds} * 1000, settings.renew_at_percent},
+      .cluster_id = located.resource->status.cluster_id,
+      .outage = located.outage};
+}
+
 }  // namespace
 
-UserController::UserController(Dependencies dependencies)
-    : dependencies_(std::move(dependencies)),
-      users_(dependencies_.client, dependencies_.env.random, {k8s::kUsers, dependencies_.ns, {}},
-             &ReadUserResource),
-      controller_("user", dependencies_.executor, dependencies_.env.random,
-                  std::bind_front(&UserController::Reconcile, this), dependencies_.observer) {
+UserController::UserController(ControllerContext context, KafkaClients& kafka, ClusterLookup locate)
+    : context_(std::move(context)),
+      kafka_(kafka),
+      locate_(std::move(locate)),
+      users_(context_.client, context_.env.random, {k8s::kUsers, context_.ns, {}}, &ReadUserResource),
+      controller_("user", context_.executor, context_.env.random,
+                  std::bind_front(&UserController::Reconcile, this), context_.observer) {
   users_.SetIndex([](const UserResource& user) { return ToString(ClusterOfUser(user)); });
   users_.AddHandler([this](const UserRef& before, const UserRef& after) {
     if (before != nullptr && after != nullptr && !NeedsUserPass(*before, *after)) return;
     const bool gone = before != nullptr && (after == nullptr || after->meta.uid != before->meta.uid);
-    if (gone && reconciling_ && dependencies_.is_leader())
+    if (gone && reconciling_ && context_.is_leader())
       ReconcilerOf(ClusterOfUser(*before))->OnDeleted(*before);
     if (before != nullptr) Wake(ClusterOfUser(*before), kUserBatchDelay);
     if (after != nullptr) Wake(ClusterOfUser(*after), kUserBatchDelay);
   });
 }
 
-void UserController::Watch(env::StopSignal& stop) { env::Spawn(dependencies_.executor, users_.Run(stop)); }
+void UserController::Watch(env::StopSignal& stop) { env::Spawn(context_.executor, users_.Run(stop)); }
 
 void UserController::StartReconciling() {
   if (stopped_) return;
@@ -59,7 +71,7 @@ env::Task<void> UserController::Stop() {
 void UserController::ClusterChanged(const k8s::ObjectName& cluster) {
   const auto found = reconcilers_.find(cluster);
   if (found == reconcilers_.end() || !found->second->idle()) return Wake(cluster, kClusterChangeDelay);
-  const UserCluster located = dependencies_.locate(cluster);
+  const UserCluster located = UserClusterOf(locate_(cluster));
   // A Cluster without a status may come with the data and the principals of a predecessor.
   if (!located.meta || located.cluster_id.empty()) reconcilers_.erase(found);
 }
@@ -71,8 +83,8 @@ void UserController::Wake(const k8s::ObjectName& cluster, absl::Duration delay) 
 std::shared_ptr<UserReconciler> UserController::ReconcilerOf(const k8s::ObjectName& cluster) {
   std::shared_ptr<UserReconciler>& stored = reconcilers_[cluster];
   if (stored == nullptr) {
-    stored = std::make_shared<UserReconciler>(dependencies_.env, dependencies_.client, dependencies_.kafka,
-                                              dependencies_.events, [this] { return CanAct(); });
+    stored = std::make_shared<UserReconciler>(context_.env, context_.client, kafka_, context_.events,
+                                              [this] { return CanAct(); });
   }
   return stored;
 }
@@ -84,7 +96,7 @@ env::Task<runtime::Reconciled> UserController::Reconcile(k8s::ObjectName cluster
   const std::shared_ptr<UserReconciler> reconciler = ReconcilerOf(cluster);
   std::vector<UserRef> users;
   for (const auto& [name, user] : users_.Under(ToString(cluster))) users.push_back(user);
-  UserCluster located = dependencies_.locate(cluster);
+  UserCluster located = UserClusterOf(locate_(cluster));
   const bool exists = located.meta.has_value();
   runtime::Reconciled result = co_await reconciler->RunOnce(std::move(located), std::move(users));
   if (!exists && reconciler->idle()) reconcilers_.erase(cluster);
@@ -123,7 +135,7 @@ void UserController::Collect(runtime::MetricSink& sink) const {
   }
   sink.Gauge("dohle_cluster_pending_revocations",
              "The number of deleted Users whose revocation is incomplete.");
-  if (!dependencies_.is_leader()) return;
+  if (!context_.is_leader()) return;
   for (const auto& [name, reconciler] : reconcilers_) {
     sink.Sample({{"namespace", name.ns}, {"dohle_cluster", name.name}},
                 static_cast<double>(reconciler->pending_revocations()));

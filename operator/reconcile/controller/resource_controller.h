@@ -1,0 +1,70 @@
+// Declares what the controllers of all custom resources have in common. Nothing here is thread-safe, and
+// everything must be used on the operator's executor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "lib/env/env.h"
+#include "lib/env/stop_signal.h"
+#include "operator/k8s/client.h"
+#include "operator/reconcile/certificates/cluster_credentials.h"
+#include "operator/reconcile/common/event_sink.h"
+#include "operator/reconcile/kafka/kafka_address.h"
+#include "operator/reconcile/state/cluster_resource.h"
+#include "operator/runtime/controller.h"
+#include "operator/runtime/metrics.h"
+
+namespace dohle::reconcile {
+
+// The referenced objects must outlive every controller that gets this context.
+struct ControllerContext {
+  env::Env& env;
+  env::Executor& executor;
+  k8s::Client& client;
+  EventSink& events;
+  std::string ns;  // The namespace to watch, or "" for all namespaces.
+  // Returns true if this operator is the elected leader. A controller checks it before each action in Kafka, just
+  // as `client` checks it before each write.
+  std::function<bool()> is_leader = [] { return true; };
+  runtime::ReconcileObserver observer;  // It is optional.
+};
+
+// The state of a Cluster for the resources that refer to it. Certificates are renewed and brokers move, so
+// look it up again in each pass.
+struct LocatedCluster {
+  // It is null if the Cluster does not exist, and all other fields are then empty.
+  std::shared_ptr<const ClusterResource> resource;
+  // The address of a ready broker. It is unset if none is ready, or if the operator has no certificate yet.
+  std::optional<KafkaAddress> address;
+  std::shared_ptr<const ClusterCredentials> credentials;  // It is null if the Cluster has no certificates.
+  std::string outage;  // Explains why the Cluster cannot be observed, or is "".
+  std::map<std::string, std::string> unwritable_topics;  // Maps each topic that refuses writes to the cause.
+};
+using ClusterLookup = std::function<LocatedCluster(const k8s::ObjectName& cluster)>;
+
+class ResourceController {
+ public:
+  virtual ~ResourceController() = default;
+
+  // Starts the informers, which run until `stop` is signalled. Nothing is reconciled yet.
+  virtual void Watch(env::StopSignal& stop) = 0;
+  // Returns true once StartReconciling() may be called. Usually the informers must have completed their first
+  // list, because a pass would treat the objects that are not cached yet as missing.
+  virtual bool synced() const = 0;
+  // Reconciles all resources. The operator calls it each time that it becomes the leader, and then calls
+  // ClusterChanged() for every Cluster.
+  virtual void StartReconciling() = 0;
+  // Stops accepting work and completes when all passes have ended. Signal the `stop` of Watch() first.
+  virtual env::Task<void> Stop() = 0;
+
+  // Notifies the controller that a Cluster was created, changed or deleted.
+  virtual void ClusterChanged(const k8s::ObjectName&) {}
+  // Writes the metrics about the resources, which docs/metrics.md lists.
+  virtual void Collect(runtime::MetricSink& sink) const = 0;
+};
+
+}  // namespace dohle::reconcile
