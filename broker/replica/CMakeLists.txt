@@ -4,11 +4,11 @@ dohle_library(broker_replica
        fetcher/fetch_plan.cc fetcher/followed_partitions.cc fetcher/log_truncation.cc
        fetcher/replica_fetcher.cc fetcher/replica_fetchers.cc fetcher/replication_quota.cc
        isr/fetch_waiter.cc isr/replication.cc
-       partition/damage_tracker.cc partition/fetched_batches.cc partition/first_batch_tracker.cc
-       partition/future_replica.cc partition/io_throttle.cc partition/leader_state.cc partition/local_log.cc
-       partition/log_flusher.cc partition/log_reader.cc partition/partition.cc partition/partition_registry.cc
-       partition/rejected_producers.cc partition/replica_follower.cc partition/replica_role.cc
-       partition/verification_guards.cc
+       partition/damage_tracker.cc partition/errors.cc partition/fetched_batches.cc
+       partition/first_batch_tracker.cc partition/future_replica.cc partition/io_throttle.cc
+       partition/leader_state.cc partition/local_log.cc partition/log_flusher.cc partition/log_reader.cc
+       partition/partition.cc partition/partition_registry.cc partition/rejected_producers.cc
+       partition/replica_follower.cc partition/replica_role.cc partition/verification_guards.cc
        repair/key_scan.cc repair/log_scrubber.cc repair/log_verification.cc repair/peer_reader.cc
        repair/replica_repairer.cc
   DEPS broker_metadata broker_storage kafka_client env)
@@ -20,11 +20,11 @@ dohle_test(broker_replica_test
        fetcher/replica_fetchers_test.cc fetcher/replication_quota_test.cc fetcher/truncation_property_test.cc
        isr/fetch_waiter_test.cc isr/isr_scenario_test.cc isr/replication_property_test.cc
        isr/replication_test.cc
-       partition/damage_tracker_test.cc partition/duplicate_test.cc partition/fetched_batches_test.cc
-       partition/first_batch_tracker_test.cc partition/future_replica_test.cc partition/local_log_test.cc
-       partition/log_flusher_test.cc partition/log_reader_test.cc partition/partition_lead_test.cc
-       partition/partition_test.cc partition/rejected_producers_test.cc partition/replica_follower_test.cc
-       partition/replica_role_test.cc partition/uncommitted_appends_test.cc
-       partition/verification_guards_test.cc
+       partition/damage_tracker_test.cc partition/duplicate_test.cc partition/errors_test.cc
+       partition/fetched_batches_test.cc partition/first_batch_tracker_test.cc
+       partition/future_replica_test.cc partition/local_log_test.cc partition/log_flusher_test.cc
+       partition/log_reader_test.cc partition/partition_lead_test.cc partition/partition_test.cc
+       partition/rejected_producers_test.cc partition/replica_follower_test.cc partition/replica_role_test.cc
+       partition/uncommitted_appends_test.cc partition/verification_guards_test.cc
        repair/replica_repairer_test.cc
   DEPS broker_replica env_posix env_sim)

@@ -100,7 +100,7 @@ TEST_F(ReplicaSetTest, UnfencedBrokerJoinsIsrWithoutAnotherFetch) {
   options.follower.emplace();
   options.follower->fetch.follower = kTwo;
   options.follower->fetch.broker_epoch = BrokerEpoch(7);
-  EXPECT_EQ(Run(Find(0)->Fetch(std::move(options), nullptr)).problem, FetchError::kNone);
+  EXPECT_EQ(ErrorCodeOf(Run(Find(0)->Fetch(std::move(options), nullptr)).status), kafka::ErrorCode::kNone);
   EXPECT_EQ(controller.asked, std::vector<size_t>());
   back = true;
   Register(Uuid(), kTwo, false);

@@ -133,7 +133,7 @@ StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, L
 
 StatusOr<AppendResult> Log::AppendReplicated(std::span<const char> bytes, int64_t now_ms) {
   DOHLE_ASSIGN_OR_RETURN(const ParsedBatches batches, ParsedBatches::Parse({bytes.data(), bytes.size()}));
-  if (batches.headers.empty()) return AppendResult{.log_start_offset = log_start_offset()};
+  if (batches.headers.empty()) return AppendResult{{.log_start_offset = log_start_offset()}};
   DOHLE_RETURN_IF_ERROR(batches.CheckReplicated(log_end_offset(), partition()));
   DOHLE_RETURN_IF_ERROR(FinishTruncation());
   return Write(batches, now_ms, std::nullopt);

@@ -56,18 +56,9 @@ class ScenarioCommand {
   std::map<std::string, std::string> values_;
 };
 
-// Returns the name of the error that the Fetch handler sends for `problem`.
-std::string_view FetchErrorName(FetchError problem) {
-  if (problem == FetchError::kNotLeader) return "NOT_LEADER_OR_FOLLOWER";
-  if (problem == FetchError::kFencedLeaderEpoch) return "FENCED_LEADER_EPOCH";
-  return problem == FetchError::kUnknownLeaderEpoch ? "UNKNOWN_LEADER_EPOCH" : "an unexpected error";
-}
-
 std::string ProduceResultText(const Status& result) {
   if (result.ok()) return "is committed";
-  if (absl::IsUnavailable(result)) return "fails with NOT_ENOUGH_REPLICAS";
-  if (absl::IsFailedPrecondition(result)) return "fails with NOT_LEADER_OR_FOLLOWER";
-  return "fails with " + result.ToString();
+  return "fails with " + std::string(kafka::Name(ErrorCodeOf(result)));
 }
 
 class IsrScenario : public LeadTest,
@@ -154,7 +145,7 @@ class IsrScenario : public LeadTest,
     options.follower = FetchingFollower{{follower, broker_epoch}};
     const FetchedPartition fetched = Run(partition_->Fetch(std::move(options), nullptr));
     std::string_view response = fetched.records.length > 0 ? "records" : "no records";
-    if (fetched.problem != FetchError::kNone) response = FetchErrorName(fetched.problem);
+    if (!fetched.status.ok()) response = kafka::Name(ErrorCodeOf(fetched.status));
     events_ += fmt::format("broker {} receives {}\n", follower.value(), response);
   }
 

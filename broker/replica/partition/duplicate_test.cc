@@ -14,7 +14,7 @@
 namespace dohle::replica {
 namespace {
 
-using AppendOutcome = std::optional<StatusOr<storage::AppendResult>>;
+using AppendOutcome = std::optional<StatusOr<Appended>>;
 
 class DuplicateTest : public ::testing::Test {
  protected:

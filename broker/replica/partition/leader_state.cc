@@ -31,7 +31,7 @@ void LeaderState::Commit(Offset offset, Notifications& notifications) {
   if (!replication_.EnoughAfterAppend(View())) notifications.outcome = CommitOutcome::kNotEnoughReplicas;
 }
 
-void LeaderState::OnAppend(const storage::AppendResult& result, Notifications& notifications) {
+void LeaderState::OnAppend(const storage::AppendedRecords& result, Notifications& notifications) {
   if (result.bytes == 0) return;
   DOHLE_CHECK(!replication_.deposed());
   notifications.followers = followers_.Live();

@@ -48,7 +48,7 @@ class LeaderState {
   // Raises the high watermark to `offset` regardless of the followers.
   void Commit(Offset offset, Notifications& notifications);
   // Notifies the followers of an append.
-  void OnAppend(const storage::AppendResult& result, Notifications& notifications);
+  void OnAppend(const storage::AppendedRecords& result, Notifications& notifications);
   // Records a follower's fetch, and stores a resulting ISR change in `proposal`. Returns false, and does
   // nothing, if the fetch comes from a broker that is not a replica or that has restarted since.
   bool OnFetch(const FollowerFetch& fetch, Notifications& notifications, Proposal& proposal);

@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "broker/replica/partition/damage_tracker.h"
+#include "broker/replica/partition/errors.h"
 #include "broker/replica/partition/io_thread.h"
 #include "broker/replica/partition/uncommitted_appends.h"
 #include "broker/replica/partition/waiting_requests.h"

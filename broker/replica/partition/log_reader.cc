@@ -5,7 +5,7 @@ namespace {
 
 constexpr size_t kChunkBytes = 256 * 1024;
 
-// Reads the log as far as known damage allows, and reports new damage. Returns kAborted if the reader
+// Reads the log as far as known damage allows, and reports new damage. Returns a refusal if the reader
 // should retry after a repair.
 StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& role,
                                             storage::ReadOptions read, const FetchOptions& fetch) {
@@ -13,7 +13,8 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
   storage::Log& log = local.log();
   DamageTracker& damage = local.damage();
   const bool waits_for_repair = role.leadership().replicas.size() > 1 && !from_debugging_replica;
-  const auto retry_later = [] { return MakeStatus(StatusCode::kAborted, "the records are being repaired"); };
+  // All clients retry after this error, and they also find the new leader if there is one.
+  const auto retry_later = [] { return Refusal(kafka::ErrorCode::kNotLeaderOrFollower); };
   if (damage.damaged() && read.offset >= log.log_start_offset()) {
     const ReadDecision decision =
         damage.DecideRead(read.offset, waits_for_repair, fetch.follower.has_value());
@@ -48,14 +49,16 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
 
 }  // namespace
 
-FetchError CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEpoch current,
-                            bool only_from_leader) {
-  if (!local.usable()) return local.offline_cause().ok() ? FetchError::kNotLeader : FetchError::kStorage;
+Status CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEpoch current,
+                        bool only_from_leader) {
+  if (!local.usable())
+    return local.offline_cause().ok() ? Refusal(kafka::ErrorCode::kNotLeaderOrFollower)
+                                      : local.offline_cause();
   const LeaderEpoch own = role.leadership().leader_epoch;
-  if (current != kNoLeaderEpoch && current < own) return FetchError::kFencedLeaderEpoch;
-  if (current != kNoLeaderEpoch && current > own) return FetchError::kUnknownLeaderEpoch;
-  return role.leads() || (!only_from_leader && own != kNoLeaderEpoch) ? FetchError::kNone
-                                                                      : FetchError::kNotLeader;
+  if (current != kNoLeaderEpoch && current < own) return Refusal(kafka::ErrorCode::kFencedLeaderEpoch);
+  if (current != kNoLeaderEpoch && current > own) return Refusal(kafka::ErrorCode::kUnknownLeaderEpoch);
+  if (role.leads() || (!only_from_leader && own != kNoLeaderEpoch)) return OkStatus();
+  return Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
 }
 
 bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& options, bool may_block,
@@ -70,7 +73,7 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
     const storage::EpochEnd end = log.EndOffsetForEpoch(options.last_fetched_epoch);
     const bool unknown = end.epoch == kNoLeaderEpoch || end.end_offset == kNoOffset;
     if (unknown || options.offset < log.log_start_offset()) {
-      fetched.problem = FetchError::kOffsetOutOfRange;
+      fetched.status = Refusal(kafka::ErrorCode::kOffsetOutOfRange);
       return true;
     }
     if (end.epoch < options.last_fetched_epoch || end.end_offset < options.offset) {
@@ -102,16 +105,13 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
     // A follower may lack committed records, and a consumer would reset its position needlessly. A replica
     // that asks for a repair must learn that the records are not here.
     const bool is_final = (role.leads() && !role.deposed()) || options.from_debugging_replica;
-    fetched.problem = is_final ? FetchError::kOffsetOutOfRange : FetchError::kNotLeader;
+    fetched.status =
+        Refusal(is_final ? kafka::ErrorCode::kOffsetOutOfRange : kafka::ErrorCode::kNotLeaderOrFollower);
   } else if (!may_block && absl::IsUnavailable(result.status())) {
     return false;
-  } else if (absl::IsAborted(result.status())) {
-    // All clients retry after this error, and they also find the new leader if there is one.
-    fetched.problem = FetchError::kNotLeader;
   } else {
-    fetched.problem = FetchError::kStorage;
-    fetched.storage_status = result.status();
-    local.ReportFailure("fetch", result.status());
+    fetched.status = result.status();
+    if (!IsRefusal(fetched.status)) local.ReportFailure("fetch", result.status());
   }
   return true;
 }

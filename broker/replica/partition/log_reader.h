@@ -31,25 +31,16 @@ struct FetchOptions {
   // True if the request has Kafka's debugging replica id, which other brokers use to fetch batches for a
   // repair (see PeerReader). Such a caller needs to know what this replica contains right now, so the fetch
   // differs from a consumer's in three ways:
-  // - It is never asked to retry while a repair is pending. A corrupt batch fails immediately with kStorage,
+  // - It is never asked to retry while a repair is pending. A corrupt batch fails immediately with kDataLoss,
   //   and a gap or a batch with an unexpected leader epoch is served as it is stored.
-  // - An offset outside the log fails with kOffsetOutOfRange even on a follower, and not with kNotLeader.
+  // - An offset outside the log fails with OFFSET_OUT_OF_RANGE even on a follower.
   // - Repeating it does not trigger a verification of the log.
   bool from_debugging_replica = false;
 };
 
-enum class FetchError : uint8_t {
-  kNone,
-  kNotLeader,
-  kFencedLeaderEpoch,   // The client's leader epoch is older than this replica's.
-  kUnknownLeaderEpoch,  // The client's leader epoch is newer than this replica's.
-  kOffsetOutOfRange,
-  kStorage,  // The log could not be read. See FetchedPartition::storage_status.
-};
-
 struct FetchedPartition {
-  FetchError problem = FetchError::kNone;
-  Status storage_status;
+  // An error is a refusal unless the records could not be read. The leader and its epoch are set in any case.
+  Status status;
   env::FileSlice records;
   bool has_more = false;  // True if more readable records follow `records`.
   bool at_end = false;    // True if nothing is readable at or after the fetch offset.
@@ -67,10 +58,10 @@ struct FetchedPartition {
   uint64_t changes = 0;  // The value of Partition::changes() at the time of the read.
 };
 
-// Returns kNone if the replica may serve a request with the leader epoch `current` (KIP-320), which is -1 if
+// Returns OK if the replica may serve a request with the leader epoch `current` (KIP-320), which is -1 if
 // the client does not know it. It must be called in the partition's lane.
-FetchError CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEpoch current,
-                            bool only_from_leader);
+Status CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEpoch current,
+                        bool only_from_leader);
 
 // Stores the records, the offsets of the log and any error in `fetched`. Returns false if the read would
 // block and `may_block` is false. It must be called in the partition's lane, and the log must be usable.

@@ -26,17 +26,17 @@ TEST_F(LogReaderTest, FollowersReadToTheEndConsumersToTheHighWatermark) {
 TEST_F(LogReaderTest, RefusesFollowersAsKafkaDoes) {
   auto partition = Open(1);
   Lead(*partition, {1, 2}, 1, 5);
-  EXPECT_EQ(Fetch(*partition, 2, 0, 4).problem, FetchError::kFencedLeaderEpoch);
-  EXPECT_EQ(Fetch(*partition, 2, 0, 6).problem, FetchError::kUnknownLeaderEpoch);
-  EXPECT_EQ(Fetch(*partition, 9, 0, 5).problem, FetchError::kUnknownLeaderEpoch);
-  EXPECT_EQ(Fetch(*partition, 9, 0, -1).problem, FetchError::kNotLeader);
-  EXPECT_EQ(Fetch(*partition, 2, 7, 5).problem, FetchError::kOffsetOutOfRange);
+  EXPECT_EQ(ErrorCodeOf(Fetch(*partition, 2, 0, 4).status), kafka::ErrorCode::kFencedLeaderEpoch);
+  EXPECT_EQ(ErrorCodeOf(Fetch(*partition, 2, 0, 6).status), kafka::ErrorCode::kUnknownLeaderEpoch);
+  EXPECT_EQ(ErrorCodeOf(Fetch(*partition, 9, 0, 5).status), kafka::ErrorCode::kUnknownLeaderEpoch);
+  EXPECT_EQ(ErrorCodeOf(Fetch(*partition, 9, 0, -1).status), kafka::ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(ErrorCodeOf(Fetch(*partition, 2, 7, 5).status), kafka::ErrorCode::kOffsetOutOfRange);
   brokers_[NodeId(2)].epoch = BrokerEpoch(200);
-  EXPECT_EQ(Fetch(*partition, 2, 0, 5).problem, FetchError::kNotLeader)
+  EXPECT_EQ(ErrorCodeOf(Fetch(*partition, 2, 0, 5).status), kafka::ErrorCode::kNotLeaderOrFollower)
       << "the fetch was sent before the follower restarted";
   Lead(*partition, {1, 2}, 2, 6, 1);
-  EXPECT_EQ(Fetch(*partition, 3, 0, 5).problem, FetchError::kFencedLeaderEpoch);
-  EXPECT_EQ(Fetch(*partition, 3, 0, 6).problem, FetchError::kNotLeader);
+  EXPECT_EQ(ErrorCodeOf(Fetch(*partition, 3, 0, 5).status), kafka::ErrorCode::kFencedLeaderEpoch);
+  EXPECT_EQ(ErrorCodeOf(Fetch(*partition, 3, 0, 6).status), kafka::ErrorCode::kNotLeaderOrFollower);
 }
 
 TEST_F(LogReaderTest, ConsumersMayReadFromFollowers) {
@@ -48,7 +48,8 @@ TEST_F(LogReaderTest, ConsumersMayReadFromFollowers) {
   Follow(*leader, *follower, 2);
   FetchOptions consumer;
   consumer.max_bytes = 1 << 20;
-  EXPECT_EQ(Run(follower->Fetch(consumer, nullptr)).problem, FetchError::kNotLeader);
+  EXPECT_EQ(ErrorCodeOf(Run(follower->Fetch(consumer, nullptr)).status),
+            kafka::ErrorCode::kNotLeaderOrFollower);
   consumer.only_from_leader = false;
   auto waiter = std::make_shared<FetchWaiter>(1);
   EXPECT_EQ(Run(follower->Fetch(consumer, waiter)).records.length, 0u)
@@ -92,7 +93,7 @@ TEST_F(LogReaderTest, FinishedTransactionsOfAnIdlePartitionAreReadable) {
     ASSERT_TRUE(Run(partition->Append(batch, coordinator)).ok());
   }
   const auto last_stable = [&] {
-    return Run(partition->CheckEpochAndBounds(kNoLeaderEpoch, false)).last_stable_offset;
+    return Run(partition->CheckEpochAndBounds(kNoLeaderEpoch, false))->last_stable_offset;
   };
   EXPECT_EQ(last_stable(), Offset(5));
   Run(partition->Release()).reset();  // This simulates a crash.

@@ -111,7 +111,9 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
     Send(std::move(handover));
     co_return appended.status();
   }
-  Appended result{*std::move(appended), epoch};
+  if (appended->rejection != kafka::ErrorCode::kNone)
+    co_return Refusal(appended->rejection, appended->rejection_reason);
+  Appended result{*appended, epoch};
   Notifications notifications;
   OnAppend(result, options.now_ms, notifications);
   LeaveAndNotify(in_lane, std::move(notifications));
@@ -170,10 +172,8 @@ StatusOr<storage::AppendResult> Partition::AppendToLog(std::span<char> batches, 
   if (!batch.transactional() || log.HasOngoingTransaction(batch.producer_id, batch.producer_epoch))
     return append();
   if (auto rejected = guards_.Check(batch, origin, *options.verification, log.producers(),
-                                    rules.check_verification_guard)) {
-    rejected->log_start_offset = log.log_start_offset();
+                                    rules.check_verification_guard))
     return *std::move(rejected);
-  }
   StatusOr<storage::AppendResult> appended = append();
   if (appended.ok() && appended->bytes > 0)
     guards_.OnTransactionOpened(batch.producer_id, batch.producer_epoch);
@@ -191,19 +191,18 @@ env::Task<StatusOr<Appended>> Partition::AppendMarker(kafka::TransactionMarker m
   co_return co_await AppendBatches(bytes, options, &marker);
 }
 
-env::Task<Partition::VerificationStart> Partition::BeginVerification(ProducerSequence batch) {
+env::Task<StatusOr<Partition::VerificationStart>> Partition::BeginVerification(ProducerSequence batch) {
   VerificationStart start;
   env::LaneGuard in_lane = co_await local_.EnterLane();
   if (!role_.leads()) {
-    start.status = local_.NotLeaderError();
-    rejected_producers_.RecordRejection(batch, start.status);
-    co_return start;
+    rejected_producers_.RecordRejection(batch, local_.NotLeaderError());
+    co_return local_.NotLeaderError();
   }
   if (const storage::ProducerEntry* known = local_.log().producers().FindTransactional(batch.producer)) {
-    start.old_epoch = batch.epoch < known->epoch;
+    if (batch.epoch < known->epoch) co_return Refusal(kafka::ErrorCode::kInvalidProducerEpoch);
     start.coordinator_epoch = known->coordinator_epoch;
   }
-  if (!start.old_epoch && !local_.log().HasOngoingTransaction(batch.producer, batch.epoch))
+  if (!local_.log().HasOngoingTransaction(batch.producer, batch.epoch))
     start.guard =
         guards_.Issue(batch.producer, batch.epoch, batch.base_sequence, role_.leadership().leader_epoch);
   co_return start;
@@ -212,8 +211,7 @@ env::Task<Partition::VerificationStart> Partition::BeginVerification(ProducerSeq
 env::Task<void> Partition::OnVerificationPostponed(ProducerSequence batch) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   rejected_producers_.RecordRejection(
-      batch,
-      MakeStatus(StatusCode::kUnavailable, "an earlier batch of the transaction could not be verified"));
+      batch, Refusal(kafka::ErrorCode::kNotEnoughReplicas, "an earlier batch could not be verified"));
 }
 
 Status Partition::CheckOrder(std::span<const char> batches) {
@@ -260,7 +258,8 @@ env::Task<Status> Partition::WaitUntilCommitted(Offset end, LeaderEpoch appended
 
   const std::optional<CommitOutcome> outcome = co_await waiter.outcome->WaitFor(timeout);
   if (outcome == CommitOutcome::kCommitted) co_return OkStatus();
-  if (outcome == CommitOutcome::kNotEnoughReplicas) co_return role_.TooFewReplicas(StatusCode::kAborted);
+  if (outcome == CommitOutcome::kNotEnoughReplicas)
+    co_return Refusal(kafka::ErrorCode::kNotEnoughReplicasAfterAppend);
   env::LaneGuard in_lane_again = co_await local_.EnterLane();
   if (outcome == CommitOutcome::kLost) co_return local_.NotLeaderError();
   if (LeaderState* leader = role_.leader_state()) leader->commits().Remove(waiter);
@@ -308,16 +307,16 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
   fetched.leader = role_.leadership().leader;
   fetched.leader_epoch = role_.leadership().leader_epoch;
   fetched.reassigning = role_.leadership().reassigning();
-  fetched.problem = CheckLeaderEpoch(local_, role_, options.current_leader_epoch, options.only_from_leader);
-  fetched.storage_status = local_.offline_cause();
-  const auto ok = [&fetched] { return fetched.problem == FetchError::kNone; };
+  fetched.status = CheckLeaderEpoch(local_, role_, options.current_leader_epoch, options.only_from_leader);
+  const auto ok = [&fetched] { return fetched.status.ok(); };
   LeaderState* leader = role_.leader_state();
   if (options.follower && ok() &&
       (leader == nullptr || !leader->replication().HasReplica(options.follower->fetch.follower))) {
     // The follower may know about an assignment that has not reached this broker yet, so the error is
     // retriable.
     const bool has_epoch = options.current_leader_epoch != kNoLeaderEpoch;
-    fetched.problem = has_epoch ? FetchError::kUnknownLeaderEpoch : FetchError::kNotLeader;
+    fetched.status =
+        Refusal(has_epoch ? kafka::ErrorCode::kUnknownLeaderEpoch : kafka::ErrorCode::kNotLeaderOrFollower);
   }
   if (ok() && !ReadForFetch(local_, role_, options, /*may_block=*/false, fetched)) {
     // The batch headers or index pages are not cached. The read is repeated on an I/O thread, which holds
@@ -336,7 +335,7 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
     fetch.fetch_offset = options.offset;
     fetch.gets_records = fetched.records.length > 0;
     if (options.follower->update_follower_state && !leader->OnFetch(fetch, notifications, proposal))
-      fetched.problem = FetchError::kNotLeader;
+      fetched.status = Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
     fetched.high_watermark = local_.high_watermark();
   }
   fetched.changes = changes();
@@ -371,17 +370,15 @@ env::Task<std::vector<ReadReplica>> Partition::ReadReplicas(Offset offset) {
   co_return leader->replication().ReadReplicas(offset, leader->View());
 }
 
-env::Task<EpochCheck> Partition::CheckEpochAndBounds(LeaderEpoch current_leader_epoch,
-                                                     bool only_from_leader) {
+env::Task<StatusOr<PartitionBounds>> Partition::CheckEpochAndBounds(LeaderEpoch current_leader_epoch,
+                                                                    bool only_from_leader) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  EpochCheck check{CheckLeaderEpoch(local_, role_, current_leader_epoch, only_from_leader)};
-  if (check.problem != FetchError::kNone) co_return check;
-  check.high_watermark = local_.high_watermark();
-  check.last_stable_offset = local_.LastStableOffset();
-  check.log_start_offset = local_.log().log_start_offset();
-  check.log_end_offset = local_.log().log_end_offset();
-  check.high_watermark_lags = role_.high_watermark_lags();
-  co_return check;
+  DOHLE_CO_RETURN_IF_ERROR(CheckLeaderEpoch(local_, role_, current_leader_epoch, only_from_leader));
+  co_return PartitionBounds{.high_watermark = local_.high_watermark(),
+                            .last_stable_offset = local_.LastStableOffset(),
+                            .log_start_offset = local_.log().log_start_offset(),
+                            .log_end_offset = local_.log().log_end_offset(),
+                            .high_watermark_lags = role_.high_watermark_lags()};
 }
 
 env::Task<Status> Partition::WithLog(LogQuery query, bool only_from_leader) {

@@ -11,13 +11,7 @@
 // called from any thread. Requests hold the partition by shared_ptr, so it can outlive its deletion. It then
 // returns kFailedPrecondition.
 //
-// The methods use the following error codes:
-// - kFailedPrecondition means that this broker is not the leader, or that the replica was removed.
-// - kUnavailable means that fewer replicas than min.insync.replicas are in sync. Nothing was appended.
-// - kResourceExhausted means that the disk is full or no file descriptor is available, and kPermissionDenied
-//   means that the disk is read-only. Reads continue to work, and later writes may succeed.
-// - kDataLoss means that stored records are corrupt or that the log directory has failed. In the second case,
-//   env::IsDeviceFailure() is true, and the partition stays offline even if the disk recovers.
+// errors.h describes the errors of all methods. The comments below name refusals by their Kafka error.
 #pragma once
 
 #include <span>
@@ -45,16 +39,14 @@ struct AppendOptions {
   std::optional<bool> has_keys = std::nullopt;  // See storage::Log::Append().
 };
 
-struct Appended : storage::AppendResult {
+struct Appended : storage::AppendedRecords {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;  // The leader epoch of the append.
   // True if the records are already committed. Otherwise, the caller can use Partition::WaitUntilCommitted().
   bool committed = false;
 };
 
-// The result of the leader epoch check (KIP-320) that Fetch, ListOffsets and OffsetForLeaderEpoch share. The
-// offsets are set only if there is no problem.
-struct EpochCheck {
-  FetchError problem = FetchError::kNone;
+// The offsets that limit the reads of a partition.
+struct PartitionBounds {
   Offset high_watermark{-1};
   Offset last_stable_offset{-1};
   Offset log_start_offset{-1};
@@ -144,10 +136,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Appends validated batches on the leader, and assigns their offsets in place. It returns when the records
   // are as durable on this broker as flush.messages requires. It does not wait for the followers (see
   // WaitUntilCommitted()). A batch that is out of order only because the producer's previous batch was
-  // rejected fails with the same error as that batch (see RejectedProducers). An OK status does not mean that
-  // the batch was accepted: the caller must also check `rejection` in the result.
+  // rejected fails with the same error as that batch (see RejectedProducers). Nothing was appended after
+  // NOT_ENOUGH_REPLICAS, or if IsBatchRejected() is true for the result.
   //
-  // An error does not prove that the batch is absent from the log. The flush can fail after the append, and
+  // Any other error does not prove that the batch is absent from the log. The flush can fail after the append, and
   // the leadership can end during the flush. A new leader also returns kFailedPrecondition for a batch of an
   // unknown producer while an earlier batch of that producer may still arrive.
   env::Task<StatusOr<Appended>> Append(std::span<char> batches, AppendOptions options) {
@@ -158,16 +150,14 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<StatusOr<Appended>> AppendMarker(kafka::TransactionMarker marker, int64_t now_ms);
 
   struct VerificationStart {
-    Status status;           // An error if this broker is not the leader. The other fields are then not set.
-    bool old_epoch = false;  // True if the log has seen a higher epoch of the producer.
     // The guard to pass to Append() after the coordinator has confirmed the partition. It is null if the
     // transaction is already open in this partition, so that the coordinator need not be asked.
     std::shared_ptr<const kafka::VerificationGuard> guard;
     int32_t coordinator_epoch = -1;  // The coordinator epoch of the producer's last marker.
   };
   // Prepares the verification of a transactional batch (KIP-890). It must be called before the coordinator is
-  // asked.
-  env::Task<VerificationStart> BeginVerification(ProducerSequence batch);
+  // asked. Returns INVALID_PRODUCER_EPOCH if the log has seen a higher epoch of the producer.
+  env::Task<StatusOr<VerificationStart>> BeginVerification(ProducerSequence batch);
   // Records that `batch` was refused because its coordinator is unavailable. The producer's later batches then
   // get a retriable error too, instead of OUT_OF_ORDER_SEQUENCE_NUMBER (see RejectedProducers).
   env::Task<void> OnVerificationPostponed(ProducerSequence batch);
@@ -175,7 +165,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Waits until the high watermark reaches `end`, which is the exclusive end of an append in the leader epoch
   // `appended_under`. It can fail with the following codes:
   // - kDeadlineExceeded means that `timeout` has elapsed. The records may still be committed later.
-  // - kAborted means that the records are committed, but fewer replicas than min.insync.replicas are in sync.
+  // - NOT_ENOUGH_REPLICAS_AFTER_APPEND means that the records are committed, but too few replicas are in sync.
   // - kFailedPrecondition means that this broker has lost the leadership since the append.
   env::Task<Status> WaitUntilCommitted(Offset end, LeaderEpoch appended_under, absl::Duration timeout);
 
@@ -200,7 +190,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // Compares `current_leader_epoch` with the epoch of this replica, and returns the offsets of the log. The
   // comparison is skipped for kNoLeaderEpoch. If `only_from_leader` is false, a follower passes the check
   // too.
-  env::Task<EpochCheck> CheckEpochAndBounds(LeaderEpoch current_leader_epoch, bool only_from_leader = true);
+  env::Task<StatusOr<PartitionBounds>> CheckEpochAndBounds(LeaderEpoch current_leader_epoch,
+                                                           bool only_from_leader = true);
 
   // Runs `query` in the lane with access to the log and the high watermark, and returns its result. It fails
   // on a follower, unless `only_from_leader` is false. `query` must not keep references or read files.

@@ -134,7 +134,7 @@ TEST_F(PartitionLeadTest, TooFewReplicasInSyncRefuseAcksAll) {
   config_.min_insync_replicas = 2;
   auto partition = Open(1);
   Lead(*partition, {1});
-  EXPECT_TRUE(absl::IsUnavailable(Run(Produce(partition, 1))));
+  EXPECT_EQ(ErrorCodeOf(Run(Produce(partition, 1))), kafka::ErrorCode::kNotEnoughReplicas);
   EXPECT_EQ(Run(partition->Summarize()).log_end_offset, Offset(0)) << "nothing is appended";
   EXPECT_TRUE(Run(AppendTo(partition, 1, false)).ok());
   EXPECT_EQ(HighWatermark(*partition), Offset(0)) << "KIP-966";
@@ -160,7 +160,7 @@ TEST_F(PartitionLeadTest, ReturnsAbortedWhenCommittedByTooFewReplicas) {
   Lead(*partition, {1}, 1, 0, 1);
   const Status committed =
       Run(partition->WaitUntilCommitted(Offset(1), appended->leader_epoch, absl::Seconds(1)));
-  EXPECT_TRUE(absl::IsAborted(committed)) << committed;
+  EXPECT_EQ(ErrorCodeOf(committed), kafka::ErrorCode::kNotEnoughReplicasAfterAppend) << committed;
 }
 
 TEST_F(PartitionLeadTest, AFollowerThatCatchesUpJoins) {
@@ -355,7 +355,7 @@ TEST_F(PartitionLeadTest, HandsOverLeadershipWhenDiskIsFull) {
   EXPECT_TRUE(absl::IsFailedPrecondition(deposed)) << deposed;
   FetchOptions read;
   read.offset = Offset(2);  // The next leader may have this offset.
-  EXPECT_EQ(Run(partition->Fetch(read, nullptr)).problem, FetchError::kNotLeader);
+  EXPECT_EQ(ErrorCodeOf(Run(partition->Fetch(read, nullptr)).status), kafka::ErrorCode::kNotLeaderOrFollower);
   Lead(*partition, {1, 2, 3}, 1, 1);
   EXPECT_TRUE(Run(AppendTo(partition, 1, false)).ok()) << "the broker was elected again";
 }

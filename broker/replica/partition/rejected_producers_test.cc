@@ -124,9 +124,8 @@ TEST_F(RefusedByPartitionTest, LaterBatchGetsDiskFullError) {
   for (const int32_t sequence : {1, 2, 3}) {
     const auto appended = Send(sequence);
     ASSERT_TRUE(appended.ok()) << appended.status();
-    EXPECT_EQ(appended->rejection, kafka::ErrorCode::kNone);
   }
-  EXPECT_EQ(Send(9)->rejection, kafka::ErrorCode::kOutOfOrderSequenceNumber)
+  EXPECT_EQ(ErrorCodeOf(Send(9).status()), kafka::ErrorCode::kOutOfOrderSequenceNumber)
       << "no earlier batch was rejected";
 }
 
@@ -142,7 +141,6 @@ TEST_F(RefusedByPartitionTest, LaterBatchOfUnknownProducerIsRejected) {
   for (const int32_t sequence : {0, 1, 2, 3}) {
     const auto appended = Send(sequence);
     ASSERT_TRUE(appended.ok()) << appended.status();
-    EXPECT_EQ(appended->rejection, kafka::ErrorCode::kNone);
   }
 }
 
@@ -154,7 +152,6 @@ TEST_F(RefusedByPartitionTest, ExpiredProducerContinuesItsSequence) {
   for (const int32_t sequence : {40, 41}) {
     const auto appended = Send(sequence);
     ASSERT_TRUE(appended.ok()) << appended.status();
-    EXPECT_EQ(appended->rejection, kafka::ErrorCode::kNone);
   }
 }
 
@@ -165,8 +162,8 @@ TEST_F(RefusedByPartitionTest, LaterBatchGetsNotLeaderError) {
   EXPECT_TRUE(absl::IsFailedPrecondition(Send(1).status()));
   Lead(/*leader=*/1, /*epoch=*/2);
   EXPECT_TRUE(absl::IsFailedPrecondition(Send(2).status()));
-  EXPECT_EQ(Send(1)->rejection, kafka::ErrorCode::kNone);
-  EXPECT_EQ(Send(2)->rejection, kafka::ErrorCode::kNone);
+  EXPECT_EQ(ErrorCodeOf(Send(1).status()), kafka::ErrorCode::kNone);
+  EXPECT_EQ(ErrorCodeOf(Send(2).status()), kafka::ErrorCode::kNone);
 }
 
 }  // namespace

@@ -11,24 +11,19 @@ auto EpochsOf(const Leadership& leadership) {
 
 }  // namespace
 
-Status ReplicaRole::TooFewReplicas(StatusCode code) const {
-  return MakeStatus(code, "{} has fewer in-sync replicas than min.insync.replicas requires",
-                    ToString(local_.name()));
-}
-
 Status ReplicaRole::CheckAppend(bool acks_all) const {
   if (!leads() || deposed() || resigning_) return local_.NotLeaderError();
   // Without the leader's state, an append would be committed before the followers have it.
   DOHLE_CHECK((leader_ != nullptr) == (leadership_.replicas.size() > 1));
   if (!acks_all || leader_ == nullptr || leader_->replication().EnoughInSync(leader_->View()))
     return OkStatus();
-  return TooFewReplicas(StatusCode::kUnavailable);
+  return Refusal(kafka::ErrorCode::kNotEnoughReplicas);
 }
 
 Status ReplicaRole::CheckCommitted() const {
   DOHLE_CHECK(leads());
   if (leader_ == nullptr || leader_->replication().EnoughAfterAppend(leader_->View())) return OkStatus();
-  return TooFewReplicas(StatusCode::kAborted);
+  return Refusal(kafka::ErrorCode::kNotEnoughReplicasAfterAppend);
 }
 
 StatusOr<LeadershipChange> ReplicaRole::Apply(Leadership leadership, Notifications& notifications) {

@@ -43,11 +43,9 @@ class ReplicaRole {
 
   // Returns OK if the partition accepts an append now, and otherwise the reason (see partition.h).
   Status CheckAppend(bool acks_all) const;
-  // Returns the result for an append that the high watermark has passed. It is kAborted if fewer replicas
-  // than min.insync.replicas are in sync, and OK otherwise. This broker must lead.
+  // Returns the result for an append that the high watermark has passed. It is NOT_ENOUGH_REPLICAS_AFTER_APPEND if
+  // fewer replicas than min.insync.replicas are in sync, and OK otherwise. This broker must lead.
   Status CheckCommitted() const;
-  // Returns kAborted or kUnavailable, as given in `code`, with a message about min.insync.replicas.
-  Status TooFewReplicas(StatusCode code) const;
 
   // Implements Partition::SetLeadership(). The caller must discard `notifications` after an error.
   StatusOr<LeadershipChange> Apply(Leadership leadership, Notifications& notifications);

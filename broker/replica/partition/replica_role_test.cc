@@ -69,7 +69,7 @@ TEST_F(ReplicaRoleTest, TakesItsRulesFromTheContext) {
   const Leadership shrunk{NodeId(1), LeaderEpoch(0), PartitionEpoch(0), {NodeId(1)}, {NodeId(1), NodeId(2)}};
   Notifications notifications;
   ASSERT_TRUE(role_.Apply(shrunk, notifications).ok());
-  EXPECT_TRUE(absl::IsUnavailable(role_.CheckAppend(/*acks_all=*/true)));
+  EXPECT_EQ(ErrorCodeOf(role_.CheckAppend(/*acks_all=*/true)), kafka::ErrorCode::kNotEnoughReplicas);
 
   context_.rules.min_in_sync_replicas = false;
   ReplicaRole careless(NodeId(1), local_, context_);

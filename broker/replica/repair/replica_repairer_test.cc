@@ -88,7 +88,7 @@ TEST_F(ReplicaRepairerTest, ADamagedLeaderHandsOverAndIsRepaired) {
   Scrub();
   EXPECT_EQ(repairer_.CountDamagedReplicas(), 1u);
   EXPECT_EQ(Consume(0).records.length, original_.size() / 3);
-  EXPECT_EQ(Consume(2).problem, FetchError::kNotLeader);
+  EXPECT_EQ(ErrorCodeOf(Consume(2).status), kafka::ErrorCode::kNotLeaderOrFollower);
   Repair();
   ASSERT_EQ(updates_.proposals.size(), 1u);
   EXPECT_EQ(updates_.proposals[0].in_sync_replicas.size(), 2u);

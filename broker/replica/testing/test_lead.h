@@ -157,7 +157,7 @@ class LeadTest : public ::testing::Test {
     EXPECT_EQ(at.leader, NodeId(1));
     const FetchedPartition fetched =
         Fetch(leader, id, at.fetch_offset.value(), at.leader_epoch.value(), at.last_fetched_epoch.value());
-    EXPECT_EQ(fetched.problem, FetchError::kNone);
+    EXPECT_EQ(ErrorCodeOf(fetched.status), kafka::ErrorCode::kNone);
     if (fetched.diverging_epoch) {
       auto cut = Run(follower.follower().TruncateToDiverging(at.leader_epoch, *fetched.diverging_epoch));
       EXPECT_TRUE(cut.ok()) << cut;

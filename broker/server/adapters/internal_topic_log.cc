@@ -32,14 +32,12 @@ env::Task<StatusOr<Offset>> InternalTopicLog::AppendAt(PartitionIndex index, Off
   const std::span<char> bytes(batch.data(), batch.size());
   auto appended = co_await partition->Append(bytes, options);
   if (!appended.ok()) {
-    if (absl::IsUnavailable(appended.status())) co_return appended.status();
-    // A full disk is also reported as kResourceExhausted, but to the coordinator that code means that the
-    // batch is too large.
-    co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(appended.status()));
-  }
-  // A rejected batch was not written, so there is no offset to wait for.
-  if (appended->rejection != kafka::ErrorCode::kNone) {
-    co_return MakeStatus(StatusCode::kResourceExhausted, "{}", appended->rejection_reason);
+    // The coordinator has its own meanings for the codes. A full disk counts as lost leadership, because
+    // kResourceExhausted means that the batch is too large. The only other refusal is NOT_ENOUGH_REPLICAS.
+    StatusCode code = StatusCode::kFailedPrecondition;
+    if (replica::IsRefusal(appended.status())) code = StatusCode::kUnavailable;
+    if (replica::IsBatchRejected(appended.status())) code = StatusCode::kResourceExhausted;
+    co_return Status(code, appended.status().message());
   }
   const TopicMetrics& topic = metrics_.Of(*partition);
   topic.BytesIn(appended->bytes);
@@ -47,11 +45,10 @@ env::Task<StatusOr<Offset>> InternalTopicLog::AppendAt(PartitionIndex index, Off
   if (!appended->committed) {
     Status committed = co_await partition->WaitUntilCommitted(
         appended->last_offset + 1, appended->leader_epoch, absl::InfiniteDuration());
-    // kAborted means that the ISR has shrunk below min.insync.replicas. The batch is committed nevertheless.
-    if (!committed.ok() && !absl::IsAborted(committed)) {
+    if (!replica::IsCommitted(committed)) {
       // Other errors, including a failed disk, are reported as lost leadership, because another replica will
       // soon take over.
-      if (absl::IsUnavailable(committed) || absl::IsDeadlineExceeded(committed)) co_return committed;
+      if (absl::IsDeadlineExceeded(committed)) co_return committed;
       co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(committed));
     }
   }
@@ -77,12 +74,11 @@ InternalTopicLog::AppendTransactional(PartitionIndex index, std::vector<Transact
     StatusOr<replica::Appended> appended = co_await std::move(append);
     TransactionalResult& result = results.emplace_back();
     if (!appended.ok()) {
-      result.rejection = absl::IsUnavailable(appended.status()) ? kafka::ErrorCode::kNotEnoughReplicas
-                                                                : kafka::ErrorCode::kNotLeaderOrFollower;
+      result.rejection = replica::IsRefusal(appended.status()) ? replica::ErrorCodeOf(appended.status())
+                                                               : kafka::ErrorCode::kNotLeaderOrFollower;
       continue;
     }
-    result = {appended->rejection, appended->first_offset};
-    if (result.rejection != kafka::ErrorCode::kNone) continue;
+    result.base_offset = appended->first_offset;
     const TopicMetrics& topic = metrics_.Of(*partition);
     topic.BytesIn(appended->bytes);
     topic.MessagesIn(static_cast<uint64_t>(appended->last_offset - appended->first_offset + 1));
@@ -92,8 +88,7 @@ InternalTopicLog::AppendTransactional(PartitionIndex index, std::vector<Transact
   if (!last || (last->committed && last->leader_epoch == first_epoch)) co_return results;
   const Status committed =
       co_await partition->WaitUntilCommitted(last->last_offset + 1, first_epoch, absl::InfiniteDuration());
-  // kAborted means that the ISR has shrunk below min.insync.replicas. The batches are committed nevertheless.
-  if (!committed.ok() && !absl::IsAborted(committed)) co_return NotLeader();
+  if (!replica::IsCommitted(committed)) co_return NotLeader();
   co_return results;
 }
 

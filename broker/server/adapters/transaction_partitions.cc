@@ -21,8 +21,7 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> TransactionPartitionLog::R
   if (!chunk.ok() || !chunk->at_end) co_return chunk;
   const Status committed = co_await partition->WaitUntilCommitted(chunk->next_offset, before.leader_epoch,
                                                                   absl::InfiniteDuration());
-  // kAborted means that the records are committed, although too few replicas are in sync now.
-  if (!committed.ok() && !absl::IsAborted(committed)) co_return committed;
+  if (!replica::IsCommitted(committed)) co_return committed;
   co_return chunk;
 }
 

@@ -1,4 +1,5 @@
 // Maps the errors of the lower layers to the Kafka error codes that handlers return. The functions are pure.
+// replica::ErrorCodeOf() does the same for the errors of a partition.
 #pragma once
 
 #include <cstdint>
@@ -27,22 +28,5 @@ inline int16_t Code(kafka::ErrorCode error) { return static_cast<int16_t>(error)
 kafka::ErrorCode ControllerError(const Status& status);
 // Returns the error message that accompanies ControllerError().
 inline std::string ControllerMessage(const Status& status) { return std::string(Message(status)); }
-
-// Returns the Kafka error code for the result of a leader epoch check (KIP-320).
-kafka::ErrorCode EpochError(replica::FetchError problem);
-// Returns the Kafka error code for the result of reading a partition. Damaged data on a working disk maps to
-// CORRUPT_MESSAGE, and other storage errors map as in PartitionError().
-kafka::ErrorCode ReadError(const replica::FetchedPartition& fetched);
-
-// Returns the Kafka error code for the result of an operation on a partition. Status codes that are not in
-// this table map to UNKNOWN_SERVER_ERROR, and kOk maps to NONE.
-//   kFailedPrecondition  NOT_LEADER_OR_FOLLOWER
-//   kResourceExhausted, kDataLoss, kPermissionDenied  KAFKA_STORAGE_ERROR
-//   kOutOfRange          OFFSET_OUT_OF_RANGE
-//   kDeadlineExceeded    REQUEST_TIMED_OUT
-//   kUnavailable         NOT_ENOUGH_REPLICAS
-//   kAborted             NOT_ENOUGH_REPLICAS_AFTER_APPEND
-//   kNotFound            UNKNOWN_TOPIC_OR_PARTITION
-kafka::ErrorCode PartitionError(const Status& status);
 
 }  // namespace dohle::server

@@ -25,7 +25,6 @@ namespace {
 using kafka::ErrorCode;
 using kafka::FetchRequest;
 using kafka::FetchResponse;
-using replica::FetchError;
 
 constexpr int16_t kFirstVersionWithReadReplicas = 11;
 constexpr int16_t kFirstFetchVersionWithTopicIds = 13;
@@ -166,13 +165,12 @@ env::Task<void> ChooseReplicas(RequestContext& context, const FetchComponents& c
     const NodeId chosen =
         ChooseReadReplica(image->cluster, reader.rack, context.connection.listener_name, replicas);
     if (chosen == kNoNode || chosen == components.config.node_id) continue;
-    const replica::EpochCheck check =
-        co_await item.partition->CheckEpochAndBounds(item.request.current_leader_epoch);
-    if (check.problem != FetchError::kNone) continue;  // The subsequent read reports the error.
+    const auto check = co_await item.partition->CheckEpochAndBounds(item.request.current_leader_epoch);
+    if (!check.ok()) continue;  // The subsequent read reports the error.
     item.read_from = chosen;
-    item.fetched.high_watermark = check.high_watermark;
-    item.fetched.last_stable_offset = check.last_stable_offset;
-    item.fetched.log_start_offset = check.log_start_offset;
+    item.fetched.high_watermark = check->high_watermark;
+    item.fetched.last_stable_offset = check->last_stable_offset;
+    item.fetched.log_start_offset = check->log_start_offset;
   }
 }
 
@@ -208,6 +206,13 @@ replica::FetchOptions OptionsFor(const RequestContext& context, const FetchCompo
   return options;
 }
 
+ErrorCode ReadError(const Status& status) {
+  if (status.ok()) return ErrorCode::kNone;
+  // The disk works but the data is corrupt. CORRUPT_MESSAGE shows the client that a retry will not help.
+  if (absl::IsDataLoss(status) && !env::IsDeviceFailure(status)) return ErrorCode::kCorruptMessage;
+  return replica::ErrorCodeOf(status);
+}
+
 env::Task<ReadPassResult> ReadAll(const RequestContext& context, const FetchComponents& components,
                                   std::vector<FetchItem>& items, const FetchRequest& request,
                                   const FetchReader& reader, ReadPassOptions pass_options) {
@@ -225,7 +230,7 @@ env::Task<ReadPassResult> ReadAll(const RequestContext& context, const FetchComp
           OptionsFor(context, components, item, request, reader, left, pass_options.first);
       options.min_one_batch = pass.bytes == 0;
       item.fetched = co_await item.partition->Fetch(std::move(options), pass_options.listener);
-      item.error = ReadError(item.fetched);
+      item.error = ReadError(item.fetched.status);
     }
     pass.bytes += static_cast<int64_t>(item.fetched.records.length);
     if (item.error != ErrorCode::kNone || item.fetched.diverging_epoch) pass.respond_now = true;
@@ -347,7 +352,7 @@ void CountFetch(const FetchComponents& components, const FetchItem& item, const 
     TopicMetricsTable::TrafficOf(*item.partition)->bytes_out.fetch_add(bytes, std::memory_order_relaxed);
   }
   // As in Apache Kafka, errors from moved leaders or offsets are routine and do not count as failed requests.
-  if (item.fetched.problem == FetchError::kStorage) topic.FailedFetchRequest();
+  if (!item.fetched.status.ok() && !replica::IsRefusal(item.fetched.status)) topic.FailedFetchRequest();
 }
 
 // Adds the endpoints of the new leaders that the response names (KIP-951).

@@ -136,21 +136,21 @@ env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartition
   }
   const bool only_from_leader = request.replica_id != kDebuggingReplica;
   // This checks the leadership and the leader epoch as a fetch does, and returns the bounds for the lookup.
-  const replica::EpochCheck check =
+  const auto check =
       co_await partition->CheckEpochAndBounds(LeaderEpoch(requested.current_leader_epoch), only_from_leader);
-  if (check.problem != replica::FetchError::kNone) {
-    result.error_code = Code(EpochError(check.problem));
+  if (!check.ok()) {
+    result.error_code = Code(replica::ErrorCodeOf(check.status()));
     co_return result;
   }
-  Offset upper = check.high_watermark;
-  if (request.isolation_level == kReadCommittedLevel) upper = check.last_stable_offset;
-  if (request.replica_id != kConsumer) upper = check.log_end_offset;
+  Offset upper = check->high_watermark;
+  if (request.isolation_level == kReadCommittedLevel) upper = check->last_stable_offset;
+  if (request.replica_id != kConsumer) upper = check->log_end_offset;
   storage::DeferredRecordSearch deferred;
   auto inspect = [&](storage::Log& log, Offset) -> Status {
     DOHLE_RETURN_IF_ERROR(FindOffset(log, requested.timestamp, upper, &deferred, &result));
     if (request.history_format && request.history_format->view() == kafka::PartitionHistory::kFormat)
       result.history = kafka::Text(log.history().Encode());
-    const bool refused = check.high_watermark_lags && requested.timestamp == kLatest;
+    const bool refused = check->high_watermark_lags && requested.timestamp == kLatest;
     if (request.replica_id == kConsumer && result.offset >= 0 && !refused && !MeasuresLag(context.client_id))
       log.history().lookups.Add(kafka::OffsetLookups::HashClientId(context.client_id), result.offset,
                                 clock.WallTimeMs());
@@ -161,9 +161,10 @@ env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartition
           ? SearchWithWorkers(context, workers, *partition, inspect, deferred, only_from_leader)
           : partition->WithLog(inspect, only_from_leader);
   Status inspected = co_await std::move(inspection);
-  if (!inspected.ok()) result.error_code = Code(PartitionError(inspected));
+  if (!inspected.ok()) result.error_code = Code(replica::ErrorCodeOf(inspected));
   const bool past_high_watermark = requested.timestamp == kLatest || result.offset < 0;
-  if (inspected.ok() && check.high_watermark_lags && past_high_watermark && request.replica_id == kConsumer) {
+  if (inspected.ok() && check->high_watermark_lags && past_high_watermark &&
+      request.replica_id == kConsumer) {
     // A new leader's high watermark may be below an offset that the previous leader returned. The client must
     // retry, so that offsets never appear to move backwards (KIP-207).
     result = {};
@@ -189,9 +190,9 @@ env::Task<EpochResult> FindEpochEnd(const LocalPartitions& partitions, std::stri
     co_return result;
   }
   const LeaderEpoch current(requested.current_leader_epoch);
-  const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(current);
-  if (check.problem != replica::FetchError::kNone) {
-    result.error_code = Code(EpochError(check.problem));
+  const auto check = co_await partition->CheckEpochAndBounds(current);
+  if (!check.ok()) {
+    result.error_code = Code(replica::ErrorCodeOf(check.status()));
     co_return result;
   }
   auto inspect = [&](storage::Log& log, Offset) {
@@ -201,7 +202,7 @@ env::Task<EpochResult> FindEpochEnd(const LocalPartitions& partitions, std::stri
     return OkStatus();
   };
   Status inspected = co_await partition->WithLog(inspect);
-  if (!inspected.ok()) result.error_code = Code(PartitionError(inspected));
+  if (!inspected.ok()) result.error_code = Code(replica::ErrorCodeOf(inspected));
   co_return result;
 }
 
@@ -272,7 +273,7 @@ env::Task<void> DeleteFromPartition(RequestContext& context, const LocalPartitio
   if (start.ok()) {
     result.low_watermark = start->value();
   } else {
-    result.error_code = Code(PartitionError(start.status()));
+    result.error_code = Code(replica::ErrorCodeOf(start.status()));
   }
 }
 

@@ -155,22 +155,21 @@ env::Task<PartitionResult> AppendOne(RequestContext& context, const ProduceCompo
   options.has_keys = valid.has_keys;
   auto appended = co_await partition->Append(valid.batch, options);
   if (!appended.ok()) {
-    Refuse(PartitionError(appended.status()), "", &reply);
-    CountRefusal(components.metrics, topic, reply, bytes);
-    co_return reply;
-  }
-  replica::Appended& result = *appended;
-  if (result.rejection != ErrorCode::kNone) {
-    if (progress.MayExplainRejection()) {
-      log::LimitedInfo("server", "Rejected records from {} for partition {}: {}",
-                       context.connection.client_host, ToString(partition->name()), result.rejection_reason);
+    if (replica::IsBatchRejected(appended.status())) {
+      if (progress.MayExplainRejection()) {
+        log::LimitedInfo("server", "Rejected records from {} for partition {}: {}",
+                         context.connection.client_host, ToString(partition->name()),
+                         Message(appended.status()));
+      }
+      // Like Apache Kafka, the response includes the log start offset but not the reason.
+      const auto bounds = co_await partition->CheckEpochAndBounds(kNoLeaderEpoch, /*only_from_leader=*/false);
+      if (bounds.ok()) reply.log_start_offset = bounds->log_start_offset.value();
     }
-    // Like Apache Kafka, the response includes the log start offset but not the reason.
-    reply.log_start_offset = result.log_start_offset.value();
-    Refuse(result.rejection, "", &reply);
+    Refuse(replica::ErrorCodeOf(appended.status()), "", &reply);
     CountRefusal(components.metrics, topic, reply, bytes);
     co_return reply;
   }
+  const replica::Appended& result = *appended;
   reply.base_offset = result.first_offset.value();
   reply.log_append_time_ms = result.log_append_time_ms;
   reply.log_start_offset = result.log_start_offset.value();
@@ -213,7 +212,7 @@ env::Task<void> WaitUntilCommitted(RequestContext& context, const ProduceCompone
     if (absl::IsDeadlineExceeded(committed)) components.metrics.expired_produces.Increment();
     // The response keeps the base offset despite the error, as in Apache Kafka.
     PartitionResult& reply = response->responses[one.topic].partition_responses[one.index];
-    reply.error_code = Code(PartitionError(committed));
+    reply.error_code = Code(replica::ErrorCodeOf(committed));
   }
   --components.waiting.produces;
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);

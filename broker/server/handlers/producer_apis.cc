@@ -102,7 +102,7 @@ env::Task<ProducersResponse::PartitionResponse> DescribeProducersOf(const LocalP
     return inspect(access.log, access.high_watermark);
   };
   if (!inspected.ok()) inspected = co_await partition->Inspect(inspect_follower);
-  if (!inspected.ok()) result.error_code = Code(PartitionError(inspected));
+  if (!inspected.ok()) result.error_code = Code(replica::ErrorCodeOf(inspected));
   co_return result;
 }
 

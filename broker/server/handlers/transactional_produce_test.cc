@@ -32,9 +32,9 @@ class TransactionalProduceTest : public ReplicationHandlersTest {
   ErrorCode Abort(int16_t epoch, int8_t version, int32_t coordinator_epoch = 0) {
     const kafka::TransactionMarker marker{ProducerId(kProducer), ProducerEpoch(epoch), false,
                                           coordinator_epoch, version};
-    return env::RunInWorld(world_, *env_.executors.front(), partition_->AppendMarker(marker, 1))
-        .value()
-        ->rejection;
+    const auto appended =
+        env::RunInWorld(world_, *env_.executors.front(), partition_->AppendMarker(marker, 1));
+    return replica::ErrorCodeOf(appended.value().status());
   }
   bool TransactionIsOpen() {
     return env::RunInWorld(world_, *env_.executors.front(), partition_->Summarize())

@@ -83,11 +83,11 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       if (i % kBoundsBetweenYields == 0) co_await env::Yield();
       const auto partition = partitions_.Find(partitions[i].topic, partitions[i].partition);
       if (partition == nullptr) continue;
-      const replica::EpochCheck check = co_await partition->CheckEpochAndBounds(kNoLeaderEpoch);
+      const auto check = co_await partition->CheckEpochAndBounds(kNoLeaderEpoch);
       // The high watermark of a new leader may be lower than offsets that consumers have read (KIP-207).
-      if (check.problem != replica::FetchError::kNone || check.high_watermark_lags) continue;
-      bounds[i] = LogBounds{check.log_start_offset.value(), check.high_watermark.value(),
-                            check.last_stable_offset.value()};
+      if (!check.ok() || check->high_watermark_lags) continue;
+      bounds[i] = LogBounds{check->log_start_offset.value(), check->high_watermark.value(),
+                            check->last_stable_offset.value()};
     }
     co_return bounds;
   }
@@ -132,7 +132,7 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
       options.read_committed = read_committed;
       options.min_one_batch = !has_records;
       replica::FetchedPartition fetched = co_await partition->Fetch(std::move(options), nullptr);
-      if (fetched.problem != replica::FetchError::kNone) continue;
+      if (!fetched.status.ok()) continue;
       has_records = has_records || fetched.records.length > 0;
       fetches[i] = std::move(fetched);
     }

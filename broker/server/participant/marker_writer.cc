@@ -81,12 +81,11 @@ env::Task<ErrorCode> MarkerWriter::Write(std::string_view topic, PartitionIndex 
     co_return ToMarkerError(error);
   }
   const auto appended = co_await partition->AppendMarker(marker, clock_.WallTimeMs());
-  if (!appended.ok()) co_return ToMarkerError(PartitionError(appended.status()));
-  if (appended->rejection != ErrorCode::kNone || appended->committed)
-    co_return ToMarkerError(appended->rejection);
+  if (!appended.ok()) co_return ToMarkerError(replica::ErrorCodeOf(appended.status()));
+  if (appended->committed) co_return ErrorCode::kNone;
   const Status committed =
       co_await partition->WaitUntilCommitted(appended->last_offset + 1, appended->leader_epoch, timeout_);
-  co_return ToMarkerError(PartitionError(committed));
+  co_return ToMarkerError(replica::ErrorCodeOf(committed));
 }
 
 env::Task<WriteTxnMarkersResponse> MarkerWriter::WriteAll(

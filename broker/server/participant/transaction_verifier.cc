@@ -74,8 +74,9 @@ env::Task<std::vector<TransactionVerifier::Unverified>> TransactionVerifier::Tak
     if (!append.transactional || append.error != ErrorCode::kNone) continue;
     if (slice.IsOver()) co_await slice.Pause();
     const replica::ProducerSequence batch = SequenceOfAppend(producer, append);
-    replica::Partition::VerificationStart start = co_await append.partition->BeginVerification(batch);
-    append.error = start.old_epoch ? ErrorCode::kInvalidProducerEpoch : PartitionError(start.status);
+    auto begun = co_await append.partition->BeginVerification(batch);
+    append.error = replica::ErrorCodeOf(begun.status());
+    auto start = std::move(begun).value_or(replica::Partition::VerificationStart());
     if (start.guard != nullptr && start.guard != append.verification.guard)
       unverified.push_back({&append, start.coordinator_epoch});
     append.verification = {true, producer.protocol == TransactionProtocol::kVersion2, std::move(start.guard)};

@@ -102,10 +102,10 @@ std::optional<AppendResult> FindDuplicate(const ProducerEntry& entry, const Batc
   for (const ProducerBatch& old : retriable) {
     if (old.first_sequence() != batch.base_sequence || old.last_sequence != batch.last_sequence()) continue;
     // Kafka returns the timestamp for a duplicate, regardless of the topic's timestamp type.
-    return AppendResult{.duplicate = true,
-                        .first_offset = old.first_offset(),
-                        .last_offset = old.last_offset,
-                        .log_append_time_ms = old.timestamp_ms};
+    return AppendResult{{.duplicate = true,
+                         .first_offset = old.first_offset(),
+                         .last_offset = old.last_offset,
+                         .log_append_time_ms = old.timestamp_ms}};
   }
   // The batches of one producer epoch are only appended in order. A batch that precedes the oldest retained
   // one must therefore have been appended earlier. A snapshot does not show in which transaction that happened.
@@ -113,7 +113,7 @@ std::optional<AppendResult> FindDuplicate(const ProducerEntry& entry, const Batc
   if ((forgotten || IsInherited(entry, batch)) && !retriable.empty() &&
       entry.batches[0].first_offset() > entry.current_transaction_first_offset && batch.base_sequence >= 0 &&
       Precedes(batch.last_sequence(), entry.batches[0].first_sequence())) {
-    return AppendResult{.duplicate = true, .last_offset = entry.batches[0].first_offset() - 1};
+    return AppendResult{{.duplicate = true, .last_offset = entry.batches[0].first_offset() - 1}};
   }
   return std::nullopt;
 }

@@ -21,12 +21,8 @@ enum class AppendOrigin : uint8_t {
   kRaftLeader,   // The leader of the metadata log, whose batches are not checked against producer state.
 };
 
-struct AppendResult {
-  // The error for the client if the log has rejected well-formed records. It is kOutOfOrderSequenceNumber,
-  // kInvalidProducerEpoch, kInvalidTxnState, kTransactionCoordinatorFenced, kUnknownProducerId, or
-  // kRecordListTooLarge if the records are larger than segment.bytes.
-  kafka::ErrorCode rejection = kafka::ErrorCode::kNone;
-  std::string rejection_reason;
+// Describes records that a log has accepted.
+struct AppendedRecords {
   // True if the batch is a retry of one that is already in the log. Nothing was written, and the offsets are
   // those of the original append. After a restart or a leader change, the exact offsets may be unknown. In
   // that case `first_offset` is -1, and `last_offset` is an upper bound for the offsets of the batch.
@@ -41,6 +37,15 @@ struct AppendResult {
   // The caller must flush before it responds, because flush.messages is reached, because a marker has aborted
   // a transaction, or because too many files are being kept open for the next flush.
   bool flush_due = false;
+};
+
+// The decision of a log about an append. Nothing was written after a rejection.
+struct AppendResult : AppendedRecords {
+  // The error for the client if the log has rejected well-formed records. It is kOutOfOrderSequenceNumber,
+  // kInvalidProducerEpoch, kInvalidTxnState, kTransactionCoordinatorFenced, kUnknownProducerId, or
+  // kRecordListTooLarge if the records are larger than segment.bytes.
+  kafka::ErrorCode rejection = kafka::ErrorCode::kNone;
+  std::string rejection_reason;
 };
 
 // A sequence of complete batches that are contiguous in memory. It does not own the bytes.
