@@ -24,7 +24,8 @@ dohle_test(broker_replica_test
        partition/fetched_batches_test.cc partition/first_batch_tracker_test.cc
        partition/future_replica_test.cc partition/local_log_test.cc partition/log_flusher_test.cc
        partition/log_reader_test.cc partition/partition_lead_test.cc partition/partition_test.cc
-       partition/rejected_producers_test.cc partition/replica_follower_test.cc partition/replica_role_test.cc
-       partition/uncommitted_appends_test.cc partition/verification_guards_test.cc
+       partition/rejected_producers_test.cc partition/remote_read_test.cc partition/replica_follower_test.cc
+       partition/replica_role_test.cc partition/uncommitted_appends_test.cc
+       partition/verification_guards_test.cc
        repair/replica_repairer_test.cc
   DEPS broker_replica env_posix env_sim)

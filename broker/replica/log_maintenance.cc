@@ -21,7 +21,7 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
   storage::Log& log = local.log();
   // This runs on an I/O thread, because it reads timestamps from files that may not be cached.
   auto maintain = [&]() -> Status {
-    const bool all_deleted = log.log_start_offset() == log.log_end_offset();
+    const bool all_deleted = log.local_start_offset() == log.log_end_offset();
     Status rolled = log.MaybeRoll(now_ms, /*force=*/space_is_low && all_deleted);
     if (env::IsDeviceFailure(rolled)) return rolled;
     // The timestamps of damaged records are unknown, and the followers would adopt the new log start offset.
@@ -30,10 +30,10 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
     Status retained = log.ApplyRetention(now_ms, limit).status();
     return retained.ok() ? rolled : retained;
   };
-  const Offset old_start = log.log_start_offset();
+  const Offset old_start = log.local_start_offset();
   const size_t old_segments = log.segment_count();
   const Status maintained = co_await OnIoThread(local.pool(), maintain);
-  if (log.log_start_offset() != old_start) local.MarkChanged();
+  if (log.local_start_offset() != old_start) local.MarkChanged();
   local.RequestVerificationAfter(maintained);
   local.OnRetention();
   local.PublishProducerCount();
@@ -43,7 +43,7 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
   }
   std::vector<std::string> deleted = log.TakeDeletedFiles();
   // Thousands of partitions can roll in one pass, and each keeps its written files open until a sync.
-  const bool changed = log.segment_count() != old_segments || log.log_start_offset() != old_start;
+  const bool changed = log.segment_count() != old_segments || log.local_start_offset() != old_start;
   auto plan = changed ? partition.flusher().PlanSyncOfOpenFiles() : std::nullopt;
   in_lane.Leave();
   if (plan) co_await partition.flusher().SyncOpenFiles(*std::move(plan), now_ms);

@@ -23,7 +23,7 @@ Log::Log(LogState state, const LogOpenOptions& options)
       findings_(std::move(state.findings)),
       config_(options.config),
       last_flush_ms_(options.now_ms) {
-  DOHLE_CHECK(segments_.at(0).base_offset() <= log_start_offset());
+  DOHLE_CHECK(segments_.at(0).base_offset() <= local_start_offset());
   DOHLE_CHECK(segments_.active().base_offset() <= log_end_offset());
   DOHLE_CHECK(producers_.end_offset() == log_end_offset());
   DOHLE_CHECK(epochs().entries().empty() || epochs().entries().back().start_offset <= log_end_offset());
@@ -244,11 +244,21 @@ Status Log::RollAt(Offset base_offset, int64_t now_ms, bool dropping) {
   return OkStatus();
 }
 
+void Log::AttachRemote(std::shared_ptr<RemoteLog> remote, Offset start) {
+  DOHLE_CHECK(remote != nullptr);
+  remote_ = std::move(remote);
+  offsets_.SetStarts(start, local_start_offset());
+}
+
 StatusOr<ReadResult> Log::Read(const ReadOptions& options) {
-  if (options.offset < log_start_offset() || options.offset > log_end_offset())
+  const Offset first = options.may_read_remote ? log_start_offset() : local_start_offset();
+  if (options.offset < first || options.offset > log_end_offset())
     return MakeStatus(StatusCode::kOutOfRange, "offset {} of {} is outside the range [{}, {}]",
-                      options.offset.value(), ToString(partition()), log_start_offset().value(),
-                      log_end_offset().value());
+                      options.offset.value(), ToString(partition()), first.value(), log_end_offset().value());
+  if (options.offset < local_start_offset()) {
+    const RemoteReadPlan plan{remote_, options, local_start_offset()};
+    return ReadResult{.remote = std::make_shared<RemoteReadPlan>(plan)};
+  }
   return ReadBatches(segments_, offsets_, epochs(), options);
 }
 
@@ -427,7 +437,7 @@ Status Log::AdvanceLogStartOffset(Offset offset) {
                       "the log start offset {} of {} is beyond the log end offset {}", offset.value(),
                       ToString(partition()), log_end_offset().value());
   if (offset <= log_start_offset()) return OkStatus();
-  offsets_.SetStart(offset);
+  offsets_.SetStarts(offset, std::max(offset, local_start_offset()));
   history_.arrivals.Trim(offset.value(), log_end_offset().value());
   segments_.ClearUndecided(Offset(0), offset + 1);
   epochs_.Truncate(offset, std::nullopt);
@@ -530,7 +540,7 @@ Status Log::RebuildEpochs() {
     if (entry.start_offset == log_end_offset() && entry.epoch > scanned.latest())
       scanned.Assign(entry.epoch, entry.start_offset);
   }
-  scanned.TruncateFromStart(log_start_offset());
+  scanned.TruncateFromStart(local_start_offset());
   epochs_.Replace(std::move(scanned));
   epochs_.TrySave();
   return OkStatus();
@@ -544,7 +554,8 @@ Status Log::CopyMetadataFrom(const Log& source) {
   config_ = source.config_;
   keys_ = source.keys_;
   history_ = source.history_;
-  offsets_.SetStart(source.log_start_offset());
+  remote_ = source.remote_;
+  offsets_.SetStarts(source.log_start_offset(), source.local_start_offset());
   epochs_.CopyFrom(source.epochs_);
   DOHLE_RETURN_IF_ERROR(snapshots_.Take(source.producers_));
   directory_->MarkChanged();

@@ -4,7 +4,7 @@
 // Log decides in which order its parts change, because crash safety depends on that order:
 //   PartitionDirectory     creates and renames the directory.
 //   SegmentList            owns the segments, and adds, deletes and replaces them.
-//   LogOffsets             holds the log start offset, the log end offset and the recovery point.
+//   LogOffsets             holds the two start offsets, the log end offset and the recovery point.
 //   LeaderEpochStore       holds the leader epochs and their checkpoint.
 //   ProducerStates         detects duplicates and tracks transactions.
 //   ProducerSnapshotFiles  stores the producer state.
@@ -79,19 +79,20 @@ class Log {
   StatusOr<AppendResult> AppendReplicated(std::span<const char> batches, int64_t now_ms);
 
   // Locates the batches to return for a fetch. Returns kOutOfRange if the offset is outside
-  // [log_start_offset, log_end_offset].
+  // [log_start_offset, log_end_offset]. Below the local start offset, the result is only a RemoteReadPlan.
   StatusOr<ReadResult> Read(const ReadOptions& options);
 
-  // These searches serve ListOffsets, and return nothing if there is no such record. If `deferred` is given,
+  // These searches serve ListOffsets, and return nothing if there is no such local record. If `deferred` is given,
   // they leave expensive batches to the caller (see deferred_record_search.h).
   TimestampSearch::Result OffsetForTimestamp(int64_t timestamp_ms, Offset upper_bound,
                                              DeferredRecordSearch* deferred = nullptr) {
-    return TimestampSearch(segments_, log_start_offset(), upper_bound, deferred).FirstAtOrAfter(timestamp_ms);
+    return TimestampSearch(segments_, local_start_offset(), upper_bound, deferred)
+        .FirstAtOrAfter(timestamp_ms);
   }
-  // Returns the first record with the greatest timestamp in [log_start_offset, upper_bound) (KIP-734).
+  // Returns the first record with the greatest timestamp in [local_start_offset, upper_bound) (KIP-734).
   TimestampSearch::Result MaxTimestamp(Offset upper_bound = Offset(INT64_MAX),
                                        DeferredRecordSearch* deferred = nullptr) {
-    return TimestampSearch(segments_, log_start_offset(), std::min(upper_bound, log_end_offset()), deferred)
+    return TimestampSearch(segments_, local_start_offset(), std::min(upper_bound, log_end_offset()), deferred)
         .Newest();
   }
   // These three methods query the leader epoch cache. See LeaderEpochCache.
@@ -104,13 +105,21 @@ class Log {
   // is not persisted until the epoch has records.
   Status AssignEpochStart(LeaderEpoch epoch, Offset start_offset);
 
+  // Returns the first offset that clients can read. Use it for everything that a client or another broker sees.
   Offset log_start_offset() const { return offsets_.start(); }
+  // Returns the first offset that the local files provide. Use it for everything that reads or describes the files.
+  // It equals the log start offset unless a remote log is attached.
+  Offset local_start_offset() const { return offsets_.local_start(); }
+  // Makes `remote` provide the records from `start` up to the local start offset, which `start` must not exceed.
+  // `start` becomes the log start offset. The files and checkpoints of a log describe only its local part, so the
+  // caller stores that offset, and attaches the remote log again after Open() and TruncateFullyAndStartAt().
+  void AttachRemote(std::shared_ptr<RemoteLog> remote, Offset start);
   Offset log_end_offset() const { return offsets_.end(); }
   // Returns the offset below which all records are known to be on the disk.
   Offset recovery_point() const { return offsets_.recovery_point(); }
-  // Returns true if the log start offset is above the base offset of the first segment. It can then not be
+  // Returns true if the local start offset is above the base offset of the first segment. It can then not be
   // derived from the files, and must be stored in the checkpoint.
-  bool needs_log_start_checkpoint() const { return log_start_offset() > segments_.at(0).base_offset(); }
+  bool needs_log_start_checkpoint() const { return local_start_offset() > segments_.at(0).base_offset(); }
   uint64_t size_bytes() const { return segments_.bytes(); }
   uint64_t unflushed_bytes() const { return offsets_.unflushed_bytes(); }
   size_t segment_count() const { return segments_.size(); }
@@ -184,7 +193,7 @@ class Log {
   Status TruncateFullyAndStartAt(Offset offset);
   // Raises the log start offset, for DeleteRecords or to follow the leader. The next ApplyRetention() deletes
   // the segments below it. Returns kOutOfRange if `offset` is beyond the log end. The caller is responsible
-  // for checking it against the high watermark.
+  // for checking it against the high watermark. The local start offset rises too if it is below `offset`.
   Status AdvanceLogStartOffset(Offset offset);
   // Deletes old segments according to retention.ms, retention.bytes and the log start offset, and forgets
   // expired producers. It never deletes records at or above `high_watermark`. Returns the number of deleted
@@ -269,6 +278,7 @@ class Log {
   ProducerSnapshotFiles snapshots_;
   ProducerStates producers_;
   LogOffsets offsets_;
+  std::shared_ptr<RemoteLog> remote_;  // It is not null if the two start offsets differ.
   LoadFindings findings_;
   KeyTracker keys_;
   kafka::PartitionHistory history_;

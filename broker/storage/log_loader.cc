@@ -101,7 +101,7 @@ StatusOr<LogState> LogLoader::Load() {
     directory_->MarkCreated();
     if (!epochs_.cache().entries().empty()) epochs_.AssumeUnsynced();
   }
-  epochs_.Truncate(offsets.start(), end);
+  epochs_.Truncate(offsets.local_start(), end);
 
   // A snapshot beyond the log end shows that records were lost, even if the log ends at a batch boundary.
   if (snapshots.latest() > end) truncated_ = true;
@@ -407,12 +407,12 @@ Status LogLoader::LoadEpochs(const LogOffsets& offsets, const Status& checkpoint
     // Only the checkpoint knows the epochs of lost batches.
     Offset end = offsets.recovery_point();
     for (const Damage& lost : findings_.missing) end = std::clamp(lost.end_offset, end, offsets.end());
-    epochs.TruncateFromStart(offsets.start());
+    epochs.TruncateFromStart(offsets.local_start());
     epochs.TruncateFromEnd(end);
     correct = manifest_ != nullptr && !manifest_->inventory.segments.empty() &&
               end == manifest_->recovery_point && epochs.CrcBelow(end) == manifest_->inventory.epochs_crc;
     if (!correct) {
-      DOHLE_ASSIGN_OR_RETURN(correct, EpochsMatchBatches(epochs, segments_, offsets.start(), end));
+      DOHLE_ASSIGN_OR_RETURN(correct, EpochsMatchBatches(epochs, segments_, offsets.local_start(), end));
     }
     for (const Offset ignored : unsynced_epochs_.AppendTo(epochs)) {
       findings_.suspects.push_back(ignored);
@@ -424,7 +424,7 @@ Status LogLoader::LoadEpochs(const LogOffsets& offsets, const Status& checkpoint
   }
   if (!correct) {
     // Apache Kafka leaves an empty checkpoint file next to a log that has no records, which is no damage.
-    if (offsets.end() > offsets.start())
+    if (offsets.end() > offsets.local_start())
       log::Warning("storage",
                    "Rebuilding the leader epochs from the batches, because {} is missing or corrupt.",
                    directory_->PathOf(kLeaderEpochFile));
@@ -492,7 +492,7 @@ StatusOr<ProducerStates> LogLoader::LoadProducers(const LogOffsets& offsets,
       std::ranges::any_of(producers.producers(), has_marker))
     DOHLE_RETURN_IF_ERROR(
         RebuildTransactionIndexes(segments_, unconfirmed, offsets.end(), snapshots, findings_.suspects));
-  segments_.ClearUndecided(Offset(0), offsets.start() + 1);
+  segments_.ClearUndecided(Offset(0), offsets.local_start() + 1);
   return producers;
 }
 

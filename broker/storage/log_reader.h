@@ -8,6 +8,7 @@
 #include "broker/storage/segment/leader_epoch_cache.h"
 #include "broker/storage/segment/log_offsets.h"
 #include "broker/storage/segment/segment_list.h"
+#include "lib/env/task.h"
 
 namespace dohle::storage {
 
@@ -28,7 +29,11 @@ struct ReadOptions {
   bool min_one_batch = true;          // If true, the first batch is returned even if it exceeds `max_bytes`.
   bool aborted_transactions = false;  // If true, ReadResult::aborted is filled for a read_committed fetch.
   bool may_block = true;  // If false, the read fails with kUnavailable instead of waiting for the disk.
+  // If true, the caller handles ReadResult::remote. Otherwise, the remote offsets are out of range.
+  bool may_read_remote = false;
 };
+
+struct RemoteReadPlan;
 
 struct ReadResult {
   // The stored batches, starting with the one that contains the requested offset. They come from a single
@@ -44,9 +49,33 @@ struct ReadResult {
   // Set if the first batch starts after the requested offset or has an unexpected leader epoch. The former is
   // normal in a compacted log.
   std::optional<Damage> irregularity;
+  // This is set instead of all other fields if the requested offset is below the local start offset.
+  std::shared_ptr<const RemoteReadPlan> remote;
 };
 
-// Locates the batches that `options` selects. The requested offset must be in [log start offset, log end
+// Provides the committed records of one partition that precede its local files (KIP-405).
+class RemoteLog {
+ public:
+  virtual ~RemoteLog() = default;
+  // Reads like ReadBatches(), but only sets the records, the two flags and the aborted transactions. The records
+  // should be in the page cache, because an event loop sends them. The offset is below the upper bound. Calls come
+  // from any executor and may overlap, so the method must suspend instead of blocking, and needs its own deadline.
+  virtual env::Task<StatusOr<ReadResult>> Read(ReadOptions options) = 0;
+};
+
+// Describes a read below the local start offset. Like a FlushPlan, it is made in the lane and executed without it,
+// so that producers never wait for the remote log. It stays valid if the log changes or is destroyed.
+struct RemoteReadPlan {
+  // Reads the records. Every failure becomes kUnavailable, so that a client retries, and nobody mistakes it for
+  // deleted records or for damage to the local disk. The plan must outlive the task.
+  env::Task<StatusOr<ReadResult>> Execute() const;
+
+  std::shared_ptr<RemoteLog> source;
+  ReadOptions options;
+  Offset local_start;
+};
+
+// Locates the batches that `options` selects. The requested offset must be in [local start offset, log end
 // offset]. `epochs` is used only to detect irregularities. The caller holds the lane of the log.
 StatusOr<ReadResult> ReadBatches(SegmentList& segments, const LogOffsets& offsets,
                                  const LeaderEpochCache& epochs, const ReadOptions& options);

@@ -25,7 +25,7 @@ StatusOr<std::vector<bool>> FindExpired(const SegmentList& segments, Offset log_
 StatusOr<RetentionPlan> PlanRetention(const SegmentList& segments, const LogOffsets& offsets,
                                       const LogConfig& config, int64_t now_ms, Offset high_watermark) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<bool> expired,
-                         FindExpired(segments, offsets.start(), config, now_ms));
+                         FindExpired(segments, offsets.local_start(), config, now_ms));
   const auto removable = [&](size_t i) {
     if (i >= expired.size() || (segments.is_active(i) && segments.at(i).size() == 0)) return false;
     return segments.EndOf(i, offsets.end()) <= high_watermark;
@@ -36,7 +36,7 @@ StatusOr<RetentionPlan> PlanRetention(const SegmentList& segments, const LogOffs
   };
 
   for (size_t i = 0; removable(i) && !segments.is_active(i); ++i) {
-    if (segments.at(i + 1).base_offset() > offsets.start()) break;
+    if (segments.at(i + 1).base_offset() > offsets.local_start()) break;
     propose(i + 1, "the log start offset");
   }
   if (!config.cleanup_delete) return plan;

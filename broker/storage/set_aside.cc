@@ -82,7 +82,7 @@ Status FillSetAside(Log& log, Offset from, const std::string& directory, std::ve
 Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> truncate) {
   const std::string directory =
       UnusedStrayPath(log.file_system(), log.directory(), log.partition(), log.log_end_offset());
-  const Offset start = std::max(from, log.log_start_offset());
+  const Offset start = std::max(from, log.local_start_offset());
   const Offset end = log.log_end_offset();
   const uint64_t bytes = log.size_bytes();
   std::vector<Offset> moved;

@@ -70,9 +70,9 @@ bool DamageTracker::Add(const Damage& damage) {
   return true;
 }
 
-void DamageTracker::Trim(Offset log_start_offset, Offset log_end_offset) {
+void DamageTracker::Trim(Offset local_start_offset, Offset log_end_offset) {
   for (Entry& entry : entries_) {
-    entry.damage.first_offset = std::max(entry.damage.first_offset, log_start_offset);
+    entry.damage.first_offset = std::max(entry.damage.first_offset, local_start_offset);
     entry.damage.end_offset = std::min(entry.damage.end_offset, log_end_offset);
   }
   const auto is_empty = [](const Entry& entry) {

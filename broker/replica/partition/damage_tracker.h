@@ -89,8 +89,8 @@ class DamageTracker {
   // Records damage that has been seen. Returns false if it was already known or if the list is full.
   bool Add(const storage::Damage& damage);
 
-  // Forgets the damage outside [log_start_offset, log_end_offset).
-  void Trim(Offset log_start_offset, Offset log_end_offset);
+  // Forgets the damage outside [local_start_offset, log_end_offset).
+  void Trim(Offset local_start_offset, Offset log_end_offset);
 
   // Decides how to respond to a fetch at `offset`. `has_peers` is true if the partition has other replicas.
   //

@@ -35,7 +35,7 @@ Offset LocalLog::LastStableOffset() const {
 storage::PartitionCheckpoint LocalLog::Checkpoint() const {
   DOHLE_CHECK(usable() && high_watermark_ <= log_->log_end_offset());
   std::optional<Offset> log_start_offset;
-  if (log_->needs_log_start_checkpoint()) log_start_offset = log_->log_start_offset();
+  if (log_->needs_log_start_checkpoint()) log_start_offset = log_->local_start_offset();
   return {name_,       directory_id(), log_->recovery_point(), log_start_offset, high_watermark_,
           cleaned_to_, TopicId(),      log_->Inventory(),      compacting_};
 }
@@ -79,7 +79,7 @@ void LocalLog::OnFlush(int64_t now_ms) {
 }
 
 void LocalLog::OnRetention() {
-  damage_.Trim(log().log_start_offset(), log_->log_end_offset());
+  damage_.Trim(log().local_start_offset(), log_->log_end_offset());
   PublishDamage();
   unflushed_bytes_.store(log_->unflushed_bytes(), std::memory_order_relaxed);
 }
@@ -88,7 +88,7 @@ void LocalLog::OnRetention() {
 void LocalLog::OnTruncation() {
   PublishProducerCount();
   const Offset end = log().log_end_offset();
-  high_watermark_ = std::min(std::max(high_watermark_, log_->log_start_offset()), end);
+  high_watermark_ = std::min(std::max(high_watermark_, log_->local_start_offset()), end);
   // The producer state was rebuilt from the batches, so all its completed transactions count as unreplicated.
   // Without this call, the last stable offset would not advance until the next append.
   log_->OnHighWatermark(high_watermark_);

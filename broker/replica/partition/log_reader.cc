@@ -15,7 +15,7 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
   const bool waits_for_repair = role.leadership().replicas.size() > 1 && !from_debugging_replica;
   // All clients retry after this error, and they also find the new leader if there is one.
   const auto retry_later = [] { return Refusal(kafka::ErrorCode::kNotLeaderOrFollower); };
-  if (damage.damaged() && read.offset >= log.log_start_offset()) {
+  if (damage.damaged() && read.offset >= log.local_start_offset()) {
     const ReadDecision decision =
         damage.DecideRead(read.offset, waits_for_repair, fetch.follower.has_value());
     if (decision.action == ReadDecision::Action::kRetry) return retry_later();
@@ -45,6 +45,15 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
       damage.RecordFetch(read.offset, result->records.length, now_ms))
     local.PublishDamage();
   return result;
+}
+
+void TakeReadResult(storage::ReadResult& result, FetchedPartition& fetched) {
+  // A partial batch is useless to the client, so no records are returned. The partition then comes earlier
+  // in the next fetch.
+  if (!result.first_batch_incomplete) fetched.records = std::move(result.records);
+  fetched.has_more = result.has_more && fetched.records.length > 0;
+  fetched.aborted = std::move(result.aborted);
+  fetched.remote_read = std::move(result.remote);
 }
 
 }  // namespace
@@ -93,14 +102,14 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   if (options.offset == log.log_end_offset() && !local.damage().damaged()) return true;
   read.min_one_batch = options.min_one_batch;
   read.may_block = may_block;
+  read.may_read_remote = !options.from_debugging_replica;
   read.aborted_transactions = options.read_committed && rules.list_aborted_transactions;
   auto result = ReadUndamaged(local, role, read, options);
-  if (result.ok()) {
-    // A partial batch is useless to the client, so no records are returned. The partition then comes earlier
-    // in the next fetch.
-    if (!result->first_batch_incomplete) fetched.records = std::move(result->records);
-    fetched.has_more = result->has_more && fetched.records.length > 0;
-    fetched.aborted = std::move(result->aborted);
+  if (result.ok() && result->remote != nullptr && options.follower) {
+    // A follower copies only the local log (KIP-405).
+    fetched.status = Refusal(kafka::ErrorCode::kOffsetMovedToTieredStorage);
+  } else if (result.ok()) {
+    TakeReadResult(*result, fetched);
   } else if (absl::IsOutOfRange(result.status())) {
     // A follower may lack committed records, and a consumer would reset its position needlessly. A replica
     // that asks for a repair must learn that the records are not here.
@@ -114,6 +123,13 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
     if (!IsRefusal(fetched.status)) local.ReportFailure("fetch", result.status());
   }
   return true;
+}
+
+env::Task<void> ReadRemote(FetchedPartition& fetched) {
+  const auto plan = std::move(fetched.remote_read);
+  StatusOr<storage::ReadResult> result = co_await plan->Execute();
+  fetched.status = result.status();
+  if (result.ok()) TakeReadResult(*result, fetched);
 }
 
 void LoadIntoPageCache(const env::FileSlice& slice) {

@@ -33,7 +33,7 @@ struct FetchOptions {
   // differs from a consumer's in three ways:
   // - It is never asked to retry while a repair is pending. A corrupt batch fails immediately with kDataLoss,
   //   and a gap or a batch with an unexpected leader epoch is served as it is stored.
-  // - An offset outside the log fails with OFFSET_OUT_OF_RANGE even on a follower.
+  // - An offset outside the local log fails with OFFSET_OUT_OF_RANGE even on a follower.
   // - Repeating it does not trigger a verification of the log.
   bool from_debugging_replica = false;
 };
@@ -42,6 +42,8 @@ struct FetchedPartition {
   // An error is a refusal unless the records could not be read. The leader and its epoch are set in any case.
   Status status;
   env::FileSlice records;
+  // The read that ReadForFetch() has left to ReadRemote(). It is null in the result of Partition::Fetch().
+  std::shared_ptr<const storage::RemoteReadPlan> remote_read;
   bool has_more = false;  // True if more readable records follow `records`.
   bool at_end = false;    // True if nothing is readable at or after the fetch offset.
   Offset high_watermark{-1};
@@ -67,6 +69,9 @@ Status CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEp
 // block and `may_block` is false. It must be called in the partition's lane, and the log must be usable.
 bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& options, bool may_block,
                   FetchedPartition& fetched);
+
+// Executes `fetched.remote_read`, and stores the records or the error. It must be called outside the lane.
+env::Task<void> ReadRemote(FetchedPartition& fetched);
 
 // Reads `slice` into the page cache, so that sendfile does not block an event loop (architecture, decision
 // 5). It must run on an I/O thread. Read errors are ignored, because the sender will encounter them too.

@@ -352,6 +352,7 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
       fetched.records.length == 0 || (!fetched.has_more && options.offset >= local_.log().recovery_point());
   LeaveAndNotify(in_lane, std::move(notifications));
   Send(std::move(proposal));
+  if (fetched.remote_read != nullptr) co_await ReadRemote(fetched);
   if (!fresh && !fetched.records.file->SeemsCached(fetched.records.position, fetched.records.length))
     co_await OnIoThread(local_.pool(), [&fetched] { LoadIntoPageCache(fetched.records); });
   co_return fetched;
@@ -423,6 +424,7 @@ env::Task<PartitionSummary> Partition::Summarize() {
   summary.leader = role_.leads();
   summary.leader_epoch = role_.leadership().leader_epoch;
   summary.log_start_offset = log.log_start_offset();
+  summary.local_start_offset = log.local_start_offset();
   summary.log_end_offset = log.log_end_offset();
   summary.high_watermark = local_.high_watermark();
   summary.last_stable_offset = local_.LastStableOffset();
@@ -432,7 +434,7 @@ env::Task<PartitionSummary> Partition::Summarize() {
   summary.producer_ids = log.producer_count();
   summary.oldest_transaction_timestamp_ms = log.producers().oldest_transaction_timestamp_ms();
   if (summary.leader) {
-    summary.retention = storage::MeasureRetentionHeadroom(log.segments(), log.log_start_offset(),
+    summary.retention = storage::MeasureRetentionHeadroom(log.segments(), log.local_start_offset(),
                                                           log.log_end_offset(), log.config());
   }
   if (const storage::FutureLog* future = future_replica_.future()) {
@@ -454,7 +456,7 @@ env::Task<std::vector<storage::PartitionCheckpoint>> Partition::Checkpoints() {
   DOHLE_CHECK(future.directory_id != checkpoints.front().directory_id);
   future.recovery_point = future_replica_.future()->progress().recovery_point;
   future.inventory = {};
-  future.log_start_offset = local_.log().log_start_offset();
+  future.log_start_offset = local_.log().local_start_offset();
   if (future.cleaned_to) future.cleaned_to = std::min(*future.cleaned_to, future.recovery_point);
   checkpoints.push_back(std::move(future));
   co_return checkpoints;

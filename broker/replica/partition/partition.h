@@ -66,6 +66,7 @@ struct PartitionSummary {
   bool offline = false;  // True if the log directory has failed. The following fields are then not set.
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   Offset log_start_offset{0};
+  Offset local_start_offset{0};
   Offset log_end_offset{0};
   Offset high_watermark{0};
   Offset last_stable_offset{0};
@@ -182,7 +183,8 @@ class Partition : public std::enable_shared_from_this<Partition> {
   env::Task<std::vector<ReadReplica>> ReadReplicas(Offset offset);
 
   // Reads records for a consumer or a follower. If `listener` is not null and the fetch succeeds, the
-  // listener is notified of everything that becomes readable afterwards.
+  // listener is notified of everything that becomes readable afterwards. Below the local start offset, a
+  // consumer reads the remote log while the lane is free, and a follower gets OFFSET_MOVED_TO_TIERED_STORAGE.
   env::Task<FetchedPartition> Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener);
   // Unregisters `listener`, because its fetch session no longer contains this partition.
   env::Task<void> RemoveListener(std::shared_ptr<FetchListener> listener);

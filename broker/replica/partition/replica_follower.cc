@@ -111,7 +111,7 @@ env::Task<Status> ReplicaFollower::Truncate(LeaderEpoch leader_epoch,
   // No request can be waiting for the records that are about to disappear.
   DOHLE_CHECK(role_.leader_state() == nullptr);
   storage::Log& log = local_.log();
-  const Offset start = log.log_start_offset();
+  const Offset start = log.local_start_offset();
   const Offset recovery_point = log.recovery_point();
   Status truncated = co_await OnIoThread(local_.pool(), [&] { return truncate(log); });
   local_.MarkChanged();
@@ -119,7 +119,7 @@ env::Task<Status> ReplicaFollower::Truncate(LeaderEpoch leader_epoch,
   local_.RequestVerificationAfter(truncated);
   // Even a failed truncation may have removed some records.
   future_replica_.InvalidateFrom(log.log_end_offset());
-  if (log.recovery_point() < recovery_point || log.log_start_offset() < start)
+  if (log.recovery_point() < recovery_point || log.local_start_offset() < start)
     pending_checkpoint_token_ = local_.change_counter()->load();
   if (local_.high_watermark() > log.log_end_offset()) {
     log::Warning("replica", "Truncated {} to offset {}, which is below its high watermark {}.",
@@ -132,7 +132,7 @@ env::Task<Status> ReplicaFollower::Truncate(LeaderEpoch leader_epoch,
 
 Status ReplicaFollower::RemoveRecords(Offset from, absl::FunctionRef<Status()> remove) {
   storage::Log& log = local_.log();
-  const Offset first = std::max(from, log.log_start_offset());
+  const Offset first = std::max(from, log.local_start_offset());
   if (first >= std::max(local_.high_watermark(), unconfirmed_end_)) return remove();
   return storage::SetAsideAndTruncate(log, from, remove);
 }
@@ -143,7 +143,7 @@ env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,
     const Offset target = TruncationOffset(log, local_.high_watermark(), leader_epoch_end);
     DOHLE_RETURN_IF_ERROR(CheckNotNegative(target));
     return RemoveRecords(target, [&] {
-      return target < log.log_start_offset() ? log.TruncateFullyAndStartAt(target) : log.TruncateTo(target);
+      return target < log.local_start_offset() ? log.TruncateFullyAndStartAt(target) : log.TruncateTo(target);
     });
   };
   co_return co_await Truncate(leader_epoch, truncate);

@@ -64,7 +64,7 @@ env::Task<bool> ScanForKeys(Partition& partition, env::BlockingPool& pool, IoThr
   storage::ReadOptions options{.max_bytes = kKeyScanBytes};
   env::FileSlice slice;
   auto locate = [&](storage::Log& log, Offset) -> Status {
-    options.offset = std::max(log.keys().unchecked_from, log.log_start_offset());
+    options.offset = std::max(log.keys().unchecked_from, log.local_start_offset());
     options.upper_bound = log.log_end_offset();
     DOHLE_ASSIGN_OR_RETURN(const storage::ReadResult read, log.Read(options));
     slice = read.records;

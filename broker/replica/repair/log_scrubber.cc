@@ -55,7 +55,7 @@ env::Task<void> LogScrubber::ScrubAll() {
     const std::shared_ptr<Partition> partition = partitions[(first + i) % partitions.size()].lock();
     if (partition == nullptr) continue;
     const PartitionSummary summary = co_await partition->Summarize();
-    if (summary.log_start_offset == summary.log_end_offset) continue;
+    if (summary.local_start_offset == summary.log_end_offset) continue;
     const VerificationOptions options{
         .check_indexes = true, .throttle = &throttle_, .verified_bytes = &verified_bytes_};
     const Status verified = co_await VerifyLog(*partition, env_.blocking_pool, options);

@@ -46,7 +46,7 @@ env::Task<Status> VerifyLog(Partition& partition, env::BlockingPool& pool, Verif
     std::unique_ptr<SegmentVerifier> verifier;
     auto start = [&](const ReplicaAccess& replica) -> Status {
       end = std::min(end.value_or(Offset(INT64_MAX)), replica.log.log_end_offset());
-      options.from = std::max(options.from, replica.log.log_start_offset());
+      options.from = std::max(options.from, replica.log.local_start_offset());
       if (options.from >= *end) return OkStatus();
       const SegmentVerifier::Options segment{options.from, replica.gaps_expected, options.check_indexes};
       DOHLE_ASSIGN_OR_RETURN(verifier, SegmentVerifier::Start(replica.log, segment));

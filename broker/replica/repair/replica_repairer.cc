@@ -140,7 +140,7 @@ void ReplicaRepairer::ReportDamage(const Partition& partition, const ReplicaAcce
 env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
   Attempt attempt{partition};
   auto take = [&](const ReplicaAccess& replica) {
-    replica.damage.Trim(replica.log.log_start_offset(), replica.log.log_end_offset());
+    replica.damage.Trim(replica.log.local_start_offset(), replica.log.log_end_offset());
     ReportDamage(partition, replica);
     // The replicas are unknown until the partition has received its metadata.
     if (!replica.leadership.replicas.empty()) attempt.damage = replica.damage.NextRepair(NowMs());

@@ -77,8 +77,8 @@ Status FindOffset(storage::Log& log, int64_t timestamp, Offset upper, storage::D
       return OkStatus();
     case kEarliest:
     case kEarliestLocal:
-      result->offset = log.log_start_offset().value();
-      result->leader_epoch = log.EpochForOffset(log.log_start_offset()).value();
+      result->offset = (timestamp == kEarliest ? log.log_start_offset() : log.local_start_offset()).value();
+      result->leader_epoch = log.EpochForOffset(Offset(result->offset)).value();
       return OkStatus();
     case kLatestTiered:
     case kEarliestPendingUpload:

@@ -63,7 +63,8 @@ StatusOr<Cleanliness> LogCleaner::MeasureCleanliness(Log& log, std::optional<Off
                                                      Offset high_watermark, int64_t now_ms) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<SegmentToClean> segments, InactiveSegments(log, true));
   const Offset last_stable = std::min(log.first_unstable_offset().value_or(high_watermark), high_watermark);
-  return ComputeCleanliness(segments, log.config(), cleaned_to, log.log_start_offset(), last_stable, now_ms);
+  return ComputeCleanliness(segments, log.config(), cleaned_to, log.local_start_offset(), last_stable,
+                            now_ms);
 }
 
 StatusOr<std::unique_ptr<LogCleaner>> LogCleaner::Plan(Log& log, const Cleanliness& cleanliness,

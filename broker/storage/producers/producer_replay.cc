@@ -67,8 +67,8 @@ StatusOr<std::vector<AbortedTransactionEntry>> ReplaySegment(SegmentList& segmen
 Status ReplayProducers(SegmentList& segments, const LogOffsets& offsets, int64_t now_ms,
                        int64_t expiration_ms, ProducerSnapshotFiles& snapshots, ProducerStates& states,
                        std::vector<Offset>& suspects) {
-  DOHLE_RETURN_IF_ERROR(snapshots.LoadLatest(offsets.start(), offsets.end(), states));
-  DOHLE_CHECK(offsets.start() <= states.end_offset() && states.end_offset() <= offsets.end());
+  DOHLE_RETURN_IF_ERROR(snapshots.LoadLatest(offsets.local_start(), offsets.end(), states));
+  DOHLE_CHECK(offsets.local_start() <= states.end_offset() && states.end_offset() <= offsets.end());
   states.RemoveExpired(now_ms, expiration_ms);
   segments.ClearUndecided(states.end_offset(), Offset(INT64_MAX));
   for (size_t i = segments.IndexOf(states.end_offset()); i < segments.size(); ++i) {

@@ -16,7 +16,7 @@ constexpr uint64_t kFlushBytes = 16 << 20;
 StatusOr<FutureLog::Chunk> FutureLog::Next(Log& current, bool may_block) {
   DOHLE_CHECK(current.partition() == log_->partition() && &current != log_.get());
   Chunk chunk;
-  chunk.current_start = current.log_start_offset();
+  chunk.current_start = current.local_start_offset();
   chunk.truncate_to = truncate_to_;
   ReadOptions read;
   read.offset = std::max(std::min(log_->log_end_offset(), truncate_to_), chunk.current_start);

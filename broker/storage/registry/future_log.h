@@ -40,7 +40,7 @@ class FutureLog {
   // The input of one call of Copy().
   struct Chunk {
     env::FileSlice records;   // A range of the current log. It is empty if no records remain.
-    Offset current_start{0};  // The log start offset of the current log.
+    Offset current_start{0};  // The local start offset of the current log.
     // The current log was truncated to this offset, so the copy must be truncated to it as well.
     Offset truncate_to{INT64_MAX};
     bool last = false;  // True if the piece reaches the end of the current log.

@@ -28,7 +28,7 @@ StatusOr<std::unique_ptr<SegmentRepair>> SegmentRepair::Start(Log& log, Offset o
                                                               int64_t now_ms) {
   if (offset >= log.segments().active().base_offset()) DOHLE_RETURN_IF_ERROR(log.Roll(now_ms));
   DOHLE_ASSIGN_OR_RETURN(SegmentView view, SegmentView::Open(log, offset, gaps_allowed));
-  if (view.active || offset < log.log_start_offset())
+  if (view.active || offset < log.local_start_offset())
     return MakeStatus(StatusCode::kAborted, "the log no longer contains offset {}", offset.value());
   // The time index reveals a lost tail, and the repair replaces that index.
   const StatusOr<TimestampOffset> newest = view.FindIn(log)->MaxTimestamp();
@@ -55,7 +55,7 @@ SegmentRepair::~SegmentRepair() {
 std::optional<Offset> SegmentRepair::needed_offset() const {
   if (!needs_offer_) return std::nullopt;
   DOHLE_CHECK(hole_.has_value());
-  return std::max(next_offset_, view_.rules.log_start_offset);
+  return std::max(next_offset_, view_.rules.local_start_offset);
 }
 
 Status SegmentRepair::Step(uint64_t max_bytes) {
@@ -65,7 +65,7 @@ Status SegmentRepair::Step(uint64_t max_bytes) {
   while (next_offset_ < end_offset() && !needs_offer_ && buffer_.size() < max_bytes) {
     if (!hole_) {
       DOHLE_RETURN_IF_ERROR(CopyLocalBatches(max_bytes));
-    } else if (hole_->end_offset <= std::max(next_offset_, view_.rules.log_start_offset)) {
+    } else if (hole_->end_offset <= std::max(next_offset_, view_.rules.local_start_offset)) {
       CloseHole();
     } else {
       DOHLE_ASSIGN_OR_RETURN(const bool progressed, CopyOfferedBatch());

@@ -85,7 +85,7 @@ void SegmentVerifier::CheckEnd() {
   const bool file_is_missing = view_.file == nullptr && view_.size_bytes > 0;
   const bool must_be_complete =
       !view_.rules.gaps_allowed || file_is_missing || last_indexed_offset_ >= next_offset_;
-  if (must_be_complete && std::max(next_offset_, view_.rules.log_start_offset) < end_offset())
+  if (must_be_complete && std::max(next_offset_, view_.rules.local_start_offset) < end_offset())
     damage_ = Damage{Damage::Kind::kMissing, next_offset_, end_offset()};
   if (!check_indexes_) return;
   indexes_wrong_ = indexes_wrong_ || indexed_timestamp_ms_ != max_timestamp_ms_ ||
@@ -123,7 +123,7 @@ StatusOr<std::optional<Damage>> SegmentVerifier::Finish(Log& log) {
     // Bytes after the last batch affect no offset, so no reader ever reaches them.
     if (damage_->first_offset >= end_offset()) return std::nullopt;
     // Deleted records cannot be restored, but the repair makes the records behind them reachable again.
-    damage_->first_offset = std::max(damage_->first_offset, log.log_start_offset());
+    damage_->first_offset = std::max(damage_->first_offset, log.local_start_offset());
     damage_->end_offset = std::max(damage_->end_offset, damage_->first_offset + 1);
     return damage_->first_offset < end_offset() ? damage_ : std::nullopt;
   }

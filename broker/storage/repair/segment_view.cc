@@ -12,7 +12,7 @@ StatusOr<SegmentView> SegmentView::Open(const Log& log, Offset offset, bool gaps
   view.size_bytes = segments.at(index).size();
   view.generation = segments.generation();
   view.active = segments.is_active(index);
-  view.rules.log_start_offset = log.log_start_offset();
+  view.rules.local_start_offset = log.local_start_offset();
   view.rules.end_offset = segments.EndOf(index, log.log_end_offset());
   view.rules.gaps_allowed = gaps_allowed;
   view.rules.epochs = log.epochs();

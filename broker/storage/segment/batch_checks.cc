@@ -31,7 +31,7 @@ std::optional<Damage> CheckBatch(std::string_view batch, Offset expected, std::o
   if (header.base_offset > expected) {
     // A base offset that is too high looks like a gap, but the next batch then overlaps this one.
     if (successor && *successor < header.next_offset()) return Unreadable(expected);
-    if (!rules.gaps_allowed && header.base_offset > rules.log_start_offset)
+    if (!rules.gaps_allowed && header.base_offset > rules.local_start_offset)
       return Damage{Damage::Kind::kMissing, expected, header.base_offset};
   }
   const LeaderEpoch epoch = rules.epochs.EpochFor(header.last_offset());

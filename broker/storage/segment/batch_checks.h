@@ -19,10 +19,10 @@ namespace dohle::storage {
 
 // The conditions that all batches of one segment must meet.
 struct BatchRules {
-  Offset log_start_offset{0};  // Offsets below this one may be missing.
-  Offset end_offset{0};        // The exclusive end of the segment.
-  bool gaps_allowed = false;   // True if compaction may have removed batches.
-  LeaderEpochCache epochs;     // If it does not cover a batch, the batch's epoch is not checked.
+  Offset local_start_offset{0};  // Offsets below this one may be missing.
+  Offset end_offset{0};          // The exclusive end of the segment.
+  bool gaps_allowed = false;     // True if compaction may have removed batches.
+  LeaderEpochCache epochs;       // If it does not cover a batch, the batch's epoch is not checked.
 };
 
 // Returns the damage of the complete batch `batch`, or nothing if it is intact. `expected` is the offset

@@ -9,18 +9,24 @@
 
 namespace dohle::storage {
 
-// Neither the log start offset nor the recovery point ever exceeds the log end offset. The recovery point may
-// be below the log start offset. This class performs no I/O and is not thread-safe.
+// The offsets satisfy start() <= local_start() <= end(). The recovery point never exceeds the end, but may be below
+// both start offsets. This class performs no I/O and is not thread-safe.
 class LogOffsets {
  public:
   // Describes an empty log that starts and ends at `offset`.
   explicit LogOffsets(Offset offset) : LogOffsets(offset, offset, offset, 0) {}
   LogOffsets(Offset start, Offset end, Offset recovery_point, uint64_t unflushed_bytes)
-      : start_(start), end_(end), recovery_point_(recovery_point), unflushed_bytes_(unflushed_bytes) {
+      : start_(start),
+        local_start_(start),
+        end_(end),
+        recovery_point_(recovery_point),
+        unflushed_bytes_(unflushed_bytes) {
     DOHLE_CHECK(start <= end && recovery_point <= end);
   }
 
+  // See Log::log_start_offset() and Log::local_start_offset().
   Offset start() const { return start_; }
+  Offset local_start() const { return local_start_; }
   Offset end() const { return end_; }
   // Returns the offset below which all records are known to be on the disk.
   Offset recovery_point() const { return recovery_point_; }
@@ -47,16 +53,19 @@ class LogOffsets {
   void OnTruncation(Offset offset, Offset kept_to) {
     DOHLE_CHECK(kept_to <= offset && offset < end_);
     start_ = std::min(start_, offset);
-    end_ = std::max(kept_to, start_);
+    local_start_ = std::min(local_start_, offset);
+    end_ = std::max(kept_to, local_start_);
     recovery_point_ = std::min(recovery_point_, end_);
   }
-  void SetStart(Offset start) {
-    DOHLE_CHECK(start <= end_);
+  void SetStarts(Offset start, Offset local_start) {
+    DOHLE_CHECK(start <= local_start && local_start <= end_);
     start_ = start;
+    local_start_ = local_start;
   }
 
  private:
   Offset start_;
+  Offset local_start_;
   Offset end_;
   Offset recovery_point_;
   uint64_t unflushed_bytes_;  // It is meaningless if the recovery point is at the log end.
