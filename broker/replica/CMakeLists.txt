@@ -9,8 +9,7 @@ dohle_library(broker_replica
        partition/leader_state.cc partition/local_log.cc partition/log_flusher.cc partition/log_reader.cc
        partition/partition.cc partition/partition_registry.cc partition/rejected_producers.cc
        partition/replica_follower.cc partition/replica_role.cc partition/verification_guards.cc
-       repair/key_scan.cc repair/log_scrubber.cc repair/log_verification.cc repair/peer_reader.cc
-       repair/replica_repairer.cc
+       repair/log_scrubber.cc repair/log_verification.cc repair/peer_reader.cc repair/replica_repairer.cc
   DEPS broker_metadata broker_storage kafka_client env)
 
 dohle_test(broker_replica_test

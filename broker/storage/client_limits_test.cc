@@ -2,10 +2,10 @@
 #include <gtest/gtest.h>
 
 #include "broker/storage/batch_validator.h"
-#include "broker/storage/deferred_record_search.h"
 #include "broker/storage/producers/producer_state.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_directory.h"
+#include "broker/storage/timestamp_search.h"
 #include "lib/kafka/record_batch_builder.h"
 
 namespace dohle::storage {

@@ -83,7 +83,7 @@ class Log {
   StatusOr<ReadResult> Read(const ReadOptions& options);
 
   // These searches serve ListOffsets, and return nothing if there is no such local record. If `deferred` is given,
-  // they leave expensive batches to the caller (see deferred_record_search.h).
+  // they leave expensive batches to the caller (see timestamp_search.h).
   TimestampSearch::Result OffsetForTimestamp(int64_t timestamp_ms, Offset upper_bound,
                                              DeferredRecordSearch* deferred = nullptr) {
     return TimestampSearch(segments_, local_start_offset(), upper_bound, deferred)

@@ -25,7 +25,7 @@ class LogScrubber {
   // nothing if the rate is zero.
   env::Task<void> ScrubAll();
 
-  // Finds out whether the partitions that this broker leads have keys, where that is unknown (see key_scan.h). It
+  // Finds out whether the partitions that this broker leads have keys, where that is unknown (see KeyTracker). It
   // reads at four times the rate, because a topic may be waiting for partitions. Does nothing if the rate is zero.
   env::Task<void> FindKeys();
 

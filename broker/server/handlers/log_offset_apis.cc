@@ -8,7 +8,7 @@
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/config/internal_topics.h"
-#include "broker/storage/deferred_record_search.h"
+#include "broker/storage/timestamp_search.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/offset_for_leader_epoch_request.h"

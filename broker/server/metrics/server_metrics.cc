@@ -6,18 +6,6 @@ namespace dohle::server {
 namespace {
 
 constexpr double kMsOfUs = 0.001;
-constexpr std::string_view kTopicCounters[] = {"bytesin",
-                                               "bytesout",
-                                               "messagesin",
-                                               "bytesrejected",
-                                               "totalproducerequests",
-                                               "failedproducerequests",
-                                               "totalfetchrequests",
-                                               "failedfetchrequests"};
-
-std::string TopicCounter(std::string_view name) {
-  return fmt::format("kafka_server_brokertopicmetrics_{}_total", name);
-}
 
 metrics::Labels Request(std::string_view request) { return {{"request", std::string(request)}}; }
 
@@ -62,25 +50,25 @@ ServerMetrics::ServerMetrics(metrics::Registry& r)
       controller_processing_time_us(
           AddQuantiles(r, "kafka_controller_controllereventmanager_eventqueueprocessingtimems", {}, kMsOfUs)),
       classic_rebalance_time_us(AddRebalanceTime(r, "classic")),
-      consumer_rebalance_time_us(AddRebalanceTime(r, "consumer")) {
-  for (const std::string_view name : kTopicCounters) totals_.push_back(AddCounter(r, TopicCounter(name)));
-}
-
-TopicMetrics::Pair ServerMetrics::OfTopic(std::string_view name, std::string_view topic) const {
-  const std::string full = TopicCounter(name);
-  return {AddCounter(registry, full, {{"topic", std::string(topic)}}), AddCounter(registry, full)};
-}
+      consumer_rebalance_time_us(AddRebalanceTime(r, "consumer")),
+      totals_(ForTopic("")) {}
 
 TopicMetrics ServerMetrics::ForTopic(std::string_view topic) const {
+  const auto counters = [&](std::string_view what) {
+    const std::string name = fmt::format("kafka_server_brokertopicmetrics_{}_total", what);
+    TopicMetrics::Pair pair{.all = AddCounter(registry, name)};
+    if (!topic.empty()) pair.topic = AddCounter(registry, name, {{"topic", std::string(topic)}});
+    return pair;
+  };
   TopicMetrics metrics;
-  metrics.bytes_in_ = OfTopic("bytesin", topic);
-  metrics.bytes_out_ = OfTopic("bytesout", topic);
-  metrics.messages_in_ = OfTopic("messagesin", topic);
-  metrics.bytes_rejected_ = OfTopic("bytesrejected", topic);
-  metrics.produce_requests_ = OfTopic("totalproducerequests", topic);
-  metrics.failed_produce_requests_ = OfTopic("failedproducerequests", topic);
-  metrics.fetch_requests_ = OfTopic("totalfetchrequests", topic);
-  metrics.failed_fetch_requests_ = OfTopic("failedfetchrequests", topic);
+  metrics.bytes_in_ = counters("bytesin");
+  metrics.bytes_out_ = counters("bytesout");
+  metrics.messages_in_ = counters("messagesin");
+  metrics.bytes_rejected_ = counters("bytesrejected");
+  metrics.produce_requests_ = counters("totalproducerequests");
+  metrics.failed_produce_requests_ = counters("failedproducerequests");
+  metrics.fetch_requests_ = counters("totalfetchrequests");
+  metrics.failed_fetch_requests_ = counters("failedfetchrequests");
   return metrics;
 }
 

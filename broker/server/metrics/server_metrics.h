@@ -87,6 +87,7 @@ struct ServerMetrics {
   explicit ServerMetrics(metrics::Registry& registry);
 
   // Returns handles to the series of `topic`. The series are removed when their last handle is destroyed.
+  // The handles for an empty name update only the totals.
   TopicMetrics ForTopic(std::string_view topic) const;
   // `request` is Apache Kafka's name for the request type. That is the name of an API, "FetchConsumer" or
   // "FetchFollower".
@@ -124,10 +125,8 @@ struct ServerMetrics {
   metrics::Histogram consumer_rebalance_time_us;
 
  private:
-  TopicMetrics::Pair OfTopic(std::string_view name, std::string_view topic) const;
-
   // Handles that keep the totals alive when all topics have been deleted.
-  std::vector<metrics::Counter> totals_;
+  TopicMetrics totals_;
 };
 
 }  // namespace dohle::server

@@ -13,11 +13,14 @@
 #include <string_view>
 #include <vector>
 
+#include <optional>
 #include "absl/container/flat_hash_map.h"
-#include "broker/storage/compaction/cleaned_transactions.h"
+#include "absl/container/flat_hash_set.h"
 #include "broker/storage/compaction/offset_map.h"
 #include "broker/storage/log_config.h"
+#include "broker/storage/producers/producer_state.h"
 #include "broker/storage/segment/batch_header.h"
+#include "broker/storage/segment/transaction_index.h"
 #include "lib/base/status.h"
 #include "lib/kafka/record.h"
 
@@ -34,6 +37,41 @@ using LastRecords = absl::flat_hash_map<ProducerId, LastRecord>;
 // The limit for the decompressed size of a stored batch. The broker accepts no larger batch, so a batch that
 // exceeds the limit is corrupt.
 inline constexpr size_t kMaxDecompressedBytes = INT32_MAX;
+
+// Decides which transactional batches the log cleaner may remove, as Kafka's CleanedTransactionMetadata does.
+// The records of aborted transactions are removed. A transaction marker is removed once no batch of its
+// transaction remains.
+//
+// The caller passes every batch in offset order. This class performs no I/O and is not thread-safe.
+class CleanedTransactions {
+ public:
+  // `aborted` lists the aborted transactions whose markers are at or after the first batch that will be
+  // passed.
+  explicit CleanedTransactions(std::vector<AbortedTransactionEntry> aborted);
+
+  // Processes a data batch. Returns true if it belongs to an aborted transaction.
+  bool OnBatch(const BatchHeader& header);
+  // Processes a control batch. `marker` is the transaction marker in the batch, if it has one. Returns true
+  // if the batch is no longer needed.
+  bool OnControlBatch(const BatchHeader& header, const std::optional<EndTransactionMarker>& marker);
+
+  // Returns the aborted transactions whose markers were processed since the last call and must be kept. They
+  // belong in the transaction index of the cleaned segment.
+  std::vector<AbortedTransactionEntry> TakeRetained() { return std::exchange(retained_, {}); }
+
+ private:
+  struct Aborted {
+    AbortedTransactionEntry entry;
+    bool has_batches = false;
+  };
+  void StartAbortedTransactionsUpTo(Offset offset);
+
+  // The aborted transactions that have not started yet, in descending order of their first offsets.
+  std::vector<AbortedTransactionEntry> aborted_;
+  absl::flat_hash_map<ProducerId, Aborted> ongoing_aborted_;
+  absl::flat_hash_set<ProducerId> ongoing_committed_;
+  std::vector<AbortedTransactionEntry> retained_;
+};
 
 // Filters the batches of a log, which the caller passes in offset order. This class is not thread-safe.
 class BatchCleaner {

@@ -6,8 +6,6 @@
 
 namespace dohle::storage {
 
-int64_t ReserveBytes(uint64_t total_bytes) { return kafka::VolumeReserveBytes(total_bytes); }
-
 Status DiskReserve::Claim(SpaceUse use, uint64_t bytes) {
   if (free_bytes_ <= measure_at_bytes_) Measure();
   const int64_t kept = reserve_bytes_ * static_cast<int64_t>(use) / 8;
@@ -28,7 +26,7 @@ void DiskReserve::Measure() {
   const env::SpaceInfo space = file_system_.Space(path_).value_or(env::SpaceInfo());
   const auto free =
       static_cast<int64_t>(space.total_bytes == 0 ? kUnlimited : std::min(space.free_bytes, kUnlimited));
-  const int64_t reserve = ReserveBytes(space.total_bytes);
+  const int64_t reserve = kafka::VolumeReserveBytes(space.total_bytes);
   reserve_bytes_ = reserve;
   free_bytes_ = free;
   // Other log directories and other brokers may be filling the same volume.

@@ -1,5 +1,6 @@
 // Keeps the last part of a volume free of ordinary records. The broker needs that reserve for the writes that
 // let an administrator free space: metadata changes, checkpoints, offset commits and transaction markers.
+// kafka::VolumeReserveBytes() returns its size.
 #pragma once
 
 #include <atomic>
@@ -21,10 +22,6 @@ enum class SpaceUse : uint8_t {
   kReplicatedCoordination = 3,
   kCompaction = 2,  // Compaction needs the space only for a short time, and then frees more.
 };
-
-// Returns the size of the reserve on a volume of `total_bytes`. It is 5% of the volume, within the range from
-// 32 MiB to 1 GiB, but never more than a quarter of the volume.
-int64_t ReserveBytes(uint64_t total_bytes);
 
 // Estimates the free space of one directory from the last measurement and the writes since then. The class is
 // thread-safe.

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "lib/env/sim/sim_world.h"
+#include "lib/kafka/volume_reserve.h"
 
 namespace dohle::storage {
 namespace {
@@ -28,10 +29,10 @@ class DiskReserveTest : public ::testing::Test {
 };
 
 TEST_F(DiskReserveTest, SizeDependsOnTheVolume) {
-  EXPECT_EQ(ReserveBytes(64 << 20), 16 << 20);
-  EXPECT_EQ(ReserveBytes(256 << 20), 32 << 20);
-  EXPECT_EQ(ReserveBytes(uint64_t{10} << 30), 512 << 20);
-  EXPECT_EQ(ReserveBytes(uint64_t{1} << 40), 1 << 30);
+  EXPECT_EQ(kafka::VolumeReserveBytes(64 << 20), 16 << 20);
+  EXPECT_EQ(kafka::VolumeReserveBytes(256 << 20), 32 << 20);
+  EXPECT_EQ(kafka::VolumeReserveBytes(uint64_t{10} << 30), 512 << 20);
+  EXPECT_EQ(kafka::VolumeReserveBytes(uint64_t{1} << 40), 1 << 30);
 }
 
 TEST_F(DiskReserveTest, EachUseLeavesSpaceForTheNext) {

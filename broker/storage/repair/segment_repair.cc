@@ -47,9 +47,7 @@ SegmentRepair::SegmentRepair(SegmentView view, Offset last_expected_offset, int3
       next_offset_(view_.base_offset) {}
 
 SegmentRepair::~SegmentRepair() {
-  if (copy_ == nullptr) return;
-  for (const std::string_view suffix : {kLogSuffix, kIndexSuffix, kTimeIndexSuffix})
-    (void)view_.file_system->Remove(copy_->place().Path(suffix));
+  if (copy_ != nullptr) copy_->place().RemoveFiles();
 }
 
 std::optional<Offset> SegmentRepair::needed_offset() const {

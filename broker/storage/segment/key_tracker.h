@@ -1,7 +1,7 @@
 // Tracks whether a log has records with keys. The operator adds partitions on its own only if it has none.
 //
 // The leader learns the answer while it validates a produced batch. Followers do not look into batches, so their
-// records stay unchecked until the replica leads and reads them (see replica/key_scan.h). The same applies to
+// records stay unchecked until the replica leads and reads them (see LogScrubber). The same applies to
 // records that the log manifest does not cover.
 #pragma once
 
