@@ -17,9 +17,12 @@ RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-ins
 COPY . .
 # JOBS limits the number of compiler processes. The default is one for each processor.
 ARG JOBS
-RUN --mount=type=cache,id=dohle-ccache,target=/root/.cache/ccache make programs JOBS="${JOBS:-$(nproc)}"
+# PRESET=release compiles faster, which suffices for a trial.
+ARG PRESET=dist
+RUN --mount=type=cache,id=dohle-ccache,target=/root/.cache/ccache \
+    make shipped-programs PRESET="$PRESET" JOBS="${JOBS:-$(nproc)}"
 RUN for program in dohle-broker dohle-operator; do \
-      python3 packaging/image.py --layer-only --program $program --binary build/bin/$program --output layer.tar \
+      python3 packaging/image.py --layer-only --program $program --binary build*/bin/$program --output layer.tar \
       && mkdir -p /images/$program && tar -xpf layer.tar --numeric-owner -C /images/$program || exit 1; \
     done
 

@@ -3,8 +3,8 @@ SHELL := /bin/bash
 .DEFAULT_GOAL := build
 # The targets share one build directory, and the suites must not compete for the processor.
 .NOTPARALLEL:
-.PHONY: run demo run-broker programs build configure image package push manifests clean help
-.PHONY: test test-all unit unit-all conformance robustness local interop chaos soak e2e install-tests sanitizers fuzz sim bench
+.PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
+.PHONY: test test-all unit unit-all conformance robustness local interop chaos soak e2e install-tests arm64 sanitizers fuzz sim bench
 .PHONY: format format-check compile-commands self-contained tidy
 .PHONY: docs screenshots
 
@@ -28,6 +28,15 @@ ANNOUNCE = echo "The first build of $(1) takes about $$((($(2)) / $(JOBS) + 1)) 
 # Configures build/ without the tests, unless it is configured already. The programs need no test libraries.
 CONFIGURE_PROGRAMS = [[ -e build/build.ninja ]] || { $(call ANNOUNCE,the programs,$(PROGRAM_MINUTES)); \
   cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=OFF; }
+
+# Images and packages hold the programs of this CMake preset. PRESET=release reuses the everyday build.
+PRESET ?= dist
+NATIVE_ARCH := $(subst x86_64,amd64,$(subst aarch64,arm64,$(shell uname -m)))
+# ARCHS="amd64 arm64" packages both architectures. A foreign one needs the toolchain file cmake/ARCH.cmake.
+ARCHS ?= $(NATIVE_ARCH)
+FOREIGN = $(filter-out $(NATIVE_ARCH),$(1))
+BUILD_DIR = build$(addprefix -,$(filter-out release,$(PRESET)))$(addprefix -,$(call FOREIGN,$(1)))
+SHIPPED_BINS = $(foreach arch,$(ARCHS),$(call BUILD_DIR,$(arch))/bin)
 
 ## Running
 run: deps-build  ## Builds and starts the cluster that ./dohle-local describes, at first the quickstart (ARGS=--plain)
@@ -58,15 +67,26 @@ configure:
 	  { $(call ANNOUNCE,the tests,$(TEST_MINUTES) + $(if $(wildcard build/bin/dohle-operator),0,$(PROGRAM_MINUTES))); \
 	    cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=ON; }
 
-image: programs  ## Writes OCI images of the broker and the operator to build/image
-	@for program in dohle-broker dohle-operator; do \
-	  python3 packaging/image.py --program $$program --binary build/bin/$$program --output build/image/$$program.tar || exit 1; done
+shipped-programs: deps-build $(if $(call FOREIGN,$(ARCHS)),deps-cross) $(ARCHS:%=programs-for-%)
 
-package: deps-package programs  ## Writes a Debian package and a relocatable archive to build/package
-	@python3 packaging/package.py
+programs-for-%:
+	@$(if $(call FOREIGN,$*),packaging/sysroot.py $* >/dev/null)
+	@[[ -e $(call BUILD_DIR,$*)/build.ninja ]] || { $(call ANNOUNCE,the programs for $*,$(PROGRAM_MINUTES)); \
+	  $(if $(filter dist,$(PRESET)),echo "The preset dist takes longer than that. PRESET=release suffices for a trial.";) \
+	  cmake --preset $(PRESET) -B $(call BUILD_DIR,$*) $(if $(call FOREIGN,$*),--toolchain cmake/$*.cmake) \
+	    -Wno-dev --log-level=WARNING -DDOHLE_TESTS=OFF; }
+	@$(NINJA) -C $(call BUILD_DIR,$*) dohle-broker dohle-operator kubectl-dohle
+
+image: shipped-programs  ## Writes OCI images of the broker and the operator to build/image (PRESET=release, ARCHS="amd64 arm64")
+	@for program in dohle-broker dohle-operator; do \
+	  python3 -B packaging/image.py --program $$program --binary $(SHIPPED_BINS:%=%/$$program) \
+	    --output build/image/$$program.tar || exit 1; done
+
+package: deps-package shipped-programs  ## Writes a Debian package and a relocatable archive to build/package (PRESET, ARCHS)
+	@python3 packaging/package.py --binaries $(SHIPPED_BINS)
 
 # Nothing is built if REGISTRY is missing, or if ENGINE has already built the images from the Containerfile.
-push: $(if $(REGISTRY),$(if $(ENGINE),,deps-package image))  ## Publishes the images and charts to REGISTRY (ENGINE=docker, PLAIN_HTTP=1)
+push: $(if $(REGISTRY),$(if $(ENGINE),,deps-package image))  ## Publishes the images and charts to REGISTRY (PRESET, ARCHS, ENGINE=docker, PLAIN_HTTP=1)
 	@python3 packaging/push.py --registry '$(REGISTRY)' $(if $(ENGINE),--engine '$(ENGINE)') $(if $(filter-out 0,$(PLAIN_HTTP)),--plain-http)
 
 manifests: deps-e2e  ## Regenerates the derived files in dashboards/, charts/ and manifests/
@@ -87,7 +107,9 @@ clean:  ## Removes the build directories, but no data
 test: unit  ## Runs the unit tests, the simulations and the main scenarios with real brokers and clients
 	@DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-1} tests/run --no-build -- -m quick -n $(SCENARIO_JOBS) -q
 
-test-all: unit-all sim conformance robustness local interop chaos e2e install-tests sanitizers fuzz  ## Runs every suite except soak; needs root
+SUITES ?= unit-all sim conformance robustness local interop chaos e2e install-tests arm64 self-contained sanitizers fuzz
+test-all:  ## Runs the SUITES that have not passed on this commit, and prints all results (ARGS=--help); needs root
+	@tests/run_suites $(ARGS) $(SUITES)
 
 unit: build  ## Runs the unit tests and the simulations with a few fixed seeds
 	@$(CTEST) --test-dir build --label-exclude long
@@ -118,7 +140,10 @@ e2e:  ## Starts a real Kubernetes and runs the chart and the operator on it; nee
 	@tests/run tests/e2e -- $(ARGS)
 
 install-tests:  ## Tests the packages, the images and the README's commands in minimal Debian systems; needs root
-	@tests/run tests/install -- $(ARGS)
+	@tests/run tests/install -- --ignore=install/test_arm64.py $(ARGS)
+
+arm64: deps-cross  ## Cross-compiles and packages the programs, and produces and consumes under qemu; needs root
+	@tests/run install/test_arm64 -- $(ARGS)
 
 sanitizers: deps-build deps-test deps-check  ## Runs the C++ tests under the address, undefined behaviour and thread sanitizers
 	@cmake --preset fuzz -Wno-dev --log-level=WARNING

@@ -20,6 +20,11 @@ add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}=.)
 # A call of a shared library's function then needs one jump instead of two.
 add_compile_options(-fno-plt)
 
+# A char is unsigned on arm64. The tests run on x86-64, where it is signed, and their results must hold for both.
+if(NOT CMAKE_SYSTEM_PROCESSOR MATCHES "x86_64|AMD64")
+  add_compile_options(-fsigned-char)
+endif()
+
 add_library(dohle_options INTERFACE)
 target_include_directories(dohle_options INTERFACE ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR}/generated)
 target_compile_options(dohle_options INTERFACE -Wall -Wextra -Wpedantic -Wshadow -Wnon-virtual-dtor

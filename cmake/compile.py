@@ -165,7 +165,9 @@ class Command:
         if len(objects) == 1:
             os.replace(objects[0], self.output)
             return 0
-        return subprocess.call(["ld", "--relocatable", "-o", self.output, *objects])
+        targets = [word.removeprefix("--target=") for word in self.arguments if word.startswith("--target=")]
+        linker = f"{targets[0]}-ld" if targets else "ld"
+        return subprocess.call([linker, "--relocatable", "-o", self.output, *objects])
 
     def _compile_part(self, part, objects):
         """Compiles the sources and appends the object files to `objects`. Returns whether it succeeded."""

@@ -18,6 +18,8 @@ import pathlib
 import re
 import subprocess
 
+import architectures
+
 TEMPLATES = pathlib.Path(__file__).resolve().parent / "completions"
 # Matches an option. The second group matches if a placeholder for its value follows, as in "-n, --namespace NAME".
 OPTION = re.compile(r"(?<![\w-])(--?[a-z][a-z-]*)(?=((?:, --[a-z-]+)? [A-Z])?)")
@@ -36,7 +38,8 @@ class Help:
 
     def __init__(self, binary):
         self.program = pathlib.Path(binary).name
-        text = subprocess.run([binary, "--help"], check=True, capture_output=True, text=True).stdout
+        command = [*architectures.of(binary).emulator, binary, "--help"]
+        text = subprocess.run(command, check=True, capture_output=True, text=True).stdout
         title, *lines = text.splitlines()
         self.invocation, self.summary = title.rstrip(".").split(": ", 1)
         self.usages, self.options = [], []

@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Writes an OCI image of a program. It needs neither a container engine nor a network.
 
-The image has one layer, which holds the stripped program, its shared libraries with their licences, and a few files
-in /etc. The operator's image also holds the time zone database, for maintenance windows. The output is both an OCI
-layout and a Docker archive, so `ctr images import`, `podman load` and `docker load` all accept it. The same input always
-produces the same bytes.
+The image has one layer, which holds the stripped program, its shared libraries with their licences and package
+records, and a few files in /etc. The operator's image also holds the time zone database, for maintenance windows.
+Binaries for several architectures make a multi-platform image. The output is both an OCI layout and a Docker
+archive, so `ctr images import`, `podman load` and `docker load` all accept it. The same input always produces the
+same bytes.
 
   packaging/image.py --program dohle-broker --binary build/bin/dohle-broker --output build/image/dohle-broker.tar
 """
@@ -16,17 +17,21 @@ import hashlib
 import io
 import json
 import pathlib
-import platform
 import re
-import shutil
-import subprocess
 import tarfile
-import tempfile
+
+import architectures
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 USER = 65532  # Distroless images use this ID for their unprivileged user. The operator expects it.
 EPOCH = "1970-01-01T00:00:00Z"
+CONFIG = "application/vnd.oci.image.config.v1+json"
+INDEX = "application/vnd.oci.image.index.v1+json"
+LAYER = "application/vnd.oci.image.layer.v1.tar+gzip"
+MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 CERTIFICATES = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
+DEBIAN_VERSION = pathlib.Path("/etc/debian_version")
+OS_RELEASE = pathlib.Path("/etc/os-release")
 TIME_ZONES = pathlib.Path("/usr/share/zoneinfo")
 
 
@@ -37,7 +42,7 @@ class Program:
     The Containerfile repeats them, and tests/install checks that both agree.
     """
     name: str
-    max_bytes: int
+    max_bytes: int  # The limit applies to each platform.
     ports: tuple
     arguments: tuple = ()  # The default arguments of the program.
     data: str = "/"  # The working directory. Any directory other than / is also a volume.
@@ -63,48 +68,13 @@ def version():
     return re.search(r"project\(dohle VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text()).group(1)
 
 
-def architecture():
-    return {"x86_64": "amd64", "aarch64": "arm64"}.get(platform.machine(), platform.machine())
-
-
-def libraries(binary):
-    """Maps the path of the dynamic loader and of each shared library that `binary` loads to the file behind it."""
-    found = {}
-    for line in subprocess.run(["ldd", binary], check=True, capture_output=True, text=True).stdout.splitlines():
-        if "not found" in line:
-            raise SystemExit(f"Cannot package {binary}, because a shared library is missing: {line.strip()}")
-        match = re.search(r"(?:=> )?(/\S+) \(0x", line)
-        if match:
-            found[match.group(1)] = pathlib.Path(match.group(1)).resolve()
-    return found
-
-
 def legacy_provider(found):
-    """Returns OpenSSL's module for the ciphers of old PKCS12 files, or None. `found` is a result of libraries().
+    """Returns OpenSSL's module for the ciphers of old PKCS12 files, or None.
 
-    OpenSSL loads the module at run time, so ldd does not list it.
+    `found` is a result of Architecture.libraries(). It lacks the module, which OpenSSL loads at run time.
     """
     modules = (file.parent / "ossl-modules/legacy.so" for file in found.values() if file.name.startswith("libcrypto."))
     return next((module for module in modules if module.exists()), None)
-
-
-def library_license(library):
-    """Returns the copyright file of the Debian package that provides `library`, or None if no package provides it."""
-    if not shutil.which("dpkg-query"):
-        return None
-    # dpkg may have recorded the path with or without /usr.
-    pattern = f"*/{library.parent.name}/{library.name}"
-    search = subprocess.run(["dpkg-query", "--search", pattern], capture_output=True, text=True, check=False)
-    path = pathlib.Path("/usr/share/doc", search.stdout.partition(":")[0], "copyright")
-    return path if path.exists() else None
-
-
-def stripped(path):
-    """Returns the content of a program or library without its symbols and debug information."""
-    with tempfile.TemporaryDirectory() as directory:
-        out = pathlib.Path(directory, "stripped")
-        subprocess.run(["strip", "--strip-unneeded", "--remove-section=.comment", "-o", out, path], check=True)
-        return out.read_bytes()
 
 
 def time_zones():
@@ -117,13 +87,14 @@ def time_zones():
 
 
 def root_file_system(program, binary):
-    """Maps each path in the image to (mode, owner, content). The content of a directory is None."""
+    """Returns the files of the program's image in the form that make_tar() takes."""
+    architecture = architectures.of(binary)
     files = {
         "/etc/passwd": (0o644, 0, PASSWD.encode()),
         "/etc/group": (0o644, 0, GROUP.encode()),
         "/etc/nsswitch.conf": (0o644, 0, b"hosts: files dns\n"),
         "/usr/share/doc/dohle/LICENSE": (0o644, 0, (ROOT / "LICENSE").read_bytes()),
-        program.path: (0o755, 0, stripped(binary)),
+        program.path: (0o755, 0, architecture.stripped(binary)),
         "/tmp": (0o1777, 0, None),
     }
     if program.data != "/":
@@ -131,21 +102,28 @@ def root_file_system(program, binary):
         files[program.data] = (0o755, USER, None)
     for path, file in program.files.items():
         files[path] = (0o644, 0, (ROOT / file).read_bytes())
-    found = libraries(binary)
-    for path, file in found.items():
-        files[path] = (0o755, 0, stripped(file))
-        if notice := library_license(file):
-            files[f"/usr/share/doc/dohle/licenses/{notice.parent.name}"] = (0o644, 0, notice.read_bytes())
+    found = architecture.libraries(binary)
     if provider := legacy_provider(found):
-        files[str(provider)] = (0o755, 0, stripped(provider))
+        found[f"/{provider.relative_to(architecture.root)}"] = provider
+    for path, file in found.items():
+        files[path] = (0o755, 0, architecture.stripped(file))
+    packages = architecture.packages(found.values())
+    for package, notice in architecture.licenses(packages).items():
+        files[f"/usr/share/doc/dohle/licenses/{package}"] = (0o644, 0, notice)
+    records = {package: architecture.status(package) for package in packages}
     if CERTIFICATES.exists():
         files[str(CERTIFICATES)] = (0o644, 0, CERTIFICATES.read_bytes())
+        records["ca-certificates"] = architectures.native().status("ca-certificates")
     if program.time_zones:
         files.update({path: (0o644, 0, content) for path, content in time_zones().items()})
-    for path in list(files):
-        for parent in pathlib.PurePosixPath(path).parents:
-            files.setdefault(str(parent), (0o755, 0, None))
-    del files["/"]
+        records["tzdata"] = architectures.native().status("tzdata")
+    # Vulnerability scanners read the distribution and the packages from these files, as in distroless images.
+    files["/etc/os-release"] = files["/usr/lib/os-release"] = (0o644, 0, OS_RELEASE.read_bytes())
+    if DEBIAN_VERSION.exists():
+        files[str(DEBIAN_VERSION)] = (0o644, 0, DEBIAN_VERSION.read_bytes())
+    for package, record in records.items():
+        if record:
+            files[f"/var/lib/dpkg/status.d/{package}"] = (0o644, 0, record.encode())
     return files
 
 
@@ -155,12 +133,21 @@ def add(tar, name, mode, owner, content):
     if content is None:
         entry.type = tarfile.DIRTYPE
         tar.addfile(entry)
+    elif isinstance(content, pathlib.PurePath):
+        entry.type, entry.linkname = tarfile.SYMTYPE, str(content)
+        tar.addfile(entry)
     else:
         entry.size = len(content)
         tar.addfile(entry, io.BytesIO(content))
 
 
 def make_tar(files):
+    """Returns a tar archive of `files` and their parent directories.
+
+    `files` maps each path to (mode, owner, content). The content is None for a directory, and a path for a link.
+    """
+    parents = {str(parent) for path in files for parent in pathlib.PurePath(path).parents if parent.name}
+    files = {**dict.fromkeys(parents, (0o755, 0, None)), **files}
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w", format=tarfile.USTAR_FORMAT) as tar:
         for name, (mode, owner, content) in sorted(files.items()):
@@ -176,57 +163,66 @@ def to_json(value):
     return json.dumps(value, sort_keys=True, separators=(",", ":")).encode()
 
 
-def configuration(program, layer):
+def settings(program):
     labels = {"org.opencontainers.image.title": program.name, "org.opencontainers.image.version": version(),
               "org.opencontainers.image.licenses": "Apache-2.0"}
     return {
-        "created": EPOCH, "architecture": architecture(), "os": "linux",
-        "config": {
-            "User": f"{USER}:{USER}", "WorkingDir": program.data, "Env": ["PATH=/"], "Labels": labels,
-            "Entrypoint": [program.path], "Cmd": list(program.arguments), "StopSignal": "SIGTERM",
-            "ExposedPorts": {f"{port}/tcp": {} for port in program.ports},
-            "Volumes": {} if program.data == "/" else {program.data: {}},
-        },
-        "rootfs": {"type": "layers", "diff_ids": [digest(layer)]},
-        "history": [{"created": EPOCH, "created_by": "packaging/image.py"}],
+        "User": f"{USER}:{USER}", "WorkingDir": program.data, "Env": ["PATH=/"], "Labels": labels,
+        "Entrypoint": [program.path], "Cmd": list(program.arguments), "StopSignal": "SIGTERM",
+        "ExposedPorts": {f"{port}/tcp": {} for port in program.ports},
+        "Volumes": {} if program.data == "/" else {program.data: {}},
     }
 
 
-def build(program, binary, name):
-    """Returns the image archive as bytes. `name` is the name of the image without a tag."""
-    layer = make_tar(root_file_system(program, binary))
-    packed = gzip.compress(layer, compresslevel=6, mtime=0)
-    config = to_json(configuration(program, layer))
-    manifest = to_json({
-        "schemaVersion": 2, "mediaType": "application/vnd.oci.image.manifest.v1+json",
-        "config": {"mediaType": "application/vnd.oci.image.config.v1+json", "digest": digest(config),
-                   "size": len(config)},
-        "layers": [{"mediaType": "application/vnd.oci.image.layer.v1.tar+gzip", "digest": digest(packed),
-                    "size": len(packed)}],
-    })
-    reference = f"{name}:{version()}"
-    index = to_json({
-        "schemaVersion": 2, "mediaType": "application/vnd.oci.image.index.v1+json",
-        "manifests": [{
-            "mediaType": "application/vnd.oci.image.manifest.v1+json", "digest": digest(manifest),
-            "size": len(manifest),
-            "annotations": {"io.containerd.image.name": reference, "org.opencontainers.image.ref.name": version()},
-        }],
-    })
-    blob = {data: "blobs/" + digest(data).replace(":", "/") for data in (packed, config, manifest)}
-    files = {path: (0o644, 0, data) for data, path in blob.items()}
-    files["blobs"] = files["blobs/sha256"] = (0o755, 0, None)
-    files["oci-layout"] = (0o644, 0, to_json({"imageLayoutVersion": "1.0.0"}))
-    files["index.json"] = (0o644, 0, index)
-    files["manifest.json"] = (0o644, 0, to_json(
-        [{"Config": blob[config], "Layers": [blob[packed]], "RepoTags": [reference]}]))
-    return make_tar(files)
+def make_archive(reference, config, file_systems):
+    """Returns the archive of the image NAME:TAG, whose containers have the settings `config`.
+
+    `file_systems` maps each Architecture to its files. Docker's own format describes only the first one.
+    """
+    contents = {"oci-layout": to_json({"imageLayoutVersion": "1.0.0"})}
+
+    def path(descriptor):
+        return "blobs/" + descriptor["digest"].replace(":", "/")
+
+    def store(media_type, data):
+        descriptor = {"mediaType": media_type, "digest": digest(data), "size": len(data)}
+        contents[path(descriptor)] = data
+        return descriptor
+
+    def document(media_type, **fields):
+        return to_json({"schemaVersion": 2, "mediaType": media_type, **fields})
+
+    manifests = []
+    for architecture, files in file_systems.items():
+        platform = {"architecture": architecture.name, "os": "linux"}
+        tar = make_tar(files)
+        layer = store(LAYER, gzip.compress(tar, compresslevel=6, mtime=0))
+        configuration = store(CONFIG, to_json({
+            **platform, "created": EPOCH, "config": config,
+            "rootfs": {"type": "layers", "diff_ids": [digest(tar)]},
+            "history": [{"created": EPOCH, "created_by": "packaging/image.py"}],
+        }))
+        manifest = store(MANIFEST, document(MANIFEST, config=configuration, layers=[layer]))
+        manifests.append({**manifest, "platform": platform})
+        docker = {"Config": path(configuration), "Layers": [path(layer)], "RepoTags": [reference]}
+        contents.setdefault("manifest.json", to_json([docker]))
+    top = manifests[0] if len(manifests) == 1 else store(INDEX, document(INDEX, manifests=manifests))
+    tag = reference.rpartition(":")[2]
+    names = {"io.containerd.image.name": reference, "org.opencontainers.image.ref.name": tag}
+    contents["index.json"] = document(INDEX, manifests=[{**top, "annotations": names}])
+    return make_tar({name: (0o644, 0, data) for name, data in contents.items()})
+
+
+def build(program, binaries, name):
+    """Returns the archive of an image with one platform for each binary. `name` has no tag."""
+    file_systems = {architectures.of(binary): root_file_system(program, binary) for binary in binaries}
+    return make_archive(f"{name}:{version()}", settings(program), file_systems)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--program", choices=sorted(PROGRAMS), required=True)
-    parser.add_argument("--binary", required=True, help="the path of the built program")
+    parser.add_argument("--binary", nargs="+", required=True, help="the built program, once for each architecture")
     parser.add_argument("--output", required=True, help="the tar file to write")
     parser.add_argument("--name", help="the name of the image (default: localhost/PROGRAM)")
     parser.add_argument("--layer-only", action="store_true", help="write only the root file system, for the Containerfile")
@@ -235,13 +231,14 @@ def main():
     output = pathlib.Path(options.output)
     output.parent.mkdir(parents=True, exist_ok=True)
     if options.layer_only:
-        output.write_bytes(make_tar(root_file_system(program, options.binary)))
+        output.write_bytes(make_tar(root_file_system(program, options.binary[0])))
         return
     name = options.name or f"localhost/{program.name}"
     archive = build(program, options.binary, name)
-    if len(archive) > program.max_bytes:
+    limit = program.max_bytes * len(options.binary)
+    if len(archive) > limit:
         raise SystemExit(f"The image of {program.name} has {len(archive)} bytes, which exceeds its limit of "
-                         f"{program.max_bytes}. Check for new shared libraries, or raise the limit in packaging/image.py.")
+                         f"{limit}. Check for new shared libraries, or raise the limit in packaging/image.py.")
     output.write_bytes(archive)
     print(f"{output}: {name}:{version()}, {len(archive) / 1e6:.1f} MB")
 

@@ -29,7 +29,7 @@ binary = str(image.ROOT / "build/bin/dohle-broker")
 class Image(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
-        cls.archive = image.build(program, binary, f"localhost/{program.name}")
+        cls.archive = image.build(program, [binary], f"localhost/{program.name}")
         with tarfile.open(fileobj=io.BytesIO(cls.archive)) as tar:
             cls.files = {m.name: tar.extractfile(m).read() for m in tar.getmembers() if m.isfile()}
         cls.manifest = cls.blob(json.loads(cls.files["index.json"])["manifests"][0])
@@ -59,8 +59,8 @@ class Image(unittest.TestCase):
         self.assertEqual(docker["Config"], "blobs/" + self.manifest["config"]["digest"].replace(":", "/"))
         self.assertEqual(docker["Layers"], ["blobs/" + self.manifest["layers"][0]["digest"].replace(":", "/")])
 
-    def test_reproducible(self):
-        self.assertEqual(self.archive, image.build(program, binary, f"localhost/{program.name}"))
+    def test_second_build_has_the_same_bytes(self):
+        self.assertEqual(self.archive, image.build(program, [binary], f"localhost/{program.name}"))
 
     def test_user_entry_point_ports_and_volumes(self):
         config = self.config["config"]
@@ -82,6 +82,14 @@ class Image(unittest.TestCase):
         with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
             self.assertIn(f"{directory}/legacy.so".lstrip("/"), tar.getnames())
             self.assertIn("usr/share/doc/dohle/licenses/libssl3", {name.removesuffix("t64") for name in tar.getnames()})
+
+    def test_lists_openssl_and_the_distribution_for_scanners(self):
+        with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
+            (name,) = (name for name in tar.getnames() if name.startswith("var/lib/dpkg/status.d/libssl3"))
+            record = tar.extractfile(name).read().decode()
+            self.assertIn(b"VERSION_ID=", tar.extractfile("etc/os-release").read())
+        self.assertIn("\nSource: openssl", record)
+        self.assertIn("\nVersion: 3.", record)
 
     def test_no_file_is_setuid_or_writable_by_others(self):
         with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:

@@ -3,6 +3,8 @@
 
 Both contain the same files. debhelper turns them into the Debian package, which depends on the shared libraries of
 the distribution that it is built on. The archive includes those libraries instead, except for the C library.
+
+The variables DEBFULLNAME and DEBEMAIL name the maintainer of the Debian package. Without them, it has no address.
 """
 
 import argparse
@@ -19,12 +21,14 @@ import sys
 import tempfile
 
 sys.dont_write_bytecode = True
+import architectures  # noqa: E402
 import help_text  # noqa: E402
 import image  # noqa: E402
 
 ROOT = image.ROOT
 PACKAGING = ROOT / "packaging"
 PROGRAMS = ["dohle-broker", "dohle-operator", "kubectl-dohle"]
+AUTHORS = "The Dohle authors"
 MAN_PAGE_FILES = {"dohle-broker": {
     "/etc/dohle/server.properties": "The systemd unit dohle-broker.service reads this configuration.",
     "/var/lib/dohle": "The service keeps its data in this directory. Removing the package does not delete it.",
@@ -55,10 +59,10 @@ def source_date():
     return datetime.datetime.fromtimestamp(int(seconds or (ROOT / "CHANGELOG.md").stat().st_mtime), datetime.timezone.utc)
 
 
-def stage(binaries, tree, date):
+def stage(binaries, architecture, tree, date):
     """Writes the files that both packages contain to `tree`."""
     for program in PROGRAMS:
-        write(tree / "bin" / program, image.stripped(binaries / program), 0o755)
+        write(tree / "bin" / program, architecture.stripped(binaries / program), 0o755)
         text = help_text.Help(binaries / program)
         related = [other for other in PROGRAMS if other != program]
         write(tree / f"share/man/man1/{program}.1",
@@ -80,7 +84,7 @@ def stage(binaries, tree, date):
         write(tree / path, (ROOT / source).read_bytes())
 
 
-def build_deb(tree, date):
+def build_deb(architecture, tree, date):
     """Builds the Debian package from the staged files and returns its path."""
     debian = tree / "debian"
     shutil.copytree(PACKAGING / "debian", debian)
@@ -89,28 +93,30 @@ def build_deb(tree, date):
     shutil.copy(tree / "lib/sysusers.d/dohle.conf", debian / "dohle.sysusers")
     system = platform.freedesktop_os_release()
     version = f"{image.version()}+{system['ID']}{system.get('VERSION_ID', '')}"
-    maintainer = re.search(r"^Maintainer: (.*)", (debian / "control").read_text(), re.MULTILINE).group(1)
+    maintainer = f"{os.environ.get('DEBFULLNAME') or AUTHORS} <{os.environ.get('DEBEMAIL', '')}>"
+    # The syntax of the changelog requires the brackets even if there is no address.
+    write(debian / "control", (debian / "control").read_text().replace(AUTHORS, maintainer.removesuffix(" <>")))
     write(debian / "changelog", f"dohle ({version}) {system.get('VERSION_CODENAME', 'unstable')}; urgency=medium\n\n"
           f"  * Release {image.version()}. See /usr/share/doc/dohle/CHANGELOG.md.gz.\n\n"
           f" -- {maintainer}  {email.utils.format_datetime(date)}\n")
-    run("dpkg-buildpackage", "--build=binary", "--no-sign", "--no-pre-clean", cwd=tree)
-    return next(tree.parent.glob("*.deb"))
+    run("dpkg-buildpackage", "--build=binary", "--no-sign", "--no-pre-clean", f"--host-arch={architecture.name}",
+        cwd=tree, env={**os.environ, "SYSROOT": str(architecture.root) if architecture.foreign else ""})
+    return next(tree.parent.glob(f"*_{architecture.name}.deb"))
 
 
-def build_archive(tree, date):
+def build_archive(architecture, tree, date):
     """Adds the shared libraries to the staged files, packs them, and returns the path of the archive."""
     libraries = {}
     for program in PROGRAMS:
         binary = tree / "bin" / program
-        libraries.update({os.path.basename(path): file for path, file in image.libraries(binary).items()})
+        libraries.update({os.path.basename(path): file for path, file in architecture.libraries(binary).items()})
         # Unlike DT_RUNPATH, DT_RPATH also applies to the libraries that other libraries load.
         run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/dohle", binary)
-    for name, file in libraries.items():
-        if GLIBC.match(name):
-            continue
+    bundled = {name: file for name, file in libraries.items() if not GLIBC.match(name)}
+    for name, file in bundled.items():
         write(tree / "lib/dohle" / name, file.read_bytes())
-        if license_file := image.library_license(file):
-            write(tree / "share/doc/dohle/licenses" / license_file.parent.name, license_file.read_bytes())
+    for package, notice in architecture.licenses(architecture.packages(bundled.values())).items():
+        write(tree / "share/doc/dohle/licenses" / package, notice)
     if provider := image.legacy_provider(libraries):
         write(tree / "lib/dohle/ossl-modules" / provider.name, provider.read_bytes())
     write(tree / "share/doc/dohle/LICENSE", (ROOT / "LICENSE").read_bytes())
@@ -122,15 +128,20 @@ def build_archive(tree, date):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binaries", type=pathlib.Path, default=ROOT / "build/bin", help="the directory of the programs")
+    parser.add_argument("--binaries", type=pathlib.Path, nargs="+", required=True,
+                        help="the directory of the programs, once for each architecture")
     parser.add_argument("--output", type=pathlib.Path, default=ROOT / "build/package", help="the directory for the packages")
     options = parser.parse_args()
     os.umask(0o022)
     date = source_date()
     with tempfile.TemporaryDirectory() as directory:
-        tree = pathlib.Path(directory, f"dohle-{image.version()}-linux-{image.architecture()}")
-        stage(options.binaries, tree, date)
-        results = [build_deb(shutil.copytree(tree, tree.with_name("deb")), date), build_archive(tree, date)]
+        results = []
+        for binaries in options.binaries:
+            architecture = architectures.of(binaries / PROGRAMS[0])
+            tree = pathlib.Path(directory, f"dohle-{image.version()}-linux-{architecture.name}")
+            stage(binaries, architecture, tree, date)
+            copy = shutil.copytree(tree, tree.with_name(f"deb-{architecture.name}"))
+            results += [build_deb(architecture, copy, date), build_archive(architecture, tree, date)]
         for outdated in options.output.glob("dohle[-_][0-9]*"):
             outdated.unlink()
         checksums = ""

@@ -48,7 +48,7 @@ def push_image(program, options):
     advice = (f"Check that you have run `{options.engine or 'skopeo'} login {options.registry.partition('/')[0]}`. "
               "If the registry does not use TLS, add PLAIN_HTTP=1.")
     if not options.engine:
-        run("skopeo", "copy", *["--dest-tls-verify=false"] * options.plain_http,
+        run("skopeo", "copy", "--all", *["--dest-tls-verify=false"] * options.plain_http,
             f"oci-archive:{image.ROOT}/build/image/{program}.tar", f"docker://{remote}", advice=advice)
         return
     run(options.engine, "tag", local, remote,

@@ -12,13 +12,15 @@ permissions:
 jobs:
   release:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 240
     # The archive needs a glibc that is at least as new as this system's, so this is the oldest supported release.
     container: debian:12
     defaults:
       run:
         shell: bash
     env:
+      ARCHS: amd64 arm64
+      DEBEMAIL: ${{ vars.DEBEMAIL }}
       REGISTRY: ${{ vars.REGISTRY }}
     steps:
       - name: Install git, make and the GitHub CLI

@@ -366,16 +366,7 @@ def client_pod():
 
 def client_image():
     """Returns the archive of an image with kcat and a shell, which is built from this machine's files."""
-    busybox, kcat = packages.command("busybox", "busybox-static"), packages.command("kcat", "kcat")
-    libraries = re.findall(r"(?:=> )?(/\S+) \(0x", run(["ldd", kcat])[1])
-    key = (HERE / "kube/images/mkimage.py").read_text() + "".join(f"{p} {os.stat(p).st_mtime}" for p in [busybox, kcat, *libraries])
-
-    def make(directory):
-        names = [name for name in run([busybox, "--list"])[1].split() if name != "busybox"]
-        labs.image(directory / "client.tar", CLIENT_IMAGE, f"{busybox}:/bin/busybox", f"{kcat}:/usr/bin/kcat",
-                   *[f"{os.path.realpath(library)}:{library}" for library in libraries],
-                   *[f"/bin/{name}->/bin/busybox" for name in names])
-    return packages.made_once("kubelab-client", key, make) / "client.tar"
+    return labs.image_with(packages.command("kcat", "kcat"), CLIENT_IMAGE)
 
 
 def reachable(address):

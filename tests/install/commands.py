@@ -15,11 +15,11 @@ IMAGES = ["dohle-broker", "dohle-operator"]
 PROGRAMS = [*IMAGES, "kubectl-dohle"]
 
 
-def make(*arguments, check=True, environment=None):
-    """Runs make on the programs that are already in build/bin. Returns the exit code, the output and the errors."""
-    inherited = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL", "REGISTRY", "ENGINE")}
-    return run(["make", "--old-file=programs", *arguments], cwd=packages.ROOT, env={**inherited, **(environment or {})},
-               timeout_s=TIMEOUT_S, check=check)
+def make(*arguments, check=True, environment=None, timeout_s=TIMEOUT_S):
+    """Runs make on the programs that are already built. Returns the exit code, the output and the errors."""
+    inherited = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL", "REGISTRY", "ENGINE", "ARCHS")}
+    return run(["make", "--old-file=shipped-programs", "PRESET=release", *arguments], cwd=packages.ROOT, env={**inherited, **(environment or {})},
+               timeout_s=timeout_s, check=check)
 
 
 def registry_responds(address):
@@ -36,11 +36,12 @@ def registry_responds(address):
 class Image:
     """Copies an image from `source` with skopeo. `config` holds its settings, and `root` its unpacked files."""
 
-    def __init__(self, source, directory):
+    def __init__(self, source, directory, architecture=None):
         self.root = directory / "root"
         self.root.mkdir(parents=True)
         blobs = directory / "blobs"
-        run(["skopeo", "copy", "--src-tls-verify=false", source, f"dir:{blobs}"], timeout_s=TIMEOUT_S)
+        platform = [f"--override-arch={architecture}"] if architecture else []
+        run(["skopeo", *platform, "copy", "--src-tls-verify=false", source, f"dir:{blobs}"], timeout_s=TIMEOUT_S)
         manifest = json.loads((blobs / "manifest.json").read_text())
         config, *layers = (blobs / blob["digest"].removeprefix("sha256:") for blob in [manifest["config"], *manifest["layers"]])
         self.config = json.loads(config.read_text())["config"]

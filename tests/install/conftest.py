@@ -30,10 +30,10 @@ def new_system(tmp_path_factory):
 
 
 @pytest.fixture(scope="session")
-def package_directory():
-    """Runs `make package` and returns its output directory."""
+def package_directory(tmp_path_factory):
+    """Runs `make package` and returns a copy of its output, which a later run does not replace."""
     make("package")
-    return packages.ROOT / "build/package"
+    return shutil.copytree(packages.ROOT / "build/package", tmp_path_factory.mktemp("native") / "package")
 
 
 @pytest.fixture(scope="session")

@@ -13,12 +13,12 @@ from install.system import BUILD_TIMEOUT_S, host_ccache, host_release
 
 
 def context_with_prebuilt_programs(directory):
-    """Returns a build context in which `make programs` copies the programs of build/bin instead of compiling them."""
+    """Returns a build context in which make copies the programs of build/bin instead of compiling them."""
     shutil.copytree(packages.ROOT, directory, symlinks=True, ignore=shutil.ignore_patterns(".git", "build", "build-*", "dohle-data", "dohle-local"))
     (directory / "prebuilt").mkdir()
     run(["cp", *(packages.ROOT / "build/bin" / program for program in IMAGES), directory / "prebuilt"])
     # make prefers GNUmakefile to Makefile.
-    (directory / "GNUmakefile").write_text("programs:\n\tmkdir build && mv prebuilt build/bin\n")
+    (directory / "GNUmakefile").write_text("shipped-programs:\n\tmkdir build && mv prebuilt build/bin\n")
     return directory
 
 
@@ -56,7 +56,7 @@ class TestContainerfile:
         for program in IMAGES:
             buildah("build", "--layers", "--network=host", f"--volume={host_ccache()}:/ccache", "--build-arg=BASE_IMAGE=localhost/base",
                     f"--build-arg=JOBS={os.environ.get('JOBS', '')}", f"--target={program}", f"--tag=localhost/{program}:{VERSION}",
-                    context)
+                    "--build-arg=PRESET=release", context)
 
     def test_push_publishes_them(self, registry, storage, helm):
         output = make("push", f"REGISTRY={registry}", "ENGINE=buildah", "PLAIN_HTTP=1", environment=storage)[1]

@@ -19,6 +19,10 @@ from harness import packages
 from harness.process import Failure, run
 from harness.scenario import eventually
 
+sys.path.append(str(packages.ROOT / "packaging"))
+import architectures  # noqa: E402
+import image  # noqa: E402
+
 HERE = pathlib.Path(__file__).resolve().parent
 RUN = "/run/kubelab"  # This path is inside the lab's mount namespace.
 
@@ -68,16 +72,36 @@ def _install(directory):
 
 def _make_base_images(directory):
     run(["musl-gcc", "-static", "-Os", "-s", "-o", directory / "pause", HERE / "images/pause.c"])
-    image(directory / "pause.tar", "localhost/kubelab/pause:1", f"{directory}/pause:/pause", "--entrypoint", '["/pause"]')
+    write_image(directory / "pause.tar", "localhost/kubelab/pause:1", {"/pause": directory / "pause"}, "/pause")
+    write_image(directory / "busybox.tar", "localhost/kubelab/busybox:1", {})
+
+
+def write_image(tar, reference, executables, command="/bin/sh"):
+    """Writes an image with BusyBox and `executables`, which maps paths in the image to local files."""
     busybox = packages.command("busybox", "busybox-static")
-    names = run([busybox, "--list"])[1].split()
-    image(directory / "busybox.tar", "localhost/kubelab/busybox:1", f"{busybox}:/bin/busybox",
-          *[f"/bin/{name}->/bin/busybox" for name in names if name != "busybox"], "--cmd", '["/bin/sh"]')
+    files = {
+        "/etc/passwd": (0o644, 0, b"root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/false\n"),
+        "/etc/group": (0o644, 0, b"root:x:0:\nnogroup:x:65534:\n"),
+        "/tmp": (0o1777, 0, None),
+        **dict.fromkeys(["/dev", "/proc", "/root", "/sys", "/var"], (0o755, 0, None)),
+    }
+    for name in run([busybox, "--list"])[1].split():
+        files[f"/bin/{name}"] = (0o777, 0, pathlib.PurePath("/bin/busybox"))
+    for path, file in {"/bin/busybox": busybox, **executables}.items():
+        files[path] = (0o755, 0, pathlib.Path(file).read_bytes())
+    settings = {"Env": ["PATH=/usr/bin:/bin"], "WorkingDir": "/", "Cmd": [command]}
+    tar.write_bytes(image.make_archive(reference, settings, {architectures.native(): files}))
 
 
-def image(tar, name, *arguments):
-    """Builds a Docker archive from local files. See images/mkimage.py for the arguments."""
-    run([sys.executable, HERE / "images/mkimage.py", tar, name, *arguments])
+def image_with(program, reference):
+    """Returns the cached archive of an image with BusyBox and a program of this machine in /usr/bin."""
+    files = {f"/usr/bin/{os.path.basename(program)}": program, **architectures.native().libraries(program)}
+    key = reference + "".join(f"{file} {os.stat(file).st_mtime}" for file in files.values())
+
+    def make(directory):
+        write_image(directory / "image.tar", reference, files)
+
+    return packages.made_once("kubelab-image", key, make) / "image.tar"
 
 
 class Lab:
