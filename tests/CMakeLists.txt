@@ -15,6 +15,9 @@ set_tests_properties(group_history PROPERTIES LABELS unit)
 add_test(NAME test_catalog COMMAND ${CMAKE_SOURCE_DIR}/tests/support/harness/catalog_test.py)
 set_tests_properties(test_catalog PROPERTIES LABELS unit)
 
+add_test(NAME run_suites COMMAND ${CMAKE_SOURCE_DIR}/tests/support/run_suites_test.py)
+set_tests_properties(run_suites PROPERTIES LABELS unit)
+
 add_test(NAME compiler_launcher COMMAND ${CMAKE_SOURCE_DIR}/cmake/compile_test.py)
 set_tests_properties(compiler_launcher PROPERTIES LABELS unit ENVIRONMENT CXX=${CMAKE_CXX_COMPILER})
 

@@ -14,7 +14,7 @@ from chaos.faults import FAULTS
 from harness import packages
 from harness.network import Namespaces
 from harness.scenario import check, equal
-from harness.silent_failure import DEFAULT_TIMEOUTS, await_pings, cut_off, frozen, logged
+from harness.silent_failure import await_pings, cut_off, frozen, logged
 from interop.ground import Ground
 from interop.test_cluster_silence import THREE, check_failover
 
@@ -26,7 +26,7 @@ LONGEST_PAUSE_S = 0.8
 
 @pytest.mark.parametrize("is_controller", [False, True], ids=["leader", "leader_and_controller"])
 def test_cut_off_node(testbed, is_controller):
-    with Ground(testbed, "cut-off", THREE, network=Namespaces(), **DEFAULT_TIMEOUTS) as ground:
+    with Ground(testbed, "cut-off", THREE, network=Namespaces()) as ground:
         check_failover(ground, cut_off, leads=True, is_controller=is_controller)
 
 
@@ -60,7 +60,7 @@ def _count_elections(nodes):
 
 def test_no_false_failover(testbed):
     """Overloaded cores, slow disks and short pauses cause no leader change for --chaos-seconds."""
-    ground = Ground(testbed, "slow", THREE, **DEFAULT_TIMEOUTS, **{"dohle.event.loops": None})
+    ground = Ground(testbed, "slow", THREE, **{"dohle.event.loops": None})
     slow_disk = ground.directory / "slow-disk"
     nodes, library = list(ground.nodes.values()), packages.c_library(FAULTS / "slow_disk.c")
     for node in nodes:
@@ -98,7 +98,7 @@ def test_no_false_failover(testbed):
 def test_paused_cluster_blames_no_node(testbed):
     """All nodes are paused for longer than a session, as when their machine is suspended. The only controller stays active."""
     nodes = {i: (kind, roles if i == 1 else "broker") for i, (kind, roles) in THREE.items()}
-    with Ground(testbed, "suspended", nodes, **DEFAULT_TIMEOUTS) as ground:
+    with Ground(testbed, "suspended", nodes) as ground:
         ground.topic("steady")
         await_pings(ground.cluster)
         before = ground.state.topics()

@@ -110,7 +110,7 @@ def _fetched(response):
 @pytest.fixture(scope="module")
 def secured(module_testbed):
     nodes = {1: (module_testbed.kind, BROKER), 2: (module_testbed.kind, BROKER), 3: (module_testbed.kind, BROKER), 9: (module_testbed.kind, CONTROLLER)}
-    settings = {"auto.create.topics.enable": "true", "metadata.log.max.record.bytes.between.snapshots": "4096", "broker.session.timeout.ms": "15000"}
+    settings = {"auto.create.topics.enable": "true", "metadata.log.max.record.bytes.between.snapshots": "4096"}
     with Ground(module_testbed, "acls", nodes, **OPEN_UNTIL_FIRST_ACL, **settings) as ground:
         _close_the_cluster(ground)
         yield ground
@@ -248,7 +248,7 @@ def test_acls_survive_a_restart_from_snapshots(secured):
 def test_mixed_cluster_agrees(testbed, controller_kind):
     """The broker of the other kind applies the controller's ACL records, and forwards its clients in envelopes."""
     nodes = {1: (APACHE if controller_kind == "apache" else testbed.kind, BOTH), 2: (testbed.kind if controller_kind == "apache" else APACHE, BROKER)}
-    with Ground(testbed, "mixed", nodes, **OPEN_UNTIL_FIRST_ACL, **{"broker.session.timeout.ms": "15000"}) as ground:
+    with Ground(testbed, "mixed", nodes, **OPEN_UNTIL_FIRST_ACL) as ground:
         _close_the_cluster(ground)
         _create_topic(ground, "mixed.first", 2)
         _grant(ground, acl(TOPIC, "mixed.", "ALL", "127.0.0.3", pattern=acls.PREFIXED), acl(GROUP, "größe", "READ", principal="User:CN=a,O=ü"),

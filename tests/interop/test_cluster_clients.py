@@ -6,14 +6,11 @@ from harness.scenario import equal
 from interop import drivers
 from interop.ground import Ground
 
-# No node fails in this test. The long timeouts keep a busy machine from fencing a broker or replacing the controller.
-SETTINGS = {"broker.session.timeout.ms": "60000", "controller.quorum.fetch.timeout.ms": "60000"}
-
 
 @pytest.mark.quick
 def test_produce_and_consume_on_three_brokers(testbed):
     """Both clients read what both have written, and all three replicas contain the same bytes."""
-    with Ground(testbed, "clients", **SETTINGS) as ground, drivers.Work(ground.cluster, drivers.JAVA) as work:
+    with Ground(testbed, "clients") as ground, drivers.Work(ground.cluster, drivers.JAVA) as work:
         topic = ground.topic("round", 3)
         equal({1, 2, 3}, {p.leader for p in ground.state.partitions(topic).values()}, "the leaders of the partitions")
         work.produce(topic, "lz4", 0, 200, client=drivers.JAVA)

@@ -125,7 +125,7 @@ def test_kill_two(ground):
 def _pause(ground, choose):
     """Suspends the chosen nodes with SIGSTOP under load, and then resumes them.
 
-    A suspended node keeps its connections open until its session expires, and later learns of the new
+    A suspended node keeps its connections open while it is fenced, and later learns of the new
     leaders. The clients use short timeouts, because by default they would wait up to two minutes.
     """
     _hurt(ground, choose, lambda node: node.pause(), lambda node: node.resume(), hasty=True)

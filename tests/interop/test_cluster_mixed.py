@@ -47,10 +47,8 @@ def _check_everything(ground, topic):
 @pytest.mark.ci
 def test_replication_and_leader_change(testbed):
     """Each kind replicates from the other, and a leadership moves from Dohle to Apache Kafka and back."""
-    # Nodes only stop cleanly here. The long timeouts keep a busy machine from fencing a broker or replacing the controller.
-    settings = {"broker.session.timeout.ms": "15000", "controller.quorum.fetch.timeout.ms": "10000"}
     nodes = {1: (THEIRS, BOTH), 2: (testbed.kind, BOTH), 3: (testbed.kind, BOTH)}
-    with Ground(testbed, "short", nodes, **settings) as ground:
+    with Ground(testbed, "short", nodes) as ground:
         topic = "both.ways"
         # With two replicas, the Apache node is the only possible successor of node 2.
         ground.state.create_topic(topic, 0, assignment={0: [1, 2], 1: [2, 1], 2: [3, 1]}, configs={"min.insync.replicas": 1})

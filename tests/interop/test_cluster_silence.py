@@ -10,7 +10,7 @@ import pytest
 from harness import wire
 from harness.cluster import APACHE, BOTH, BROKER, CONTROLLER, DOHLE
 from harness.scenario import check, equal
-from harness.silent_failure import DEFAULT_TIMEOUTS, await_pings, frozen, logged, place_victim, seconds_until_served
+from harness.silent_failure import await_pings, frozen, logged, place_victim, seconds_until_served
 from interop.ground import Ground
 from interop.test_sasl import SaslGround
 
@@ -31,18 +31,18 @@ def check_failover(ground, fail, leads, is_controller):
 @pytest.mark.parametrize("leads, is_controller", [(True, False), (False, False), (False, True), pytest.param(True, True, marks=pytest.mark.quick)],
                          ids=["leader", "follower", "controller", "leader_and_controller"])
 def test_frozen_node(testbed, leads, is_controller):
-    with Ground(testbed, "frozen", THREE, **DEFAULT_TIMEOUTS) as ground:
+    with Ground(testbed, "frozen", THREE) as ground:
         check_failover(ground, frozen, leads, is_controller)
 
 
 def test_frozen_broker_with_dedicated_controller(testbed):
     nodes = {1: (DOHLE, CONTROLLER), 2: (DOHLE, BROKER), 3: (DOHLE, BROKER), 4: (DOHLE, BROKER)}
-    with Ground(testbed, "dedicated", nodes, "dynamic", **DEFAULT_TIMEOUTS) as ground:
+    with Ground(testbed, "dedicated", nodes, "dynamic") as ground:
         check_failover(ground, frozen, leads=True, is_controller=False)
 
 
 def test_clients_with_short_timeouts_lose_nothing(testbed):
-    with Ground(testbed, "clients", THREE, **DEFAULT_TIMEOUTS) as ground:
+    with Ground(testbed, "clients", THREE) as ground:
         topic = ground.topic("orders")
         ground.load(topic, hasty=True)
         with frozen(ground.state.active_controller()):
@@ -51,7 +51,7 @@ def test_clients_with_short_timeouts_lose_nothing(testbed):
 
 
 def test_only_nodes_may_ping(testbed):
-    with SaslGround(testbed, THREE, **DEFAULT_TIMEOUTS) as ground:
+    with SaslGround(testbed, THREE) as ground:
         node, cluster_id = ground.nodes[1], ground.state.metadata()["clusterId"]
         ping = ground.protocol.request("ApiVersions", 3, {"clientSoftwareName": "dohle-ping", "clientSoftwareVersion": "2.1.1"}, client_id=cluster_id)
         for port in (node.port, node.controller_port):
@@ -63,7 +63,7 @@ def test_only_nodes_may_ping(testbed):
 
 def test_apache_broker_keeps_its_session(testbed):
     nodes = {1: (DOHLE, BOTH), 2: (DOHLE, BROKER), 3: (APACHE, BROKER)}
-    with Ground(testbed, "mixed", nodes, **DEFAULT_TIMEOUTS) as ground:
+    with Ground(testbed, "mixed", nodes) as ground:
         victim = place_victim(ground.cluster, "probed", leads=True, is_controller=False)
         equal(APACHE, victim.kind, "the kind of the frozen node")
         await_pings(ground.cluster)

@@ -19,8 +19,7 @@ from interop.group_members import CLIENTS, Group
 # These are the settings that the harness changes for other tests. None restores the default.
 DEFAULTS = dict.fromkeys(("group.consumer.min.session.timeout.ms", "group.consumer.session.timeout.ms",
                           "group.consumer.min.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms",
-                          "group.coordinator.rebalance.protocols", "group.initial.rebalance.delay.ms", "offsets.topic.num.partitions",
-                          "broker.session.timeout.ms", "broker.heartbeat.interval.ms"))
+                          "group.coordinator.rebalance.protocols", "group.initial.rebalance.delay.ms", "offsets.topic.num.partitions"))
 SESSION_TIMEOUT_S, HEARTBEAT_INTERVAL_S = 45, 5
 
 

@@ -18,7 +18,7 @@ GUIDE = (packages.ROOT / "docs/how-to/migrate-from-kafka.md").read_text()
 PROPERTIES = "/etc/kafka/server.properties"
 # These keys undo the harness's tuning.
 DEFAULTS = dict.fromkeys([
-    "auto.create.topics.enable", "auto.leader.rebalance.enable", "broker.heartbeat.interval.ms", "broker.session.timeout.ms",
+    "auto.create.topics.enable", "auto.leader.rebalance.enable",
     "group.consumer.heartbeat.interval.ms", "group.consumer.min.heartbeat.interval.ms", "group.consumer.min.session.timeout.ms",
     "group.consumer.session.timeout.ms", "group.initial.rebalance.delay.ms", "group.min.session.timeout.ms", "log.retention.check.interval.ms",
     "log.segment.delete.delay.ms", "min.insync.replicas", "offsets.topic.num.partitions", "transaction.state.log.num.partitions"])

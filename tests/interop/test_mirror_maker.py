@@ -12,8 +12,6 @@ GUIDE = packages.ROOT / "docs/how-to/coming-from-strimzi.md"
 ARTIFACTS = ["org.apache.kafka:connect-mirror:4.3.1", "org.apache.kafka:connect-runtime:4.3.1", "org.slf4j:slf4j-simple:1.7.36"]
 RECORDS, READ = 600, 400
 TIMEOUT_S = 300
-# No node fails in this test. The long timeouts keep a busy machine from fencing a broker or replacing the controller.
-SETTINGS = {"broker.session.timeout.ms": "60000", "controller.quorum.fetch.timeout.ms": "60000"}
 
 
 def kcat(bootstrap, *words, stdin=None):
@@ -38,7 +36,7 @@ def committed(bootstrap, topic):
 def test_mirror_maker_copies_records_and_offsets(testbed):
     jars = packages.maven_jars("connect-mirror", ARTIFACTS)
     old = testbed.new_broker("old", "apache", **{"num.partitions": "3"}).start()
-    with Ground(testbed, "new", **SETTINGS) as ground:
+    with Ground(testbed, "new") as ground:
         new, topic = ground.cluster.bootstrap, ground.topic("orders", 3)
         kcat(old.bootstrap, "-P", "-t", topic, "-K", ":", stdin="".join(f"k{i}:v{i}\n" for i in range(RECORDS)))
         read_before = read_as_group(old.bootstrap, topic, "-c", READ)

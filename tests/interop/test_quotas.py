@@ -119,7 +119,7 @@ def _metric(node, name, **labels):
 def ground(module_testbed):
     nodes = {9: (module_testbed.kind, CONTROLLER), **{i: (module_testbed.kind, BROKER) for i in (1, 2, 3)}}
     # Four JVMs need a long time to start on a busy machine.
-    settings = {"auto.create.topics.enable": "true", "initial.broker.registration.timeout.ms": 300_000, "broker.session.timeout.ms": 30_000}
+    settings = {"auto.create.topics.enable": "true", "initial.broker.registration.timeout.ms": 300_000}
     with Ground(module_testbed, "quotas", nodes, **settings) as started:
         yield started
 

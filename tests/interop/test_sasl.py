@@ -23,8 +23,6 @@ from interop.ground import Ground
 
 USERS = {"node": "node-secret", "alice": "alice-secret"}
 TOKENS = "org.apache.kafka.tools.DelegationTokenCommand"
-# A busy machine must not cause elections or fence brokers, because the tests count connections.
-PATIENT = {"broker.session.timeout.ms": "20000", "controller.quorum.fetch.timeout.ms": "10000"}
 
 
 class SaslGround(Ground):
@@ -33,7 +31,7 @@ class SaslGround(Ground):
             "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CLIENT:SASL_PLAINTEXT,INTERNAL:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
             "inter.broker.listener.name": "INTERNAL", "sasl.mechanism.inter.broker.protocol": SCRAM_256,
             "sasl.mechanism.controller.protocol": controller_mechanism, "delegation.token.secret.key": "shared by all nodes",
-            **PATIENT, **overrides})
+            **overrides})
         self.protocol = wire.Protocol()
         self.kcat_security = ["security.protocol=SASL_PLAINTEXT"]
         self.set_node_password(USERS["node"])
@@ -229,7 +227,7 @@ def test_quorum_restarts_after_its_scram_password_has_changed(testbed):
             return session.log_in(mechanism, "node", password)
 
     nodes = {1: (testbed.kind, BOTH), 2: (testbed.kind, BOTH), 3: (testbed.kind, CONTROLLER), 4: (testbed.kind, BROKER)}
-    with SaslGround(testbed, nodes, **{"controller.quorum.fetch.timeout.ms": "3000", "broker.session.timeout.ms": "6000"}) as ground:
+    with SaslGround(testbed, nodes) as ground:
         for mechanism in (SCRAM_256, SCRAM_512):
             ground.tool(tools.CONFIG, "--alter", "--entity-type", "users", "--entity-name", "node", "--add-config", f"{mechanism}=[password=new]")
         controller = ground.nodes[3]

@@ -147,9 +147,8 @@ def test_certificates_and_authority_are_replaced_under_load(testbed, authority):
 
 def test_mixed_cluster_with_apache_kafka(testbed, authority):
     """Each kind replicates from the other with mutual TLS, and Dohle needs the vote of Apache Kafka."""
-    settings = {"broker.session.timeout.ms": "15000", "controller.quorum.fetch.timeout.ms": "10000"}
     nodes = {1: (APACHE, BOTH), 2: (testbed.kind, BOTH), 3: (testbed.kind, BOTH)}
-    with _secure_ground(testbed, authority, nodes, **settings) as ground:
+    with _secure_ground(testbed, authority, nodes) as ground:
         topic = "both.ways"
         ground.state.create_topic(topic, 0, assignment={0: [1, 2, 3], 1: [2, 3, 1], 2: [3, 1, 2]})
         ground.cluster.await_whole(topic)

@@ -8,7 +8,6 @@ from harness import wire
 from harness.scenario import check, contains, equal, eventually
 from interop import drivers, tools, transactions
 from interop.ground import Ground
-from interop.test_cluster_clients import SETTINGS
 from interop.transactions import Producer
 
 _each_client = pytest.mark.parametrize("client", drivers.TRANSACTIONAL, ids=lambda client: client.name)
@@ -17,7 +16,7 @@ _FENCED = re.compile("error .*(fenced|epoch)", re.IGNORECASE)
 
 
 def new_ground(testbed):
-    return Ground(testbed, "transactions", **SETTINGS)
+    return Ground(testbed, "transactions")
 
 
 def _new_partitions(ground, client):

@@ -6,8 +6,8 @@ from harness import wire
 from harness.scenario import check
 
 TOPIC, BROKER, CLIENT_METRICS, GROUP = 2, 4, 16, 32
-# These overrides remove the short timeouts and intervals that the harness sets.
-DEFAULT_SETTINGS = dict.fromkeys(["broker.session.timeout.ms", "broker.heartbeat.interval.ms", "log.segment.delete.delay.ms",
+# These overrides remove the short intervals and the other values that the harness sets.
+DEFAULT_SETTINGS = dict.fromkeys(["log.segment.delete.delay.ms",
                                   "log.retention.check.interval.ms", "offsets.topic.num.partitions",
                                   "transaction.state.log.num.partitions", "auto.leader.rebalance.enable"])
 

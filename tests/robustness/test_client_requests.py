@@ -93,7 +93,7 @@ def test_data_path_does_not_wait_for_a_frozen_controller(broker_kind, tmp_path):
 
 
 def test_cordon_applies_before_the_response(new_cluster):
-    cluster = new_cluster(overrides={"broker.heartbeat.interval.ms": None, "broker.session.timeout.ms": None}).start()
+    cluster = new_cluster().start()
     for node in cluster.brokers():
         with contextlib.closing(Transcript(wire.Protocol(), node)) as transcript:
             setting = (transcript, _BROKER_RESOURCE, str(node.node_id), "cordoned.log.dirs")

@@ -31,7 +31,9 @@ _SETTINGS = {
     "auto.create.topics.enable": "false",
     "auto.leader.rebalance.enable": "false",  # Preferred leaders are elected only when a scenario requests it.
     "controlled.shutdown.enable": "true",
-    "broker.session.timeout.ms": "4000",  # With a shorter timeout, healthy brokers are fenced on a busy machine.
+    # All nodes detect failures as they do in production. Any explicit session timeout turns Dohle's pings off.
+    "broker.session.timeout.ms": None,
+    "broker.heartbeat.interval.ms": None,
 }
 
 

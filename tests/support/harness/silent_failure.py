@@ -8,9 +8,6 @@ from .cluster import DOHLE
 from .network import CLIENTS
 from .scenario import check, eventually
 
-# These overrides undo the timeouts that the harness sets, because any explicit value turns the pings off.
-DEFAULT_TIMEOUTS = dict.fromkeys(["broker.session.timeout.ms", "broker.heartbeat.interval.ms", "controller.quorum.fetch.timeout.ms"])
-
 
 def await_pings(cluster):
     """Waits until every Dohle controller has received a ping from every other Dohle node since the cluster started.

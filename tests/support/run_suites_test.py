@@ -1,0 +1,57 @@
+#!/usr/bin/env python3
+"""Tests tests/run_suites in a repository with a small Makefile."""
+
+import pathlib
+import subprocess
+import tempfile
+import unittest
+
+SCRIPT = pathlib.Path(__file__).resolve().parents[1] / "run_suites"
+MAKEFILE = "good: ; true\nbad: ; test -e build/repaired\nediting: ; touch source\n"
+
+
+class RunSuitesTest(unittest.TestCase):
+    def setUp(self):
+        self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (self.root / "Makefile").write_text(MAKEFILE)
+        (self.root / ".gitignore").write_text("build\n")
+        self.git("init")
+        self.git("add", ".")
+        self.git("commit", "--message=first")
+
+    def git(self, *arguments):
+        settings = ["-c", "user.name=Test", "-c", "user.email=", "-c", "commit.gpgSign=false"]
+        subprocess.run(["git", *settings, *arguments], cwd=self.root, check=True, capture_output=True)
+
+    def run_suites(self, *arguments):
+        """Returns the exit code and the suites that ran."""
+        done = subprocess.run([SCRIPT, *arguments], cwd=self.root, capture_output=True, text=True)
+        self.output = done.stdout
+        return done.returncode, [line.split()[-1] for line in done.stdout.splitlines() if "===" in line]
+
+    def test_continues_after_a_failure_and_repeats_only_that_suite(self):
+        self.assertEqual(self.run_suites("bad", "good"), (1, ["bad", "good"]))
+        self.assertRegex(self.output, r"bad +FAILED .*\ngood +passed ")
+        (self.root / "build/repaired").touch()
+        self.assertEqual(self.run_suites("bad", "good"), (0, ["bad"]))
+        self.assertRegex(self.output, r"bad +passed +[\d:]+ +2 .*\ngood +passed +[\d:]+ +1 ")
+
+    def test_result_counts_only_for_the_same_sources(self):
+        self.run_suites("good")
+        self.git("commit", "--allow-empty", "--message=second")
+        self.assertEqual(self.run_suites("good"), (0, ["good"]))
+        for name, text in [("Makefile", MAKEFILE + "\n"), ("new", "1"), ("new", "2")]:
+            (self.root / name).write_text(text)
+            self.assertEqual(self.run_suites("good"), (0, ["good"]))
+
+    def test_suite_does_not_pass_if_the_sources_change_meanwhile(self):
+        self.assertEqual(self.run_suites("editing"), (1, ["editing"]))
+
+    def test_report_runs_nothing_and_again_runs_everything(self):
+        self.assertEqual(self.run_suites("--report", "good"), (1, []))
+        self.run_suites("good")
+        self.assertEqual(self.run_suites("--again", "good"), (0, ["good"]))
+
+
+if __name__ == "__main__":
+    unittest.main()
