@@ -1,5 +1,6 @@
 #include "broker/server/config/properties.h"
 
+#include <charconv>
 #include <optional>
 
 namespace dohle::server {
@@ -54,19 +55,8 @@ void AppendUtf8(uint32_t code, std::string& out) {
 std::optional<uint32_t> HexUnit(std::string_view text) {
   if (text.size() < 4) return std::nullopt;
   uint32_t value = 0;
-  for (const char c : text.substr(0, 4)) {
-    uint32_t digit = 0;
-    if (c >= '0' && c <= '9') {
-      digit = static_cast<uint32_t>(c - '0');
-    } else if (c >= 'a' && c <= 'f') {
-      digit = static_cast<uint32_t>(c - 'a' + 10);
-    } else if (c >= 'A' && c <= 'F') {
-      digit = static_cast<uint32_t>(c - 'A' + 10);
-    } else {
-      return std::nullopt;
-    }
-    value = value * 16 + digit;
-  }
+  const char* end = text.data() + 4;
+  if (std::from_chars(text.data(), end, value, 16).ptr != end) return std::nullopt;
   return value;
 }
 
