@@ -1,6 +1,5 @@
 #include "broker/controller/alter_partition.h"
 
-#include <algorithm>
 #include <set>
 #include <utility>
 

@@ -6,7 +6,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "broker/coordinator/consumer/heartbeat_interval.h"
-#include "broker/coordinator/offset_requests.h"
+#include "broker/coordinator/group_driver.h"
 #include "broker/coordinator/state/group_limits.h"
 #include "lib/env/time_slice.h"
 #include "lib/env/yield.h"
@@ -132,7 +132,6 @@ env::Task<void> DeleteTopics(std::shared_ptr<GroupDriver> shard,
 
 GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
     : config_(config),
-      topics_(parts.topics),
       budget_(std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
       shards_(std::make_unique<GroupShards>(
           ShardParts{parts.clock, parts.blocking_pool, parts.log, "__consumer_offsets",
@@ -140,12 +139,13 @@ GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
                      static_cast<size_t>(config.offsets_load_buffer_size)},
           std::move(parts.executors),
           // A driver can outlive the coordinator, so it has its own copy of the configuration.
-          [config, &random = parts.random, topics = &topics_, budget = budget_,
+          [config, &random = parts.random, topics = &parts.topics, budget = budget_,
            metadata = parts.consumer_metadata, observer = parts.on_rebalance] {
             auto shard = std::make_unique<GroupShard>(config, random, topics, budget, metadata);
             shard->set_rebalance_observer(observer);
             return shard;
-          })) {
+          })),
+      offsets_(*shards_, parts.topics) {
   shards_->Resize(config.offsets_topic_num_partitions);
 }
 
@@ -309,32 +309,6 @@ env::Task<kafka::ConsumerGroupHeartbeatResponse> GroupCoordinator::ConsumerGroup
   if (changed)
     response.heartbeat_interval_ms = std::min(response.heartbeat_interval_ms, kShortHeartbeatIntervalMs);
   co_return response;
-}
-
-env::Task<kafka::OffsetCommitResponse> GroupCoordinator::OffsetCommit(
-    const kafka::OffsetCommitRequest& request, int16_t version, TopicFilter may_read, RequestOrigin origin) {
-  return ServeOffsetCommit(*shards_, topics_, request, version, std::move(may_read), origin);
-}
-
-env::Task<kafka::TxnOffsetCommitResponse> GroupCoordinator::TxnOffsetCommit(
-    const kafka::TxnOffsetCommitRequest& request, int16_t version, TopicFilter may_read,
-    TransactionCheck check, RequestOrigin origin) {
-  return ServeTxnOffsetCommit(*shards_, topics_, request, version, std::move(may_read), std::move(check),
-                              origin);
-}
-
-env::Task<kafka::OffsetFetchResponse> GroupCoordinator::OffsetFetch(const kafka::OffsetFetchRequest& request,
-                                                                    int16_t version,
-                                                                    TopicFilter may_describe_group,
-                                                                    TopicFilter may_describe,
-                                                                    ResponseGate may_hold) {
-  return ServeOffsetFetch(*shards_, topics_, request, version, std::move(may_describe_group),
-                          std::move(may_describe), std::move(may_hold));
-}
-
-env::Task<kafka::OffsetDeleteResponse> GroupCoordinator::OffsetDelete(
-    const kafka::OffsetDeleteRequest& request, TopicFilter may_read) {
-  return ServeOffsetDelete(*shards_, topics_, request, std::move(may_read));
 }
 
 env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(

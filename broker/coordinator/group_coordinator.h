@@ -18,8 +18,8 @@
 #include <string_view>
 #include <vector>
 
+#include "broker/coordinator/offset_requests.h"
 #include "broker/coordinator/state/group_config.h"
-#include "broker/coordinator/state/request_origin.h"
 #include "lib/base/ids.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/clock.h"
@@ -41,17 +41,9 @@ struct LeaveGroupRequest;
 struct LeaveGroupResponse;
 struct ListGroupsRequest;
 struct ListGroupsResponse;
-struct OffsetCommitRequest;
-struct OffsetCommitResponse;
-struct OffsetDeleteRequest;
-struct OffsetDeleteResponse;
-struct OffsetFetchRequest;
-struct OffsetFetchResponse;
 struct SyncGroupRequest;
 struct SyncGroupResponse;
 struct TransactionMarker;
-struct TxnOffsetCommitRequest;
-struct TxnOffsetCommitResponse;
 }  // namespace dohle::kafka
 
 namespace dohle::coordinator {
@@ -59,13 +51,9 @@ namespace dohle::coordinator {
 enum class GroupType : uint8_t;
 class ConsumerMetadata;
 class GroupBudget;
-class GroupShard;
 class PartitionLog;
-class TopicLookup;
 struct DeletedTopic;
 struct GroupView;
-template <typename Shard>
-class ShardSet;
 
 // A snapshot of the coordinator's counters for metrics.
 struct CoordinatorStats {
@@ -120,7 +108,7 @@ class GroupCoordinator {
   // leader of that partition.
   PartitionIndex PartitionFor(std::string_view group_id) const;
 
-  // The caller must authorize access to the group. The coordinator authorizes topics by calling `may_read`.
+  // The caller must authorize access to the group.
   //
   // JoinGroup and SyncGroup call `on_consumed`, if it is set, before they wait for other members. They do not
   // use `origin` and `request` afterwards, so the caller may free them. `on_consumed` runs in the shard's
@@ -138,22 +126,8 @@ class GroupCoordinator {
   env::Task<kafka::ConsumerGroupHeartbeatResponse> ConsumerGroupHeartbeat(
       RequestOrigin origin, const kafka::ConsumerGroupHeartbeatRequest& request, int16_t version,
       TopicFilter may_describe);
-  env::Task<kafka::OffsetCommitResponse> OffsetCommit(const kafka::OffsetCommitRequest& request,
-                                                      int16_t version, TopicFilter may_read,
-                                                      RequestOrigin origin = {});
-  // Stores offsets that take effect when the producer's transaction commits (KIP-98, KIP-447). `check` is called
-  // once, unless the request has no valid offset.
-  env::Task<kafka::TxnOffsetCommitResponse> TxnOffsetCommit(const kafka::TxnOffsetCommitRequest& request,
-                                                            int16_t version, TopicFilter may_read,
-                                                            TransactionCheck check,
-                                                            RequestOrigin origin = {});
-  // A group, topic or partition that the request repeats appears in the response only once.
-  // A group that `may_describe_group` rejects gets the error GROUP_AUTHORIZATION_FAILED.
-  env::Task<kafka::OffsetFetchResponse> OffsetFetch(const kafka::OffsetFetchRequest& request, int16_t version,
-                                                    TopicFilter may_describe_group, TopicFilter may_describe,
-                                                    ResponseGate may_hold = nullptr);
-  env::Task<kafka::OffsetDeleteResponse> OffsetDelete(const kafka::OffsetDeleteRequest& request,
-                                                      TopicFilter may_read);
+  // Serves the requests that commit, fetch and delete offsets.
+  const OffsetRequests& offsets() const { return offsets_; }
   // Describes each distinct group once, in no particular order. The caller must fill in
   // authorized_operations. Once the response has reached its size limit, the remaining groups get
   // COORDINATOR_LOAD_IN_PROGRESS, so that the client requests them again.
@@ -178,9 +152,9 @@ class GroupCoordinator {
 
  private:
   const GroupConfig config_;
-  const TopicLookup& topics_;
   const std::shared_ptr<GroupBudget> budget_;
   const std::unique_ptr<ShardSet<GroupShard>> shards_;
+  const OffsetRequests offsets_;
 };
 
 }  // namespace dohle::coordinator

@@ -1,48 +1,56 @@
-// Serves OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete outside of the shards. The functions convert between the
-// API versions, resolve and authorize topics, send the rest of the request to the group's shard, and merge
-// the results. group_offsets.h has the part that runs in the shard.
+// OffsetRequests serves OffsetCommit, TxnOffsetCommit, OffsetFetch and OffsetDelete outside of the shards. It
+// converts between the API versions, resolves and authorizes topics, sends the rest of the request to the
+// group's shard, and merges the results. group_offsets.h has the part that runs in the shard.
 //
-// The arguments have the same meaning as for the methods of GroupCoordinator, and references must outlive the
-// task.
+// The rules of GroupCoordinator for threads, lifetimes and errors apply here too.
 #pragma once
 
-#include "broker/coordinator/group_shard.h"
-#include "broker/coordinator/runtime/shard_set.h"
 #include "broker/coordinator/state/request_origin.h"
-#include "lib/kafka/messages/txn_offset_commit_request.h"
-#include "lib/kafka/messages/txn_offset_commit_response.h"
+
+namespace dohle::kafka {
+struct OffsetCommitRequest;
+struct OffsetCommitResponse;
+struct OffsetDeleteRequest;
+struct OffsetDeleteResponse;
+struct OffsetFetchRequest;
+struct OffsetFetchResponse;
+struct TxnOffsetCommitRequest;
+struct TxnOffsetCommitResponse;
+}  // namespace dohle::kafka
 
 namespace dohle::coordinator {
 
-using GroupDriver = ShardDriver<GroupShard>;
-using GroupShards = ShardSet<GroupShard>;
+class GroupShard;
+class TopicLookup;
+template <typename Shard>
+class ShardSet;
 
-// Returns the response in `outcome`. If the operation failed, returns `otherwise` with the error filled in.
-template <typename R>
-R Unwrap(GroupDriver::OperationResult outcome, R otherwise = R()) {
-  if (outcome.error != ErrorCode::kNone) {
-    Response failed = std::move(otherwise);
-    MakeError(failed, outcome.error);
-    return std::get<R>(std::move(failed));
-  }
-  return std::get<R>(*std::move(outcome.response));
-}
+class OffsetRequests {
+ public:
+  // Both arguments must outlive this object.
+  OffsetRequests(const ShardSet<GroupShard>& shards, const TopicLookup& topics)
+      : shards_(shards), topics_(topics) {}
 
-env::Task<kafka::OffsetCommitResponse> ServeOffsetCommit(const GroupShards& shards, const TopicLookup& topics,
-                                                         const kafka::OffsetCommitRequest& request,
-                                                         int16_t version, TopicFilter may_read,
-                                                         RequestOrigin origin);
-env::Task<kafka::TxnOffsetCommitResponse> ServeTxnOffsetCommit(const GroupShards& shards,
-                                                               const TopicLookup& topics,
-                                                               const kafka::TxnOffsetCommitRequest& request,
-                                                               int16_t version, TopicFilter may_read,
-                                                               TransactionCheck check, RequestOrigin origin);
-env::Task<kafka::OffsetFetchResponse> ServeOffsetFetch(const GroupShards& shards, const TopicLookup& topics,
-                                                       const kafka::OffsetFetchRequest& request,
-                                                       int16_t version, TopicFilter may_describe_group,
-                                                       TopicFilter may_describe, ResponseGate may_hold);
-env::Task<kafka::OffsetDeleteResponse> ServeOffsetDelete(const GroupShards& shards, const TopicLookup& topics,
-                                                         const kafka::OffsetDeleteRequest& request,
-                                                         TopicFilter may_read);
+  // The caller must authorize access to the group. The methods authorize topics by calling `may_read`.
+  env::Task<kafka::OffsetCommitResponse> Commit(const kafka::OffsetCommitRequest& request, int16_t version,
+                                                TopicFilter may_read, RequestOrigin origin = {}) const;
+  // Stores offsets that take effect when the producer's transaction commits (KIP-98, KIP-447). `check` is called
+  // once, unless the request has no valid offset.
+  env::Task<kafka::TxnOffsetCommitResponse> TxnCommit(const kafka::TxnOffsetCommitRequest& request,
+                                                      int16_t version, TopicFilter may_read,
+                                                      TransactionCheck check,
+                                                      RequestOrigin origin = {}) const;
+  // A group, topic or partition that the request repeats appears in the response only once.
+  // A group that `may_describe_group` rejects gets the error GROUP_AUTHORIZATION_FAILED.
+  env::Task<kafka::OffsetFetchResponse> Fetch(const kafka::OffsetFetchRequest& request, int16_t version,
+                                              TopicFilter may_describe_group, TopicFilter may_describe,
+                                              ResponseGate may_hold = nullptr) const;
+  env::Task<kafka::OffsetDeleteResponse> Delete(const kafka::OffsetDeleteRequest& request,
+                                                TopicFilter may_read) const;
+
+ private:
+  const ShardSet<GroupShard>& shards_;
+  const TopicLookup& topics_;
+};
 
 }  // namespace dohle::coordinator

@@ -22,15 +22,15 @@ TEST_F(OffsetRequestsTest, ResolvesTopicsByNameOrIdDependingOnVersion) {
   unknown.topic_id = Uuid(9, 9);
   unknown.partitions.push_back({0, 1});
   request.topics[0].partitions.push_back({1, 8});
-  kafka::OffsetCommitResponse response = Do(coordinator_->OffsetCommit(request, 9, nullptr));
+  kafka::OffsetCommitResponse response = Do(coordinator_->offsets().Commit(request, 9, nullptr));
   ASSERT_EQ(response.topics.size(), 2u);
   EXPECT_EQ(response.topics[0].partitions.at(0).error_code, Code(ErrorCode::kUnknownTopicOrPartition));
   EXPECT_EQ(response.topics[0].partitions.at(1).error_code, 0);
   EXPECT_EQ(response.topics[1].partitions.at(0).error_code, Code(ErrorCode::kUnknownTopicOrPartition));
-  response = Do(coordinator_->OffsetCommit(request, 10, nullptr));
+  response = Do(coordinator_->offsets().Commit(request, 10, nullptr));
   EXPECT_EQ(response.topics.at(1).partitions.at(0).error_code, Code(ErrorCode::kUnknownTopicId));
   const TopicFilter nobody = [](std::string_view) { return false; };
-  response = Do(coordinator_->OffsetCommit(request, 9, nobody));
+  response = Do(coordinator_->offsets().Commit(request, 9, nobody));
   EXPECT_EQ(response.topics.at(0).partitions.at(0).error_code, Code(ErrorCode::kTopicAuthorizationFailed));
   coordinator_->OnTopicsDeleted({{Uuid(1, 2), "t"}});
   world_.RunFor(absl::Seconds(1));
@@ -49,7 +49,7 @@ TEST_F(OffsetRequestsTest, RepeatedElementsAreAnsweredOnce) {
     group.topics->back().partition_indexes = {0, 0, i % 3};
     if (i % 2 == 1) group.topics.reset();
   }
-  const kafka::OffsetFetchResponse fetched = Do(coordinator_->OffsetFetch(fetch, 8, nullptr, nullptr));
+  const kafka::OffsetFetchResponse fetched = Do(coordinator_->offsets().Fetch(fetch, 8, nullptr, nullptr));
   ASSERT_EQ(fetched.groups.size(), 2u);
   ASSERT_EQ(fetched.groups[0].topics.size(), 1u);
   EXPECT_EQ(fetched.groups[0].topics[0].partitions.size(), 3u);

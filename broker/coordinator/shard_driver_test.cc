@@ -46,7 +46,7 @@ TEST_F(ShardDriverTest, BatchesWritesDuringAnAppend) {
   for (int i = 0; i < 100; ++i) requests.push_back(Commit("g", i));
   std::vector<std::shared_ptr<std::optional<kafka::OffsetCommitResponse>>> responses;
   for (size_t i = 0; i < requests.size(); ++i) {
-    responses.push_back(Begin(coordinator_->OffsetCommit(requests[i], 9, nullptr), i % 2));
+    responses.push_back(Begin(coordinator_->offsets().Commit(requests[i], 9, nullptr), i % 2));
   }
   world_.RunFor(absl::Milliseconds(100));
   for (const auto& response : responses) {
@@ -67,7 +67,7 @@ TEST_F(ShardDriverTest, BatchesFollowTheTopicsLimit) {
     for (int i = 0; i < 100; ++i) requests.push_back(Commit("g", i));
     std::vector<std::shared_ptr<std::optional<kafka::OffsetCommitResponse>>> responses;
     for (const auto& request : requests) {
-      responses.push_back(Begin(coordinator_->OffsetCommit(request, 9, nullptr)));
+      responses.push_back(Begin(coordinator_->offsets().Commit(request, 9, nullptr)));
     }
     world_.RunFor(absl::Seconds(5));
     for (const auto& response : responses) {
@@ -95,7 +95,7 @@ TEST_F(ShardDriverTest, AWriteThatIsTooLargeFailsAlone) {
   requests[2].topics[0].partitions[0].committed_metadata = kafka::Text(std::string(2000, 'x'));
   std::vector<std::shared_ptr<std::optional<kafka::OffsetCommitResponse>>> responses;
   for (const auto& request : requests)
-    responses.push_back(Begin(coordinator_->OffsetCommit(request, 9, nullptr)));
+    responses.push_back(Begin(coordinator_->offsets().Commit(request, 9, nullptr)));
   world_.RunFor(absl::Seconds(1));
   std::vector<int16_t> errors;
   for (const auto& response : responses) {
@@ -131,7 +131,7 @@ TEST_F(ShardDriverTest, LimitsQueuedWrites) {
   large.topics[0].partitions[0].committed_metadata = kafka::Text(std::string(4000, 'x'));
   std::vector<std::shared_ptr<std::optional<kafka::OffsetCommitResponse>>> responses;
   for (size_t bytes = 0; bytes < 2 * WriteQueue::kMaxQueuedBytes; bytes += 4000)
-    responses.push_back(Begin(coordinator_->OffsetCommit(large, 9, nullptr)));
+    responses.push_back(Begin(coordinator_->offsets().Commit(large, 9, nullptr)));
   world_.RunFor(absl::Milliseconds(100));
   const auto refused = static_cast<size_t>(std::count_if(
       responses.begin(), responses.end(), [](const auto& response) { return response->has_value(); }));
@@ -153,7 +153,7 @@ TEST_F(ShardDriverTest, FailsWaitingRequestsWhenLeadershipIsLost) {
   const RequestOrigin origin{"c", "/127.0.0.1"};
   const auto waiting = Begin(coordinator_->JoinGroup(origin, join, 3));
   const kafka::OffsetCommitRequest commit = Commit("g", 5);
-  const auto committing = Begin(coordinator_->OffsetCommit(commit, 9, nullptr));
+  const auto committing = Begin(coordinator_->offsets().Commit(commit, 9, nullptr));
   ResignAll(2);
   world_.RunFor(absl::Milliseconds(50));
   ASSERT_TRUE(waiting->has_value());

@@ -82,7 +82,8 @@ class CoordinatorFixture : public testing::Test {
     return request;
   }
   int16_t CommitError(const kafka::OffsetCommitRequest& request, int16_t version = 9) {
-    const kafka::OffsetCommitResponse response = Do(coordinator_->OffsetCommit(request, version, nullptr));
+    const kafka::OffsetCommitResponse response =
+        Do(coordinator_->offsets().Commit(request, version, nullptr));
     return response.topics.at(0).partitions.at(0).error_code;
   }
   int64_t Fetched(std::string_view group, int16_t version = 9) {
@@ -100,7 +101,7 @@ class CoordinatorFixture : public testing::Test {
       topic.partition_indexes.push_back(0);
     }
     const kafka::OffsetFetchResponse response =
-        Do(coordinator_->OffsetFetch(request, version, nullptr, nullptr));
+        Do(coordinator_->offsets().Fetch(request, version, nullptr, nullptr));
     if (version < 8) return response.topics.at(0).partitions.at(0).committed_offset;
     if (response.groups.at(0).error_code != 0) return -response.groups[0].error_code * 1000;
     return response.groups[0].topics.at(0).partitions.at(0).committed_offset;

@@ -5,7 +5,6 @@
 #include <set>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "broker/metadata/format.h"
 #include "broker/metadata/image.h"

@@ -1,6 +1,5 @@
 #include "broker/server/handlers/controller_apis.h"
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include <utility>

@@ -1,8 +1,5 @@
 #include "broker/server/handlers/group_apis.h"
 
-#include <memory>
-#include <optional>
-#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -141,7 +138,7 @@ env::Task<kafka::OffsetCommitResponse> HandleOffsetCommit(RequestContext& contex
   const coordinator::TopicFilter may_commit = NamesAllowing(
       context, kafka::IsGrowthGroup(request.group_id) ? AclOperation::kAlter : AclOperation::kRead);
   const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
-  co_return co_await groups.OffsetCommit(request, context.api_version, may_commit, origin);
+  co_return co_await groups.offsets().Commit(request, context.api_version, may_commit, origin);
 }
 
 // Serves OffsetFetch (key 9), which returns the committed offsets of groups.
@@ -153,8 +150,8 @@ env::Task<kafka::OffsetFetchResponse> HandleOffsetFetch(RequestContext& context,
   const coordinator::TopicFilter may_describe = NamesAllowing(context, AclOperation::kDescribe);
   ResponseCharge charge(context);
   const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
-  co_return co_await groups.OffsetFetch(request, context.api_version, may_describe_group, may_describe,
-                                        may_hold);
+  co_return co_await groups.offsets().Fetch(request, context.api_version, may_describe_group, may_describe,
+                                            may_hold);
 }
 
 // Serves OffsetDelete (key 47), which deletes a group's committed offsets for topics to which the group is
@@ -163,7 +160,7 @@ env::Task<kafka::OffsetDeleteResponse> HandleOffsetDelete(RequestContext& contex
                                                           const kafka::OffsetDeleteRequest& request,
                                                           coordinator::GroupCoordinator& groups) {
   const coordinator::TopicFilter may_read = NamesAllowing(context, AclOperation::kRead);
-  co_return co_await groups.OffsetDelete(request, may_read);
+  co_return co_await groups.offsets().Delete(request, may_read);
 }
 
 // Returns the groups on which the client may perform `operation`, and appends one error entry for each other

@@ -4,7 +4,6 @@
 #include <map>
 #include <string>
 #include <utility>
-#include <vector>
 
 #include "broker/metadata/image.h"
 #include "broker/server/api/error_mapping.h"

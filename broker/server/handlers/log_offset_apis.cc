@@ -1,6 +1,5 @@
 #include "broker/server/handlers/log_offset_apis.h"
 
-#include <optional>
 #include <string_view>
 #include <utility>
 #include <vector>

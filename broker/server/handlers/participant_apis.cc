@@ -133,7 +133,7 @@ env::Task<TxnOffsetCommitResponse> HandleTxnOffsetCommit(RequestContext& context
     return IsAllowed(context, AclOperation::kRead, AclResource::Topic(topic));
   };
   const coordinator::RequestOrigin origin{context.client_id, context.connection.client_address};
-  co_return co_await groups.TxnOffsetCommit(request, context.api_version, may_read, check, origin);
+  co_return co_await groups.offsets().TxnCommit(request, context.api_version, may_read, check, origin);
 }
 
 }  // namespace

@@ -1,10 +1,8 @@
 #include "broker/server/handlers/transaction_apis.h"
 
-#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"

@@ -181,7 +181,7 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     topic.partitions.push_back({partition, offset});
     // The coordinator needs a moment to load its partition, even though the partition is empty.
     for (;;) {
-      const auto response = Run(groups_.OffsetCommit(request, 9, nullptr));
+      const auto response = Run(groups_.offsets().Commit(request, 9, nullptr));
       const int16_t error = response.topics.at(0).partitions.at(0).error_code;
       if (error == 0) return;
       ASSERT_EQ(error, kafka::ToCode(kafka::ErrorCode::kCoordinatorLoadInProgress));
