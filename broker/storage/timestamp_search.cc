@@ -57,11 +57,9 @@ StatusOr<std::optional<TimestampOffset>> DeferredRecordSearch::Search(std::strin
 
 void DeferredRecordSearch::RunPending(size_t max_decompressed_bytes) {
   DOHLE_CHECK(pending());
-  std::string batch(static_cast<size_t>(pending_location_.length), '\0');
-  const StatusOr<size_t> read =
-      pending_location_.file->ReadAt(pending_location_.position, batch.data(), batch.size());
+  const std::string batch = ReadIntoMemory(pending_location_).value_or("");
   const auto view = kafka::RecordBatchView::Parse(batch);
-  const bool unchanged = read.ok() && *read == batch.size() && view.ok() &&
+  const bool unchanged = batch.size() == pending_location_.length && view.ok() &&
                          view->base_offset() == pending_->base_offset && view->crc() == pending_->crc;
   // If the log was truncated or the read failed, the repeated search will notice that.
   if (unchanged) {

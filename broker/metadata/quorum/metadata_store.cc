@@ -108,12 +108,7 @@ StatusOr<std::string> MetadataStore::ReadBytes(Offset from, Offset end, uint64_t
   read.max_bytes = max_bytes;
   read.upper_bound = end;
   DOHLE_ASSIGN_OR_RETURN(const storage::ReadResult result, log_->Read(read));
-  std::string bytes(result.records.length, '\0');
-  if (bytes.empty()) return bytes;
-  DOHLE_ASSIGN_OR_RETURN(const size_t n,
-                         result.records.file->ReadAt(result.records.position, bytes.data(), bytes.size()));
-  bytes.resize(n);
-  return bytes;
+  return storage::ReadIntoMemory(result.records);
 }
 
 StatusOr<Offset> MetadataStore::Read(Offset from, Offset end, uint64_t max_bytes, const Sink& sink) {

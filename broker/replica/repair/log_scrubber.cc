@@ -34,8 +34,7 @@ struct KeyScan {
 // Stops after the first batch that has a key, and before the first batch that cannot be read. Blocks.
 KeyScan ScanSliceForKeys(const env::FileSlice& slice) {
   KeyScan scan{.bytes = slice.length};
-  std::string bytes(slice.length, '\0');
-  bytes.resize(slice.file->ReadAt(slice.position, bytes.data(), bytes.size()).value_or(0));
+  const std::string bytes = storage::ReadIntoMemory(slice).value_or("");
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
     if (!batch->CrcMatches()) break;

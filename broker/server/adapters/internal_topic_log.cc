@@ -128,13 +128,8 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> InternalTopicLog::Read(Par
   chunk.next_offset = std::max(from, end);
   chunk.at_end = slice.length == 0;
   if (chunk.at_end) co_return chunk;
-  chunk.batches.resize(slice.length);
-  auto read_bytes = [&] {
-    return slice.file->ReadAt(slice.position, chunk.batches.data(), chunk.batches.size());
-  };
-  StatusOr<size_t> got = co_await env::RunBlocking<StatusOr<size_t>>(pool_, read_bytes);
-  if (!got.ok()) co_return got.status();
-  chunk.batches.resize(*got);
+  auto read_bytes = [&] { return storage::ReadIntoMemory(slice); };
+  DOHLE_CO_ASSIGN_OR_RETURN(chunk.batches, co_await replica::OnIoThread(pool_, read_bytes));
   // The read may have cut off the last batch at max_bytes.
   kafka::BatchCursor cursor(chunk.batches);
   size_t whole = 0;

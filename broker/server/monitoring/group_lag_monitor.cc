@@ -49,13 +49,9 @@ std::vector<std::optional<FetchedBatches>> ReadFetched(
   std::vector<std::optional<FetchedBatches>> results(fetches.size());
   for (size_t i = 0; i < fetches.size(); ++i) {
     if (!fetches[i]) continue;
-    const env::FileSlice& slice = fetches[i]->records;
-    std::string bytes(slice.length, '\0');
-    if (!bytes.empty()) {
-      const StatusOr<size_t> read = slice.file->ReadAt(slice.position, bytes.data(), bytes.size());
-      if (!read.ok() || *read != bytes.size()) continue;
-    }
-    results[i].emplace().bytes = std::move(bytes);
+    StatusOr<std::string> bytes = storage::ReadIntoMemory(fetches[i]->records);
+    if (!bytes.ok() || bytes->size() != fetches[i]->records.length) continue;
+    results[i].emplace().bytes = *std::move(bytes);
     for (const storage::AbortedTransaction& aborted : fetches[i]->aborted)
       results[i]->aborted.emplace_back(aborted.first_offset.value(), aborted.producer_id.value());
   }

@@ -40,4 +40,12 @@ StatusOr<std::shared_ptr<env::File>> SegmentFile::OpenForReading(const SegmentPl
   return file_;
 }
 
+StatusOr<std::string> ReadIntoMemory(const env::FileSlice& slice) {
+  std::string bytes(slice.length, '\0');
+  if (bytes.empty()) return bytes;
+  DOHLE_ASSIGN_OR_RETURN(const size_t read, slice.file->ReadAt(slice.position, bytes.data(), bytes.size()));
+  bytes.resize(read);
+  return bytes;
+}
+
 }  // namespace dohle::storage

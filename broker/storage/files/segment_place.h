@@ -74,4 +74,8 @@ class SegmentFile {
   bool unsynced_ = false;
 };
 
+// Copies `slice` into memory. The result is shorter if the file has been truncated. An empty slice needs no file.
+// Blocks.
+StatusOr<std::string> ReadIntoMemory(const env::FileSlice& slice);
+
 }  // namespace dohle::storage

@@ -49,13 +49,9 @@ FutureLog::Outcome FutureLog::Write(const Chunk& chunk, int64_t now_ms) {
     if (Status cut = log_->TruncateTo(chunk.truncate_to); !cut.ok()) return {OkStatus(), cut};
   }
   DOHLE_CHECK(log_->log_end_offset() <= chunk.truncate_to);
-  std::string records(chunk.records.length, '\0');
-  if (!records.empty()) {
-    const auto read = chunk.records.file->ReadAt(chunk.records.position, records.data(), records.size());
-    if (!read.ok()) return {read.status(), OkStatus()};
-    records.resize(*read);
-  }
-  Status appended = Append(records, chunk.current_start, now_ms);
+  const StatusOr<std::string> records = ReadIntoMemory(chunk.records);
+  if (!records.ok()) return {records.status(), OkStatus()};
+  Status appended = Append(*records, chunk.current_start, now_ms);
   const bool corrupt =
       absl::IsInvalidArgument(appended) || (absl::IsDataLoss(appended) && !env::IsDeviceFailure(appended));
   return corrupt ? Outcome{appended, OkStatus()} : Outcome{OkStatus(), appended};
