@@ -14,6 +14,12 @@ namespace client = kafka::client;
 
 constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
 
+// Returns true if fetching a setting of a topic failed and must be retried. A deleted topic needs
+// no protection. A missing permission is permanent, so reporting it would block all work on the cluster.
+bool IsFailedFetch(const StatusOr<std::string>& value) {
+  return !value.ok() && !absl::IsNotFound(value.status()) && !absl::IsPermissionDenied(value.status());
+}
+
 Replicas ToReplicas(const std::vector<NodeId>& nodes) { return {nodes.begin(), nodes.end()}; }
 
 // Maps a topic name to the position of its first partition in Topology::partitions. The keys are views of
@@ -134,9 +140,7 @@ Topology TopologyOf(const client::ClusterDescription& cluster,
 }
 
 env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap) {
-  const auto cluster = clusters_.Get(bootstrap);
-  if (!cluster.ok()) co_return cluster.status();
-  const std::shared_ptr<KafkaClient> kafka = *cluster;
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> kafka, clusters_.Get(bootstrap));
   const auto description = co_await kafka->cluster_admin.DescribeCluster();
   if (!description.ok()) co_return description.status();
   const auto quorum = co_await kafka->cluster_admin.DescribeQuorum();
@@ -174,26 +178,13 @@ env::Task<void> AddThrottledTopics(client::ClusterAdmin& admin, Topology* topolo
   for (size_t i = 0; i < values.size(); ++i) {
     // A topic that was deleted in the meantime has no throttle. Neither has a topic that the operator is not
     // authorized to describe, because the operator cannot have set one.
-    const Status& describe_status = values[i].status();
-    if (!describe_status.ok() && !absl::IsNotFound(describe_status) &&
-        !absl::IsPermissionDenied(describe_status))
-      co_return;
+    if (IsFailedFetch(values[i])) co_return;
     if (values[i].ok() && !values[i]->empty()) throttled[topology->topics[i].name] = *values[i];
   }
   topology->throttled_topics = std::move(throttled);
 }
 
 bool WantsTopicConfigs(const Topology& topology) { return topology.brokers.size() > 1; }
-
-namespace {
-
-// Returns true if fetching min.insync.replicas failed and must be retried. A deleted topic needs
-// no protection. A missing permission is permanent, so reporting it would block all work on the cluster.
-bool IsFailedFetch(const StatusOr<std::string>& value) {
-  return !value.ok() && !absl::IsNotFound(value.status()) && !absl::IsPermissionDenied(value.status());
-}
-
-}  // namespace
 
 Status CacheMinInSyncReplicas(const std::vector<std::string>& topics,
                               const std::vector<StatusOr<std::string>>& values, StringMap<int32_t>* cache) {
@@ -297,9 +288,7 @@ struct ActionExecutor {
 }  // namespace
 
 env::Task<Status> KafkaAdminControl::Execute(KafkaAddress bootstrap, KafkaAction action) {
-  const auto cluster = clusters_.Get(bootstrap);
-  if (!cluster.ok()) co_return cluster.status();
-  const std::shared_ptr<KafkaClient> kafka = *cluster;
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> kafka, clusters_.Get(bootstrap));
   const ActionExecutor action_executor{kafka->cluster_admin};
   co_return co_await std::visit(action_executor, action);
 }

@@ -21,16 +21,14 @@ int32_t MinBrokersForTopics(const api::ClusterSpec& spec, const Topology& topolo
 std::vector<BrokerReading> DiskReadings(const ClusterResource& cluster, const LiveObjects& live,
                                         const Topology& topology) {
   std::vector<BrokerReading> readings;
-  const auto claims = live.find(k8s::kPersistentVolumeClaims.plural);
-  if (claims == live.end()) return readings;
   for (const BrokerInfo& broker : topology.brokers) {
     BrokerReading reading;
     for (const api::StorageVolume& volume : cluster.spec.storage.volumes) {
       const std::string name = resources::ClaimName(volume.name, cluster.meta.name.name, broker.id.value());
-      const auto claim = claims->second.find({cluster.meta.name.ns, name});
+      const OwnedObject* claim = FindClaim(cluster, live, volume.name, broker.id.value());
       const LogDirInfo* log_dir = FindLogDir(broker, volume.name, name);
-      if (claim == claims->second.end() || log_dir == nullptr) continue;
-      const VolumeUsage usage = VolumeUsageOf(*log_dir, ReadClaim(claim->second->meta, *claim->second->body));
+      if (claim == nullptr || log_dir == nullptr) continue;
+      const VolumeUsage usage = VolumeUsageOf(*log_dir, ReadClaim(claim->meta, *claim->body));
       if (usage.used_bytes < 0 || usage.total_bytes <= 0) continue;
       reading.disk_used_bytes = reading.disk_used_bytes.value_or(0) + static_cast<double>(usage.used_bytes);
       reading.disk_bytes = reading.disk_bytes.value_or(0) + static_cast<double>(usage.total_bytes);

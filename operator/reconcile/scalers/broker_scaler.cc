@@ -6,9 +6,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "lib/base/log.h"
-#include "operator/k8s/object.h"
+#include "operator/api/encode.h"
+#include "operator/api/quantity.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
@@ -25,36 +25,20 @@ constexpr int64_t kRetryMs = 60'000;
 // In a dry run, a recommendation is replaced by a lower one only after this time.
 constexpr int64_t kRecommendationHoldMs = 600'000;
 
-k8s::Json EncodeScaling(const api::AutoscalingStatus& status) {
-  k8s::Json json = {{"desired", status.wanted},
-                    {"reason", status.reason},
-                    {"message", status.message},
-                    {"since", k8s::FormatTime(status.since_ms)}};
-  if (status.scaled_ms != 0) json["lastScaleTime"] = k8s::FormatTime(status.scaled_ms);
-  return json;
-}
-
-std::optional<double> Cpu(const k8s::Json& list) {
-  const auto cpu = list.find("cpu");
-  if (cpu == list.end()) return std::nullopt;
-  std::string text = cpu->is_string() ? cpu->get<std::string>() : cpu->dump();
-  const bool thousandths = text.ends_with('m');
-  if (thousandths) text.pop_back();
-  double value = 0;
-  if (!absl::SimpleAtod(text, &value) || value <= 0) return std::nullopt;
-  return thousandths ? value / 1000 : value;
-}
-
-}  // namespace
-
+// Returns the number of CPUs of a broker with the given core/v1 ResourceRequirements. The result is the limit
+// if it is set, otherwise the request, and otherwise 1.
 double CoresOf(const api::RawJson& resources) {
   const k8s::Json json = k8s::ReadJson(resources);
-  for (const char* kind : {"limits", "requests"}) {
-    if (!json.is_object() || !json.contains(kind) || !json[kind].is_object()) continue;
-    if (const auto cores = Cpu(json[kind])) return *cores;
+  for (const char* path : {"limits.cpu", "requests.cpu"}) {
+    const k8s::Json* cpu = k8s::Find(json, path);
+    if (cpu == nullptr) continue;
+    const auto millicores = api::ParseMilliQuantity(cpu->is_string() ? cpu->get<std::string>() : cpu->dump());
+    if (millicores > 0) return static_cast<double>(*millicores) / 1000;
   }
   return 1;
 }
+
+}  // namespace
 
 std::string ScaleInBlocker(const ClusterResource& cluster) {
   const api::ClusterStatus& status = cluster.status;
@@ -252,7 +236,8 @@ env::Task<void> BrokerScaler::Scale(Ref resource, Cluster* cluster, BrokerDecisi
 // Writes status.autoscaling, or removes it if `status` is nullopt.
 env::Task<void> BrokerScaler::WriteStatus(Ref resource, std::optional<api::AutoscalingStatus> status) {
   k8s::Json fields = k8s::Json::object();
-  if (status) fields["autoscaling"] = EncodeScaling(*status);
+  if (status)
+    fields["autoscaling"] = api::EncodeStatus(api::ClusterStatus{.autoscaling = status})["autoscaling"];
   const Status written = co_await k8s::ApplyStatus(&dependencies_.client, k8s::kClusters, resource->meta,
                                                    std::move(fields), kAutoscalerFieldManager);
   if (!written.ok() && !absl::IsNotFound(written)) {

@@ -95,10 +95,6 @@ class BrokerScaler {
   std::map<k8s::ObjectName, Cluster> clusters_;
 };
 
-// Returns the number of CPUs of a broker with the given core/v1 ResourceRequirements. The result is the limit
-// if it is set, otherwise the request, and otherwise 1.
-double CoresOf(const api::RawJson& resources);
-
 // Returns why the status of `cluster` forbids removing a broker now, or "" if it does not.
 std::string ScaleInBlocker(const ClusterResource& cluster);
 

@@ -4,8 +4,6 @@
 #include <utility>
 
 #include "lib/base/log.h"
-#include "lib/kafka/messages/describe_configs_request.h"
-#include "lib/kafka/messages/describe_configs_response.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -13,7 +11,6 @@ namespace {
 constexpr absl::Duration kPartitionSampleInterval = absl::Seconds(1);
 // The longest time for which a new sample goes unnoticed.
 constexpr absl::Duration kNewSampleCheckInterval = absl::Milliseconds(200);
-constexpr int64_t kBrokerCountIntervalMs = 30'000;
 // A request for more partitions expires if it has not been applied within this time.
 constexpr int64_t kGrowthRequestTtlMs = 60'000;
 
@@ -50,36 +47,6 @@ int32_t MaxPartitionsThatFit(const kafka::client::TopicDescription& topic, int64
   const int64_t more = std::max<int64_t>(brokers * kMaxReplicasPerBroker - replicas, 0) / each;
   return static_cast<int32_t>(
       std::min<int64_t>(static_cast<int64_t>(topic.partitions.size()) + more, INT32_MAX));
-}
-
-// Returns whether each topic is compacted, by its own cleanup.policy or by the brokers' default. A topic whose
-// policy cannot be read is missing from the result.
-env::Task<StringMap<bool>> FindCompacted(kafka::client::ClusterClient* client,
-                                         const std::vector<std::string>* topics) {
-  constexpr int8_t kTopicResource = 2;
-  constexpr size_t kTopicsPerRequest = 500;
-  constexpr std::string_view kPolicy = "cleanup.policy";
-  StringMap<bool> compacted;
-  for (size_t next = 0; next < topics->size();) {
-    kafka::DescribeConfigsRequest request;
-    while (next < topics->size() && request.resources.size() < kTopicsPerRequest) {
-      auto& resource = request.resources.emplace_back();
-      resource.resource_type = kTopicResource;
-      resource.resource_name = (*topics)[next++];
-      resource.configuration_keys.emplace().emplace_back(kPolicy);
-    }
-    const auto response = co_await client->Call<kafka::DescribeConfigsResponse>(
-        kafka::client::Route::Any(), std::move(request), kafka::DescribeConfigsRequest::kVersions);
-    if (!response.ok()) break;
-    for (const auto& result : response->message.results) {
-      for (const auto& config : result.configs) {
-        if (result.error_code != 0 || config.name.view() != kPolicy || !config.value) continue;
-        compacted[std::string(result.resource_name.view())] =
-            config.value->view().find("compact") != std::string_view::npos;
-      }
-    }
-  }
-  co_return compacted;
 }
 
 }  // namespace
@@ -143,29 +110,27 @@ env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input
   std::erase_if(cluster.topics, [&](const auto& entry) { return !names.contains(entry.first); });
   std::vector<std::string> requested;
   for (const auto& [name, autoscaling] : names) requested.push_back(name);
-  std::vector<StatusOr<kafka::client::TopicDescription>> described =
-      co_await admin->DescribeTopics(requested);
-  Topics existing;
-  for (auto& topic : described) {
-    if (topic.ok()) existing.push_back(*std::move(topic));
-  }
-  co_await CountBrokers(&cluster, admin);
-  const StringMap<bool> compacted = co_await FindCompacted(&input.client->client, &requested);
-  GroupsByTopic groups = NewLag(key, cluster, existing, names);
+  const auto described = co_await admin->DescribeTopics(requested);
+  const auto policies = co_await input.client->cluster_admin.DescribeTopicConfig(requested, "cleanup.policy");
+  const auto view = co_await input.client->client.View();
+  if (view.ok()) cluster.brokers = std::ssize(view->brokers);
+  GroupsByTopic groups = NewLag(key, cluster, names);
   co_await CountConsumers(admin, &groups, &names);
   const ClusterSample& sample = *cluster.window.latest();
   // The requests above can take long. The rates and the keys are then unknown.
   const bool fresh = dependencies_.executor.clock().Now() <= sample.expires;
   bool changed = false;
-  for (const auto& topic : existing) {
+  for (size_t i = 0; i < requested.size(); ++i) {
+    if (!described[i].ok()) continue;
+    const kafka::client::TopicDescription& topic = *described[i];
     PartitionObservation observed;
     observed.time_ms = sample.time.nanoseconds() / 1'000'000;
     observed.partitions = static_cast<int32_t>(topic.partitions.size());
     if (fresh) observed.bytes_in_per_second = cluster.window.BytesInPerSecond(topic.name);
     Topic& known = cluster.topics[topic.name];
     observed.keyless = fresh && sample.IsKeyless(topic.name, observed.partitions);
-    if (const auto found = compacted.find(topic.name); found != compacted.end())
-      observed.compacted = found->second;
+    if (policies[i].ok() && !policies[i]->empty())
+      observed.compacted = policies[i]->find("compact") != std::string::npos;
     observed.max_partitions_that_fit = MaxPartitionsThatFit(topic, cluster.brokers, input.replicas);
     if (const auto found = groups.find(topic.name); found != groups.end()) {
       observed.groups = std::move(found->second);
@@ -181,23 +146,15 @@ absl::Duration PartitionScaler::SampleInterval(const std::string& key) const {
   return scaled_.contains(key) ? kPartitionSampleInterval : absl::InfiniteDuration();
 }
 
-env::Task<void> PartitionScaler::CountBrokers(Cluster* cluster, kafka::client::Admin* admin) {
-  if (cluster->brokers_ms && NowMs() - *cluster->brokers_ms < kBrokerCountIntervalMs) co_return;
-  const StatusOr<kafka::client::ClusterView> view = co_await admin->DescribeCluster();
-  if (!view.ok()) co_return;
-  cluster->brokers = static_cast<int64_t>(view->brokers.size());
-  cluster->brokers_ms = NowMs();
-}
-
 // Returns the lag of each topic, or an empty map if it has not been measured since the previous call.
 PartitionScaler::GroupsByTopic PartitionScaler::NewLag(const std::string& key, Cluster& cluster,
-                                                       const Topics& topics, const Names& names) const {
+                                                       const Names& names) const {
   GroupsByTopic groups;
   const std::shared_ptr<const kafka::lag::LagSnapshot> lag = dependencies_.lag(key);
   if (lag == nullptr || lag == cluster.lag) return groups;
   cluster.lag = lag;
-  for (const auto& topic : topics) {
-    if (names.at(topic.name)->target_lag_seconds) groups[topic.name] = GroupsOn(*lag, topic.name);
+  for (const auto& [name, autoscaling] : names) {
+    if (autoscaling->target_lag_seconds) groups[name] = GroupsOn(*lag, name);
   }
   return groups;
 }

@@ -62,11 +62,9 @@ class PartitionScaler {
     SampleWindow window;
     std::map<std::string, Topic, std::less<>> topics;
     std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // The snapshot that was last evaluated.
-    std::optional<int64_t> brokers_ms;                   // The time when the brokers were last counted.
     int64_t brokers = 0;
     bool busy = false;  // True while this cluster is being evaluated.
   };
-  using Topics = std::vector<kafka::client::TopicDescription>;
   using GroupsByTopic = std::map<std::string, std::vector<GroupLag>, std::less<>>;
   using Names = std::map<std::string, const api::TopicAutoscaling*, std::less<>>;
 
@@ -81,9 +79,7 @@ class PartitionScaler {
                                     env::StopSignal* stop);
   // Evaluates the topics of one cluster. Returns true if the reconciler must be notified.
   env::Task<bool> Evaluate(std::string key, EvaluationInput input);
-  env::Task<void> CountBrokers(Cluster* cluster, kafka::client::Admin* admin);
-  GroupsByTopic NewLag(const std::string& key, Cluster& cluster, const Topics& topics,
-                       const Names& names) const;
+  GroupsByTopic NewLag(const std::string& key, Cluster& cluster, const Names& names) const;
   env::Task<void> CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics, const Names* names);
   bool Decide(Topic& topic, const api::TopicAutoscaling& autoscaling, const PartitionObservation& observed);
 
