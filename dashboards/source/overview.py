@@ -38,6 +38,9 @@ def _health():
     # An election or one missed scrape changes the number of controllers for a moment, which is no emergency.
     no_controller = f"({ACTIVE_CONTROLLERS} != 1 unless count_over_time(({ACTIVE_CONTROLLERS} == 1)[1m:10s]))"
     evidence = " and ".join([ACTIVE_CONTROLLERS, largest(q.OFFLINE_PARTITIONS), total(q.UNDER_REPLICATED), total(q.UNDER_MIN_ISR), largest("kafka_brokers")])
+    # A forecast counts as soon as its own panel is no longer green.
+    forecasts = [f"{estimate(metric)} < {styles.SAFE_FORECAST_SECONDS}"
+                 for metric in ("dohle_volume:time_to_full:seconds", "dohle_consumergroup:time_to_loss:seconds")]
     # Each state has the conditions that cause it. The first state with a true condition applies.
     states = [("Hibernated", BUSY, [f"{desired} == 0"]),
               ("Critical", CRITICAL, [f"{largest(q.OFFLINE_PARTITIONS)} > 0", f"{total(q.UNDER_MIN_ISR)} > 0", no_controller,
@@ -46,13 +49,15 @@ def _health():
                                       f"min(dohle_log_dir_available_bytes{{{CLUSTER}}}) == 0"]),
               ("Degraded", WARNING, [f"{total(q.UNDER_REPLICATED)} > 0", f"min(up{{{CLUSTER}}}) == 0", f"{fenced} > 0", f"{degraded} == 1",
                                      f"{ACTIVE_CONTROLLERS} != 1"]),
+              ("At risk", WARNING, forecasts),
               ("Healthy", GOOD, [f"{evidence} unless {q.BROKERS_UNSEEN} unless {ready} < 1 unless {degraded} == -1"])]
     query = "\nor ".join(f"(vector({code}) and ({' or '.join(conditions)}))" for code, (_, _, conditions) in enumerate(states))
     return stat("Cluster health", "Critical: a partition is offline or below min.insync.replicas, a log directory has failed or is full, "
                 "the Cluster is Degraded and not Ready, no broker is "
                 "up, or there has not been exactly one active controller for a minute. Degraded: a broker is down, a replica is out of "
-                "sync, the controller is changing, or the Cluster has the condition Degraded. Healthy needs the metrics of every broker and of the "
-                "active controller, and the operator must not doubt it. Otherwise the health is Unknown. Lag does not count.",
+                "sync, the controller is changing, or the Cluster has the condition Degraded. "
+                "At risk: within a day, a volume will be full or a group will lose unread records. Healthy needs the metrics of every broker and of the "
+                "active controller, and the operator must not doubt it. Otherwise the health is Unknown. Lag alone does not count.",
                 styles.Style("none", words={code: (name, color) for code, (name, color, _) in enumerate(states)}), query, opens="dohle-broker")
 
 

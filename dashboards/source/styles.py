@@ -12,6 +12,7 @@ from .queries import NEVER_SECONDS
 
 GOOD, WARNING, CRITICAL, BUSY, NEUTRAL = "green", "orange", "red", "blue", "text"
 HOUR = 3600
+SAFE_FORECAST_SECONDS = 24 * HOUR
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,5 +63,5 @@ SHARE_OF_TARGET = Style("percentunit", GOOD, ((1.1, WARNING),), decimals=0)
 LAG = Style("s", GOOD, ((300, WARNING), (HOUR, CRITICAL)))
 LOST = Style("short", GOOD, ((1, CRITICAL),))
 TIME_TO_CATCH_UP = Style("s", BUSY, ((HOUR, WARNING),), {0: ("Caught up", GOOD), NEVER_SECONDS: ("Not gaining", WARNING)})
-TIME_TO_LOSS = Style("s", CRITICAL, ((4 * HOUR, WARNING), (24 * HOUR, GOOD)), {0: ("Now", CRITICAL), NEVER_SECONDS: ("Not at risk", GOOD)})
+TIME_TO_LOSS = Style("s", CRITICAL, ((4 * HOUR, WARNING), (SAFE_FORECAST_SECONDS, GOOD)), {0: ("Now", CRITICAL), NEVER_SECONDS: ("Not at risk", GOOD)})
 TIME_TO_FULL = dataclasses.replace(TIME_TO_LOSS, words={0: ("Full", CRITICAL), NEVER_SECONDS: ("Not growing", GOOD)})

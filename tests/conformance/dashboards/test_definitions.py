@@ -156,6 +156,10 @@ def check_overview_query(query, series, samples, directory):
 
 @pytest.mark.parametrize("state, changes", [
     ("Healthy", {}),
+    ("Healthy", {"dohle_volume:time_to_full:seconds": "86400x8"}),
+    ("At risk", {"dohle_volume:time_to_full:seconds": "86000x8"}),
+    ("At risk", {"dohle_consumergroup:time_to_loss:seconds": "0x8"}),
+    ("Degraded", {"dohle_volume:time_to_full:seconds": "60x8", UNDER_REPLICATED: "3x8"}),
     ("Degraded", {UNDER_REPLICATED: "3x8"}),
     ("Degraded", {"kafka_controller_kafkacontroller_fencedbrokercount": "1x8"}),
     ("Degraded", {CONTROLLERS: "1x7 0"}),
