@@ -65,6 +65,9 @@ nav:
           - how-to/certificates.md
           - how-to/upgrade.md
           - how-to/recover.md
+          - how-to/disk-failures.md
+          - how-to/fix-configuration.md
+          - how-to/fix-manifests.md
           - how-to/recover-quorum.md
           - how-to/restore.md
           - how-to/uninstall.md
@@ -124,8 +127,6 @@ nav:
   - Design:
       - architecture.md
       - performance.md
-      - performance-earlier.md
-      - operator-performance.md
       - repository/CONTRIBUTING.md
       - building.md
       - testing.md

@@ -1,4 +1,4 @@
-# Finds every third-party library. Each library is used behind one adapter (see docs/architecture.md).
+# Finds every third-party library. tests/tidy/rules/third_party.txt lists the files that may use each one.
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
 # Abseil consists of dozens of small libraries, and loading them would dominate the start-up time of a program. The

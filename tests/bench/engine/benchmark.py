@@ -5,7 +5,7 @@ import typing
 
 # The sections of the tables. Benchmarks that share servers run in this order, so those that restart nodes or
 # leave many partitions behind come last.
-SECTIONS = ("everyday", "replication", "groups", "failover", "single-node", "security", "transactions", "cold-read",
+SECTIONS = ("everyday", "light", "replication", "groups", "failover", "single-node", "security", "transactions", "cold-read",
             "curves", "footprint", "operator")
 
 BROKERS = ("dohle", "apache")
@@ -22,6 +22,7 @@ class Row:
 
     The targets are upper limits for Dohle's value: `to_apache` times Apache Kafka's value, `to_bare` times the
     bare loop's value, and `limit` in the row's unit. All must be met, or only one of them if `either` is set.
+    Only the output of a run shows them. The documentation does not.
     """
 
     title: str

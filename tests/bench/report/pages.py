@@ -11,6 +11,7 @@ import textwrap
 
 from bench.engine.benchmark import SECTIONS
 from bench.report import tables, verdicts
+from bench.rows.everyday import LIGHT_RECORDS_PER_S
 from harness import packages
 from harness.process import Failure, run
 
@@ -18,14 +19,21 @@ HERE = pathlib.Path(__file__).resolve().parent
 RESULTS = "docs/performance.json"
 PAGES = ("docs/performance.md", "README.md")
 PART = re.compile(r"(<!-- bench: (?!end )(.+?) -->\n).*?(<!-- bench: end -->)", re.DOTALL)
-# The rows of the README, as (benchmark, key, title).
+_END_TO_END = f"Producer to consumer (p99), three brokers at {LIGHT_RECORDS_PER_S} records/s"
+# The rows of the README, as (benchmark, key, title). A latency belongs here only if its load saturates neither
+# broker. Rows without a result are omitted.
 SUMMARY = [
-    ("everyday", "cores", "CPU use of three brokers at 5,000 records/s"),
-    ("everyday", "p99_ms", "Latency from producer to consumer (p99) at that load"),
-    ("everyday", "mib", "Memory of the three brokers at that load"),
-    ("killed-leader", "librdkafka_ms", "Producer pause after the leader is killed with `kill -9`"),
+    ("produce-100", "mb_per_s", "Peak produce throughput of one broker, 100 B records"),
+    ("produce-1k", "mb_per_s", "Peak produce throughput of one broker, 1 KiB records"),
+    ("three-cpu", "mb_per_s", "Peak produce throughput of three brokers with `acks=all`"),
+    ("light-java", "p99_ms", f"{_END_TO_END}, Java clients"),
+    ("light-librdkafka", "p99_ms", f"{_END_TO_END}, librdkafka"),
+    ("cold-read", "alone_p99_ms", "Produce latency (p99), one broker at 2,000 requests/s"),
+    ("fetch", "open_p99_ms", "Fetch latency (p99), one broker at 1,000 requests/s of 1 MiB"),
+    ("everyday-java", "cores", "CPU use of three brokers at 5,000 records/s, Java clients"),
+    ("everyday-java", "mib", "Memory of the three brokers at that load"),
+    ("killed-leader", "java_ms", "Pause of a Java producer after `kill -9` of the leader"),
     ("frozen-leader", "led_s", "Time until a frozen leader is replaced"),
-    ("three-idle", "mib", "Memory of three idle nodes"),
     ("start", "ms", "Time from a broker's start to its first response"),
 ]
 
@@ -37,7 +45,11 @@ def plot_path(benchmark):
 
 def _about(results):
     about = results.about
-    text = about.get("note") or f"All results come from one run on {about['date']}, on a machine with {about['machine']}."
+    text = about.get("note") or f"The results come from one run on {about['date']}, on a machine with {about['machine']}."
+    later = about.get("later", {})
+    for origin in dict.fromkeys(later.values()):
+        names = ", ".join(f"`{name}`" for name in later if later[name] == origin)
+        text += f" Those of {names} come from a run on {origin}."
     return textwrap.fill(text, 110, break_on_hyphens=False)
 
 
@@ -55,7 +67,7 @@ def _summary(results, benchmarks):
 
 def _shortfalls(results, benchmarks):
     rows = [(benchmark, row, values) for benchmark, row, values in tables.measured_rows(results, benchmarks)
-            if verdicts.is_behind(row, values) or verdicts.meets_target(row, values) is False]
+            if verdicts.is_behind(row, values)]
     return tables.as_markdown(tables.comparison(results, rows)) if rows else "This run has no such row."
 
 

@@ -36,7 +36,7 @@ class VerdictTest(unittest.TestCase):
 
 class PageTest(unittest.TestCase):
     def setUp(self):
-        self.benchmarks = [Benchmark("b", None, "everyday", [Row("Latency", "ms", "ms"), Row("Rate", "rate", "", higher_is_better=True)])]
+        self.benchmarks = [Benchmark("b", None, "everyday", [Row("Latency", "ms", "ms", limit=1), Row("Rate", "rate", "", higher_is_better=True)])]
         self.results = Results({"changes": {}})
         self.results.add("b", "dohle", [{"ms": ms, "rate": 9} for ms in (3, 90, 4)], 1)
         self.results.add("b", "apache", [{"ms": 2, "rate": 5, "stable": False}], 1)
@@ -66,6 +66,10 @@ class DocumentationTest(unittest.TestCase):
     def test_every_benchmark_of_the_broker_has_a_place_on_the_page(self):
         parts = {name for match in pages.PART.finditer((ROOT / pages.PAGES[0]).read_text()) for name in match[2].split()}
         self.assertEqual([b.name for b in self.benchmarks if b.section != "operator" and (b.name if b.axis else b.section) not in parts], [])
+
+    def test_every_row_of_the_readme_belongs_to_a_benchmark(self):
+        known = {(benchmark.name, row.key) for benchmark in self.benchmarks for row in benchmark.rows}
+        self.assertEqual({(name, key) for name, key, _ in pages.SUMMARY} - known, set())
 
     def test_names_are_unique(self):
         names = [benchmark.name for benchmark in self.benchmarks]

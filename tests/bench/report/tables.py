@@ -29,13 +29,13 @@ def cell(results, benchmark, kind, value, unit, x=None):
     return verdicts.with_unit(value, unit) + (f" {UNSTABLE}" if unstable and value is not None else "")
 
 
-def comparison(results, rows):
+def comparison(results, rows, with_targets=False):
     """Returns the table of `rows`, which come from measured_rows(). Columns without values are omitted."""
     lines = [["Measurement", *NAMES.values(), "Target", "Benchmark"]]
     for benchmark, row, values in rows:
         verdict = {True: ": met", False: ": **missed**", None: ""}[verdicts.meets_target(row, values)]
         lines.append([row.title, *(cell(results, benchmark, kind, values.get(kind), row.unit) for kind in NAMES),
-                      verdicts.describe_target(row) + verdict, f"`{benchmark.name}`"])
+                      verdicts.describe_target(row) + verdict if with_targets else "", f"`{benchmark.name}`"])
     return _without_empty_columns(lines)
 
 

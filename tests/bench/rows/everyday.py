@@ -2,7 +2,9 @@
 
 import contextlib
 import json
+import os
 import pathlib
+import statistics
 import time
 
 from bench.engine import clusters, machine, records, servers
@@ -14,6 +16,9 @@ from interop import jvm
 CLIENTS = pathlib.Path(__file__).resolve().parents[1] / "clients"
 PARTITIONS = 48
 RECORDS_PER_S = 5000
+# Apache Kafka saturates two cores at the everyday rate, so latencies are compared at this one.
+LIGHT_RECORDS_PER_S = 200
+MAX_LIGHT_UTILIZATION = 0.7
 WARMUP_WINDOW_S = 4
 JAVA_CLIENT_WARMUP_S = 8
 
@@ -31,9 +36,9 @@ def _java():
 class _Load:
     """Runs the clients of clients/everyday.c or clients/Everyday.java against the processes `pids`."""
 
-    def __init__(self, command, topic, properties, directory, pids):
+    def __init__(self, command, topic, properties, directory, pids, rate):
         self._pids = pids
-        self._child = Child([*command, topic, RECORDS_PER_S, records.write(directory), *map("=".join, properties.items())],
+        self._child = Child([*command, topic, rate, records.write(directory), *map("=".join, properties.items())],
                             directory / "clients.log")
 
     def _line(self):
@@ -66,26 +71,28 @@ class _Load:
         self._child.kill()
 
 
-def _measure(trial, command, topic, properties, pids, warmup_limit_s):
-    with contextlib.closing(_Load(command, topic, properties, trial.directory, pids)) as load:
+def _measure(trial, command, topic, properties, pids, warmup_limit_s, rate=RECORDS_PER_S):
+    # A light load needs a longer window to collect enough records for a p99.
+    window_s = trial.sizes.cluster_window_s * (3 if rate < RECORDS_PER_S else 1)
+    with contextlib.closing(_Load(command, topic, properties, trial.directory, pids, rate)) as load:
         load.await_start()
         if command[0] == "java":
             load.window(JAVA_CLIENT_WARMUP_S)
         warmup = trial.warm_up(lambda: load.window(WARMUP_WINDOW_S)["cores"], pids, warmup_limit_s)
         trial.say(f"measuring the processes {','.join(map(str, pids))}")
-        results = [{**load.window(trial.sizes.cluster_window_s), **warmup} for _ in range(trial.sizes.rounds)]
+        results = [{**load.window(window_s), **warmup} for _ in range(trial.sizes.rounds)]
         if not all(result["records"] for result in results):
             raise Failure("The consumer received no records during a whole window.")
         load.finish()
     return results
 
 
-def _on_cluster(trial, cluster, command, properties, warmup_limit_s):
+def _on_cluster(trial, cluster, command, properties, warmup_limit_s, rate=RECORDS_PER_S):
     topic = trial.new_name()
     cluster.state.create_topic(topic, PARTITIONS, 3)
     cluster.await_whole(topic)
     results = _measure(trial, command, topic, {"bootstrap.servers": cluster.bootstrap, **properties}, clusters.pids_of(cluster),
-                       warmup_limit_s)
+                       warmup_limit_s, rate)
     cluster.state.delete_topic(topic)
     return results
 
@@ -100,6 +107,16 @@ def _plain(trial):
 
 def _with_java(trial):
     return _on_cluster(trial, trial.cluster, _java(), {}, trial.sizes.cluster_warmup_s)
+
+
+def _light(trial, command):
+    """Measures the light load, and fails if its latency would mostly show the wait for a core."""
+    results = _on_cluster(trial, trial.cluster, command, {}, trial.sizes.cluster_warmup_s, LIGHT_RECORDS_PER_S)
+    cores = statistics.median(result["cores"] + result["client_cores"] for result in results)
+    if cores > MAX_LIGHT_UTILIZATION * len(os.sched_getaffinity(0)) and not trial.sizes.quick:
+        raise Failure(f"The brokers and the clients used {cores:.2f} cores, which is too close to saturation. "
+                      "Use a larger machine, or lower LIGHT_RECORDS_PER_S.")
+    return results
 
 
 def _with_tls(trial):
@@ -117,6 +134,11 @@ def _variant(name):
             Row(f"{name}: p99 from produce to consume", "p99_ms", "ms")]
 
 
+def _light_rows(client):
+    name = f"{client} at {LIGHT_RECORDS_PER_S} records/s"
+    return [*_variant(name), Row(f"{name}: p50 from produce to consume", "p50_ms", "ms")]
+
+
 BENCHMARKS = [
     Benchmark("everyday", _plain, "everyday",
               [Row("librdkafka: CPU use of the three brokers", "cores", "cores", to_apache=0.15, to_bare=1.3, either=True),
@@ -124,7 +146,10 @@ BENCHMARKS = [
                Row("librdkafka: p99 from produce to consume", "p99_ms", "ms", limit=7.6),
                Row("librdkafka: resident memory of the three brokers", "mib", "MiB")],
               uses=CLUSTER, servers=WITH_BARE_LOOP),
-    Benchmark("everyday-java", _with_java, "everyday", _variant("Java clients"), uses=CLUSTER),
+    Benchmark("everyday-java", _with_java, "everyday", [*_variant("Java clients"), Row("Java clients: resident memory of the three brokers", "mib", "MiB")], uses=CLUSTER),
     Benchmark("everyday-tls", _with_tls, "everyday", _variant("librdkafka with TLS"), uses=CLUSTER),
     Benchmark("everyday-mutual-tls", _with_mutual_tls, "everyday", _variant("Mutual TLS, also between the nodes"), slow=True),
+    # These benchmarks follow the heavier ones on the same cluster, which warm up Apache Kafka sooner.
+    Benchmark("light-librdkafka", lambda trial: _light(trial, _librdkafka()), "light", _light_rows("librdkafka"), uses=CLUSTER),
+    Benchmark("light-java", lambda trial: _light(trial, _java()), "light", _light_rows("Java clients"), uses=CLUSTER),
 ]
