@@ -9,6 +9,7 @@
 #include "broker/metadata/endpoint_of.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/env.h"
+#include "lib/env/run_on.h"
 #include "lib/env/yield.h"
 
 namespace dohle::server {
@@ -181,20 +182,9 @@ GroupLagMonitor::GroupLagMonitor(env::Env& env, const BrokerConfig& config,
 
 env::Task<GroupLagMonitor::Snapshot> GroupLagMonitor::Measure(metadata::ImagePtr image,
                                                               std::vector<kafka::lag::ConsumerGroup> groups) {
-  const auto result = std::make_shared<env::OneShot<Snapshot>>();
-  env::Spawn(*env_.executors.front(), MeasureOnFirstExecutor(std::move(image), std::move(groups), result));
-  std::optional<Snapshot> snapshot = co_await result->WaitForever();
-  co_return *std::move(snapshot);
-}
-
-env::Task<void> GroupLagMonitor::MeasureOnFirstExecutor(metadata::ImagePtr image,
-                                                        std::vector<kafka::lag::ConsumerGroup> groups,
-                                                        std::shared_ptr<env::OneShot<Snapshot>> result) {
   std::vector<kafka::lag::TopicLeaders> topics = ConsumedTopics(*image, groups);
-  std::shared_ptr<kafka::lag::LogReader> reader = reader_;
-  Snapshot snapshot = co_await meter_.Measure(std::move(reader), std::move(topics), std::move(groups),
-                                              kLagMeasurementTimeout);
-  result->Set(std::move(snapshot));
+  return env::RunOn(*env_.executors.front(),
+                    meter_.Measure(reader_, std::move(topics), std::move(groups), kLagMeasurementTimeout));
 }
 
 void GroupLagMonitor::Stop() { reader_->Stop(); }

@@ -36,9 +36,6 @@ class GroupLagMonitor {
 
  private:
   class Reader;
-  env::Task<void> MeasureOnFirstExecutor(metadata::ImagePtr image,
-                                         std::vector<kafka::lag::ConsumerGroup> groups,
-                                         std::shared_ptr<env::OneShot<Snapshot>> result);
 
   env::Env& env_;
   const std::shared_ptr<Reader> reader_;
