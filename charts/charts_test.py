@@ -45,7 +45,7 @@ class Charts(unittest.TestCase):
             self.assertTrue(path.exists() and path.read_text() == text, f"{path} is stale: run `charts/generate copies`")
         self.assertEqual(generate.stale_copies(wanted), [])
 
-    def test_versions(self):
+    def test_versions_match_the_project(self):
         version = re.search(r"project\(dohle VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text()).group(1)
         for chart in CHARTS:
             text = (chart / "Chart.yaml").read_text()

@@ -33,7 +33,7 @@ from interop.ground import RF
     pytest.param(faults.FullDisk, True, True, id="full_disk_controller"),
     pytest.param(faults.WrongClock, True, True, id="wrong_clock"),
 ])
-def test_single_fault(testbed, fault, of_controller, goes_on):
+def test_single_fault_loses_no_record(testbed, fault, of_controller, goes_on):
     """Injects one fault into the active controller or another node.
 
     With `goes_on`, clients must make progress during the fault.
@@ -91,11 +91,11 @@ def _everything(testbed, name, nodes, replication_factor=RF, **overrides):
         ground.settle(topic, partitions)
 
 
-def test_everything_of_three(testbed):
+def test_three_nodes_survive_random_faults(testbed):
     _everything(testbed, "of-3", combined_nodes(testbed.nodes, 3))
 
 
-def test_everything_of_five(testbed):
+def test_five_nodes_survive_random_faults(testbed):
     _everything(testbed, "of-5", combined_nodes(testbed.nodes, 5))
 
 
@@ -150,12 +150,12 @@ def _p99_ms(acks, periods):
     return statistics.quantiles(latencies_us, n=100)[-1] / 1000
 
 
-def test_both_kinds(testbed):
+def test_both_kinds_survive_random_faults(testbed):
     """Injects random faults into a cluster of Dohle and Apache Kafka nodes."""
     _everything(testbed, "both-kinds", combined_nodes([DOHLE, APACHE, DOHLE], 3))
 
 
-def test_control(testbed):
+def test_control_run_of_apache_kafka_survives_the_faults(testbed):
     """Runs only Apache Kafka, so a failure points to the test or to Kafka. It uses two nodes to save memory."""
     of_two = {name: "2" for name in ("default.replication.factor", "offsets.topic.replication.factor")}
     _everything(testbed, "control", {1: (APACHE, BOTH), 2: (APACHE, BROKER)}, 2, **of_two, **{"min.insync.replicas": "1"})

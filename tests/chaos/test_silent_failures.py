@@ -25,7 +25,7 @@ LONGEST_PAUSE_S = 0.8
 
 
 @pytest.mark.parametrize("is_controller", [False, True], ids=["leader", "leader_and_controller"])
-def test_cut_off_node(testbed, is_controller):
+def test_cut_off_node_is_replaced_quickly(testbed, is_controller):
     with Ground(testbed, "cut-off", THREE, network=Namespaces()) as ground:
         check_failover(ground, cut_off, leads=True, is_controller=is_controller)
 

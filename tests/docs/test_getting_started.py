@@ -90,7 +90,7 @@ def checkout(tmp_path):
 
 
 @pytest.mark.quick
-def test_getting_started(checkout):
+def test_getting_started_commands_work(checkout):
     guide = GUIDE.read_text()
     check("```sh" not in guide, "Put the guide's commands into `console` blocks, because the test runs only those.")
     blocks = BLOCK.findall(checkout.with_free_ports(guide))

@@ -18,7 +18,7 @@ VARIANTS = {
 }
 
 
-def test_install_lint(world):
+def test_install_lint_accepts_the_charts(world):
     for chart in (CHART, CLUSTER_CHART):
         contains(world.helm("lint", "--strict", chart), "1 chart(s) linted, 0 chart(s) failed",
                  f"the output of `helm lint {chart.name}`")
@@ -49,7 +49,7 @@ def test_install_templates_are_accepted(world):
         world.kubectl("apply", "--dry-run=server", "-f", "-", stdin=text)
 
 
-def test_install_leases(world):
+def test_install_leases_differ_between_namespaces(world):
     """Releases that watch different namespaces use different Leases, named as in the operator's LeaseName."""
     for watch, name in (([], "dohle-operator"), (["--set", "watch.namespaced=true"], f"dohle-operator-{OPERATOR_NAMESPACE}"),
                         (["--set", "watch.namespaced=true", "--set", "watch.namespace=a"], "dohle-operator-a")):
@@ -57,7 +57,7 @@ def test_install_leases(world):
         equal([name], [lease["metadata"]["name"] for lease in world.objects(text)], f"the Lease with {watch}")
 
 
-def test_install_monitoring(world):
+def test_install_monitoring_is_rendered_if_enabled_or_available(world):
     """The chart renders the monitoring objects if they are enabled, or if their API exists."""
     def kinds(*arguments):
         text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--show-only", "templates/monitoring.yaml", *arguments)
@@ -72,7 +72,7 @@ def test_install_monitoring(world):
     equal(expected, kinds("--api-versions", "monitoring.coreos.com/v1"), "the kinds when the monitoring API is detected")
 
 
-def test_install_runbook_links(world):
+def test_install_runbook_links_cover_every_alert(world):
     text = run(["helm", "template", RELEASE, CHART, "--show-only", "templates/monitoring.yaml", "--set", "monitoring.rules.enabled=true",
                 "--set-json", 'monitoring.rules.runbookUrl="https://example.com/{alert}.md"'])[1]
     alerts = re.findall(r"- alert: (\w+)", text)

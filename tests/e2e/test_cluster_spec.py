@@ -57,7 +57,7 @@ def _scale_of(world, name):
     return json.loads(world.kubectl("get", "--raw", path)[1])["spec"]["replicas"]
 
 
-def test_spec_unquoted_values(world):
+def test_spec_unquoted_values_are_accepted(world):
     world.namespace(PLACE)
     for mode, options in MODES.items():
         for balance in ("{mode: Auto, throttle: Disabled}", "{mode: Disabled, throttle: 50000000}"):
@@ -68,7 +68,7 @@ def test_spec_unquoted_values(world):
         world.kubectl("apply", "-n", PLACE, *options, "--dry-run=server", "-f", "-", stdin=topic)
 
 
-def test_spec_invalid_values(world):
+def test_spec_invalid_values_are_refused(world):
     world.namespace(PLACE)
     for spec, message in (("config: {log.dirs: /x}", "Use spec.storage.volumes instead."),
                           ("config: {node.id: 7}", "node.id must not be set"),
@@ -125,7 +125,7 @@ def test_embedded_types_match_kubernetes(world):
     check(not found, "Update operator/api/kubernetes_types.cc:\n" + "\n".join(found))
 
 
-def test_spec_omitted_fields(world):
+def test_spec_omitted_fields_keep_their_values(world):
     world.namespace(PLACE)
     for mode, options in MODES.items():
         name = f"omitted-{mode}"

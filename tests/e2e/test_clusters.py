@@ -16,7 +16,7 @@ pytestmark = pytest.mark.usefixtures("operator")
 BALANCERS = "10.97.0"  # up.sh adds a route for this network.
 
 
-def test_cluster_drift(world, quickstart):
+def test_cluster_drift_is_reverted(world, quickstart):
     """The operator restores the objects of a Cluster, and leaves objects that it does not own alone."""
     world.apply([{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "somebodys", "labels": {"dohle.dev/cluster": "quickstart"}}}])
     before = world.api.get("services", "quickstart-bootstrap", NAMESPACE)["metadata"]["uid"]
@@ -32,7 +32,7 @@ def test_cluster_drift(world, quickstart):
     check(world.api.get("configmaps", "somebodys", NAMESPACE), "the operator deleted a ConfigMap that it does not own")
 
 
-def test_cluster_paused(world, quickstart):
+def test_cluster_paused_applies_no_edit(world, quickstart):
     world.patch("cluster", "quickstart", {"paused": True})
     world.until("clusters", "quickstart", lambda c: c["status"].get("phase") == "Paused", "phase Paused", deadlines.CHANGE_SEEN)
     world.patch("cluster", "quickstart", {"paused": False})
@@ -92,7 +92,7 @@ def test_cluster_deleted_with_delete(world):
     world.leave(name)
 
 
-def test_cluster_namespace_deleted(world):
+def test_cluster_namespace_can_be_deleted(world):
     """A namespace that contains a Cluster and Topics can be deleted without any preparation."""
     name = "leaving"
     world.namespace(name)
@@ -101,7 +101,7 @@ def test_cluster_namespace_deleted(world):
     world.delete("namespace", name, name)
 
 
-def test_cluster_by_chart(world):
+def test_cluster_by_chart_is_installed_and_removed(world):
     name = "by-chart"
     world.namespace(name)
     world.helm("install", "books", ROOT / "charts/dohle-cluster", "-n", name, "--set", "topics.orders.partitions=3",
@@ -134,7 +134,7 @@ def test_cluster_by_chart_with_autoscaling(world):
     world.leave(name)
 
 
-def test_cluster_unschedulable(world):
+def test_cluster_unschedulable_is_reported_and_recovers(world):
     """A Cluster reports an unschedulable broker in its conditions, and recovers once the broker is scheduled."""
     name = "stuck"
     world.namespace(name)
@@ -148,7 +148,7 @@ def test_cluster_unschedulable(world):
     world.leave(name)
 
 
-def test_cluster_racks(world):
+def test_cluster_racks_come_from_node_labels(world):
     """A broker's rack is a label of its node.
 
     If the operator may not read Nodes, the broker has no rack and the Cluster reports that. The broker gets
@@ -197,7 +197,7 @@ def give_balancers(world, namespace, pool):
     return found
 
 
-def test_cluster_load_balancers(world):
+def test_cluster_load_balancers_are_advertised(world):
     """Brokers wait for their load balancer addresses and advertise them, so clients can reach each broker."""
     name = "balanced"
     world.namespace(name)

@@ -74,7 +74,7 @@ def check_records(world, dedicated_cluster):
         stop_and_check()
 
 
-def test_controllers_formed(world):
+def test_controllers_alone_vote(world):
     """Clients see only the brokers, and only the controllers vote."""
     status = world.api.get("clusters", CLUSTER, PLACE)["status"]
     equal([0, 1, 2], [b["id"] for b in status["brokers"]], "the brokers in the status")
@@ -82,7 +82,7 @@ def test_controllers_formed(world):
     equal([0, 1, 2], sorted(b["id"] for b in seen["brokers"]), "the brokers in a client's metadata")
 
 
-def test_controllers_active_killed(world):
+def test_controllers_replace_a_killed_leader(world):
     """When the active controller is killed, another one takes over, and the killed one restarts."""
     active = next(c["id"] for c in votes(world)["status"]["controllers"] if c.get("active"))
     before = world.api.get("pods", pod(active), PLACE)
@@ -92,7 +92,7 @@ def test_controllers_active_killed(world):
     votes(world)
 
 
-def test_controllers_fenced(world):
+def test_controllers_stop_while_fenced(world):
     """The fence annotation stops one of three controllers, which restarts when the annotation is removed."""
     fence = f"clusters.dohle.dev/{CLUSTER}", "-n", PLACE, "--overwrite"
     world.kubectl("annotate", *fence, "dohle.dev/fence=1001")
@@ -102,7 +102,7 @@ def test_controllers_fenced(world):
     votes(world)
 
 
-def test_controllers_renewed(world):
+def test_controllers_move_to_smaller_volumes(world):
     """The controllers move to smaller volumes. Each one returns on a new claim and votes again."""
     before = claims(world)
     equal(3, len(before), "the number of controller claims")

@@ -83,7 +83,7 @@ def test_external_fixed_node_ports(world):
     round_trip(world, address, TOPIC, range(3))
 
 
-def test_external_load_balancers(world):
+def test_external_load_balancers_enforce_source_ranges(world):
     """kube-proxy enforces the source ranges, and a change of the ranges or the metadata restarts no broker."""
     def connects(source):
         with contextlib.suppress(OSError), socket.create_connection((balancers["main-public-1"], 9095), 3, (source, 0)):
@@ -109,7 +109,7 @@ def test_external_load_balancers(world):
     equal(before, pod_uids(world, PLACE), "the Pods")
 
 
-def test_external_gateway(world, cleanup):
+def test_external_gateway_reaches_every_broker(world, cleanup):
     """The running operator notices the new CRDs, and a client reaches every broker through Traefik."""
     with world.outer_network():
         traefik = packages.conda_program("traefik", TRAEFIK_VERSION)
@@ -148,7 +148,7 @@ def test_external_routes_follow_scaling(world):
     equal(32, round_trip(world, address, TOPIC, range(3)), "the number of records")
 
 
-def test_external_stable_routes(world):
+def test_external_stable_routes_are_created_and_deleted(world):
     """The standard channel of newer releases serves TCPRoute only as v1. Removing the listener deletes the routes."""
     world.kubectl("delete", "customresourcedefinition", TCP_ROUTES)
     world.kubectl("apply", "--server-side", "-f", _crds(world, GATEWAY_API_WITH_STABLE_TCP_ROUTE) / "standard/gateway.networking.k8s.io_tcproutes.yaml")

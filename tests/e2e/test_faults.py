@@ -56,7 +56,7 @@ def leader(world, two_operators):
     return eventually(world.leader, "a replica is the leader", deadlines.POD_BACK)
 
 
-def test_fault_broker_killed(world):
+def test_fault_broker_killed_loses_no_record(world):
     producing = Producing(world, "killed")
     pod = world.broker_pod()
     world.signal(pod, "broker")
@@ -66,7 +66,7 @@ def test_fault_broker_killed(world):
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
 
 
-def test_fault_pod_deleted(world):
+def test_fault_pod_deleted_keeps_the_volume(world):
     """A deleted Pod is recreated with the same volume."""
     producing = Producing(world, "evicted")
     pod = world.broker_pod()
@@ -78,7 +78,7 @@ def test_fault_pod_deleted(world):
     producing.check()
 
 
-def test_fault_node_drained(world):
+def test_fault_node_drained_waits_for_the_node(world):
     """A local volume ties the broker to its drained node.
 
     The Cluster is not Ready until the node is uncordoned.
@@ -98,7 +98,7 @@ def test_fault_node_drained(world):
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
 
 
-def test_fault_leader_killed(world, leader):
+def test_fault_leader_killed_resumes_reconciling(world, leader):
     """After the leader is killed, the other replica or the restarted one resumes reconciling."""
     started = time.monotonic()
     world.signal(leader, "operator")
@@ -109,7 +109,7 @@ def test_fault_leader_killed(world, leader):
                 deadlines.POD_BACK, OPERATOR_NAMESPACE)
 
 
-def test_fault_leader_hangs(world, leader):
+def test_fault_leader_hangs_and_is_replaced(world, leader):
     """A suspended leader is replaced, and it does not regain the leadership when it resumes."""
     name = leader["metadata"]["name"]
     started = time.monotonic()
@@ -140,7 +140,7 @@ def test_fault_api_server_restarts(world, leader):
           "the operator's Pods and containers")
 
 
-def test_fault_operator_away(world, leader):
+def test_fault_operator_away_leaves_clusters_serving(world, leader):
     """Clusters keep serving without the operator, which applies the pending changes when it returns."""
     producing = Producing(world, "without-operator")
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=0")

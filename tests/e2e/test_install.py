@@ -10,7 +10,7 @@ pytestmark = pytest.mark.usefixtures("operator")
 
 
 @pytest.mark.ci
-def test_install_by_helm(world):
+def test_install_by_helm_runs_an_unprivileged_operator(world):
     pods = world.operator_pods()
     equal(1, len(pods), "the number of operator Pods")
     security = pods[0]["spec"]["securityContext"]
@@ -20,7 +20,7 @@ def test_install_by_helm(world):
         equal("keep", made["metadata"]["annotations"]["helm.sh/resource-policy"], f"the Helm resource policy of {crd}")
 
 
-def test_install_least_rights(world):
+def test_install_grants_only_needed_rights(world):
     """The operator has the permissions that it needs, but cannot list Secrets or touch unrelated resources."""
     account = f"system:serviceaccount:{OPERATOR_NAMESPACE}:{OPERATOR}"
 
@@ -34,12 +34,12 @@ def test_install_least_rights(world):
         check(can(*words.split()), f"the operator lacks the permission to {words}")
 
 
-def test_install_helm_test(world):
+def test_install_helm_test_passes(world):
     contains(world.helm("test", RELEASE, "-n", OPERATOR_NAMESPACE, "--timeout", f"{deadlines.HELM}s"), "Succeeded",
              "the output of `helm test`")
 
 
-def test_install_probes(world):
+def test_install_probes_use_the_metrics_port(world):
     """The operator serves metrics on the port that its liveness and readiness probes use."""
     pod = eventually(lambda: world.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR), "a Pod of the operator exists")[0]
     check(world.scrape(pod["status"]["podIP"]), "the operator has no metrics")

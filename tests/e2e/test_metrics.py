@@ -12,7 +12,7 @@ WRITTEN, READ = 1000, 400
 LAG = "kafka_consumergroup_lag"
 
 
-def test_metrics_lag(world):
+def test_metrics_lag_is_published_by_the_broker(world):
     world.topic("measured", partitions=3)
     world.produce("measured", range(WRITTEN))
     world.admin("consume", "measured", "readers", str(READ))
@@ -30,7 +30,7 @@ def test_metrics_lag(world):
               "the lag that the operator publishes in addition to the brokers")
 
 
-def test_metrics_bytes(world):
+def test_metrics_bytes_appear_in_the_status(world):
     world.topic("weighed")
     world.produce("weighed", ["x" * 1000] * 1000)
     world.until("topics", "weighed", lambda t: t["status"].get("bytes", 0) > 1_000_000, "the Topic's status shows a megabyte of data", deadlines.METRICS_AGREE)

@@ -11,7 +11,7 @@ from harness.scenario import check, contains, equal, eventually
 pytestmark = pytest.mark.usefixtures("quickstart")
 
 
-def test_plugin_looks(world):
+def test_plugin_shows_status_plan_and_logs(world):
     """The commands status, plan and logs show the state of the Cluster."""
     world.ready("clusters", "quickstart", deadlines.CLUSTER_READY)
     # The plan is not empty until the operator has annotated the claims, a few seconds after the first start.
@@ -26,7 +26,7 @@ def test_plugin_looks(world):
     equal([f"[pod/quickstart-broker-0/broker] {line}" for line in one], all_[:len(one)], "the logs of all brokers")
 
 
-def test_plugin_report(world):
+def test_plugin_report_contains_all_objects(world):
     """The report contains all objects that belong to the Cluster."""
     found = json.loads(world.dohle("report", "quickstart"))["items"]
     kinds = {thing["kind"] for thing in found}
@@ -36,7 +36,7 @@ def test_plugin_report(world):
           "the report lacks a Topic")
 
 
-def test_plugin_refuses(world):
+def test_plugin_refuses_a_wrong_command(world):
     """A wrong command fails with an explanation and the proper exit code."""
     for words, code, expected_error in ((("status", "nobody"), 1, f"there is no Cluster nobody in the namespace {NAMESPACE}"),
                                         (("reboot", "quickstart"), 2, "unknown command reboot; see kubectl dohle --help"),
@@ -46,7 +46,7 @@ def test_plugin_refuses(world):
         contains(err, expected_error, f"the error of `kubectl dohle {' '.join(words)}`")
 
 
-def test_plugin_rolls(world):
+def test_plugin_rolls_the_brokers(world):
     pod = world.broker_pod()
     contains(world.dohle("roll", "quickstart"), "the brokers will be restarted", "the output of `kubectl dohle roll`")
     check(world.broker_ready(unlike=pod)["metadata"]["uid"] != pod["metadata"]["uid"], "the Pod was not recreated")

@@ -83,7 +83,7 @@ def _is_probed(world, pod):
     equal(137, back["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"], "the exit code after the grace period")
 
 
-def test_cluster_pod_settings(world):
+def test_cluster_pod_settings_reach_the_pod(world):
     node = world.lab.nodes[:2][-1]
     world.namespace(PLACE)
     world.kubectl("taint", "node", node, "--overwrite", f"{RESERVED}=yes:NoSchedule")

@@ -12,13 +12,13 @@ LABELS = {"app.kubernetes.io/name": "dohle", "app.kubernetes.io/instance": "quic
           "app.kubernetes.io/managed-by": "dohle-operator", "dohle.dev/cluster": "quickstart", "dohle.dev/broker-id": "0"}
 
 
-def test_quickstart_applied(world):
+def test_quickstart_becomes_ready(world):
     """All resources of the sample, which the fixture has applied, become Ready."""
     for kind, name in (("clusters", "quickstart"), ("topics", "orders"), ("topics", "clicks")):
         world.ready(kind, name, deadlines.CLUSTER_READY)
 
 
-def test_quickstart_status(world):
+def test_quickstart_status_describes_the_cluster(world):
     cluster = world.until("clusters", "quickstart", lambda c: is_ready(c) and (condition(c, "Progressing") or {}).get("status") == "False",
                           "the Cluster is Ready and has no pending steps", deadlines.CLUSTER_READY)
     equal("Ready", cluster["status"]["phase"], "the phase")
@@ -69,13 +69,13 @@ def test_quickstart_client_in_a_pod(world):
 class TestClicks:
     """Checks that the broker's metrics count the records that the external client has produced."""
 
-    def test_quickstart_client_outside(self, world):
+    def test_quickstart_client_outside_reads_the_records(self, world):
         world.produce("clicks", [f"from outside {i}" for i in range(100)])
         equal(sorted(f"from outside {i}" for i in range(100)), world.consume("clicks"), "the records read from outside")
         out = world.inside("kcat -b quickstart-bootstrap:9092 -t clicks -C -o beginning -e -q")
         equal(100, len(out.splitlines()), "the number of records read in a Pod")
 
-    def test_quickstart_broker_metrics(self, world):
+    def test_quickstart_broker_metrics_are_served(self, world):
         scraped = world.scrape(world.broker_pod()["status"]["podIP"])
         check(sum_of(scraped, "kafka_server_brokertopicmetrics_messagesin_total", topic="clicks"),
               "the broker's metrics count no messages for the topic")

@@ -95,7 +95,7 @@ def test_users_leave_other_principals_alone(site, world):
     world.gone("secrets", "goes", PLACE)
 
 
-def test_a_thousand_users(site, world):
+def test_a_thousand_users_become_ready_quickly(site, world):
     """A thousand Users become Ready within 30 s of their creation, and then cause few requests."""
     address = eventually(world.leader, "an operator leads", deadlines.TAKE_OVER)["status"]["podIP"]
 

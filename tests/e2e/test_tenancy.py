@@ -34,7 +34,7 @@ def _change(world, spec):
     world.ready("clusters", "main", deadlines.CLUSTER_READY, PLACE)
 
 
-def test_network_policy(world):
+def test_network_policy_lets_the_cluster_work(world):
     world.namespace(PLACE)
     world.apply([{**client_pod(), "metadata": {"name": app, "labels": {"app": app}}} for app in ("shop", "stranger")], PLACE)
     listeners = [{"name": "open", "port": PORTS["open"]}, {"name": "shop", "port": PORTS["shop"], "networkPolicyPeers": _only("shop")}]

@@ -40,7 +40,7 @@ def load(world, all_nodes):
 
 
 @pytest.mark.ci
-def test_three_brokers_formed(world, load):
+def test_three_brokers_run_in_three_racks(world, load):
     """The brokers run on three nodes in three racks, and clients inside and outside of Kubernetes reach them."""
     world.until("clusters", CLUSTER, lambda c: [(b["id"], b.get("version")) for b in c["status"]["brokers"]] == [(i, VERSION) for i in range(3)],
                 f"the status lists three brokers of version {VERSION}", deadlines.METRICS_AGREE, PLACE)
@@ -137,7 +137,7 @@ class TestScaling:
         world.patch("cluster", CLUSTER, {"autoscaling": None}, PLACE)
         load.progress("with four brokers")
 
-    def test_three_brokers_scaled(self, world, load):
+    def test_three_brokers_scale_to_five_and_back(self, world, load):
         """A scale-in is cancelled halfway. Then a HorizontalPodAutoscaler scales to five brokers and back to three."""
         removal_taken_back(world)
         load.progress("through a removal that is taken back")
@@ -232,7 +232,7 @@ def levels_approved(world):
 @pytest.mark.story
 class TestUpgrade:
     @pytest.mark.ci
-    def test_three_brokers_rolled(self, world, load):
+    def test_three_brokers_restart_for_a_change(self, world, load):
         """A new image, a static setting and a new memory request cause a rolling restart.
 
         The soak time follows.
@@ -280,7 +280,7 @@ class TestUpgrade:
 
 # --- Fencing and hibernation
 
-def test_three_brokers_fenced(world, load):
+def test_three_brokers_keep_a_fenced_one_stopped(world, load):
     """A fenced broker stays stopped until it is unfenced."""
     world.dohle("fence", CLUSTER, "1", namespace=PLACE)
     eventually(lambda: world.api.get("pods", f"{CLUSTER}-broker-1", PLACE) is None, "broker 1 is stopped", deadlines.POD_BACK)
@@ -291,7 +291,7 @@ def test_three_brokers_fenced(world, load):
     load.progress("with all again")
 
 
-def test_three_brokers_hibernated(world, load):
+def test_three_brokers_hibernate_and_wake(world, load):
     """Hibernation stops all brokers and keeps their volumes. The clients continue once the Cluster wakes up."""
 
     def kept():
@@ -313,7 +313,7 @@ def test_three_brokers_hibernated(world, load):
 
 # --- Faults
 
-def test_three_brokers_killed(world, load):
+def test_three_brokers_survive_a_kill(world, load):
     """The clients keep working when a broker's process is killed with SIGKILL."""
     pod, survivors = world.broker_pod(CLUSTER, 0, PLACE), addresses(world, without=0)
     began = time.monotonic()

@@ -53,7 +53,7 @@ def test_certificates_replaced_under_load(rotation):
     rotation.check_under_load()
 
 
-def test_certificates_restored(rotation):
+def test_certificates_are_restored_without_a_restart(rotation):
     world, before, processes = rotation.world, rotation.secret("main-authorities"), rotation.processes()
     world.kubectl("delete", "secret", "main-authorities", "main-node-certs", "main-ca-bundle", "-n", PLACE)
     world.event(NAME, "AuthoritiesRestored", PLACE)

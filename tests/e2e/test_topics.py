@@ -61,7 +61,7 @@ def test_topic_shrinking_is_refused(world):
     equal(3, world.partitions("Firm_Name"), "the number of partitions after the rejected changes")
 
 
-def test_topic_config_changes(world):
+def test_topic_config_changes_reach_the_broker(world):
     world.topic("tuned", config={"retention.ms": "3600000"})
     equal({"retention.ms": "3600000"}, world.admin("describe", "tuned"), "the initial configuration")
     pod = world.broker_pod()
@@ -74,7 +74,7 @@ def test_topic_config_changes(world):
     equal(pod["metadata"]["uid"], world.broker_pod()["metadata"]["uid"], "the UID of the broker's Pod")
 
 
-def test_topic_bad_config(world):
+def test_topic_bad_config_is_reported(world):
     """A value that CEL cannot validate causes a condition that names the key. The corrected Topic is created."""
     world.apply([topic("wrong", config={"retention.ms": "soon"})])
 
@@ -96,7 +96,7 @@ def test_topic_deleted_and_made_again(world):
     equal([], world.consume("again"), "the records of the recreated topic")
 
 
-def test_topic_retained(world):
+def test_topic_retained_keeps_its_records(world):
     world.topic("kept", deletionPolicy="Retain")
     world.produce("kept", range(10))
     world.delete("topic", "kept")
@@ -115,7 +115,7 @@ def test_topic_refuses_to_adopt(world):
     equal(2, world.partitions("foreign"), "the number of partitions after the Topic was deleted")
 
 
-def test_topic_second_resource(world):
+def test_topic_second_resource_does_not_own_the_topic(world):
     """The older of two resources owns a topic, and deleting the other one does not affect the topic."""
     world.topic("mine", partitions=2)
     world.apply([topic("mine-too", topicName="mine", partitions=9)])
@@ -125,7 +125,7 @@ def test_topic_second_resource(world):
     equal(2, world.partitions("mine"), "the number of partitions")
 
 
-def test_topic_drift(world):
+def test_topic_drift_is_reverted(world):
     """The operator reverts a change that was made directly on the broker, and emits an event."""
     world.topic("drifting", config={"retention.ms": "3600000"})
     world.admin("configure", "drifting", "retention.ms", "1000000")
@@ -147,7 +147,7 @@ def test_topic_before_its_cluster(world):
     world.delete("topic", "early")
 
 
-def test_topic_many(world):
+def test_topics_are_created_and_deleted_in_bulk(world):
     """A hundred Topics are created and deleted together."""
     world.apply([topic(f"many-{i:03}") for i in range(100)])
     eventually(lambda: _ready_count(world) == 100, "100 topics are Ready", deadlines.TOPIC_READY)

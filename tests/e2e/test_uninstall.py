@@ -42,7 +42,7 @@ def test_chart_upgraded_over_a_lease(world):
     eventually(world.leader, "a replica is the leader", deadlines.POD_BACK)
 
 
-def test_chart_upgraded(world):
+def test_chart_upgrade_restarts_no_broker(world):
     """An upgrade of the chart replaces the operator's Pods and the CRDs, and restarts no broker."""
     later = world.directory / "later-chart"
     shutil.copytree(CHART, later)
@@ -86,7 +86,7 @@ def _delete_tenant(world, name):
     equal(["kept"], world.consume(name), "the records of the deleted namespace's topic")
 
 
-def test_chart_uninstalled(world):
+def test_chart_uninstalled_leaves_clusters_serving(world):
     """The operator is removed, the clusters keep serving, and namespaces with Topics can be deleted."""
     _create_tenant(world, "helm-tenant")
     world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
@@ -124,7 +124,7 @@ def test_chart_uninstalled_and_manifests_too(world):
     _delete_tenant(world, "manifests-tenant")
 
 
-def test_chart_installed_again(world):
+def test_chart_installed_again_adopts_the_cluster(world):
     """A new installation takes over the existing Cluster.
 
     After everything is deleted, only the claim remains.

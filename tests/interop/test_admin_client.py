@@ -7,7 +7,7 @@ from harness.process import run
 from harness.scenario import check
 
 
-def test_live(broker):
+def test_live_broker_serves_the_admin_client(broker):
     program = packages.ROOT / "build/bin/kafka_admin_live_test"
     check(os.access(program, os.X_OK), f"{program} does not exist. Build it with `make build`.")
     run([program], env={**os.environ, "DOHLE_TEST_BOOTSTRAP": broker.bootstrap})

@@ -95,7 +95,7 @@ def _committed_all(work, topic, group):
 
 
 @_for_each([client for client in ALONE if client.makes_topics])
-def test_create_and_delete(work):
+def test_client_creates_and_deletes_a_topic(work):
     topic = work.topic(2)
     work.produce(topic, "none", 0, 10)
     work.drive("delete", topic)
@@ -136,20 +136,20 @@ def shared_topic(request, module_broker):
 class TestCrossNoneGzip:
     CLIENTS, CODECS = drivers.ALL, ["none", "gzip"]
 
-    def test_written_by_all(self, shared_topic):
+    def test_records_of_all_writers_are_acknowledged(self, shared_topic):
         """The fixture fails unless the records of every writer are acknowledged."""
 
     @_for_each(CLIENTS)
-    def test_read_by(self, shared_topic, work):
+    def test_client_reads_the_records_of_all_writers(self, shared_topic, work):
         shared_topic.check_read_by(work)
 
 
 class TestCrossSnappyLz4Zstd:
     CLIENTS, CODECS = WITH_ALL_CODECS, ["snappy", "lz4", "zstd"]
 
-    def test_written_by_all(self, shared_topic):
+    def test_records_of_all_writers_are_acknowledged(self, shared_topic):
         """The fixture fails unless the records of every writer are acknowledged."""
 
     @_for_each(CLIENTS)
-    def test_read_by(self, shared_topic, work):
+    def test_client_reads_the_records_of_all_writers(self, shared_topic, work):
         shared_topic.check_read_by(work)

@@ -20,7 +20,7 @@ def new_ground(testbed):
     return Ground(testbed, "failures")
 
 
-def test_replicated(ground):
+def test_replicated_records_are_identical(ground):
     """Records that kcat and the Java tools write with acks=all are identical on all replicas.
 
     Both clients read them.
@@ -72,17 +72,17 @@ def _neither(ground, *nodes):
     return next(node for node in ground.nodes.values() if node not in nodes)
 
 
-def test_kill_leader(ground):
+def test_kill_leader_loses_no_record(ground):
     """Kills a node that leads a partition and is not the active controller."""
     _kill(ground, lambda topic: [_neither(ground, ground.state.active_controller())])
 
 
-def test_kill_controller(ground):
+def test_kill_controller_loses_no_record(ground):
     """Kills the active controller, which also leads a partition."""
     _kill(ground, lambda topic: [ground.state.active_controller()])
 
 
-def test_kill_follower(ground):
+def test_kill_follower_loses_no_record(ground):
     """Kills a follower of a topic with one partition."""
     topic = ground.topic("follower", 1)
     ground.load(topic, 1)
@@ -112,12 +112,12 @@ def test_kill_one_after_the_other(ground):
     _each_in_turn(ground, lambda node: node.kill(), lambda node: node.launch())
 
 
-def test_kill_all(ground):
+def test_kill_all_loses_no_record(ground):
     """Kills all nodes at once. Every acknowledged record must survive."""
     _kill(ground, lambda topic: list(ground.nodes.values()))
 
 
-def test_kill_two(ground):
+def test_kill_two_loses_no_record(ground):
     """Kills two nodes, so that there is no quorum until they return. Every acknowledged record must survive."""
     _kill(ground, lambda topic: [node for node in ground.nodes.values() if node is not ground.state.active_controller()])
 
@@ -131,20 +131,20 @@ def _pause(ground, choose):
     _hurt(ground, choose, lambda node: node.pause(), lambda node: node.resume(), hasty=True)
 
 
-def test_pause_leader(ground):
+def test_pause_leader_loses_no_record(ground):
     _pause(ground, lambda topic: [_neither(ground, ground.state.active_controller())])
 
 
-def test_pause_controller(ground):
+def test_pause_controller_loses_no_record(ground):
     _pause(ground, lambda topic: [ground.state.active_controller()])
 
 
-def test_rolling_restart(ground):
+def test_rolling_restart_causes_no_client_error(ground):
     """Restarts each node cleanly. No client may see an error."""
     _each_in_turn(ground, lambda node: node.stop(), lambda node: node.start())
 
 
-def test_stop_without_controller(ground):
+def test_stop_without_controller_is_quick_and_clean(ground):
     """A node stops quickly and cleanly on SIGTERM while the other two are paused, and also while they are dead."""
     if DOHLE not in ground.testbed.nodes:
         pytest.skip("Apache Kafka waits five minutes for a controller")
@@ -166,7 +166,7 @@ def test_stop_without_controller(ground):
     ground.check_metadata_logs()
 
 
-def test_plain_producers(ground):
+def test_plain_producers_lose_no_record(ground):
     """Without idempotence, records may be duplicated, but none is lost."""
     topic = ground.topic("plain", 3)
     ground.load(topic, idempotent=False)
@@ -178,7 +178,7 @@ def test_plain_producers(ground):
     equal([], ground.settle(topic), "the records whose sending failed")
 
 
-def test_under_min_insync(ground):
+def test_under_min_insync_refuses_acks_all(ground):
     """With fewer in-sync replicas than min.insync.replicas, the leader rejects acks=all and accepts acks=1."""
     topic = ground.topic("insync", 1, **{"min.insync.replicas": 3})
     victim = _neither(ground, ground.state.leader(topic), ground.state.active_controller())

@@ -131,11 +131,11 @@ def _voters_of_both(testbed, kinds):
         _check_everything(ground, topic)
 
 
-def test_voters_mostly_theirs(testbed):
+def test_quorum_works_with_a_majority_of_apache_kafka(testbed):
     _voters_of_both(testbed, [THEIRS, THEIRS, testbed.kind])
 
 
-def test_voters_mostly_ours(testbed):
+def test_quorum_works_with_a_majority_of_dohle(testbed):
     _voters_of_both(testbed, [THEIRS, testbed.kind, testbed.kind])
 
 
@@ -164,9 +164,9 @@ def _lost_disk(testbed, victim_kind, other_kind):
         _check_everything(ground, topic)
 
 
-def test_our_lost_disk(testbed):
+def test_our_lost_disk_is_refilled(testbed):
     _lost_disk(testbed, testbed.kind, THEIRS)
 
 
-def test_their_lost_disk(testbed):
+def test_their_lost_disk_is_refilled(testbed):
     _lost_disk(testbed, THEIRS, testbed.kind)

@@ -15,7 +15,7 @@ def new_ground(testbed):
     return ground
 
 
-def test_placement(ground):
+def test_placement_spreads_replicas_over_racks(ground):
     """With two racks and two replicas, each partition has one replica in each rack."""
     topic = ground.topic("placed", 12, 2)
     equal({("a", "b")}, {tuple(sorted(RACKS[i] for i in p.replicas)) for p in ground.state.partitions(topic).values()},
@@ -24,7 +24,7 @@ def test_placement(ground):
           "the racks in the Metadata response")
 
 
-def test_closest_replica(ground):
+def test_closest_replica_serves_the_consumer(ground):
     """The leader redirects a consumer to the follower in its rack, which serves the committed records."""
     topic = "closest"
     ground.state.create_topic(topic, 0, assignment={0: [1, 3]})

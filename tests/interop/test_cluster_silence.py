@@ -30,7 +30,7 @@ def check_failover(ground, fail, leads, is_controller):
 
 @pytest.mark.parametrize("leads, is_controller", [(True, False), (False, False), (False, True), pytest.param(True, True, marks=pytest.mark.quick)],
                          ids=["leader", "follower", "controller", "leader_and_controller"])
-def test_frozen_node(testbed, leads, is_controller):
+def test_frozen_node_is_replaced_quickly(testbed, leads, is_controller):
     with Ground(testbed, "frozen", THREE) as ground:
         check_failover(ground, frozen, leads, is_controller)
 

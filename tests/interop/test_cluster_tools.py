@@ -22,7 +22,7 @@ def _on_controller(ground, name, *args, **options):
     return ground.tools.call(name, "--bootstrap-controller", ground.cluster.bootstrap_controllers, *args, **options)
 
 
-def test_quorum(ground):
+def test_quorum_tool_describes_all_nodes(ground):
     status = ground.tools.ask(tools.QUORUM, "describe", "--status")
     quorum = ground.state.quorum()
     equal(str(quorum.leader), re.search(r"LeaderId:\s+(\d+)", status).group(1), "LeaderId")
@@ -38,7 +38,7 @@ def test_quorum(ground):
              "the status from --bootstrap-controller")
 
 
-def test_cluster(ground):
+def test_cluster_tool_prints_the_id_and_the_nodes(ground):
     contains(ground.tools.call(tools.CLUSTER, "cluster-id", "--bootstrap-server", ground.cluster.bootstrap), "4L6g3nShT-eMCtK--X86sw",
              "the output of cluster-id")
     text = ground.tools.call(tools.CLUSTER, "list-endpoints", "--bootstrap-server", ground.cluster.bootstrap)
@@ -51,7 +51,7 @@ def test_cluster(ground):
               f"controller {node.node_id} is missing from\n{text}")
 
 
-def test_features(ground):
+def test_features_can_be_disabled_and_enabled(ground):
     def levels(text):
         return dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", text))
 
@@ -86,7 +86,7 @@ def _filled(ground, hint, assignment, megabytes=0, **configs):
     return topic
 
 
-def test_reassignment(ground):
+def test_reassignment_changes_the_number_of_replicas(ground):
     """Reassigns partitions with two replicas to two, three and one replicas."""
     topic = _filled(ground, "moved", {0: [1, 2], 1: [3, 1], 2: [3, 2]}, 3)
     text = ground.tools.ask(tools.REASSIGN, "--topics-to-move-json-file", _topics(ground, topic), "--broker-list", "1,2,3", "--generate")
@@ -115,7 +115,7 @@ def _topics(ground, *names):
     return path
 
 
-def test_throttled_and_cancelled(ground):
+def test_throttled_and_cancelled_reassignment_is_undone(ground):
     """A throttle delays a reassignment. Cancelling it removes the new replicas and the throttle."""
     topic = _filled(ground, "throttled", {0: [1]}, 6)
     plan = _plan(ground, topic, {0: [2, 3]})
@@ -146,7 +146,7 @@ def test_throttled_and_cancelled(ground):
     ground.check_replicas(topic, 0)
 
 
-def test_throttled_leader(ground):
+def test_throttled_leader_delays_the_copy(ground):
     """A throttle on the leader alone delays everything after the first fetch responses."""
     topic = _filled(ground, "slow", {0: [1]}, 6)
     ground.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-name", "1", "--alter", "--add-config", "leader.replication.throttled.rate=1000")
@@ -167,7 +167,7 @@ def test_throttled_leader(ground):
     ground.check_replicas(topic, 0)
 
 
-def test_elections(ground):
+def test_elections_restore_the_preferred_leaders(ground):
     topic = _filled(ground, "elected", {0: [1, 2, 3], 1: [2, 3, 1], 2: [3, 1, 2]})
     ground.cluster.restart(ground.nodes[2])
     ground.cluster.await_whole(topic)
@@ -180,7 +180,7 @@ def test_elections(ground):
                "all partitions have their preferred leaders")
 
 
-def test_unclean_election(ground):
+def test_unclean_election_happens_only_on_request(ground):
     """When the last in-sync replica dies, the partition has no leader until an unclean election is requested."""
     topic = _filled(ground, "unclean", {0: [2, 3]}, **{"min.insync.replicas": 1})
     controller = ground.state.active_controller().node_id
@@ -239,7 +239,7 @@ def _dump(ground, node, what, *args):
     return text
 
 
-def test_dumped_files(ground):
+def test_dump_tool_reads_the_files_of_running_nodes(ground):
     """DumpLogSegments reads the logs, the metadata log and the snapshots of all running nodes."""
     topic = _filled(ground, "dumped", {0: [1, 2, 3]}, 3, **{"segment.bytes": 1048576})
     group = ground.topic("group", 1)
@@ -284,7 +284,7 @@ def _check_metadata_dump(ground, node, directory, topic):
         contains(text, record, f"the metadata dump of node {node.node_id}")
 
 
-def test_metadata_shell(ground):
+def test_metadata_shell_reads_the_snapshots(ground):
     """The shell reads each node's newest snapshot."""
     topic = ground.topic("shell", 3)
     known = ground.state.quorum().high_watermark
@@ -308,7 +308,7 @@ def _shell(ground, snapshot, *command):
     return ground.tools.apart(SHELL, "--snapshot", snapshot, *command).split()
 
 
-def test_unregister(ground):
+def test_unregister_removes_a_stopped_broker(ground):
     """Unregisters a broker that has been stopped permanently."""
     ground.state.quorum()
     node = ground.cluster.add(4, ground.nodes[3].kind, "broker")
@@ -323,7 +323,7 @@ def test_unregister(ground):
                                                                 "--include-fenced-brokers"), re.M), "broker 4 is unregistered")
 
 
-def test_voters_change(testbed):
+def test_voters_change_under_load(testbed):
     """Adds a voter to a dynamic quorum and removes the active controller, under load."""
     with Ground(testbed, "voters", {i: (testbed.nodes[i - 1], BOTH) for i in (1, 2, 3)}, "dynamic") as ground:
         topic = ground.topic("voted", 3)

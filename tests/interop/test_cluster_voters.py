@@ -46,7 +46,7 @@ def _upgraded(ground):
     return True
 
 
-def test_raised(testbed):
+def test_static_quorum_becomes_dynamic(testbed):
     """FeatureCommand upgrades a static quorum to a dynamic one. A voter is then added, and another one is removed."""
     with _ground(testbed, "raised", "static") as ground:
         topic = ground.topic("raised", 3)

@@ -86,12 +86,12 @@ def _check_nothing_has_leaked(ground):
         _check_no_secrets((node.directory / "server.properties").read_text(), "server.properties")
 
 
-def test_static_passwords(ground):
+def test_static_passwords_work_and_stay_hidden(ground):
     ground.replicate("providers")
     _check_nothing_has_leaked(ground)
 
 
-def test_dynamic_password(ground):
+def test_dynamic_password_is_resolved_and_validated(ground):
     placeholder = f"${{dir:{ground.secrets}:renewed}}"
     secret = ground.secrets / "renewed"
     renewed = ground.authority.issue("node")
@@ -145,7 +145,7 @@ def test_a_client_cannot_read_through_placeholders(ground):
     _check_nothing_has_leaked(ground)
 
 
-def test_storage_command(ground):
+def test_storage_command_resolves_placeholders(ground):
     node = ground.nodes[1]
     program, properties = node.program.command(node.directory / "server.properties")
 

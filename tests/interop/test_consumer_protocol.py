@@ -60,7 +60,7 @@ def test_partition_moves_in_300_ms(ground, client):
         group.finish()
 
 
-def test_joins_and_leaves(ground):
+def test_joins_and_leaves_cause_no_error(ground):
     with Group(ground, "joins") as group:
         first = _join_all_clients(group)
         _join_all_clients(group)
@@ -71,7 +71,7 @@ def test_joins_and_leaves(ground):
         equal(0, sum(member.count("error") for member in group.members), "the number of errors that the members reported")
 
 
-def test_kills_and_pauses(ground):
+def test_group_survives_kills_and_pauses(ground):
     """All faults share one session timeout, because it lasts 45 seconds."""
     with Group(ground, "faults", partitions=18) as group:
         killed, paused, survivors = (_join_all_clients(group) for _ in range(3))
@@ -192,7 +192,7 @@ def test_static_members_restart_without_a_rebalance(ground):
         group.finish()
 
 
-def test_tools(ground):
+def test_tools_of_the_guide_work(ground):
     """Runs the commands of docs/how-to/consumer-protocol.md."""
 
     def consumer_groups(*words):

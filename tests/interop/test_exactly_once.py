@@ -96,7 +96,7 @@ def _check_output(ground, instances, topic, expected):
     return lines
 
 
-def test_kafka_streams(testbed):
+def test_kafka_streams_processes_each_record_once(testbed):
     """The input comes from transactions too, so the application must also skip aborted records."""
     jars = f"{packages.maven_jars('kafka-streams', [f'org.apache.kafka:kafka-streams:{packages.KAFKA_VERSION}', _LOGGER])}/*"
     classes = packages.javac("interop-streams", jars, (jvm.SOURCES / "streams").glob("*.java"))
@@ -181,7 +181,7 @@ def _worker_properties(ground, port):
     return path
 
 
-def test_kafka_connect(testbed):
+def test_kafka_connect_copies_each_line_once(testbed):
     """An exactly-once source copies a growing file. The worker that runs its task is the one that is killed."""
     artifacts = [f"org.apache.kafka:{name}:{packages.KAFKA_VERSION}" for name in ("connect-runtime", "connect-file")]
     jars = packages.maven_jars("connect-file", [*artifacts, _LOGGER])

@@ -77,7 +77,7 @@ def test_examples_are_complete():
 
 
 @pytest.mark.parametrize("program, java_version", _examples("producer"))
-def test_producer(broker, topic, program, java_version):
+def test_producer_writes_its_records(broker, topic, program, java_version):
     # A synchronous producer has only one batch in flight, so its first record can create the topic.
     if not program.stem.lower().startswith("sync"):
         _create_topic(broker, topic)
@@ -89,7 +89,7 @@ def test_producer(broker, topic, program, java_version):
 
 
 @pytest.mark.parametrize("program, java_version", _examples("consumer"))
-def test_consumer(broker, topic, program, java_version, tmp_path):
+def test_consumer_commits_and_resumes(broker, topic, program, java_version, tmp_path):
     """The consumer commits while it runs, and not only when it stops. A second run continues after the first."""
     group = re.search(r'"group\.id"[,:] "([\w-]+)"', program.read_text())[1]
     _create_topic(broker, topic)

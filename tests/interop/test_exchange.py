@@ -75,14 +75,14 @@ class History:
 
 
 @pytest.mark.parametrize("ending", ["stopped", "killed"])
-def test_apache_then_dohle(testbed, ending):
+def test_dohle_continues_on_the_files_of_apache_kafka(testbed, ending):
     _pass_around(testbed, "apache", testbed.kind, ending)
 
 
 @pytest.mark.parametrize("ending", ["stopped", "killed"])
-def test_dohle_then_apache(testbed, ending):
+def test_apache_kafka_continues_on_the_files_of_dohle(testbed, ending):
     if testbed.kind == "apache":
-        pytest.skip("with --broker apache, this test is the same as test_apache_then_dohle")
+        pytest.skip("with --broker apache, this test is the same as test_dohle_continues_on_the_files_of_apache_kafka")
     _pass_around(testbed, testbed.kind, "apache", ending)
 
 
@@ -116,7 +116,7 @@ def _pass_around(testbed, first, second, ending):
         history.tools.close()
 
 
-def test_transaction_left_open(testbed):
+def test_transaction_left_open_is_loaded_and_aborted(testbed):
     """Dohle loads a transaction that Apache Kafka left open, and aborts it when its producer is fenced."""
     one, two = testbed.new_broker("exchange-open", kind="apache"), testbed.new_broker("exchange-open-second")
     one.start()

@@ -34,7 +34,7 @@ def files(module_broker):
         yield Files(module_broker, tools)
 
 
-def test_segments(files):
+def test_segments_hold_valid_batches(files):
     logs = sorted(files.partition.glob("*.log"))
     check(len(logs) >= 3, f"the partition has fewer than three segments: {[x.name for x in logs]}")
     text = files.dump("--deep-iteration", "--files", ",".join(map(str, logs)))
@@ -46,7 +46,7 @@ def test_segments(files):
     check(set(starts) <= set(bases), f"not all segment names in {starts} are the base offset of a batch")
 
 
-def test_indexes(files):
+def test_indexes_pass_the_sanity_check(files):
     for suffix in ("index", "timeindex"):
         paths = sorted(files.partition.glob(f"*.{suffix}"))
         equal(len(list(files.partition.glob("*.log"))), len(paths), f"the number of .{suffix} files")
@@ -61,7 +61,7 @@ def test_indexes(files):
         check(len(entries) >= (100 if suffix == "index" else 10), f"the .{suffix} files have only {len(entries)} entries")
 
 
-def test_snapshots(files):
+def test_snapshots_hold_the_producer_state(files):
     paths = sorted(files.partition.glob("*.snapshot"))
     check(paths and paths[-1].stem == "%020d" % 6000, f"no producer snapshot is at the log end offset: {[p.name for p in paths]}")
     text = files.dump("--files", paths[-1])
@@ -69,7 +69,7 @@ def test_snapshots(files):
                     r"firstSequence: \d+ lastSequence: 5999 lastOffset: 5999", text), text)
 
 
-def test_consumer_offsets(files):
+def test_consumer_offsets_can_be_dumped(files):
     logs = sorted(files.data.glob("__consumer_offsets-*/*.log"))
     equal(3, len(logs), "the number of segments of __consumer_offsets")
     text = files.dump("--offsets-decoder", "--files", ",".join(map(str, logs)))
@@ -80,7 +80,7 @@ def test_consumer_offsets(files):
     check(any('"protocolType":"consumer"' in line for line in lines), "the dump has no group metadata record")
 
 
-def test_metadata(files):
+def test_metadata_log_can_be_dumped(files):
     log = next(iter(sorted((files.data / "__cluster_metadata-0").glob("*.log"))))
     text = files.dump("--cluster-metadata-decoder", "--files", log)
     for record in ("LeaderChange", "FEATURE_LEVEL_RECORD", "REGISTER_CONTROLLER_RECORD", "REGISTER_BROKER_RECORD", "TOPIC_RECORD",
@@ -95,7 +95,7 @@ def test_metadata(files):
         contains(text, "SnapshotFooter", checkpoint.name)
 
 
-def test_small_files(files):
+def test_small_files_have_the_format_of_apache_kafka(files):
     meta = dict(line.split("=") for line in (files.data / "meta.properties").read_text().splitlines() if "=" in line)
     equal({"version", "cluster.id", "node.id", "directory.id"}, set(meta), "the keys of meta.properties")
     equal(("1", "1"), (meta["version"], meta["node.id"]), "the version and the node id in meta.properties")

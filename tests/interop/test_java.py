@@ -81,7 +81,7 @@ class TestJava39:
     VERSION = packages.OLD_CLIENTS_VERSION
 
     @pytest.mark.parametrize("name", _scenarios(VERSION))
-    def test_scenario(self, runner, name):
+    def test_scenario_passes(self, runner, name):
         runner.check_passes(name)
 
 
@@ -89,5 +89,5 @@ class TestJava43:
     VERSION = packages.KAFKA_VERSION
 
     @pytest.mark.parametrize("name", _scenarios(VERSION, quick_prefix="notes/"))
-    def test_scenario(self, runner, name):
+    def test_scenario_passes(self, runner, name):
         runner.check_passes(name)

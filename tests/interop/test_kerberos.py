@@ -88,7 +88,7 @@ def test_kcat_and_the_rules_for_names(ground):
     equal([0] * 3, ground.count_in_logs("kerberos.service.name is ignored"), "the warnings")
 
 
-def test_java_client(ground):
+def test_java_client_logs_in(ground):
     topic = ground.round_trip("java")
     path = ground.directory / "kerberos.properties"
     path.write_text("security.protocol=SASL_PLAINTEXT\nsasl.kerberos.service.name=kafka\n"
@@ -100,7 +100,7 @@ def test_java_client(ground):
     equal(["0", "1", "2", "java"], sorted(read.split()), "the records")
 
 
-def test_hostile_tokens(ground):
+def test_hostile_tokens_are_refused(ground):
     node = ground.nodes[1]
     alice = ground.kdc.log_in("Alice_Smith", ground.alice)
     token = kerberos.first_token(alice, f"kafka/{node.host}")
@@ -203,7 +203,7 @@ def test_wrong_settings_stop_the_start(testbed):
 
 
 @pytest.mark.parametrize("controller_kind", [APACHE, "dohle"])
-def test_mixed_cluster(testbed, controller_kind):
+def test_mixed_cluster_nodes_log_in_to_each_other(testbed, controller_kind):
     """Both kinds log in to each other, and re-authenticate."""
     other = APACHE if controller_kind != APACHE else testbed.kind
     nodes = {1: (controller_kind, BOTH), 2: (other, BROKER), 3: (testbed.kind, BROKER)}

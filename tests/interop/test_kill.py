@@ -43,7 +43,7 @@ def _read_all(broker, topic):
     return records
 
 
-def test_under_load(testbed):
+def test_kill_under_load_loses_no_acknowledged_record(testbed):
     chance = random.Random(testbed.seed)
     broker = testbed.new_broker("killed")
     broker.start()

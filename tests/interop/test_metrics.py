@@ -37,7 +37,7 @@ def produce(broker, topic, count, *args):
     kcat(broker, "-P", "-t", topic, "-X", "batch.num.messages=1", "-X", "acks=all", *args, stdin="".join(f"value {i}\n" for i in range(count)))
 
 
-def test_traffic(broker, admin):
+def test_traffic_is_counted(broker, admin):
     topic = "metrics.traffic"
     produce(broker, topic, 12)
     read = kcat(broker, "-C", "-t", topic, "-o", "beginning", "-e", "-q")
@@ -73,7 +73,7 @@ def test_traffic(broker, admin):
     check(created >= 2 and closed <= created, f"the connection counts are implausible: {created} created and {closed} closed")
 
 
-def test_refusals(broker, admin):
+def test_refusals_are_counted(broker, admin):
     topic = "metrics.refusals"
     produce(broker, topic, 1)
     try:
@@ -89,7 +89,7 @@ def test_refusals(broker, admin):
           "the MESSAGE_TOO_LARGE error was not counted")
 
 
-def test_lag(broker, admin):
+def test_lag_follows_the_commits(broker, admin):
     topic, group = "metrics.lag", "metrics.group"
     produce(broker, topic, 10)
     labels = {"consumergroup": group, "topic": topic, "partition": "0"}
@@ -133,7 +133,7 @@ def _empty(admin, group):
     return scrape if scrape.get("kafka_consumergroup_members", consumergroup=group) == 0 else None
 
 
-def test_health(admin):
+def test_health_endpoints_respond(admin):
     for path in ("/healthz", "/readyz", "/readyz?verbose"):
         equal(200, admin.ask(path)[0], path)
     status, headers, body = admin.ask("/metrics", "HEAD")
@@ -169,7 +169,7 @@ def _last_answer(broker):
             broker.kill()
 
 
-def test_port_taken(testbed, admin):
+def test_port_taken_is_reported(testbed, admin):
     other = testbed.new_broker("metrics-taken", **{"metrics.port": str(admin.port)})
     try:
         other.start(timeout_s=20)
@@ -189,7 +189,7 @@ def test_format_is_valid(broker, admin):
     check(families >= 90, f"the page has only {families} metric families")
 
 
-def test_many_partitions(testbed):
+def test_many_partitions_are_scraped_without_blocking_requests(testbed):
     """Scrapes of 10,000 partitions must not block Kafka requests. The test prints how long they took."""
     broker = testbed.new_broker("metrics-many")
     broker.start()

@@ -139,7 +139,7 @@ def _client_file(directory, properties):
     return path
 
 
-def test_secured_apache_kafka(testbed):
+def test_secured_apache_kafka_is_checked_with_credentials(testbed):
     authority, port = Authority(testbed.directory / "ca"), brokers.free_port()
     apache = _with_plugins(testbed.new_broker("apache", "apache"))
     apache.port, apache.controller_port = brokers.free_port(), brokers.free_port()

@@ -94,7 +94,7 @@ def _feature_levels(ground):
     return dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", ground.tools.ask(tools.FEATURES, "describe")))
 
 
-def test_guide(testbed):
+def test_guide_migrates_a_cluster_and_back(testbed):
     with Ground(testbed, "guide", {i: (APACHE, BOTH) for i in (1, 2, 3)}, **DEFAULTS) as ground, contextlib.ExitStack() as stack:
         live, shared, written = (ground.topic(name) for name in ("live", "shared", "written"))
         levels = _feature_levels(ground)

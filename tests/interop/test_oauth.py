@@ -82,11 +82,11 @@ def new_ground(testbed):
 
 
 @pytest.mark.parametrize("library", ["confluent", "kafka-python"])
-def test_python_clients(ground, library):
+def test_python_clients_log_in(ground, library):
     ground.round_trip(library, ground.provider.keys[0])
 
 
-def test_java_client(ground):
+def test_java_client_needs_a_signed_token(ground):
     url = f"{ground.provider.url}/token"
     path = ground.directory / "client.properties"
     path.write_text(f"security.protocol=SASL_PLAINTEXT\nsasl.mechanism=OAUTHBEARER\nsasl.oauthbearer.token.endpoint.url={url}\n"
@@ -216,7 +216,7 @@ def test_files_and_periodic_refresh(testbed):
         ground.round_trip("confluent", kept)
 
 
-def test_mixed_cluster(testbed):
+def test_mixed_cluster_nodes_log_in_to_each_other(testbed):
     """Both kinds log in to each other with the same settings, and they give the same verdicts."""
     key = Key(_directory(testbed, "keys"), "shared")
     provider = oauth.Provider([key])

@@ -103,7 +103,7 @@ def _await_closed(sessions):
 
 
 @pytest.mark.parametrize("mechanism", [PLAIN, SCRAM_256, pytest.param(SCRAM_512, marks=pytest.mark.quick)])
-def test_kcat(ground, mechanism):
+def test_kcat_logs_in(ground, mechanism):
     """Debian's kcat has a librdkafka that sends its SCRAM nonce twice."""
     topic = ground.topic("kcat")
     ground.kcat(mechanism, "alice", USERS["alice"], "-P", "-t", topic, stdin="one\n")
@@ -114,7 +114,7 @@ def test_kcat(ground, mechanism):
 
 
 @pytest.mark.parametrize("library", ["confluent", "kafka-python"])
-def test_python_clients(ground, library):
+def test_python_clients_log_in(ground, library):
     topic = ground.topic(library)
     for partition, mechanism in enumerate(MECHANISMS):
         argv = [*drivers.python_command("sasl_round_trip"), library, ground.bootstrap, mechanism, "alice", USERS["alice"], topic, partition, mechanism]
@@ -308,7 +308,7 @@ def test_jaas_file_in_kafka_opts(testbed):
 
 
 @pytest.mark.parametrize("controller_kind", [APACHE, "dohle"])
-def test_mixed_cluster(testbed, controller_kind):
+def test_mixed_cluster_nodes_log_in_to_each_other(testbed, controller_kind):
     """Both kinds log in to each other and re-authenticate, and they accept each other's users and tokens."""
     other = APACHE if controller_kind != APACHE else testbed.kind
     nodes = {1: (controller_kind, BOTH), 2: (other, BROKER), 3: (testbed.kind, BROKER)}

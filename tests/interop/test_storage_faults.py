@@ -137,7 +137,7 @@ def _created(broker, topic):
 
 # ---- The directory of the metadata log
 
-def test_metadata_log_fails(testbed):
+def test_metadata_log_fails_and_the_broker_exits(testbed):
     """A broker exits when its metadata log fails, because it could no longer learn of new leaders."""
     broker = new_broker(testbed, "metadata-log")
     disk = Disk(broker)
@@ -291,7 +291,7 @@ def flip(path, at, count=4):
         file.write(bytes(byte ^ 0xFF for byte in old))
 
 
-def test_corrupt_closed_segment(testbed):
+def test_corrupt_closed_segment_spares_the_other_records(testbed):
     broker = with_segments(testbed, "closed")
     broker.stop()
     first, second = segments(broker.data / "t-0")[:2]
@@ -312,7 +312,7 @@ def test_corrupt_closed_segment(testbed):
     broker.stop()
 
 
-def test_corrupt_unflushed_tail(testbed):
+def test_corrupt_unflushed_tail_is_truncated(testbed):
     broker = with_segments(testbed, "tail")
     broker.kill()
     active = segments(broker.data / "t-0")[-1]

@@ -183,7 +183,7 @@ def _inline(path):
 
 
 @pytest.mark.parametrize("form", ["jks", "pkcs12", "legacy_pkcs12", "inline_pem"])
-def test_store_formats(testbed, authority, form):
+def test_store_formats_are_loaded(testbed, authority, form):
     identity = authority.issue("node-1", key="rsa")
     settings = {
         "jks": lambda: _stores("JKS", identity.keytool_store("JKS", "key-secret"), authority.keytool_store("JKS"),

@@ -21,7 +21,7 @@ def tools(module_broker):
         yield tools
 
 
-def test_topics(tools):
+def test_topics_are_created_and_described(tools):
     topic = tools.topic("topics", 2, "retention.ms=3600000", "segment.bytes=1048576")
     text = tools.ask(TOPIC, "--describe", "--topic", topic)
     contains(text, f"Topic: {topic}", "the output of --describe")
@@ -43,7 +43,7 @@ def test_topics(tools):
              "the output of --describe for the deleted topic")
 
 
-def test_console(tools):
+def test_console_consumer_reads_the_produced_lines(tools):
     topic = tools.topic("console")
     sent = [f"k{i}:value {i}" for i in range(20)]
     tools.produce(topic, sent)
@@ -51,7 +51,7 @@ def test_console(tools):
     equal(sent[15:], tools.consume(topic, 5, "--partition", 0, "--offset", 15), "the lines from offset 15")
 
 
-def test_groups(tools):
+def test_groups_are_described_and_reset(tools):
     topic = tools.topic("groups", 2)
     tools.produce(topic, [f"k{i}:v{i}" for i in range(30)])
     group = topic + ".group"
@@ -74,7 +74,7 @@ def test_groups(tools):
     contains(tools.ask(GROUP, "--describe", "--group", group), "not found", "the output of --describe for the deleted group")
 
 
-def test_configs(tools):
+def test_configs_are_altered_and_described(tools):
     topic = tools.topic("configs")
     entity = ["--entity-type", "topics", "--entity-name", topic]
     contains(tools.ask(CONFIG, *entity, "--alter", "--add-config", "retention.ms=7200000,cleanup.policy=[compact,delete]"),
@@ -90,7 +90,7 @@ def test_configs(tools):
              "the broker's configuration")
 
 
-def test_group_settings(tools):
+def test_group_settings_must_be_dynamic(tools):
     """The broker accepts Kafka's dynamic group settings, and rejects the static ones with Kafka's message."""
     brokers = ["--entity-type", "brokers", "--entity-default"]
     for setting in ("group.initial.rebalance.delay.ms=1", "group.max.size=1", "group.min.session.timeout.ms=1", "offsets.retention.minutes=1"):
@@ -118,7 +118,7 @@ def test_group_settings(tools):
           "--delete-config did not remove the settings")
 
 
-def test_offsets_and_records(tools):
+def test_offset_tools_report_the_ends_of_the_log(tools):
     topic = tools.topic("offsets", 2)
     tools.produce(topic, [f"k{i}:v{i}" for i in range(30)])
     ends = tools.offsets(topic)
@@ -132,7 +132,7 @@ def test_offsets_and_records(tools):
     equal([5, 0], tools.offsets(topic, -2), "the earliest offsets after the deletion")
 
 
-def test_log_dirs(tools):
+def test_log_dirs_list_the_partitions(tools):
     topic = tools.topic("dirs", 2)
     tools.produce(topic, [f"k{i}:v{i}" for i in range(30)])
     text = tools.ask(LOG_DIRS, "--describe", "--topic-list", topic)
@@ -145,7 +145,7 @@ def test_log_dirs(tools):
               f"the partition has an unexpected size, lag or future flag: {p}")
 
 
-def test_performance(tools):
+def test_performance_tools_count_all_records(tools):
     topic = tools.topic("performance", 3)
     text = tools.call(PRODUCER_PERFORMANCE, "--topic", topic, "--num-records", 20000, "--record-size", 200, "--throughput", -1,
                       "--command-property", f"bootstrap.servers={tools.broker.bootstrap}", "acks=all", "compression.type=lz4")
@@ -155,7 +155,7 @@ def test_performance(tools):
     equal(20000, int(text.strip().splitlines()[-1].split(",")[4]), "the number of records that the consumer counted")
 
 
-def test_verifiable(tools):
+def test_verifiable_clients_confirm_all_records(tools):
     topic = tools.topic("verifiable", 2)
     bootstrap = tools.broker.bootstrap
     consumer = tools.process(VERIFIABLE_CONSUMER, "--bootstrap-server", bootstrap, "--topic", topic, "--group-id", topic, "--max-messages",
@@ -176,7 +176,7 @@ def test_verifiable(tools):
     check("partitions_assigned" in {e["name"] for e in events}, "the consumer got no assignment")
 
 
-def test_cluster(tools):
+def test_cluster_tools_describe_the_node(tools):
     text = tools.ask(API_VERSIONS)
     for api in ("Produce(0): 0 to 13", "Fetch(1): 4 to 18", "Metadata(3): 0 to 13", "ApiVersions(18): 0 to 4", "CreateTopics(19): 2 to 7"):
         contains(text, api, "the list of API versions")
@@ -196,14 +196,14 @@ def test_cluster(tools):
     check(re.search(r"group.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 1\s+FinalizedVersionLevel: [01]", text), text)
 
 
-def test_elections_and_groups(tools):
+def test_election_and_group_tools_succeed(tools):
     topic = tools.topic("elections", 2)
     contains(tools.ask(LEADERS, "--election-type", "preferred", "--topic", topic, "--partition", 0), "Valid replica already elected",
              "the output of the election")
     tools.ask(GROUPS, "--list")
 
 
-def test_reassignment(tools):
+def test_reassignment_is_executed_and_verified(tools):
     topic = tools.topic("reassignment", 2)
     plan = tools.broker.directory / "plan.json"
     plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic, "partition": 0, "replicas": [1], "log_dirs": ["any"]}]}))
@@ -214,7 +214,7 @@ def test_reassignment(tools):
     contains(tools.ask(REASSIGN, "--list"), "No partition reassignments found", "the output of --list")
 
 
-def test_transactions(tools):
+def test_transactions_can_be_listed(tools):
     tools.ask(TRANSACTIONS, "list")
 
 
@@ -224,6 +224,6 @@ def test_files_after_all_tools(tools):
     This test must be the last one of the module, because it stops the broker.
     """
     files = file_checks.Files(tools.broker, tools)
-    file_checks.test_consumer_offsets(files)
-    file_checks.test_metadata(files)
-    file_checks.test_small_files(files)
+    file_checks.test_consumer_offsets_can_be_dumped(files)
+    file_checks.test_metadata_log_can_be_dumped(files)
+    file_checks.test_small_files_have_the_format_of_apache_kafka(files)

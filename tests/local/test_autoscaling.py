@@ -46,7 +46,7 @@ def new_partitions_used(world, name):
     return sum(int(end) > 0 for end in ends)
 
 
-def test_autoscaling_strict(shared_world):
+def test_autoscaling_strict_key_order_prevents_growth(shared_world):
     """A topic with keys and a strict key order does not grow.
 
     Its status reports how many partitions the load needs.
@@ -62,7 +62,7 @@ def test_autoscaling_strict(shared_world):
         load.end()
 
 
-def test_autoscaling_burst(shared_world):
+def test_autoscaling_burst_adds_partitions(shared_world):
     """A burst adds partitions, the producer uses them, and every record arrives once."""
     world = shared_world
     load = _load(world, "bursting", CALM)
@@ -96,7 +96,7 @@ def test_autoscaling_burst(shared_world):
 
 
 class TestLag:
-    def test_autoscaling_lag(self, world):
+    def test_autoscaling_lag_adds_partitions(self, world):
         """The topic grows when each partition has a consumer that is too slow. It stops growing unless consumers are added."""
         world.up(topic("lagging", partitions=2, autoscaling={"maxPartitions": 16, "targetLagSeconds": 1, "keyOrder": "Relaxed"}))
         load = _load(world, "lagging", 150)
@@ -141,7 +141,7 @@ class TestFetches:
 
 
 class TestBrokers:
-    def test_autoscaling_brokers(self, world):
+    def test_autoscaling_brokers_follow_the_load(self, world):
         """A Cluster gains a fourth broker under load and loses it afterwards.
 
         Events explain both steps, and clients see no error.

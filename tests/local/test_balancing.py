@@ -24,7 +24,7 @@ def _waiting_plan(world):
     return world.until("Cluster", "main", waits, "a plan waits for approval", LONG)["status"]["balance"]["plan"]
 
 
-def test_balancing_approval(world):
+def test_balancing_approval_precedes_any_move(world):
     """A new broker gets replicas only after the right plan is approved, and clients see no error."""
     _write(world, 3)
     world.write("topics.yaml", topic("weighed", partitions=PARTITIONS, replicas=3))

@@ -15,7 +15,7 @@ def world(module_world):
     return module_world.up(topic("ledger", partitions=3))
 
 
-def test_broker_killed(world):
+def test_broker_killed_restarts_with_all_records(world):
     """After SIGKILL, the broker is restarted and has every record that it acknowledged."""
     world.produce("ledger", range(500))
     old = world.signal_broker(signal.SIGKILL)
@@ -29,7 +29,7 @@ def test_broker_killed(world):
     equal(new, world.broker_pid(), "the broker's process id")
 
 
-def test_broker_silent(world):
+def test_broker_silent_is_reported(world):
     """The status reports a broker that does not respond, and it reports the recovery."""
     pid = world.signal_broker(signal.SIGSTOP)
     try:

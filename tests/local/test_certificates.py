@@ -76,7 +76,7 @@ def test_ready_brokers_name_their_addresses(rotation):
     equal([60, 90], days_left, "the days until the renewal and the expiry")
 
 
-def test_replacement_under_load(rotation):
+def test_replacement_under_load_disturbs_no_client(rotation):
     rotation.check_under_load()
 
 
@@ -104,7 +104,7 @@ def test_own_authority_and_new_broker(rotation):
     rotation.check_serving("four", 4)
 
 
-def test_expiry_during_hibernation(rotation):
+def test_expiry_during_hibernation_is_repaired(rotation):
     """The authorities and all certificates expire while the Cluster is hibernated and the operator is down."""
     world = rotation.world
     short = {"validitySeconds": 45}

@@ -79,7 +79,7 @@ def _write_topic(world, name, config):
                                 f"metadata: {{name: {name}}}\nspec: {{cluster: main, config: {{{config}}}}}\n")
 
 
-def test_spec_unquoted_values(world):
+def test_spec_unquoted_values_reach_the_brokers(world):
     """Removing the quotes changes nothing, and the brokers receive the values that the YAML states."""
     before = _identities(world)
     spec = _apply(world)["spec"]
@@ -96,7 +96,7 @@ def test_spec_unquoted_values(world):
     eventually(lambda: wanted.items() <= _config(world, TOPIC, "plain").items(), f"the topic has {wanted}")
 
 
-def test_spec_unknown_keys(world):
+def test_spec_unknown_keys_are_reported_without_a_restart(world):
     """An unknown key causes a condition and one event, and it restarts no broker."""
     before = _identities(world)
     cluster = _apply(world, config={**RETENTION, "log.retention.hourz": 1, "retention.ms": 1})
@@ -127,7 +127,7 @@ def _check_nothing_was_reduced(world, claims):
     world.await_records("ledger", range(100))
 
 
-def test_spec_omitted_fields(world):
+def test_spec_omitted_fields_keep_their_values(world):
     """Deleting lines keeps brokers, volumes and retention, also after the operator and the brokers restart."""
     _write_topic(world, "ledger", "cleanup.policy: delete")
     world.ready("Topic", "ledger")
@@ -149,7 +149,7 @@ def test_spec_omitted_fields(world):
     equal([None], [event.get("series") for event in _warnings(world, "RemovedKeyKept")], "repetitions of the event")
 
 
-def test_spec_created_again(world):
+def test_spec_created_again_follows_the_claims(world):
     """A Cluster without `brokers` and `storage` takes both from the claims of the deleted Cluster."""
     claims = _identities(world)[1]
     world.delete("cluster.yaml")

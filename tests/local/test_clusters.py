@@ -29,7 +29,7 @@ def test_cluster_config_restarts_once(world):
     equal((new, uid), (world.broker_pid(), world.get("Pod", "main-broker-0")["metadata"]["uid"]), "the broker's process and Pod")
 
 
-def test_cluster_paused(world):
+def test_cluster_paused_applies_no_edit(world):
     world.write("cluster.yaml", world.cluster(paused=True, config={"queued.max.requests": "400"}))
     world.until("Cluster", "main", lambda c: c["status"].get("phase") == "Paused", "phase Paused")
     world.write("cluster.yaml", world.cluster(config={"queued.max.requests": "400"}))

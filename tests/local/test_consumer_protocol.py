@@ -48,7 +48,7 @@ def _await_largest_lag(world, name, **expected):
 
 
 @each_protocol
-def test_members_and_lag(shared_world, protocol):
+def test_members_and_lag_are_reported(shared_world, protocol):
     """Three members share two partitions. The topic matches a regular expression, and has no committed offset at first."""
     world, name = shared_world, f"shared-{protocol}"
     _new_topic(world, name, 2)

@@ -47,7 +47,7 @@ def test_controllers_form_one_cluster(world):
     world.await_records("ledger", range(1000))
 
 
-def test_controllers_active_killed(world):
+def test_controllers_replace_a_killed_leader(world):
     """The active controller is killed twice. Each time another one takes over, and no record is lost."""
     world.write("killed.yaml", topic("killed", partitions=3, replicas=3))
     world.ready("Topic", "killed", LONG)
@@ -87,7 +87,7 @@ def test_controllers_one_and_three(world):
     world.await_records("changed", range(sent))
 
 
-def test_controllers_rolled(world):
+def test_controllers_restart_one_at_a_time(world):
     """A change of their resources restarts the controllers one at a time, and it restarts no broker."""
     names = [f"main-controller-{i}" for i in (1000, 1001, 1002)]
     before = [world.node_pid(n) for n in names]
@@ -110,7 +110,7 @@ def test_controllers_rolled(world):
     equal(brokers, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers")
 
 
-def test_controllers_fenced(world):
+def test_controllers_keep_a_majority_when_fenced(world):
     """The fence annotation stops one of three controllers, but not a second one, which the majority needs."""
     def fence(ids):
         cluster = world.cluster(brokers=3, **_controllers(3))
@@ -127,7 +127,7 @@ def test_controllers_fenced(world):
     _votes(world, [1000, 1001, 1002])
 
 
-def test_controllers_renewed(world):
+def test_controllers_move_to_smaller_volumes(world):
     """The controllers move to smaller volumes under load. Each one returns on a new claim and votes again."""
     names = [f"data-main-controller-{i}" for i in (1000, 1001, 1002)]
 
@@ -147,7 +147,7 @@ def test_controllers_renewed(world):
     world.await_records("renewed", range(sent))
 
 
-def test_controllers_omitted(world):
+def test_controllers_omitted_keep_running(world):
     """Removing spec.controllers from the manifest keeps the controllers, and none of them restarts."""
     names = [f"main-controller-{i}" for i in (1000, 1001, 1002)]
     before = [world.node_pid(name) for name in names]
@@ -175,7 +175,7 @@ def test_controllers_over_and_back(world):
     world.ready("Topic", "after-over", LONG)
 
 
-def test_controllers_deleted(world):
+def test_controllers_are_deleted_with_the_cluster(world):
     """Deleting the Cluster deletes its Pods and Services, and with the policy Delete also its claims."""
     world.write("cluster.yaml", world.cluster(deletion="Delete", brokers=3, **_controllers(3)))
     world.until("Cluster", "main", lambda c: c["metadata"].get("finalizers"), "the Cluster has a finalizer", LONG)

@@ -190,7 +190,7 @@ def history(replay, dashboard, query, step_s=screenshots.SCRAPE_SECONDS):
 
 
 @pytest.mark.parametrize("name", boards.NAMES)
-def test_dashboards_queries(replay, name):
+def test_dashboards_queries_have_data(replay, name):
     """Every query has data at some time, and none returns a label that identifies a Pod."""
     dashboard, wrong = boards.load(name), []
     for place, query in boards.queries(dashboard):
@@ -202,7 +202,7 @@ def test_dashboards_queries(replay, name):
     check(not wrong, "\n".join(wrong))
 
 
-def test_dashboards_annotations(replay):
+def test_dashboards_annotations_mark_each_event_once(replay):
     """Each event is marked once."""
     dashboard = boards.load("cluster-overview")
     marks = {annotation["name"]: history(replay, dashboard, annotation["expr"], step_s=15) for annotation in dashboard["annotations"]["list"]}
@@ -211,7 +211,7 @@ def test_dashboards_annotations(replay):
     equal({1}, {len(values) for _, values in marks["Restarts"] + marks["Partition growth"]}, "the number of marks for each event")
 
 
-def test_dashboards_health(replay):
+def test_dashboards_health_shows_the_restart(replay):
     """The overview reports the brokers that the rolling restart stops, and their return."""
     query, words = boards.health()
     (_, values), = history(replay, boards.load("cluster-overview"), query)
@@ -220,7 +220,7 @@ def test_dashboards_health(replay):
     check("Degraded" in states and states[-1] in ("Healthy", "At risk"), f"the health of the cluster was {states}")
 
 
-def test_dashboards_retained_records(replay):
+def test_dashboards_retained_records_fall_only_through_retention(replay):
     """Leaders move and brokers restart, but the retained records of a topic only fall when retention deletes some."""
     # Replicas delete segments at different moments, and the panel shows the replica that has deleted the least.
     deleted = "sum by (topic) (min by (topic, partition) (kafka_log_log_logstartoffset))"

@@ -53,7 +53,7 @@ def tools(world):
         yield started
 
 
-def test_topic_config_changes(world, tools):
+def test_topic_config_changes_reach_the_broker(world, tools):
     world.write("tuned.yaml", topic("tuned", config={"retention.ms": "3600000"}))
     world.ready("Topic", "tuned")
     equal({"retention.ms": "3600000"}, tools.config("tuned"), "the initial configuration")
@@ -66,7 +66,7 @@ def test_topic_config_changes(world, tools):
     equal(pid, world.broker_pid(), "the broker's process id")
 
 
-def test_topic_drift(world, tools):
+def test_topic_drift_is_found(world, tools):
     """The periodic comparison finds a changed configuration, a deleted topic and added partitions."""
     things = [topic("altered", config={"retention.ms": "3600000"}), topic("removed", partitions=2), topic("grown", partitions=2)]
     world.write("drifting.yaml", *things)

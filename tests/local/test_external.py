@@ -120,15 +120,15 @@ def _check_growth(world, broker):
     world.gone("Topic", growing.name)
 
 
-def test_topics_on_dohle(world, dohle):
+def test_topics_on_dohle_are_managed(world, dohle):
     _check_topics(world, dohle)
 
 
-def test_growth_on_dohle(world, dohle):
+def test_topic_grows_on_dohle(world, dohle):
     _check_growth(world, dohle)
 
 
-def test_topics_on_apache(world, apache):
+def test_topics_on_apache_are_managed(world, apache):
     _check_topics(world, apache)
 
 
@@ -157,7 +157,7 @@ def test_topics_on_apache_lag(world, apache, rng):
     world.gone("Topic", "measured")
 
 
-def test_growth_on_apache(world, apache):
+def test_topic_grows_on_apache(world, apache):
     _check_growth(world, apache)
 
 
@@ -184,7 +184,7 @@ def test_topics_copied_with_a_throttle(world, cluster):
     world.gone("Topic", "copied")
 
 
-def test_topics_on_nobody(world):
+def test_topic_reports_an_unreachable_address(world):
     """A Topic reports an address at which no broker listens, after the attempts to connect have timed out."""
     world.write("alone.yaml", topic("alone", bootstrapServers=f"localhost:{free_port()}"))
     contains(world.not_ready("alone", "BrokerUnreachable", LONG), "localhost", "the condition")

@@ -18,7 +18,7 @@ def world(module_world):
     return module_world
 
 
-def test_quickstart(world):
+def test_quickstart_serves_a_client(world):
     """The shipped sample, with other ports, starts a cluster that a real client produces to and consumes from."""
     external = free_port()
     text = (ROOT / "manifests/samples/quickstart.yaml").read_text()
@@ -39,7 +39,7 @@ def test_quickstart(world):
     equal(100, len(out.splitlines()), "the number of records read through the external listener")
 
 
-def test_files_mistakes(world):
+def test_files_mistakes_are_reported_with_their_line(world):
     """Each mistake is reported with its file, line and field, and the existing topics are not affected."""
     good = (world.directory / "quickstart.yaml").read_text()
     line = 1 + next(i for i, text in enumerate(good.splitlines()) if "partitions: 3" in text)
@@ -110,7 +110,7 @@ def test_second_operator_is_refused(world):
     contains(out + err, "another operator is already running", "the output of the second operator")
 
 
-def test_stopped_operator(world):
+def test_stopped_operator_is_reported_by_get(world):
     world.stop()
     contains(world.command("get", "topics", ok=False), "no operator is running", "the output of `get` without an operator")
     # The operator waits for its brokers before it exits, so this limit does not depend on the load of the machine.

@@ -23,7 +23,7 @@ def world(module_world):
     return module_world.up(brokers=3)
 
 
-def test_growth_edited(world):
+def test_growth_by_an_edit_skips_no_record(world):
     """The Topic grows three times.
 
     The third time, the operator and with it all coordinators are killed halfway.
@@ -78,7 +78,7 @@ def test_growth_edited(world):
 
 
 @pytest.mark.quick
-def test_growth_autoscaled(world):
+def test_growth_by_autoscaling_skips_no_record(world):
     """Autoscaling adds partitions under load, and the producer uses them long before the consumer knows them."""
     world.ready("Cluster", "main", LONG)
     with contextlib.closing(ConsumedTopic(world, "scaled")) as scaled:
@@ -103,6 +103,6 @@ def test_growth_autoscaled(world):
         check(status["desired"] >= 6 and status["reason"] and status["message"], f"status.autoscaling is {status}")
         check(created <= status["lastScaleTime"] and created <= status["since"], f"status.autoscaling has times before {created}: {status}")
         await_topic_on_all_brokers(world, "scaled", 6)
-        print(f"growth_autoscaled: the group had read {len(scaled.read_by('scaled'))} of {sent} records when the load ended", flush=True)
+        print(f"The group had read {len(scaled.read_by('scaled'))} of {sent} records when the load ended", flush=True)
         scaled.start("scaled")
         scaled.await_all_read("scaled", {str(number) for number in range(sent)})

@@ -25,7 +25,7 @@ def _degraded(world, text):
     world.until("Cluster", "main", lambda c: text in condition(c, "Degraded").get("message", ""), f"Degraded: {text}", LONG)
 
 
-def test_healing_hung(world):
+def test_healing_restarts_a_hung_broker(world):
     """A suspended broker is restarted because its heartbeats stop, before its liveness probe fails."""
     world.write("hung.yaml", topic("hung", partitions=6, replicas=3))
     world.ready("Topic", "hung")
@@ -61,7 +61,7 @@ def test_healing_keeps_data_that_is_not_understood(world):
     await_in_sync(world)
 
 
-def test_healing_failed_disk(world):
+def test_healing_replaces_a_failed_disk_once(world):
     """A broker with a failed disk gets an empty volume and copies its replicas, but only once for the same cause."""
     world.write("filled.yaml", topic("filled", partitions=6, replicas=3))
     world.ready("Topic", "filled")
@@ -92,7 +92,7 @@ def _fence(world, broker=None):
     world.write("cluster.yaml", cluster)
 
 
-def test_healing_corrupt(world):
+def test_healing_restores_a_corrupt_log(world):
     """A broker restores the corrupt half of a log from the other replicas. It keeps its other logs."""
     world.write("torn.yaml", topic("torn", partitions=3, replicas=3))
     world.ready("Topic", "torn")
@@ -121,7 +121,7 @@ def _broker_log(world, broker):
     return (world.state / f"logs/default_main-broker-{broker}_broker.log").read_text(errors="replace").splitlines()
 
 
-def test_healing_last_copy(world):
+def test_healing_keeps_the_last_copy(world):
     """The operator does not replace a damaged volume that may hold the last copy of a partition."""
     world.write("alone.yaml", topic("alone", partitions=3, replicas=1))
     world.ready("Topic", "alone")

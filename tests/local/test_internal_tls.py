@@ -82,7 +82,7 @@ class TestDedicatedControllers:
 
 @pytest.mark.story
 class TestSingleBroker:
-    def test_switch(self, module_world):
+    def test_switch_to_tls_keeps_the_records(self, module_world):
         world = module_world
         world.up(internalTls=False)
         world.produce("books", range(20))

@@ -363,7 +363,7 @@ def _all_threads_stopped(pid):
 
 
 @pytest.mark.quick
-def test_lag_without_operator(world, rng):
+def test_lag_without_operator_is_complete(world, rng):
     """Three brokers that no operator runs publish complete lag, also while a broker hangs or is down."""
     # The hung broker must stay the leader until the coordinator has been scraped.
     overrides = {"broker.session.timeout.ms": "10000"}

@@ -53,7 +53,7 @@ def _close_window_after(world, action, **spec):
 
 
 class TestRestarts:
-    def test_maintenance_restarts(self, started):
+    def test_maintenance_restarts_wait_for_a_window(self, started):
         """A change reaches one broker in a short window, and the others in the regular one, even after a repair."""
         world, before = started, _pods(started)
         stream = start_stream(world, "orders", "orders", PARTITIONS)
@@ -91,7 +91,7 @@ class TestRestarts:
 
 
 class TestRebalancing:
-    def test_maintenance_rebalancing(self, started):
+    def test_maintenance_rebalancing_waits_for_a_window(self, started):
         """A new broker starts at once but gets replicas only within a window. Its removal does not wait."""
         world, before = started, _pods(started)
         stream = start_stream(world, "orders", "orders", PARTITIONS)

@@ -18,7 +18,7 @@ def world(module_world):
 
 
 @pytest.mark.quick
-def test_metrics_lag(world):
+def test_metrics_lag_is_published_by_the_broker(world):
     world.produce("measured", range(WRITTEN))
     world.kcat("-G", "readers", "-X", "auto.offset.reset=earliest", "-X", "enable.auto.offset.store=true", "-c", str(READ), "-q", "measured")
     host = world.get("Pod", "main-broker-0")["status"]["podIP"] + ":9404"
@@ -34,7 +34,7 @@ def test_metrics_lag(world):
     equal(None, world.metric("kafka_consumergroup_lag", **labels), "the lag that the operator publishes")
 
 
-def test_metrics_conditions(world):
+def test_metrics_conditions_are_published(world):
     equal(1, world.metric("dohle_cluster_condition", dohle_cluster="main", condition="Ready"), "the Cluster's condition")
     equal(1, world.metric("dohle_topic_condition", topic="measured", condition="Ready"), "the Topic's condition")
     equal(0, world.metric("dohle_cluster_offline_partitions", dohle_cluster="main"), "the number of offline partitions")
@@ -43,7 +43,7 @@ def test_metrics_conditions(world):
         check(world.page(page), page)
 
 
-def test_metrics_throughput(world):
+def test_metrics_throughput_matches_the_producer(world):
     """The published rates are close to the rate at which a client produces."""
     begin = time.monotonic()
     rates = []

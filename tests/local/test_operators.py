@@ -35,7 +35,7 @@ def test_operator_stopped_and_started(world):
     eventually(lambda: world.broker_pid() not in (None, old), "a new broker process runs")
 
 
-def test_operator_killed(world):
+def test_operator_killed_leaves_no_broker_running(world):
     """After SIGKILL, no broker outlives the operator, and no data is lost."""
     world.produce("books", range(100, 200))
     old = world.broker_pid()
@@ -62,7 +62,7 @@ def test_operator_changed_while_away(world):
     world.await_partitions("leaving", 0)
 
 
-def test_operator_interrupted(world):
+def test_operator_interrupted_stops_its_broker(world):
     """Ctrl-C stops the operator and its broker."""
     world.operator.process.send_signal(signal.SIGINT)
     equal(0, world.operator.finish(), "the operator's exit code")
@@ -70,7 +70,7 @@ def test_operator_interrupted(world):
     eventually(lambda: world.broker_pid() is None, "no broker is left", 1)
 
 
-def test_operator_interrupted_twice(world):
+def test_operator_interrupted_twice_exits_at_once(world):
     """The first Ctrl-C waits for the grace period of a hung broker. The second one ends the operator at once."""
     if world.operator is None:
         world.start_again()

@@ -31,7 +31,7 @@ def _partitions(world):
     return [p for t in json.loads(world.kcat("-L", "-J")[1])["topics"] for p in t["partitions"]]
 
 
-def test_promises_status(world):
+def test_promises_status_agrees_with_the_cluster(world):
     """The status of both resources agrees with the Pods and with what a client sees."""
     def brokers_match():
         partitions = _partitions(world)
@@ -156,7 +156,7 @@ def _watch_moves(world, finished, what):
     return max(counts), rates - {None}
 
 
-def test_promises_balance_limits(world):
+def test_promises_balance_limits_are_obeyed(world):
     """A fourth broker gets replicas only if balancing is enabled, and within the limits of spec.balance.
 
     Broker 1 is then removed together with its claim.

@@ -22,7 +22,7 @@ def world(module_world):
                           controllers={"mode": "Dedicated", "replicas": 1, "storage": {"size": "1Gi", "storageClassName": "metadata"}})
 
 
-def test_promises_controller_status(world):
+def test_promises_controller_status_is_reported(world):
     status = cluster_until(world, lambda c: c["status"]["controllers"][0].get("version") and c["status"]["brokers"][0].get("version"), "the versions are known")["status"]
     version = re.search(r"\d+\.\d+\.\d+\S*", world.command("--version"))[0]
     pod = world.get("Pod", "main-controller-1000")
@@ -32,7 +32,7 @@ def test_promises_controller_status(world):
     equal("metadata", world.get("PersistentVolumeClaim", "data-main-controller-1000")["spec"]["storageClassName"], "the controller's storage class")
 
 
-def test_promises_paused(world):
+def test_promises_paused_cluster_updates_only_its_status(world):
     """A paused Cluster keeps its status up to date, and an edit takes effect only after the pause."""
     config = {**world.base_spec["config"], "queued.max.requests": "400"}
     pod = uid_of(world, "Pod", "main-broker-0")
@@ -58,7 +58,7 @@ def test_promises_features_wait_for_approval(world):
                   "the levels are raised")
 
 
-def test_promises_default_image(world):
+def test_promises_default_image_is_kept_or_followed(world):
     """When the operator's default image changes, Keep stays on the old image and Follow moves to the new one."""
     def pod_image():
         return world.get("Pod", "main-broker-0")["spec"]["containers"][0]["image"]
@@ -78,7 +78,7 @@ def test_promises_default_image(world):
     cluster_ready(world)
 
 
-def test_promises_volume_policy(world):
+def test_promises_volume_policy_takes_precedence(world):
     """The autoGrow of a volume takes precedence over storage.autoGrow, and both honour their percentages."""
     def await_size(size):
         world.until("PersistentVolumeClaim", "data-main-0", lambda c: c["spec"]["resources"]["requests"]["storage"] == size, f"the claim grows to {size}", LONG)
@@ -116,7 +116,7 @@ def test_promises_autoscaling_dry_run(world):
     equal(1, world.get("Cluster", "main")["spec"]["brokers"], "spec.brokers after the dry run")
 
 
-def test_promises_autoscaling_cooldown(world):
+def test_promises_autoscaling_cooldown_delays_the_removal(world):
     """minBrokers adds a broker. It is removed again only after the cooldown and the stabilization time."""
     started = time.time()
     idle = {"minBrokers": 1, "maxBrokers": 2, "targetBytesPerSecondPerBroker": "1G", "scaleInStabilizationSeconds": 0, "cooldownSeconds": 3600}

@@ -57,7 +57,7 @@ def _roll(world, name, requests, **roll):
     return max(away)
 
 
-def test_rolls_live_config(world):
+def test_rolls_live_config_needs_no_restart(world):
     """A dynamic setting is applied and removed without a restart, and the settings of other administrators are kept."""
     before = _pids(world)
     door, state = BootstrapNode(world), cluster_state(world)
@@ -138,7 +138,7 @@ def _restarts(world, broker):
     return statuses[0]["restartCount"] if statuses else 0
 
 
-def test_rolls_halt(world):
+def test_rolls_halt_if_brokers_do_not_start(world):
     """A rolling restart halts when its first brokers do not start, and it continues after the mistake is corrected."""
     before = _pids(world)
     world.write("cluster.yaml", world.cluster(brokers=6, config={"queued.max.requests": "nonsense"}, roll={"readyTimeoutSeconds": 10}))

@@ -96,7 +96,7 @@ def _throttled(world, since):
     world.wait_for_log(rf"{rate} back to its default", LONG, since)
 
 
-def test_scaling_taken_back(world):
+def test_scaling_taken_back_keeps_the_broker(world):
     """A scale-in is reverted halfway. The broker keeps running and receives new replicas again."""
     scale(world, 4)
     await_scaled(world, [0, 1, 2, 3])
@@ -133,7 +133,7 @@ def test_scaling_taken_back(world):
     finish_stream(world, stream, "back", 12)
 
 
-def test_scaling_refused(world):
+def test_scaling_below_the_replication_factor_is_refused(world):
     """The operator refuses to scale below the replication factor of a topic, and it restarts no broker."""
     before = [world.broker_pid(broker=b) for b in range(3)]
     scale(world, 2)
@@ -144,7 +144,7 @@ def test_scaling_refused(world):
     equal(before, [world.broker_pid(broker=b) for b in range(3)], "the process ids of the brokers")
 
 
-def test_scaling_hibernates(world):
+def test_scaling_hibernates_and_keeps_the_volumes(world):
     """Hibernation stops all brokers and keeps the volumes. The same cluster returns, also after the operator restarts."""
     first = world.ready("Cluster", "main", LONG)["status"]["clusterId"]
     records = sorted(world.consume("moved"))

@@ -102,7 +102,7 @@ def test_no_plaintext_listener_remains(setup):
     check("admin-password" not in json.dumps(world.objects("Pod") + world.objects("ConfigMap")), "a Pod or ConfigMap contains a password")
 
 
-def test_certificates_of_clients(setup):
+def test_certificates_of_clients_decide_the_access(setup):
     trust = {"ssl.ca.location": setup.world.secret_file("main-ca-bundle", "ca.crt")}
     node_subject = "/" + "/".join(reversed(NODE.split(",")))
     for identity, expected in ((setup.clients.issue("admin"), True), (setup.clients.issue("guest"), False),
@@ -110,14 +110,14 @@ def test_certificates_of_clients(setup):
         equal(expected, _sees_orders(setup, "mtls", {**identity.librdkafka(), **trust}), f"the access of {identity.certificate}")
 
 
-def test_alternative_names(setup):
+def test_alternative_names_are_in_the_certificate(setup):
     context = client_context(setup.world.secret_file("main-ca-bundle", "ca.crt"))
     context.load_cert_chain(setup.clients.issue("admin").pem)
     with context.wrap_socket(socket.create_connection(("localhost", setup.ports["mtls"])), server_hostname="kafka.example.com") as stream:
         contains(stream.getpeercert()["subjectAltName"], ("DNS", "kafka.example.com"), "the names in the certificate")
 
 
-def test_custom_listener(setup):
+def test_custom_listener_checks_passwords(setup):
     # The named certificate does not have the addresses of the Pods.
     base = {"security.protocol": "SASL_SSL", "ssl.ca.location": setup.site.certificate, "ssl.endpoint.identification.algorithm": "none",
             "sasl.mechanism": "PLAIN"}
@@ -125,7 +125,7 @@ def test_custom_listener(setup):
         equal(expected, _sees_orders(setup, "legacy", {**base, "sasl.username": user, "sasl.password": password}), f"the access of {user}")
 
 
-def test_tokens(setup):
+def test_tokens_decide_the_access(setup):
     properties = json.dumps({"bootstrap.servers": f"localhost:{setup.ports['tokens']}", "security.protocol": "SASL_SSL",
                              "sasl.mechanism": "OAUTHBEARER", "ssl.ca.location": str(setup.world.secret_file("main-ca-bundle", "ca.crt"))})
 

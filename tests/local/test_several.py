@@ -38,7 +38,7 @@ def test_several_form_one_cluster(world):
 
 
 @pytest.mark.quick
-def test_several_one_killed(world):
+def test_several_brokers_survive_a_kill(world):
     """Each broker is killed in turn. The others keep serving, the broker returns, and no record is lost."""
     world.write("killed.yaml", topic("killed", partitions=3, replicas=3))
     world.ready("Topic", "killed")
@@ -55,7 +55,7 @@ def test_several_one_killed(world):
 
 
 @pytest.mark.quick
-def test_several_rolling_restart(world):
+def test_several_rolling_restart_causes_no_error(world):
     """A change of the configuration restarts the brokers one at a time, and the producer sees no error."""
     world.write("rolled.yaml", topic("rolled", partitions=6, replicas=3))
     world.ready("Topic", "rolled")
@@ -78,7 +78,7 @@ def test_several_rolling_restart(world):
     await_in_sync(world)
 
 
-def test_several_grow(world):
+def test_several_brokers_gain_another(world):
     """Clients see a broker that is added."""
     world.write("cluster.yaml", world.cluster(brokers=4, config={"queued.max.requests": "400"}))
     world.until("Cluster", "main", lambda c: c["status"].get("readyReplicas") == 4, "four brokers", LONG)

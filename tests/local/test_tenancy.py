@@ -87,7 +87,7 @@ def test_check_logs_in(secured):
         contains(out, "The cluster serves", f"the output of check through {listener}")
 
 
-def test_topics_with_credentials(secured, world):
+def test_topics_with_credentials_use_their_own_identity(secured, world):
     """A second operator manages topics in the secured cluster, with one identity for each Topic."""
     kcat, scram, _ = _printed_command(secured, "scram")
     mutual = _printed_command(secured, "mutual")[1]

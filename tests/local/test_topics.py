@@ -37,7 +37,7 @@ def test_topic_shrinking_is_refused(world):
     world.delete("firm.yaml")
 
 
-def test_topic_bad_config(world):
+def test_topic_bad_config_is_reported(world):
     """A value that only the broker can reject causes a condition that names the key. The corrected Topic is created."""
     world.write("wrong.yaml", topic("wrong", config={"retention.ms": "soon"}))
     world.until("Topic", "wrong", lambda t: condition(t).get("status") == "False" and "retention.ms" in condition(t)["message"],
@@ -60,7 +60,7 @@ def test_topic_deleted_and_made_again(world):
     equal([], world.consume("again"), "the records of the new topic")
 
 
-def test_topic_retained(world):
+def test_topic_retained_keeps_its_records(world):
     world.write("kept.yaml", topic("kept", deletionPolicy="Retain"))
     world.ready("Topic", "kept")
     world.produce("kept", range(10))
@@ -76,7 +76,7 @@ def test_topic_retained(world):
     equal(10, len(world.consume("kept")), "the number of records after the adoption")
 
 
-def test_topic_second_resource(world):
+def test_topic_second_resource_does_not_own_the_topic(world):
     """The older of two resources owns a topic, and deleting the other one does not affect the topic."""
     world.write("mine.yaml", topic("mine", partitions=2))
     world.ready("Topic", "mine")
@@ -97,7 +97,7 @@ def test_topic_before_its_cluster(world):
     world.gone("Topic", "early")
 
 
-def test_topic_many(world):
+def test_topics_are_created_and_deleted_in_bulk(world):
     """A hundred Topics are created and deleted together."""
     world.write("many.yaml", *[topic(f"many-{i:03}") for i in range(100)])
 

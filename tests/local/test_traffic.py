@@ -105,7 +105,7 @@ def _start(world, weights, replicas):
 
 
 class TestOneReplica:
-    def test_traffic_one_replica(self, world):
+    def test_traffic_is_balanced_by_moving_replicas(self, world):
         """With one replica, balancing has to move replicas, and a short spike afterwards moves nothing.
 
         The consumers read only three partitions, so the outgoing traffic differs from the incoming traffic.
@@ -122,7 +122,7 @@ class TestOneReplica:
 
 
 class TestLeadersOnly:
-    def test_traffic_leaders_only(self, world):
+    def test_traffic_is_balanced_by_moving_leaders(self, world):
         """Every broker has every partition, so only leadership can move. A restart of the operator moves nothing."""
         _start(world, WEIGHTS_FOR_THREE, replicas=3)
         with SkewedLoad(world, 3, WEIGHTS_FOR_THREE) as load:
@@ -136,7 +136,7 @@ class TestLeadersOnly:
 
 
 class TestFiveBrokers:
-    def test_traffic_five_brokers(self, world):
+    def test_traffic_is_balanced_over_five_brokers(self, world):
         """The cluster grows from three to five brokers before the load starts. A crash of a broker moves nothing."""
         _start(world, WEIGHTS_FOR_FIVE, replicas=3)
         scale(world, 5)

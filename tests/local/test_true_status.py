@@ -43,7 +43,7 @@ def _await_ready(world, kind, name, status):
     return world.until(kind, name, lambda o: condition(o).get("status") == status, f"Ready is {status}", LONG)
 
 
-def test_frozen_majority(world):
+def test_frozen_majority_makes_the_figures_unknown(world):
     with _frozen(world, 1, 2):
         contains(world.not_ready("main", "NoQuorum", LONG, kind="Cluster"), "recover-quorum", "the message")
         status = _await_ready(world, "Topic", "orders", "Unknown")["status"]

@@ -36,7 +36,7 @@ def _processes(world):
     return [world.broker_pid(broker=b) for b in range(3)]
 
 
-def test_upgrades_soak(world):
+def test_upgrades_soak_before_levels_rise(world):
     """The Cluster is Ready during the soak time, and its plan states when the levels will be raised."""
     world.produce("books", range(100))
 

@@ -105,7 +105,7 @@ def test_user_acls_and_quotas(site, world):
     check("_rate" not in site.kafka_configs("--describe", "--user", "alice"), "a quota is left")
 
 
-def test_user_certificate(site, world):
+def test_user_certificate_logs_in(site, world):
     """A Java client logs in with user.p12. The Secret follows its template, and a change of the type removes it."""
     spec = {"secretName": "bob-credentials", "secretTemplate": {"labels": {"team": "a"}, "annotations": {"note": "b"}}}
     site.apply(user("bob", "tls", acl("private", "Describe"), **spec))
@@ -130,7 +130,7 @@ def test_user_certificate(site, world):
 
 
 @pytest.mark.parametrize("kind", ["tls", "scram", "oauth"])
-def test_user_revocation(site, world, kind):
+def test_user_revocation_closes_sessions(site, world, kind):
     def closed():
         return [world.metric("dohle_connections_closed_total", f"{pod['status']['podIP']}:9404", reason="credential_revoked") or 0
                 for pod in world.objects("Pod")]
@@ -140,7 +140,7 @@ def test_user_revocation(site, world, kind):
     contains(world.event("main", "UsersRevoked"), "Revoked the access of", "the event")
 
 
-def test_user_external_certificate(site):
+def test_user_external_certificate_stays_revoked(site):
     """An external certificate of a deleted User stays refused when the name is used again."""
     def issue():
         identity = site.authority.issue("carol", "/O=Example/CN=carol")
@@ -159,7 +159,7 @@ def test_user_external_certificate(site):
     equal("refused", site.client(old, "produce", "public"), "the old certificate")
 
 
-def test_user_password_secret(site):
+def test_user_password_secret_must_allow_its_use(site):
     """A User takes its password only from a Secret that allows it, and follows changes of that Secret."""
     source = secret("vault", {"dave": 'fir"st'})
     site.apply(source, user("dave", "scram", authentication={"passwordSecret": {"name": "vault", "key": "dave"}}))

@@ -30,7 +30,7 @@ def _requested_size(claim):
     return claim["spec"]["resources"]["requests"]["storage"]
 
 
-def test_volumes_grow(world):
+def test_volumes_grow_without_a_restart(world):
     """A larger size is applied without restarting a broker."""
     before = _processes(world)
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("12Mi")))
@@ -77,7 +77,7 @@ def _away(world):
     return 3 - len(pods)
 
 
-def test_volumes_another_class(world):
+def test_volumes_move_to_another_class(world):
     """Each broker in turn is drained and returns on a volume of the new class."""
     world.write("moved.yaml", topic("moved", partitions=6, replicas=2))
     world.ready("Topic", "moved", LONG)
@@ -108,7 +108,7 @@ def test_volumes_another_class(world):
     eventually(complete, "all replicas are in sync", LONG)
 
 
-def test_volumes_taken_back(world):
+def test_volumes_keep_their_size_after_a_reverted_edit(world):
     """A smaller size is requested and reverted at once. All brokers end up uncordoned, with volumes of the old size."""
     since = len(world.operator.lines)
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("60Mi", storageClassName="fast")))

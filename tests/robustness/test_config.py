@@ -193,7 +193,7 @@ def test_unusable_broker_default_keeps_records(new_node, settings, invalid):
 
 
 @pytest.mark.quick
-def test_separate_metadata_directory(new_node, tmp_path):
+def test_separate_metadata_directory_is_used(new_node, tmp_path):
     metadata = tmp_path / "metadata"
     node = new_node({"metadata.log.dir": metadata}).start()
     node.create_topic("orders")

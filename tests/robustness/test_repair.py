@@ -349,7 +349,7 @@ def test_idle_producer_expires(new_cluster):
     eventually(lambda: not producers(), "the producer expires", 20)
 
 
-def test_removed_throttle(new_cluster):
+def test_removed_throttle_lets_the_reassignment_finish(new_cluster):
     cluster = new_cluster(overrides={"replica.fetch.max.bytes": 1, "min.insync.replicas": 1}).start()
     source, target = cluster.nodes[1], cluster.nodes[2]
     create_topic(cluster, [1])

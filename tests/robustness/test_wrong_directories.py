@@ -32,7 +32,7 @@ def test_controller_with_an_empty_directory(tmp_path):
         equal([0], list(cluster.state.partitions("orders")), "the partitions")
 
 
-def test_omitted_log_directory(new_cluster, tmp_path):
+def test_omitted_log_directory_causes_a_warning(new_cluster, tmp_path):
     """A broker warns when it recreates a replica whose directory is no longer listed."""
     cluster = new_cluster(size=1)
     node = cluster.nodes[1]

@@ -62,7 +62,7 @@ def quarter_medians(values):
     return [statistics.median(values[quarter * len(values) // 4:(quarter + 1) * len(values) // 4]) for quarter in range(4)]
 
 
-def test_soak(testbed, pytestconfig):
+def test_soak_keeps_memory_flat(testbed, pytestconfig):
     seconds = pytestconfig.getoption("soak_seconds")
     settings = {"log.retention.check.interval.ms": "10000", "log.segment.delete.delay.ms": "1000"}
     with ChaosGround(testbed, "soak", combined_nodes([DOHLE], 3), small_disks=False, **settings) as ground, \

@@ -169,16 +169,16 @@ class ThirdParty(unittest.TestCase):
     def check(self, path, header):
         return rules_of(tidy.check_third_party({path: f"#include <{header}>\n"}))
 
-    def test_outside_its_adapter(self):
+    def test_library_outside_its_adapter_is_found(self):
         for header in ("asio.hpp", "asio/ip/tcp.hpp", "openssl/ssl.h", "spdlog/spdlog.h", "sys/socket.h", "zstd.h",
                        "CLI/CLI.hpp"):
             self.assertEqual(self.check("broker/server/a.cc", header), ["third party"], header)
 
-    def test_inside_its_adapter(self):
+    def test_library_inside_its_adapter_is_fine(self):
         self.assertEqual(self.check("lib/env/posix/a.cc", "sys/socket.h"), [])
         self.assertEqual(self.check("lib/base/log.cc", "spdlog/spdlog.h"), [])
 
-    def test_unknown_library(self):
+    def test_unknown_library_is_found(self):
         self.assertEqual(self.check("lib/base/a.cc", "boost/any.hpp"), ["third party"])
 
     def test_standard_library_is_fine(self):

@@ -142,7 +142,7 @@ def differences(text, described, without_series=WITHOUT_SERIES):
     return wrong
 
 
-def test_documented(page):
+def test_documented_metrics_are_the_served_ones(page):
     """docs/metrics.md and the catalogue list exactly the families, types and labels that the broker serves."""
     described = documented_families("Metrics of the broker")
     # These families exist only on a node with a TLS listener. tests/interop/test_tls.py checks them.
@@ -153,7 +153,7 @@ def test_documented(page):
     check(not wrong, "\n".join(wrong))
 
 
-def test_format(page):
+def test_format_passes_promtool(page):
     """`promtool check metrics` accepts the page."""
     check_metrics(page)
 
@@ -172,7 +172,7 @@ def expression_of(name, labels):
     return f"sum by ({', '.join(['kubernetes_pod_name', *labels])}) ({series})"
 
 
-def test_metrics(prometheus):
+def test_metrics_of_public_dashboards_are_served(prometheus):
     """The broker serves the metrics and labels that common public dashboards use, which metrics.txt lists."""
     silent = []
     for line in lines_of("metrics.txt"):
@@ -184,7 +184,7 @@ def test_metrics(prometheus):
     check(not silent, "these queries returned no data:\n" + "\n".join(silent))
 
 
-def test_queries(prometheus):
+def test_queries_of_typical_panels_have_data(prometheus):
     """The typical panels in queries.txt have data."""
     silent = [line for line in lines_of("queries.txt") if not has_data(prometheus, line.removeprefix("> "), line.startswith("> "))]
     check(not silent, "these queries returned no value above 0:\n" + "\n".join(silent))
@@ -260,7 +260,7 @@ def operator_prometheus(operator, port, tmp_path_factory):
         yield started
 
 
-def test_boards(operator_prometheus):
+def test_boards_have_working_queries(operator_prometheus):
     """Every query and variable of dashboards/*.json runs, both with all items selected and with one.
 
     A query must also have data, unless it needs an event or a setting that only tests/local/test_demo.py provides.
@@ -281,7 +281,7 @@ def test_boards(operator_prometheus):
     check(not silent, "these queries returned no data:\n" + "\n".join(silent))
 
 
-def test_alerts(operator_prometheus):
+def test_alerts_use_existing_metrics(operator_prometheus):
     """Every rule is evaluated, the recording rules have data, and the alerts use only metrics that exist."""
     prometheus = operator_prometheus
     eventually(lambda: all(rule["health"] != "unknown" for group in prometheus.get("rules")["groups"] for rule in group["rules"]), "all rules are evaluated")
@@ -300,7 +300,7 @@ def test_alerts(operator_prometheus):
     check(not wrong, "\n".join(wrong))
 
 
-def test_rules():
+def test_rules_pass_their_promtool_tests():
     """promtool accepts the files in dashboards/rules, and their tests pass."""
     files = sorted((ROOT / "dashboards/rules").glob("*.yaml"))
     check(len(files) >= 4, f"some rule files are missing from {files}")
@@ -314,7 +314,7 @@ def test_rules():
 
 
 @pytest.mark.usefixtures("operator_prometheus")
-def test_operator(operator):
+def test_operator_metrics_are_documented(operator):
     """docs/metrics.md lists exactly the operator's families."""
     text = operator.get("/metrics")
     described = documented_families("Metrics of the operator")
@@ -327,7 +327,7 @@ def test_operator(operator):
     check_metrics(text)
 
 
-def test_operator_without_partitions(tmp_path):
+def test_operator_can_omit_partition_metrics(tmp_path):
     """--partition-metrics=false omits the kafka_* families, including their headers."""
     with LocalOperator(tmp_path / "manifests", OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1), "--partition-metrics=false") as operator:
         operator.until("Topic", "lost", lambda topic: topic.get("status", {}).get("conditions"))

@@ -17,7 +17,7 @@ STABLE_LABELS = {"protocol", "dohle_broker", "topic", "consumergroup", "request"
 
 
 @pytest.mark.quick
-def test_generated():
+def test_generated_files_are_current():
     equal(boards.NAMES, sorted(path.stem for path in (boards.ROOT / "dashboards").glob("*.json")), "the dashboards")
     run([boards.ROOT / "dashboards/generate", "--check"], timeout_s=900)
 
@@ -29,7 +29,7 @@ def schema_violations(dashboard):
 
 
 @each_dashboard
-def test_schema(name):
+def test_schema_accepts_the_dashboard(name):
     equal("", schema_violations(boards.load(name)), "the violations of Grafana's schema")
 
 
@@ -46,7 +46,7 @@ def test_schema(name):
     ("timeseries", "fieldConfig.defaults.custom.lineWidth", "thick", "lineWidth"),
     ("table", "options.sortBy", "Lag", "cannot unmarshal string"),
 ])
-def test_schema_rejects(kind, path, value, message):
+def test_schema_rejects_an_invalid_value(kind, path, value, message):
     """Sets one invalid value in the overview, or in its first panel of the type `kind`."""
     dashboard = boards.load("cluster-overview")
     place = next(panel for panel in dashboard["panels"] if panel["type"] == kind) if kind else dashboard
@@ -69,7 +69,7 @@ def column_titles(panel):
 
 
 @each_dashboard
-def test_descriptions_and_units(name):
+def test_panels_have_descriptions_and_units(name):
     panels = boards.panels(boards.load(name))
     equal(len(panels), len({panel["title"] for panel in panels}), "the number of distinct titles")
     for panel in panels:
@@ -106,7 +106,7 @@ def links(dashboard):
 
 
 @each_dashboard
-def test_links(name):
+def test_links_keep_the_cluster_and_use_known_labels(name):
     """Each link names a dashboard and its variables, keeps the cluster, and uses only labels that its series have."""
     variables = {other["uid"]: {variable["name"] for variable in other["templating"]["list"]} for other in map(boards.load, boards.NAMES)}
     for url, panel in links(boards.load(name)):
@@ -178,7 +178,7 @@ def check_overview_query(query, series, samples, directory):
     (None, {"kafka_brokers": "3x8"}),
     ("Hibernated", {"dohle_cluster_brokers": "0x8", "dohle_cluster_brokers_ready": "0x8"}),
 ])
-def test_health(state, changes, tmp_path):
+def test_health_follows_the_metrics(state, changes, tmp_path):
     """promtool evaluates the overview's verdict after two minutes in which some metrics differ from a healthy cluster."""
     query, words = boards.health()
     values = {"up": "1x8", "kafka_brokers": "1x8", CONTROLLERS: "1x8", OFFLINE: "0x8", UNDER_REPLICATED: "0x8", UNDER_MIN_ISR: "0x8", **changes}
@@ -216,7 +216,7 @@ def test_missing_data_is_not_good_news(name):
 
 
 @each_dashboard
-def test_layout(name):
+def test_layout_has_no_gaps_or_overlaps(name):
     """The panels fill the grid without gaps or overlaps."""
     positions = [panel["gridPos"] for panel in boards.load(name)["panels"]]
     cells = sorted((y, x) for p in positions for y in range(p["y"], p["y"] + p["h"]) for x in range(p["x"], p["x"] + p["w"]))

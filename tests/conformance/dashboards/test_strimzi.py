@@ -68,12 +68,12 @@ def selectors(namespace):
     return found
 
 
-def test_strimzi_panels(prometheus):
+def test_strimzi_panels_have_data(prometheus):
     silent = [selector for selector in selectors("kafka") if not has_data(prometheus, selector)]
     check(not silent, "these queries returned no data:\n" + "\n".join(silent))
 
 
-def test_strimzi_variables(prometheus):
+def test_strimzi_variables_offer_choices(prometheus):
     for metric, pattern, choice in VARIABLES:
         row, = prometheus.query(f'{metric}{{namespace="kafka"}}')
         found = re.match(pattern, ", ".join(f'{label}="{value}"' for label, value in row.labels.items()))

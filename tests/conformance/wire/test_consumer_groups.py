@@ -89,7 +89,7 @@ def _await_setting(t, group, name, value):
              resources=[{"resourceType": _GROUP_RESOURCE, "resourceName": group, "configurationKeys": [name]}])
 
 
-def test_invalid_heartbeats(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_invalid_heartbeats(t, verify):  # noqa: F811
     [a] = _members(t, "invalid", "a")
     a.heartbeat(memberEpoch=5)
     a.leave()
@@ -105,7 +105,7 @@ def test_invalid_heartbeats(t, verify):  # noqa: F811
 
 
 @pytest.mark.quick
-def test_join_move_and_leave(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_join_move_and_leave(t, verify):  # noqa: F811
     a, b, stranger = _members(t, "move", "abz")
     a.join()
     a.heartbeat()
@@ -136,7 +136,7 @@ def test_join_move_and_leave(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_static_members(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_static_members(t, verify):  # noqa: F811
     first, second, stranger = _members(t, "static", "123", instanceId="one")
     epoch = first.join()["memberEpoch"]
     second.join()
@@ -151,7 +151,7 @@ def test_static_members(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_regular_expressions(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_regular_expressions(t, verify):  # noqa: F811
     [a] = _members(t, "regex", "a", topics=())
     a.join(waits=True, subscribedTopicNames=None, subscribedTopicRegex="t.")
     _await_partitions(a, 6)
@@ -164,7 +164,7 @@ def test_regular_expressions(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_range_assignor_and_size_limit(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_range_assignor_and_size_limit(t, verify):  # noqa: F811
     members = _members(t, "range", "abcd", topics=(FOUR, TWO))
     for member in members:
         member.join(waits=True, serverAssignor="range", rackId="rack")
@@ -175,7 +175,7 @@ def test_range_assignor_and_size_limit(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_topic_changes(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_topic_changes(t, verify):  # noqa: F811
     [a] = _members(t, "topics", "a", topics=["later"])
     a.join()
     t.topic("later", 1)
@@ -189,7 +189,7 @@ def test_topic_changes(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_rebalance_timeout(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_rebalance_timeout(t, verify):  # noqa: F811
     a, b = _members(t, "slow", "ab")
     a.join(rebalanceTimeoutMs=100)
     b.join(waits=True)
@@ -200,7 +200,7 @@ def test_rebalance_timeout(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_commits_of_members(t, verify, broker):  # noqa: F811
+def test_matches_apache_kafka_on_commits_of_members(t, verify, broker):  # noqa: F811
     a, b = _members(t, "commits", "ab")
     first_epoch = a.join()["memberEpoch"]
     for version in (8, 9, 10):
@@ -217,7 +217,7 @@ def test_commits_of_members(t, verify, broker):  # noqa: F811
     verify(t.lines)
 
 
-def test_deletion(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_deletion(t, verify):  # noqa: F811
     [a] = _members(t, "deletion", "a")
     a.join()
     _commit(t, "deletion", a.id, a.epoch)
@@ -229,7 +229,7 @@ def test_deletion(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_upgrade_and_downgrade(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_upgrade_and_downgrade(t, verify):  # noqa: F811
     old, [new] = ClassicMember(t, "mixed", FOUR).enter(), _members(t, "mixed", "n")
     old.sync(ALL)
     old.heartbeat()
@@ -263,7 +263,7 @@ def test_upgrade_and_downgrade(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_classic_members_in_a_consumer_group(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_classic_members_in_a_consumer_group(t, verify):  # noqa: F811
     [new] = _members(t, "guests", "n")
     new.join()
     old = ClassicMember(t, "guests", FOUR, "instance").enter()
@@ -290,7 +290,7 @@ def test_classic_members_in_a_consumer_group(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_refused_upgrades(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_refused_upgrades(t, verify):  # noqa: F811
     ClassicMember(t, "custom", FOUR).enter().sync(ALL, user_data=b"state")
     ClassicMember(t, "connect", FOUR).enter(protocolType="connect").sync(ALL, protocolType="connect")
     for group in ("custom", "connect"):
@@ -299,7 +299,7 @@ def test_refused_upgrades(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_group_configuration(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_group_configuration(t, verify):  # noqa: F811
     for settings in ({"consumer_session_timeout_ms": 1000}, {"consumer_session_timeout_ms": 61000}, {"consumer_heartbeat_interval_ms": 100},
                      {"consumer_heartbeat_interval_ms": "soon"}, {"consumer_assignment_interval_ms": 16000}, {"unknown": 1}):
         _configure(t, "configured", **settings)
@@ -318,7 +318,7 @@ def test_group_configuration(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_restart(t, verify, broker):  # noqa: F811
+def test_matches_apache_kafka_on_restart(t, verify, broker):  # noqa: F811
     a, b = _members(t, "restart", "ab")
     a.join()
     b.join(waits=True)
@@ -333,7 +333,7 @@ def test_restart(t, verify, broker):  # noqa: F811
     verify(t.lines)
 
 
-def test_feature_level_0(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_feature_level_0(t, verify):  # noqa: F811
     def set_level(level, upgrade_type):
         t.ask("UpdateFeatures", 2, timeoutMs=10000, featureUpdates=[{"feature": "group.version", "maxVersionLevel": level, "upgradeType": upgrade_type}])
         t.settle("ApiVersions", 4, lambda response: any(f["name"] == "group.version" and f["maxVersionLevel"] for f in response["finalizedFeatures"]) == level,

@@ -1,6 +1,6 @@
 """Compares Dohle's authorization with that of Apache Kafka's StandardAuthorizer, whose responses are in expected/.
 
-test_every_api sends each case of permission_cases.py to each listener that serves its API. It does that with no
+test_every_api_is_guarded sends each case of permission_cases.py to each listener that serves its API. It does that with no
 permission, with all permissions, with each single permission, and with each single permission denied. Every set of
 permissions belongs to its own client address.
 """
@@ -120,7 +120,7 @@ def _check(name, lines, recording):
     compare(path.read_text().splitlines(), lines)
 
 
-def test_audit_log(session, record):  # noqa: F811
+def test_audit_log_matches_apache_kafka(session, record):  # noqa: F811
     """This test comes first, because the others exceed the limit on audit lines."""
     source = "127.0.2.1"
     session.create([acl(TOPIC, "acl.", "DESCRIBE", source, acls.DENY, acls.PREFIXED)])
@@ -136,7 +136,7 @@ def test_audit_log(session, record):  # noqa: F811
     _check("permissions_audit_log", re.findall(rf"Principal = .* host = {source} .*", session.broker.log_path.read_text()), record)
 
 
-def test_acl_apis(session, record):  # noqa: F811
+def test_acl_apis_match_apache_kafka(session, record):  # noqa: F811
     def mine(name, operation="READ", **fields):
         return acl(TOPIC, name, operation, **{"principal": "User:a", **fields})
 
@@ -172,7 +172,7 @@ def test_envelope_carries_the_client(session, record):  # noqa: F811
 
 
 def test_deletion_and_automatic_creation(session, record):  # noqa: F811
-    """Covers the requests that test_every_api cannot repeat, because they change the topics."""
+    """Covers the requests that test_every_api_is_guarded cannot repeat, because they change the topics."""
     lines = []
     addresses = {**_ADDRESSES, "cluster:DELETE": "127.0.2.2"}
     session.create([acl(CLUSTER, acls.CLUSTER_NAME, "DELETE", addresses["cluster:DELETE"])])
@@ -207,7 +207,7 @@ def _responses(clients, case, version):
 
 
 @pytest.mark.parametrize("listener", ["broker", "controller"])
-def test_every_api(session, listener, record):  # noqa: F811
+def test_every_api_is_guarded(session, listener, record):  # noqa: F811
     port = session.broker.port if listener == "broker" else session.broker.controller_port
     served = session.served_apis(port)
     cases = permission_cases.all_cases(session.protocol, session.ids)
@@ -227,7 +227,7 @@ def test_every_api(session, listener, record):  # noqa: F811
 
 
 def test_regular_expression_omits_forbidden_topics(session):
-    """This test comes last, because its group would appear in the responses of test_every_api."""
+    """This test comes last, because its group would appear in the responses of test_every_api_is_guarded."""
     with session.client(_ADDRESSES["all"]) as client:
         member = ConsumerMember(client, "acl.regex", "a")
         member.join(subscribedTopicRegex="acl[.]topic|secret")

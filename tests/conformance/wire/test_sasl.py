@@ -269,7 +269,7 @@ def broker(broker_kind, tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_sasl_transcript(name, record, protocol, broker):  # noqa: F811 (these are the imported fixtures)
+def test_sasl_transcript_matches_apache_kafka(name, record, protocol, broker):  # noqa: F811 (these are the imported fixtures)
     run, listener = SCENARIOS[name]
     with contextlib.closing(SaslTranscript(protocol, broker, listener)) as transcript:
         run(transcript)

@@ -73,11 +73,11 @@ def _restart(t, broker, topic):
 
 
 @pytest.mark.parametrize("state", transaction_table.STATES)
-def test_state(t, verify, state):
+def test_matches_apache_kafka_on_state(t, verify, state):
     verify(transaction_table.record_state(t, state))
 
 
-def test_invalid_arguments(t, verify):
+def test_matches_apache_kafka_on_invalid_arguments(t, verify):
     producer, other = _producers(t, "invalid", 2)
     for version in range(1, 7):
         t.ask("FindCoordinator", version, keyType=1, **({"key": "a"} if version < 4 else {"coordinatorKeys": ["a"]}))
@@ -106,7 +106,7 @@ def test_invalid_arguments(t, verify):
 
 
 @pytest.mark.parametrize("protocol_name", ["v1", "v2"])
-def test_sequences_and_late_records(t, verify, protocol_name):
+def test_matches_apache_kafka_on_sequences_and_late_records(t, verify, protocol_name):
     producer, = _producers(t, f"late.{protocol_name}", versions=OLD if protocol_name == "v1" else NEW)
     producer.write()
     t.note("These are a duplicate, a gap, and a batch outside the open transaction.")
@@ -126,7 +126,7 @@ def test_sequences_and_late_records(t, verify, protocol_name):
     verify(t.lines)
 
 
-def test_markers_of_version_2(t, verify):
+def test_matches_apache_kafka_on_markers_of_version_2(t, verify):
     producer, = _producers(t, "markers")
     producer.write()
     t.note("The marker must have a higher epoch than the open transaction, and it can be repeated.")
@@ -138,7 +138,7 @@ def test_markers_of_version_2(t, verify):
     verify(t.lines)
 
 
-def test_read_committed(t, verify):
+def test_matches_apache_kafka_on_read_committed(t, verify):
     first, second, third, still_open = _producers(t, "isolation", 4)
     for producer in (first, second, third):
         producer.write()
@@ -162,7 +162,7 @@ def test_read_committed(t, verify):
     verify(t.lines)
 
 
-def test_pending_offsets(t, verify):
+def test_matches_apache_kafka_on_pending_offsets(t, verify):
     producer, = _producers(t, "pending")
     for version in t.versions("TxnOffsetCommit"):
         for commit in (False, True):
@@ -192,7 +192,7 @@ def test_pending_offsets(t, verify):
     verify(t.lines)
 
 
-def test_offsets_are_fenced_by_the_group(t, verify):
+def test_matches_apache_kafka_on_offsets_are_fenced_by_the_group(t, verify):
     producer, = _producers(t, "members")
     producer.commit_offset(generationId=1, memberId="stranger")
     member = t.ask("JoinGroup", 5, groupId=producer.group, sessionTimeoutMs=600_000, rebalanceTimeoutMs=600_000, groupInstanceId="static",
@@ -208,7 +208,7 @@ def test_offsets_are_fenced_by_the_group(t, verify):
     verify(t.lines)
 
 
-def test_list_and_describe(t, verify):
+def test_matches_apache_kafka_on_list_and_describe(t, verify):
     empty, ongoing, committed, aborted = producers = _producers(t, "listed", 4)
     for producer in producers:
         producer.describe()
@@ -235,7 +235,7 @@ def _time_out(t, name, versions):
     return producer
 
 
-def test_timeout(t, verify):
+def test_matches_apache_kafka_on_timeout(t, verify):
     t.topic("timeout", 2)
     for name, versions in (("timeout.v1", OLD), ("timeout.v2", NEW)):
         producer = _time_out(t, name, versions)
@@ -248,7 +248,7 @@ def test_timeout(t, verify):
     verify(t.lines)
 
 
-def test_deleted_topic(t, verify):
+def test_matches_apache_kafka_on_deleted_topic(t, verify):
     producer, = _producers(t, "deleted")
     producer.write()
     t.ask("DeleteTopics", 5, timeoutMs=30000, topicNames=["deleted"])
@@ -276,7 +276,7 @@ def _note_state_records(t, producer, offset):
 
 
 @pytest.mark.parametrize("level", [0, 1, 2])
-def test_feature_level(t, verify, level):
+def test_matches_apache_kafka_on_feature_level(t, verify, level):
     """The level decides the format of the records, and how the coordinator aborts a transaction by itself."""
     t.topic(f"level.{level}", 2)
     _set_level(t, level, _SAFE_DOWNGRADE if level < 2 else _UPGRADE)
@@ -304,7 +304,7 @@ def test_feature_level(t, verify, level):
     verify(t.lines)
 
 
-def test_restart(t, verify, broker):
+def test_matches_apache_kafka_on_restart(t, verify, broker):
     ongoing, bumped = _producers(t, "restart", 2)
     ongoing.write().commit_offset()
     stale = copy.copy(bumped)
@@ -331,7 +331,7 @@ def _store_epoch(producer, epoch):
     producer.epoch = epoch
 
 
-def test_epoch_exhaustion(t, verify, broker):
+def test_matches_apache_kafka_on_epoch_exhaustion(t, verify, broker):
     committing, aborting, without_ids, with_ids, fenced = producers = _producers(t, "exhausted", 5)
     for producer in producers:
         _store_epoch(producer, 32765 if producer is committing else 32766)
@@ -355,7 +355,7 @@ def test_epoch_exhaustion(t, verify, broker):
     verify(t.lines)
 
 
-def test_id_expiry(protocol, broker_kind, tmp_path, verify):  # noqa: F811
+def test_matches_apache_kafka_on_id_expiry(protocol, broker_kind, tmp_path, verify):  # noqa: F811
     expiring = KINDS[broker_kind](tmp_path, {**CONFIG, "transactional.id.expiration.ms": "3000",
                                              "transaction.remove.expired.transaction.cleanup.interval.ms": "200"}).start()
     with contextlib.ExitStack() as stack:

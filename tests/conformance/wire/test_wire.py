@@ -55,9 +55,11 @@ def compare(expected, actual):
 def verify(request, record, broker_kind):
     """Returns a function that compares lines with Apache Kafka's transcript of this test, or records them.
 
-    The test's module names the subdirectory of expected/ in the variable TRANSCRIPTS.
+    The test's module names the subdirectory of expected/ in the variable TRANSCRIPTS. The test
+    test_matches_apache_kafka_on_SUBJECT has the transcript SUBJECT.txt there.
     """
-    name = f"{request.module.TRANSCRIPTS}/" + re.sub(r"\W+", "_", request.node.name.removeprefix("test_")).rstrip("_")
+    subject = request.node.name.removeprefix("test_matches_apache_kafka_on_")
+    name = f"{request.module.TRANSCRIPTS}/" + re.sub(r"\W+", "_", subject).rstrip("_")
 
     def verify_lines(lines):
         path = EXPECTED / f"{name}.txt"
@@ -70,7 +72,7 @@ def verify(request, record, broker_kind):
 
 
 @pytest.mark.parametrize("name", scenarios.ALL)
-def test_transcript(name, record, protocol, broker, broker_kind):
+def test_transcript_matches_apache_kafka(name, record, protocol, broker, broker_kind):
     if not broker.alive():
         broker.start()  # An earlier scenario has crashed the broker, and that scenario has failed.
     with contextlib.closing(Transcript(protocol, broker)) as transcript:

@@ -42,11 +42,11 @@ class HistoryTest(unittest.TestCase):
         with self.assertRaisesRegex(Failure, why):
             history.check_history([stream(text, **options)], logs or LOGS)
 
-    def test_good(self):
+    def test_good_history_is_accepted(self):
         history.check_history([stream(GOOD)], LOGS)
         history.check_history([stream(GOOD)], {**LOGS, 1: [(0, "p-1")]})
 
-    def test_lost(self):
+    def test_lost_record_is_detected(self):
         self.fails("1 of 3 acknowledged records are missing from their offsets", logs={0: [(0, "p-0")], 1: [(0, "p-1")]})
 
     def test_lost_without_an_offset(self):
@@ -57,18 +57,18 @@ class HistoryTest(unittest.TestCase):
     def test_another_in_its_place(self):
         self.fails("acknowledged records are missing", logs={0: [(0, "p-0"), (1, "p-3")], 1: [(0, "p-1")]})
 
-    def test_doubled(self):
+    def test_doubled_record_is_detected(self):
         doubled = {0: [(0, "p-0"), (1, "p-2"), (2, "p-2")], 1: [(0, "p-1")]}
         text = GOOD.replace("committed 0 2", "read 0 2 p-2\ncommitted 0 3")
         self.fails("2 at offset 2 of partition 0 comes after 2", text, doubled)
         history.check_history([stream(text, idempotent=False)], doubled)
         history.check_history([stream(text)], doubled, {"p"})
 
-    def test_out_of_order(self):
+    def test_out_of_order_record_is_detected(self):
         self.fails("0 at offset 1 of partition 0 comes after 2", GOOD.replace("acked 0 0 p-0 10 20\n", "").replace("acked 0 1 p-2 20 40\n", ""),
                    {0: [(0, "p-2"), (1, "p-0")], 1: [(0, "p-1")]})
 
-    def test_never_sent(self):
+    def test_unsent_record_is_detected(self):
         self.fails("p-4 at .* was never sent", GOOD.replace("ended", "read 1 1 p-4\nended"), {**LOGS, 1: [(0, "p-1"), (1, "p-4")]})
         self.fails("q-0 at .* was never sent", GOOD.replace("ended", "read 1 1 q-0\nended"), {**LOGS, 1: [(0, "p-1"), (1, "q-0")]})
 
@@ -78,23 +78,23 @@ class HistoryTest(unittest.TestCase):
     def test_read_what_is_not_there(self):
         self.fails("read p-3 in partition 1 at 1", GOOD.replace("ended", "read 1 1 p-3\nended"))
 
-    def test_left_out(self):
+    def test_skipped_record_is_detected(self):
         self.fails("was read up to 0, then at 1", GOOD.replace("read 0 0 p-0\n", ""))
         self.fails("the offsets that the consumer reached", GOOD.replace("read 0 1 p-2\ncommitted 0 2\n", ""))
 
-    def test_consumer_was_reset(self):
+    def test_reset_of_a_consumer_is_detected(self):
         self.fails("was committed at 2, then read again at 0", GOOD.replace("ended", "read 0 0 p-0\nended"))
         self.fails("went from 2 back to 1", GOOD.replace("ended", "committed 0 1\nended"))
 
     def test_uncommitted_comes_again(self):
         history.check_history([stream(GOOD.replace("read 1 0 p-1", "read 1 0 p-1\nread 1 0 p-1"))], LOGS)
 
-    def test_gap(self):
+    def test_gap_between_acknowledgements_is_measured(self):
         acks = stream(GOOD).acks()
         self.assertEqual(900.0, history.longest_gap_ms(acks))
         self.assertEqual(0, history.longest_gap_ms(acks, 1_000_000))
 
-    def test_counts(self):
+    def test_counts_events_by_partition(self):
         found = stream(GOOD)
         found._seen, found._counts = 0, history.collections.Counter()
         self.assertEqual((3, 2, 1), (found.count("acked"), found.count("acked", 0), found.count("acked", 1)))
@@ -128,13 +128,13 @@ class LogFilesTest(unittest.TestCase):
         with self.assertRaisesRegex(Failure, "the batch at offset 3 on one differs from that at 3 on two"):
             log_files.check_equal_below({"one": one, "two": two}, 5, "t-0")
 
-    def test_too_short(self):
+    def test_short_replica_is_detected(self):
         one = self.replica("one", _0=batch(0, 3) + batch(3, 2))
         two = self.replica("two", _0=batch(0, 3))
         with self.assertRaisesRegex(Failure, "the log of two ends at 3, the high watermark is 5"):
             log_files.check_equal_below({"one": one, "two": two}, 5, "t-0")
 
-    def test_one_begins_later(self):
+    def test_replica_may_begin_later(self):
         one = self.replica("one", _0=batch(0, 3) + batch(3, 2))
         two = self.replica("two", _3=batch(3, 2))
         self.assertEqual(81, log_files.check_equal_below({"one": one, "two": two}, 5, "t-0"))
