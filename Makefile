@@ -164,11 +164,15 @@ bench: deps-test-all configure programs  ## Measures Dohle beside Apache Kafka a
 	@tests/bench/run $(ARGS)
 
 ## Style
-format: deps-check  ## Formats every C++ file
+format: deps-check  ## Formats every C++ and Python file
 	@$(SOURCES) | xargs -r clang-format-19 -i
+	@tests/tidy/ruff check --quiet --fix-only
+	@tests/tidy/ruff format --quiet
 
-format-check: deps-check  ## Lists the C++ files that are not formatted
+format-check: deps-check  ## Lists the files that are not formatted, and ruff's findings
 	@$(SOURCES) | xargs -r -P $(JOBS) -n 100 clang-format-19 --dry-run -Werror
+	@tests/tidy/ruff format --quiet --check
+	@tests/tidy/ruff check --quiet
 
 compile-commands: deps-build deps-test  ## Writes the compilation database for clangd and clang-tidy
 	@cmake --preset separate -Wno-dev --log-level=WARNING >/dev/null

@@ -9,8 +9,8 @@ Most of the work on a C++ source is spent on templates that its neighbours insta
 therefore writes batch files that include several sources of a directory, which halves the build time. The sources of a
 batch would see each other's private names, so this launcher splits a batch whenever that could matter:
 
-- If a source mentions a name that an earlier source declares privately, the two are compiled apart. Otherwise the
-  compiler could silently choose an overload from the wrong file.
+- If a source mentions a name that an earlier source declares privately, the two are compiled apart.
+  Otherwise the compiler could silently choose an overload from the wrong file.
 - A source with a private operator is compiled after the others, because a call does not name its operator.
 - If the compiler still reports a conflict of names, the batch is halved.
 

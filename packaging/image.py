@@ -7,7 +7,7 @@ Binaries for several architectures make a multi-platform image. The output is bo
 archive, so `ctr images import`, `podman load` and `docker load` all accept it. The same input always produces the
 same bytes.
 
-  packaging/image.py --program dohle-broker --binary build/bin/dohle-broker --output build/image/dohle-broker.tar
+  packaging/image.py --program dohle-broker --binary build/bin/dohle-broker --output dohle-broker.tar
 """
 
 import argparse

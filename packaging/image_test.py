@@ -20,7 +20,7 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).parent))
-import image  # noqa: E402
+import image
 
 program = image.PROGRAMS["dohle-broker"]
 binary = str(image.ROOT / "build/bin/dohle-broker")

@@ -60,15 +60,15 @@ class MetricsServer:
         return None
 
     def _usage(self, pod):
-        now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+        now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
         return {"metadata": {key: pod["metadata"].get(key) for key in ("name", "namespace", "labels")}, "timestamp": now, "window": "1s",
                 "containers": [{"name": c["name"], "usage": {"cpu": f"{self.cpu_m}m", "memory": "1Mi"}} for c in pod["spec"]["containers"]]}
 
-    def _handler(outer):  # noqa: N805
+    def _handler(outer):
         class Handler(http.server.BaseHTTPRequestHandler):
             protocol_version = "HTTP/1.1"
 
-            def do_GET(self):  # noqa: N802
+            def do_GET(self):
                 body = outer.answer(self.path)
                 data = json.dumps(body or {}).encode()
                 self.send_response(200 if body else 404)

@@ -5,8 +5,18 @@ import urllib.request
 import pytest
 
 from e2e import deadlines
-from e2e.examples import (BUSYBOX, NAME, degraded, example, node_pods, node_port_address, pod_uids, process_directory,
-                          round_trip, user_of)
+from e2e.examples import (
+    BUSYBOX,
+    NAME,
+    degraded,
+    example,
+    node_pods,
+    node_port_address,
+    pod_uids,
+    process_directory,
+    round_trip,
+    user_of,
+)
 from e2e.world import cluster, condition, pod_ready, topic
 from harness.scenario import check, equal, eventually
 

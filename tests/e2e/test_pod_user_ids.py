@@ -5,7 +5,18 @@ import json
 import pytest
 
 from e2e import deadlines
-from e2e.examples import NAME, as_cluster, degraded, example, merge, node_pods, node_port_address, pod_uids, round_trip, user_of
+from e2e.examples import (
+    NAME,
+    as_cluster,
+    degraded,
+    example,
+    merge,
+    node_pods,
+    node_port_address,
+    pod_uids,
+    round_trip,
+    user_of,
+)
 from e2e.user_id_webhook import USER_ID, assigned_user_ids
 from e2e.world import CHART, OPERATOR_NAMESPACE, RELEASE, ROOT, cluster, topic
 from harness.scenario import check, contains, equal, eventually

@@ -22,7 +22,7 @@ def test_quickstart_status_describes_the_cluster(world):
     cluster = world.until("clusters", "quickstart", lambda c: is_ready(c) and (condition(c, "Progressing") or {}).get("status") == "False",
                           "the Cluster is Ready and has no pending steps", deadlines.CLUSTER_READY)
     equal("Ready", cluster["status"]["phase"], "the phase")
-    equal({"internal", "external"}, {l["name"] for l in cluster["status"]["listeners"]}, "the listeners in the status")
+    equal({"internal", "external"}, {listener["name"] for listener in cluster["status"]["listeners"]}, "the listeners in the status")
     equal([(0, VERSION)], [(b["id"], b.get("version")) for b in cluster["status"]["brokers"]], "the brokers in the status")
     equal(22, len(cluster["status"]["clusterId"]), "the length of the cluster id")
     equal("False", (condition(cluster, "Degraded") or {}).get("status"), "the Degraded condition")

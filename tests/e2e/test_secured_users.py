@@ -46,7 +46,8 @@ def _serve_keys(world, key):
     pod["spec"]["volumes"] = [{"name": "keys", "configMap": {"name": "keys"}}]
     pod["spec"]["containers"][0].update(command=["httpd", "-f", "-p", "8080", "-h", "/keys"], volumeMounts=[{"name": "keys", "mountPath": "/keys"}])
     world.apply([{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "keys"}, "data": {"jwks": json.dumps({"keys": [key.jwk]})}}, pod], PLACE)
-    return f"http://{world.until('pods', 'client', pod_ready, 'Ready', deadlines.POD_BACK, PLACE)['status']['podIP']}:8080/jwks"
+    ready = world.until("pods", "client", pod_ready, "Ready", deadlines.POD_BACK, PLACE)
+    return f"http://{ready['status']['podIP']}:8080/jwks"
 
 
 @pytest.fixture(scope="module")

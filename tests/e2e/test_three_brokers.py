@@ -11,7 +11,20 @@ import time
 import pytest
 
 from e2e import deadlines, metrics_server, three_brokers
-from e2e.three_brokers import CLUSTER, PARTITIONS, PLACE, SAMPLES, TOPIC, addresses, ids, in_sync, led_again, metadata, partitions, whole
+from e2e.three_brokers import (
+    CLUSTER,
+    PARTITIONS,
+    PLACE,
+    SAMPLES,
+    TOPIC,
+    addresses,
+    ids,
+    in_sync,
+    led_again,
+    metadata,
+    partitions,
+    whole,
+)
 from e2e.traffic import Traffic
 from e2e.world import VERSION, condition, is_ready, pod_ready
 from harness.scenario import check, contains, equal, eventually

@@ -5,7 +5,8 @@ import pathlib
 import sys
 
 from harness import packages
-from harness.process import Child, run as run_process
+from harness.process import Child
+from harness.process import run as run_process
 from harness.scenario import check, equal
 from interop import jvm
 

@@ -98,7 +98,8 @@ def _check_output(ground, instances, topic, expected):
 
 def test_kafka_streams_processes_each_record_once(testbed):
     """The input comes from transactions too, so the application must also skip aborted records."""
-    jars = f"{packages.maven_jars('kafka-streams', [f'org.apache.kafka:kafka-streams:{packages.KAFKA_VERSION}', _LOGGER])}/*"
+    artifacts = [f"org.apache.kafka:kafka-streams:{packages.KAFKA_VERSION}", _LOGGER]
+    jars = f"{packages.maven_jars('kafka-streams', artifacts)}/*"
     classes = packages.javac("interop-streams", jars, (jvm.SOURCES / "streams").glob("*.java"))
     with Ground(testbed, "streams") as ground:
         left, right, counts, joined = (ground.topic(name, 2) for name in ("left", "right", "counts", "joined"))

@@ -63,7 +63,7 @@ def test_indexes_pass_the_sanity_check(files):
 
 def test_snapshots_hold_the_producer_state(files):
     paths = sorted(files.partition.glob("*.snapshot"))
-    check(paths and paths[-1].stem == "%020d" % 6000, f"no producer snapshot is at the log end offset: {[p.name for p in paths]}")
+    check(paths and paths[-1].stem == f"{6000:020d}", f"no producer snapshot is at the log end offset: {[p.name for p in paths]}")
     text = files.dump("--files", paths[-1])
     check(re.search(r"producerId: \d+ producerEpoch: 0 coordinatorEpoch: -1 currentTxnFirstOffset: OptionalLong.empty lastTimestamp: \d+ "
                     r"firstSequence: \d+ lastSequence: 5999 lastOffset: 5999", text), text)

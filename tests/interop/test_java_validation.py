@@ -120,7 +120,7 @@ def _token_cases(directory):
         signed, _, signature = key.sign(claims).rpartition(".")
         tokens |= {key.name: f"{signed}.{signature}", f"{key.name} without kid": key.sign(claims, kid=None),
                    f"{key.name} forged": f"{signed}.{signature[::-1]}",
-                   f"{key.name} in standard base64": f"{signed}.{base64.b64encode(base64.urlsafe_b64decode(signature + '==')).decode()}"}
+                   f"{key.name} in standard base64": (f"{signed}.{base64.b64encode(base64.urlsafe_b64decode(signature + '==')).decode()}")}
         for fields in ({number: base64.b64encode(raw).decode()}, {number: oauth.encode(b"\0" + raw)}, {"alg": "RS512"}, {"alg": 1},
                        {"use": "enc"}, {"use": ""}, {"use": None}, {"key_ops": []}, {"key_ops": ["sign"]}, {"key_ops": ["verify"]},
                        {"key_ops": "verify"}, {"x5t": "other"}, {"x5c": []}, {"unknown": {"a": "\0"}}):

@@ -78,7 +78,7 @@ def new_ground(testbed):
     provider.lifetimes_s["node"] = 15
     return OauthGround(testbed, provider, **{
         "sasl.oauthbearer.scope": "a b&c",
-        "listener.name.internal.oauthbearer.sasl.oauthbearer.client.credentials.client.secret": oauth.SECRET})
+        "listener.name.internal.oauthbearer.sasl.oauthbearer.client.credentials.client.secret": (oauth.SECRET)})
 
 
 @pytest.mark.parametrize("library", ["confluent", "kafka-python"])
@@ -118,10 +118,10 @@ def test_valid_and_forged_tokens(ground):
         "none with a signature": f"{oauth.encode({'alg': 'none', 'kid': key.name})}.{payload}.{signature}",
         "no signature": f"{header}.{payload}.", "short signature": f"{header}.{payload}.{signature[:20]}",
         "changed subject": f"{header}.{oauth.encode(claims('node'))}.{signature}",
-        "HMAC with the public key": f"{with_hmac}.{oauth.encode(hmac.digest(key.public, with_hmac.encode(), 'sha256'))}",
+        "HMAC with the public key": (f"{with_hmac}.{oauth.encode(hmac.digest(key.public, with_hmac.encode(), 'sha256'))}"),
         "own key in the header": stranger.sign(claims(), jwk=stranger.jwk), "unknown key": stranger.sign(claims(), kid="new"),
         "wrong family": key.sign(claims(), kid=elliptic.name), "critical header": key.sign(claims(), crit=["x"]), "no token": "x",
-        **{f"{each.name} with {size} zeros": f"{each.sign(claims()).rpartition('.')[0]}.{oauth.encode(bytes(size))}"
+        **{f"{each.name} with {size} zeros": (f"{each.sign(claims()).rpartition('.')[0]}.{oauth.encode(bytes(size))}")
            for each in ground.provider.keys for size in (1, 64, 256, 4096)},
         **{str(changes): key.sign(claims(**changes)) for changes in (
             {"iat": now - 900, "exp": now - 60}, {"nbf": now + 900}, {"iat": now + 7200}, {"exp": None}, {"iat": None}, {"sub": None},
@@ -220,7 +220,7 @@ def test_mixed_cluster_nodes_log_in_to_each_other(testbed):
     """Both kinds log in to each other with the same settings, and they give the same verdicts."""
     key = Key(_directory(testbed, "keys"), "shared")
     provider = oauth.Provider([key])
-    handlers = {f"listener.name.{name}.oauthbearer.sasl.{role}.callback.handler.class": f"{oauth.PACKAGE}OAuthBearer{kind}CallbackHandler"
+    handlers = {f"listener.name.{name}.oauthbearer.sasl.{role}.callback.handler.class": (f"{oauth.PACKAGE}OAuthBearer{kind}CallbackHandler")
                 for name in LISTENERS for role, kind in (("server", "Validator"), ("login", "Login"))}
     ground = OauthGround(testbed, provider, nodes={1: (testbed.kind, BOTH), 2: (testbed.kind, BROKER), 3: (APACHE, BROKER)}, **handlers)
     ground.nodes[3].environment["JAVA_TOOL_OPTIONS"] = f"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls={provider.url}/keys,{provider.url}/token"

@@ -10,9 +10,27 @@ from harness.process import PATIENCE
 from harness.scenario import check, contains, equal
 from harness.unserved import NOT_ANNOUNCED
 from interop import test_files as file_checks
-from interop.tools import (API_VERSIONS, CLUSTER, CONFIG, CONSUMER_PERFORMANCE, DELETE_RECORDS, FEATURES, GROUP, GROUPS, LEADERS,
-                           LOG_DIRS, PRODUCER_PERFORMANCE, QUORUM, REASSIGN, TOPIC, TRANSACTIONS, VERIFIABLE_CONSUMER,
-                           VERIFIABLE_PRODUCER, Tools, rows)
+from interop.tools import (
+    API_VERSIONS,
+    CLUSTER,
+    CONFIG,
+    CONSUMER_PERFORMANCE,
+    DELETE_RECORDS,
+    FEATURES,
+    GROUP,
+    GROUPS,
+    LEADERS,
+    LOG_DIRS,
+    PRODUCER_PERFORMANCE,
+    QUORUM,
+    REASSIGN,
+    TOPIC,
+    TRANSACTIONS,
+    VERIFIABLE_CONSUMER,
+    VERIFIABLE_PRODUCER,
+    Tools,
+    rows,
+)
 
 
 @pytest.fixture(scope="module")

@@ -152,7 +152,9 @@ class Load:
 
     def await_progress(self, what):
         for writer in self._writers:
-            def progressed(w=writer, goal=len(writer.committed) + 10):
+            goal = len(writer.committed) + 10
+
+            def progressed(w=writer, goal=goal):
                 check(len(w.committed) >= goal, f"the last errors are {w.errors[-2:]}")
                 return True
             eventually(progressed, f"{writer.name} commits transactions {what}", _STEP_TIMEOUT_S)

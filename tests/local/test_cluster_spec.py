@@ -18,7 +18,9 @@ apiVersion: dohle.dev/v1alpha1
 kind: Cluster
 metadata: {{name: main}}
 spec:
-  listeners: [{{name: internal, port: {port}}}, {{name: proxied, port: {proxied_port}, advertisedPort: {q}443{q}}}]
+  listeners:
+    - {{name: internal, port: {port}}}
+    - {{name: proxied, port: {proxied_port}, advertisedPort: {q}443{q}}}
   roll: {{maxUnavailable: {q}1{q}}}
   balance: {{mode: {q}Disabled{q}, throttle: {q}50000000{q}}}
   {size}

@@ -38,7 +38,8 @@ storage: {deletionPolicy: Delete, volumes: [{name: data, size: 1Gi}]}
 RESPELLED_SPEC = """\
 storage: {deletionPolicy: Delete, volumes: [{name: data, size: 1073741824}]}
   resources: {requests: {cpu: 1000m}, limits: {memory: 1024Mi}}
-  podTemplate: {spec: {tolerations: [{key: c, operator: Exists, effect: ""}, {key: a, operator: Equal, value: b}]}}
+  podTemplate:
+    spec: {tolerations: [{key: c, operator: Exists, effect: ""}, {key: a, operator: Equal, value: b}]}
   imagePullSecrets: []
   config: {socket.request.max.bytes: "1e+08", delete.topic.enable: "true"}"""
 

@@ -21,7 +21,8 @@ PLAIN_JAAS = ('org.apache.kafka.common.security.plain.PlainLoginModule required 
 # Prints the topics that a client with the token in the second argument can see.
 LIST_WITH_TOKEN = """
 import json, sys, time, confluent_kafka
-client = confluent_kafka.Producer({**json.loads(sys.argv[1]), "oauth_cb": lambda _: (sys.argv[2], time.time() + 600)})
+client = confluent_kafka.Producer(
+    {**json.loads(sys.argv[1]), "oauth_cb": lambda _: (sys.argv[2], time.time() + 600)})
 client.poll(0)
 print(*client.list_topics(timeout=10).topics)
 """

@@ -16,14 +16,16 @@ pytestmark = pytest.mark.story
 PRODUCER = """
 import os, sys
 from confluent_kafka import Consumer, Producer, TopicPartition
-producer = Producer({"bootstrap.servers": sys.argv[1], "transactional.id": "shop", "transaction.timeout.ms": 600000})
+producer = Producer(
+    {"bootstrap.servers": sys.argv[1], "transactional.id": "shop", "transaction.timeout.ms": 600000})
 group = Consumer({"bootstrap.servers": sys.argv[1], "group.id": "billing"}).consumer_group_metadata()
 producer.init_transactions(60)
 for end, value, offset in (argument.split(":") for argument in sys.argv[2:]):
     producer.begin_transaction()
     for partition in range(3):
         producer.produce("orders", value, partition=partition)
-    producer.send_offsets_to_transaction([TopicPartition("orders", p, int(offset)) for p in range(3)], group, 60)
+    producer.send_offsets_to_transaction(
+        [TopicPartition("orders", p, int(offset)) for p in range(3)], group, 60)
     producer.flush(60)
     if end != "leave":
         getattr(producer, end + "_transaction")(60)

@@ -11,7 +11,7 @@ from conformance.wire.transcript import Transcript
 from harness import wire
 from harness.cluster import BROKER, CONTROLLER, Cluster
 from harness.process import Failure
-from harness.scenario import check, contains, equal, eventually
+from harness.scenario import contains, equal, eventually
 
 _BROKER_RESOURCE, _GROUP_RESOURCE = 4, 32
 _NOT_LEADER, _INVALID_CONFIG, _INVALID_TXN_STATE, _UNKNOWN_PRODUCER_ID = 6, 40, 48, 59

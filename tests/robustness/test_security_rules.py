@@ -11,6 +11,8 @@ from harness.cluster import BROKER as BROKER_ROLE
 from harness.cluster import CONTROLLER, Cluster
 from harness.scenario import check, contains, equal, eventually
 
+# The tests receive the imported fixtures as arguments of the same names.
+# ruff: noqa: F811
 from .test_config import BROKER, DELETE, INVALID_REQUEST, PROMPT_RETENTION, TOPIC, new_node, protocol  # noqa: F401
 
 REGISTRY, CLUSTER_AUTHORIZATION_FAILED = 100, 31

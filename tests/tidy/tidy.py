@@ -38,7 +38,7 @@ def tracked_files(root):
     return texts
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def _glob(pattern):
     anywhere = "/" not in pattern and pattern != "**"
     out = ""
@@ -63,7 +63,7 @@ _TOKENS = re.compile(
     r'//[^\n]*|/\*.*?\*/|R"(?P<d>[^(\s]*)\(.*?\)(?P=d)"|"(?:\\.|[^"\\\n])*"|(?<![\w])\'(?:\\.|[^\'\\\n])+\'', re.S)
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def strip_cc(text):
     """Returns the text without comments and literals. Keeps the line breaks and the paths of #include lines."""
     def blank(match):
@@ -220,7 +220,7 @@ def check_third_party(texts, lines=None):
     for path, text in texts.items():
         if not path.endswith(CODE):
             continue
-        for line, header, ours in includes(text):
+        for line, header, _ in includes(text):
             if re.fullmatch(r"[a-z_0-9]+", header) or re.match(r"(lib|broker|operator|tests)/", header):
                 continue
             users = [globs for prefix, globs in known if header.startswith(prefix)]

@@ -14,7 +14,8 @@ import urllib.request
 import pytest
 
 from conformance.dashboards import boards
-from harness import packages, prometheus as promtool
+from harness import packages
+from harness import prometheus as promtool
 from harness.broker import Dohle, free_port
 from harness.local_operator import LocalOperator
 from harness.process import die_with_parent, run

@@ -7,7 +7,8 @@ import re
 import pytest
 
 from conformance.dashboards import boards
-from harness import packages, prometheus as promtool
+from harness import packages
+from harness import prometheus as promtool
 from harness.process import run
 from harness.scenario import check, contains, equal
 

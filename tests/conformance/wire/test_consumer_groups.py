@@ -5,7 +5,6 @@ import contextlib
 import pytest
 
 from conformance.wire.group_member import LEAVE_TEMPORARILY, ClassicMember, ConsumerMember
-from conformance.wire.test_wire import protocol, record, verify  # noqa: F401 (These are fixtures.)
 from conformance.wire.transcript import Transcript
 from harness.broker import KINDS
 from harness.scenario import eventually
@@ -23,7 +22,7 @@ _UPGRADE, _SAFE_DOWNGRADE = 1, 2
 
 
 @pytest.fixture(scope="module")
-def broker(protocol, broker_kind, tmp_path_factory):  # noqa: F811
+def broker(protocol, broker_kind, tmp_path_factory):
     started = KINDS[broker_kind](tmp_path_factory.mktemp("consumer-groups"), {**CONFIG, **(APACHE_CONFIG if broker_kind == "apache" else {})})
     with contextlib.closing(Transcript(protocol, started.start())) as transcript:
         started.topic_ids = {FOUR: transcript.topic(FOUR, 4), TWO: transcript.topic(TWO, 2)}
@@ -32,7 +31,7 @@ def broker(protocol, broker_kind, tmp_path_factory):  # noqa: F811
 
 
 @pytest.fixture
-def t(protocol, broker):  # noqa: F811
+def t(protocol, broker):
     with contextlib.closing(Transcript(protocol, broker if broker.alive() else broker.start())) as transcript:
         transcript.unordered = transcript.unordered | {"topicPartitions"}
         transcript.name_topic_ids(broker.topic_ids.values())
@@ -89,7 +88,7 @@ def _await_setting(t, group, name, value):
              resources=[{"resourceType": _GROUP_RESOURCE, "resourceName": group, "configurationKeys": [name]}])
 
 
-def test_matches_apache_kafka_on_invalid_heartbeats(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_invalid_heartbeats(t, verify):
     [a] = _members(t, "invalid", "a")
     a.heartbeat(memberEpoch=5)
     a.leave()
@@ -105,7 +104,7 @@ def test_matches_apache_kafka_on_invalid_heartbeats(t, verify):  # noqa: F811
 
 
 @pytest.mark.quick
-def test_matches_apache_kafka_on_join_move_and_leave(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_join_move_and_leave(t, verify):
     a, b, stranger = _members(t, "move", "abz")
     a.join()
     a.heartbeat()
@@ -136,7 +135,7 @@ def test_matches_apache_kafka_on_join_move_and_leave(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_static_members(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_static_members(t, verify):
     first, second, stranger = _members(t, "static", "123", instanceId="one")
     epoch = first.join()["memberEpoch"]
     second.join()
@@ -151,7 +150,7 @@ def test_matches_apache_kafka_on_static_members(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_regular_expressions(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_regular_expressions(t, verify):
     [a] = _members(t, "regex", "a", topics=())
     a.join(waits=True, subscribedTopicNames=None, subscribedTopicRegex="t.")
     _await_partitions(a, 6)
@@ -164,7 +163,7 @@ def test_matches_apache_kafka_on_regular_expressions(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_range_assignor_and_size_limit(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_range_assignor_and_size_limit(t, verify):
     members = _members(t, "range", "abcd", topics=(FOUR, TWO))
     for member in members:
         member.join(waits=True, serverAssignor="range", rackId="rack")
@@ -175,7 +174,7 @@ def test_matches_apache_kafka_on_range_assignor_and_size_limit(t, verify):  # no
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_topic_changes(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_topic_changes(t, verify):
     [a] = _members(t, "topics", "a", topics=["later"])
     a.join()
     t.topic("later", 1)
@@ -189,7 +188,7 @@ def test_matches_apache_kafka_on_topic_changes(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_rebalance_timeout(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_rebalance_timeout(t, verify):
     a, b = _members(t, "slow", "ab")
     a.join(rebalanceTimeoutMs=100)
     b.join(waits=True)
@@ -200,7 +199,7 @@ def test_matches_apache_kafka_on_rebalance_timeout(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_commits_of_members(t, verify, broker):  # noqa: F811
+def test_matches_apache_kafka_on_commits_of_members(t, verify, broker):
     a, b = _members(t, "commits", "ab")
     first_epoch = a.join()["memberEpoch"]
     for version in (8, 9, 10):
@@ -217,7 +216,7 @@ def test_matches_apache_kafka_on_commits_of_members(t, verify, broker):  # noqa:
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_deletion(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_deletion(t, verify):
     [a] = _members(t, "deletion", "a")
     a.join()
     _commit(t, "deletion", a.id, a.epoch)
@@ -229,7 +228,7 @@ def test_matches_apache_kafka_on_deletion(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_upgrade_and_downgrade(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_upgrade_and_downgrade(t, verify):
     old, [new] = ClassicMember(t, "mixed", FOUR).enter(), _members(t, "mixed", "n")
     old.sync(ALL)
     old.heartbeat()
@@ -263,7 +262,7 @@ def test_matches_apache_kafka_on_upgrade_and_downgrade(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_classic_members_in_a_consumer_group(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_classic_members_in_a_consumer_group(t, verify):
     [new] = _members(t, "guests", "n")
     new.join()
     old = ClassicMember(t, "guests", FOUR, "instance").enter()
@@ -290,7 +289,7 @@ def test_matches_apache_kafka_on_classic_members_in_a_consumer_group(t, verify):
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_refused_upgrades(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_refused_upgrades(t, verify):
     ClassicMember(t, "custom", FOUR).enter().sync(ALL, user_data=b"state")
     ClassicMember(t, "connect", FOUR).enter(protocolType="connect").sync(ALL, protocolType="connect")
     for group in ("custom", "connect"):
@@ -299,7 +298,7 @@ def test_matches_apache_kafka_on_refused_upgrades(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_group_configuration(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_group_configuration(t, verify):
     for settings in ({"consumer_session_timeout_ms": 1000}, {"consumer_session_timeout_ms": 61000}, {"consumer_heartbeat_interval_ms": 100},
                      {"consumer_heartbeat_interval_ms": "soon"}, {"consumer_assignment_interval_ms": 16000}, {"unknown": 1}):
         _configure(t, "configured", **settings)
@@ -318,7 +317,7 @@ def test_matches_apache_kafka_on_group_configuration(t, verify):  # noqa: F811
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_restart(t, verify, broker):  # noqa: F811
+def test_matches_apache_kafka_on_restart(t, verify, broker):
     a, b = _members(t, "restart", "ab")
     a.join()
     b.join(waits=True)
@@ -333,7 +332,7 @@ def test_matches_apache_kafka_on_restart(t, verify, broker):  # noqa: F811
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_feature_level_0(t, verify):  # noqa: F811
+def test_matches_apache_kafka_on_feature_level_0(t, verify):
     def set_level(level, upgrade_type):
         t.ask("UpdateFeatures", 2, timeoutMs=10000, featureUpdates=[{"feature": "group.version", "maxVersionLevel": level, "upgradeType": upgrade_type}])
         t.settle("ApiVersions", 4, lambda response: any(f["name"] == "group.version" and f["maxVersionLevel"] for f in response["finalizedFeatures"]) == level,

@@ -15,7 +15,7 @@ import pytest
 
 from conformance.wire import permission_cases
 from conformance.wire.group_member import ConsumerMember
-from conformance.wire.test_wire import EXPECTED, compare, protocol, record  # noqa: F401 (The last two are fixtures.)
+from conformance.wire.test_wire import EXPECTED, compare
 from conformance.wire.transactional_producer import TransactionalProducer
 from conformance.wire.transcript import Transcript
 from harness import acls
@@ -102,7 +102,7 @@ class Session:
 
 
 @pytest.fixture(scope="module")
-def session(protocol, broker_kind, tmp_path_factory):  # noqa: F811
+def session(protocol, broker_kind, tmp_path_factory):
     broker = KINDS[broker_kind](tmp_path_factory.mktemp("permissions"),
                                 {**acls.AUTHORIZER, "allow.everyone.if.no.acl.found": "true", "log.retention.ms": "-1",
                                  "group.consumer.session.timeout.ms": "3600000", "group.consumer.max.session.timeout.ms": "3600000"})
@@ -120,7 +120,7 @@ def _check(name, lines, recording):
     compare(path.read_text().splitlines(), lines)
 
 
-def test_audit_log_matches_apache_kafka(session, record):  # noqa: F811
+def test_audit_log_matches_apache_kafka(session, record):
     """This test comes first, because the others exceed the limit on audit lines."""
     source = "127.0.2.1"
     session.create([acl(TOPIC, "acl.", "DESCRIBE", source, acls.DENY, acls.PREFIXED)])
@@ -136,7 +136,7 @@ def test_audit_log_matches_apache_kafka(session, record):  # noqa: F811
     _check("permissions_audit_log", re.findall(rf"Principal = .* host = {source} .*", session.broker.log_path.read_text()), record)
 
 
-def test_acl_apis_match_apache_kafka(session, record):  # noqa: F811
+def test_acl_apis_match_apache_kafka(session, record):
     def mine(name, operation="READ", **fields):
         return acl(TOPIC, name, operation, **{"principal": "User:a", **fields})
 
@@ -159,7 +159,7 @@ def test_acl_apis_match_apache_kafka(session, record):  # noqa: F811
         _check("permissions_acl_apis", admin.lines, record)
 
 
-def test_envelope_carries_the_client(session, record):  # noqa: F811
+def test_envelope_carries_the_client(session, record):
     session.create([acl(TOPIC, "enveloped", "CREATE", host, principal="User:alice") for host in ("10.0.0.1", "0:0:0:0:0:0:0:1")])
     request = {"topics": [{"name": "enveloped", "numPartitions": 1, "replicationFactor": 1}], "validateOnly": True, "timeoutMs": 10000}
     lines = []
@@ -171,7 +171,7 @@ def test_envelope_carries_the_client(session, record):  # noqa: F811
     _check("permissions_envelope", lines, record)
 
 
-def test_deletion_and_automatic_creation(session, record):  # noqa: F811
+def test_deletion_and_automatic_creation(session, record):
     """Covers the requests that test_every_api_is_guarded cannot repeat, because they change the topics."""
     lines = []
     addresses = {**_ADDRESSES, "cluster:DELETE": "127.0.2.2"}
@@ -207,7 +207,7 @@ def _responses(clients, case, version):
 
 
 @pytest.mark.parametrize("listener", ["broker", "controller"])
-def test_every_api_is_guarded(session, listener, record):  # noqa: F811
+def test_every_api_is_guarded(session, listener, record):
     port = session.broker.port if listener == "broker" else session.broker.controller_port
     served = session.served_apis(port)
     cases = permission_cases.all_cases(session.protocol, session.ids)

@@ -6,7 +6,7 @@ import types
 
 import pytest
 
-from conformance.wire.test_wire import EXPECTED, compare, protocol, record  # noqa: F401 (the last two are fixtures)
+from conformance.wire.test_wire import EXPECTED, compare
 from conformance.wire.transcript import Transcript
 from harness import sasl
 from harness.broker import KINDS, free_port
@@ -269,7 +269,7 @@ def broker(broker_kind, tmp_path_factory):
 
 
 @pytest.mark.parametrize("name", SCENARIOS)
-def test_sasl_transcript_matches_apache_kafka(name, record, protocol, broker):  # noqa: F811 (these are the imported fixtures)
+def test_sasl_transcript_matches_apache_kafka(name, record, protocol, broker):
     run, listener = SCENARIOS[name]
     with contextlib.closing(SaslTranscript(protocol, broker, listener)) as transcript:
         run(transcript)

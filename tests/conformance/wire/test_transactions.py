@@ -12,8 +12,14 @@ import time
 import pytest
 
 from conformance.wire import transaction_table
-from conformance.wire.test_wire import protocol, record, verify  # noqa: F401 (These are fixtures.)
-from conformance.wire.transactional_producer import MAX_TIMEOUT_MS, NEW, OLD, TransactionalProducer, batches, read
+from conformance.wire.transactional_producer import (
+    MAX_TIMEOUT_MS,
+    NEW,
+    OLD,
+    TransactionalProducer,
+    batches,
+    read,
+)
 from conformance.wire.transcript import Transcript
 from harness import wire
 from harness.broker import KINDS
@@ -32,7 +38,7 @@ def _await_coordinators(t):
 
 
 @pytest.fixture(scope="module")
-def broker(protocol, broker_kind, tmp_path_factory):  # noqa: F811
+def broker(protocol, broker_kind, tmp_path_factory):
     started = KINDS[broker_kind](tmp_path_factory.mktemp("transactions"), CONFIG).start()
     with (contextlib.closing(Transcript(protocol, started)) as transcript,
           contextlib.closing(Transcript(protocol, started, started.controller_port)) as controller):
@@ -45,7 +51,7 @@ def broker(protocol, broker_kind, tmp_path_factory):  # noqa: F811
 
 
 @pytest.fixture
-def t(protocol, broker):  # noqa: F811
+def t(protocol, broker):
     with contextlib.closing(Transcript(protocol, broker if broker.alive() else broker.start())) as transcript:
         transcript.unordered = transcript.unordered | {"transactionStates", "resultsByTransaction", "resultsByPartition", "topicResults",
                                                        "resultsByTopicV3AndBelow", "activeProducers"}
@@ -355,7 +361,7 @@ def test_matches_apache_kafka_on_epoch_exhaustion(t, verify, broker):
     verify(t.lines)
 
 
-def test_matches_apache_kafka_on_id_expiry(protocol, broker_kind, tmp_path, verify):  # noqa: F811
+def test_matches_apache_kafka_on_id_expiry(protocol, broker_kind, tmp_path, verify):
     expiring = KINDS[broker_kind](tmp_path, {**CONFIG, "transactional.id.expiration.ms": "3000",
                                              "transaction.remove.expired.transaction.cleanup.interval.ms": "200"}).start()
     with contextlib.ExitStack() as stack:

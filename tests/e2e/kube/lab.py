@@ -20,8 +20,8 @@ from harness.process import Failure, run
 from harness.scenario import eventually
 
 sys.path.append(str(packages.ROOT / "packaging"))
-import architectures  # noqa: E402
-import image  # noqa: E402
+import architectures
+import image
 
 HERE = pathlib.Path(__file__).resolve().parent
 RUN = "/run/kubelab"  # This path is inside the lab's mount namespace.
@@ -42,9 +42,12 @@ for assignment in "$@"; do
   mount --bind "$state/settings/${setting//\//.}" "/proc/sys/$setting"
 done
 for directory in /run /var/log; do mount -t tmpfs tmpfs "$directory"; done
-for directory in /var/lib/cni /var/lib/kubelet; do mkdir -p "$directory" && mount -t tmpfs tmpfs "$directory"; done
+for directory in /var/lib/cni /var/lib/kubelet; do
+  mkdir -p "$directory" && mount -t tmpfs tmpfs "$directory"
+done
 mount --make-rshared /
-mount --make-private /var/lib/kubelet # Each kubelet mounts its own directory here. See start_kubelet in up.sh.
+# Each kubelet mounts its own directory here. See start_kubelet in up.sh.
+mount --make-private /var/lib/kubelet
 exec "$pause"
 """
 

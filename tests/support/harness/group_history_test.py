@@ -6,8 +6,8 @@ import sys
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from harness import group_history  # noqa: E402
-from harness.process import Failure  # noqa: E402
+from harness import group_history
+from harness.process import Failure
 
 PARTITION = ("t", 0)
 FIRST_OWNER = ["assigned 1000 t 0", "read 2000 t 0 0", "error 2500 any text", "revoked 3000 t 0"]

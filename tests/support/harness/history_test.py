@@ -8,8 +8,8 @@ import tempfile
 import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
-from harness import history, log_files  # noqa: E402
-from harness.process import Failure  # noqa: E402
+from harness import history, log_files
+from harness.process import Failure
 
 GOOD = """acked 0 0 p-0 10 20
 read 0 0 p-0

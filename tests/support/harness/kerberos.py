@@ -19,8 +19,11 @@ class Buffer(c.Structure):
     _fields_ = [("length", c.c_size_t), ("value", c.c_void_p)]
 gss, text = c.CDLL("libgssapi_krb5.so.2"), c.create_string_buffer(sys.argv[1].encode())
 minor, name, context, token = c.c_uint(), c.c_void_p(), c.c_void_p(), Buffer()
-assert gss.gss_import_name(c.byref(minor), c.byref(Buffer(len(text.value), c.addressof(text))), None, c.byref(name)) == 0
-assert gss.gss_init_sec_context(c.byref(minor), None, c.byref(context), name, None, 0, 0, None, None, None, c.byref(token), None, None) == 0
+assert gss.gss_import_name(
+    c.byref(minor), c.byref(Buffer(len(text.value), c.addressof(text))), None, c.byref(name)) == 0
+assert gss.gss_init_sec_context(
+    c.byref(minor), None, c.byref(context), name, None, 0, 0, None, None, None,
+    c.byref(token), None, None) == 0
 print(c.string_at(token.value, token.length).hex())
 """
 

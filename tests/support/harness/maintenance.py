@@ -10,7 +10,7 @@ HOUR_S = 3600
 
 def timestamp(unix_s):
     """Formats a time as the status does."""
-    return datetime.datetime.fromtimestamp(unix_s, datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%SZ")
+    return datetime.datetime.fromtimestamp(unix_s, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
 
 
 def minute_after(unix_s):

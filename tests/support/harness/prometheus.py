@@ -2,7 +2,7 @@
 
     with Prometheus(directory, [Target(address, {"namespace": "kafka"})]) as prometheus:
         prometheus.await_scrapes(2)
-        rows = prometheus.query('sum by (topic) (rate(kafka_server_brokertopicmetrics_messagesin_total[10s]))')
+        rows = prometheus.query('sum(rate(kafka_server_brokertopicmetrics_messagesin_total[10s]))')
 
 The server and promtool come from the Debian package prometheus. The server listens on a port that is chosen
 at run time, so it does not conflict with a Prometheus that already runs on the machine.

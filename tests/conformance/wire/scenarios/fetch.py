@@ -1,9 +1,8 @@
 """Tests Fetch, ListOffsets and OffsetForLeaderEpoch."""
 
-from harness import wire
-
 from conformance.wire.scenarios.asking import UNKNOWN_ID, scenario
 from conformance.wire.scenarios.produce import one, produce
+from harness import wire
 
 
 def fetch(t, version, name, topic_id, offset=0, partition=0, **more):

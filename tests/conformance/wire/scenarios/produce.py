@@ -2,9 +2,8 @@
 
 import struct
 
-from harness import wire
-
 from conformance.wire.scenarios.asking import UNKNOWN_ID, ZERO, scenario
+from harness import wire
 
 
 def produce(t, version, name, topic_id, records, acks=-1, partition=0, **more):

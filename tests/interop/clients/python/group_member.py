@@ -44,7 +44,7 @@ def listener(kind):
 
 def main():
     consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": GROUP, "auto.offset.reset": "earliest", "enable.auto.commit": False,
-                         **SETTINGS[PROTOCOL], **{"group.instance.id": name for name in INSTANCE_ID}})
+                         **SETTINGS[PROTOCOL], **({"group.instance.id": INSTANCE_ID[0]} if INSTANCE_ID else {})})
     consumer.subscribe([SUBSCRIPTION], on_assign=listener("assigned"), on_revoke=listener("revoked"), on_lost=listener("lost"))
     reading_input = threading.Thread(target=sys.stdin.read, daemon=True)
     reading_input.start()
