@@ -3,7 +3,7 @@
 
 #include "broker/migrate/client_security.h"
 #include "broker/migrate/local_inspection.h"
-#include "broker/storage/files/file_names.h"
+#include "broker/storage/files/segment_place.h"
 #include "lib/env/sim/sim_world.h"
 
 namespace dohle::migrate {

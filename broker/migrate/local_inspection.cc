@@ -4,8 +4,8 @@
 
 #include "broker/server/config/config_issues.h"
 #include "broker/server/config/properties.h"
-#include "broker/storage/files/file_names.h"
 #include "broker/storage/files/partition_directory.h"
+#include "broker/storage/files/segment_place.h"
 #include "broker/storage/old_messages.h"
 #include "lib/base/java_text.h"
 

@@ -1,11 +1,11 @@
 dohle_library(broker_storage
   SRCS batch_validator.cc flush_schedule.cc log.cc log_config.cc log_loader.cc log_manifest.cc log_reader.cc
-       lost_segments.cc old_messages.cc partition_listing.cc retention.cc retention_headroom.cc
-       segment_recovery.cc set_aside.cc timestamp_search.cc
+       lost_segments.cc old_messages.cc partition_listing.cc retention.cc segment_recovery.cc set_aside.cc
+       timestamp_search.cc
        compaction/batch_cleaner.cc compaction/cleaning_plan.cc compaction/log_cleaner.cc
        compaction/offset_map.cc
-       files/checkpoint_file.cc files/damage.cc files/file_names.cc files/flush_plan.cc
-       files/partition_directory.cc files/segment_place.cc
+       files/checkpoint_file.cc files/damage.cc files/flush_plan.cc files/partition_directory.cc
+       files/segment_place.cc
        producers/producer_replay.cc producers/producer_snapshot_files.cc producers/producer_state.cc
        registry/disk_reserve.cc registry/future_log.cc registry/log_directory.cc registry/log_registry.cc
        registry/meta_properties.cc registry/recovered_tail.cc registry/stored_log.cc

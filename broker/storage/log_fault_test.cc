@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "broker/storage/files/file_names.h"
+#include "broker/storage/files/segment_place.h"
 #include "broker/storage/log.h"
 #include "broker/storage/testing/test_batches.h"
 #include "broker/storage/testing/test_clock.h"

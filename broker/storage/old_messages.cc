@@ -2,9 +2,8 @@
 
 #include <algorithm>
 #include <string>
-#include <string_view>
 
-#include "broker/storage/files/file_names.h"
+#include "broker/storage/files/segment_place.h"
 #include "broker/storage/segment/batch_header.h"
 #include "lib/kafka/crc32.h"
 #include "lib/kafka/endian.h"

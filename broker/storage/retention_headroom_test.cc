@@ -1,4 +1,4 @@
-#include "broker/storage/retention_headroom.h"
+#include "broker/storage/retention.h"
 
 #include <gtest/gtest.h>
 

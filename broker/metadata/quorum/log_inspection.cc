@@ -9,7 +9,7 @@
 #include "broker/metadata/log_replay.h"
 #include "broker/metadata/quorum/batch_checks.h"
 #include "broker/metadata/snapshot.h"
-#include "broker/storage/files/file_names.h"
+#include "broker/storage/files/segment_place.h"
 #include "broker/storage/segment/whole_batch_reader.h"
 #include "lib/kafka/record.h"
 

@@ -4,7 +4,7 @@
 
 #include "broker/metadata/format.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/storage/files/file_names.h"
+#include "broker/storage/files/segment_place.h"
 #include "broker/storage/log_config.h"
 #include "lib/base/check.h"
 

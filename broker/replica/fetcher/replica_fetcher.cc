@@ -62,14 +62,12 @@ env::Task<void> ReplicaFetcher::Stop() {
 }
 
 env::Task<FetcherView> ReplicaFetcher::View() {
-  auto result = std::make_shared<env::OneShot<FetcherView>>();
-  executor_.Post([this, self = shared_from_this(), result] {
-    FetcherView view = partitions_.View();
+  FetcherView view;
+  co_await env::CallOn(executor_, [&] {
+    view = partitions_.View();
     view.requests = requests_;
-    result->Set(std::move(view));
   });
-  auto view = co_await result->WaitForever();
-  co_return std::move(*view);
+  co_return view;
 }
 
 // ---- The fetch loop

@@ -22,7 +22,7 @@
 #include "broker/replica/partition/rejected_producers.h"
 #include "broker/replica/partition/replica_follower.h"
 #include "broker/replica/partition/verification_guards.h"
-#include "broker/storage/retention_headroom.h"
+#include "broker/storage/retention.h"
 
 namespace dohle::replica {
 

@@ -11,13 +11,8 @@ namespace {
 constexpr int kMaxLaterBatches = 4;
 constexpr size_t kMaxRejections = 64;
 
-// Returns true if `one` precedes `other` in the same epoch. Sequence numbers wrap, but those of a producer's
-// in-flight batches are close to each other.
 bool Precedes(const ProducerSequence& one, const ProducerSequence& other) {
-  constexpr uint32_t kHalf = uint32_t{1} << 30;
-  const uint32_t distance =
-      (static_cast<uint32_t>(other.base_sequence) - static_cast<uint32_t>(one.base_sequence)) & INT32_MAX;
-  return one.epoch == other.epoch && distance > 0 && distance < kHalf;
+  return one.epoch == other.epoch && storage::SequencePrecedes(one.base_sequence, other.base_sequence);
 }
 
 }  // namespace

@@ -13,17 +13,6 @@ using replica::FetchedPartition;
 
 constexpr size_t kReservedPartitions = 16;
 
-// Adds the aborted transactions that a read_committed consumer must skip.
-void AddAborted(const FetchedPartition& fetched, FetchResponse::PartitionData* data) {
-  data->aborted_transactions.emplace();
-  for (const storage::AbortedTransaction& aborted : fetched.aborted) {
-    FetchResponse::AbortedTransaction transaction;
-    transaction.producer_id = aborted.producer_id.value();
-    transaction.first_offset = aborted.first_offset.value();
-    data->aborted_transactions->push_back(transaction);
-  }
-}
-
 FetchResponse::PartitionData ToResponse(FetchItem& item, bool read_committed) {
   FetchResponse::PartitionData data;
   data.partition_index = item.request.key.partition.value();
@@ -47,7 +36,11 @@ FetchResponse::PartitionData ToResponse(FetchItem& item, bool read_committed) {
     data.diverging_epoch.epoch = fetched.diverging_epoch->epoch.value();
     data.diverging_epoch.end_offset = fetched.diverging_epoch->end_offset.value();
   }
-  if (read_committed) AddAborted(fetched, &data);
+  if (read_committed) {
+    data.aborted_transactions.emplace();
+    for (const storage::AbortedTransaction& aborted : fetched.aborted)
+      data.aborted_transactions->push_back({aborted.producer_id.value(), aborted.first_offset.value()});
+  }
   if (fetched.records.length > 0) data.records->Append(std::move(fetched.records));
   return data;
 }

@@ -3,61 +3,27 @@
 #include <fmt/format.h>
 
 namespace dohle::server {
-namespace {
 
-constexpr double kMsOfUs = 0.001;
+ServerMetrics::ServerMetrics(metrics::Registry& metrics_registry) : registry(metrics_registry) {}
 
-metrics::Labels Request(std::string_view request) { return {{"request", std::string(request)}}; }
-
-metrics::Histogram AddRebalanceTime(metrics::Registry& registry, const char* protocol) {
-  constexpr double kSecondsOfUs = 1e-6;
-  return AddQuantiles(registry, "dohle_group_coordinator_rebalance_duration_seconds",
-                      {{"protocol", protocol}}, kSecondsOfUs);
+metrics::Counter ServerMetrics::TopicCounter(std::string_view what, metrics::Labels labels) const {
+  return AddCounter(registry, fmt::format("kafka_server_brokertopicmetrics_{}_total", what),
+                    std::move(labels));
 }
 
-}  // namespace
+metrics::Histogram ServerMetrics::TimeInMs(std::string_view name, metrics::Labels labels) const {
+  return AddQuantiles(registry, name, std::move(labels), /*scale=*/1e-3);
+}
 
-ServerMetrics::ServerMetrics(metrics::Registry& r)
-    : registry(r),
-      invalid_magic_records(AddCounter(r, "kafka_server_brokertopicmetrics_invalidmagicnumberrecords_total")),
-      invalid_crc_records(AddCounter(r, "kafka_server_brokertopicmetrics_invalidmessagecrcrecords_total")),
-      invalid_offset_or_sequence_records(
-          AddCounter(r, "kafka_server_brokertopicmetrics_invalidoffsetorsequencerecords_total")),
-      no_key_compacted_records(
-          AddCounter(r, "kafka_server_brokertopicmetrics_nokeycompactedtopicrecords_total")),
-      replication_bytes_in(AddCounter(r, "kafka_server_brokertopicmetrics_replicationbytesin_total")),
-      replication_bytes_out(AddCounter(r, "kafka_server_brokertopicmetrics_replicationbytesout_total")),
-      reassignment_bytes_in(AddCounter(r, "kafka_server_brokertopicmetrics_reassignmentbytesin_total")),
-      reassignment_bytes_out(AddCounter(r, "kafka_server_brokertopicmetrics_reassignmentbytesout_total")),
-      isr_shrinks(AddCounter(r, "kafka_server_replicamanager_isrshrinks_total")),
-      isr_expands(AddCounter(r, "kafka_server_replicamanager_isrexpands_total")),
-      failed_isr_updates(AddCounter(r, "kafka_server_replicamanager_failedisrupdates_total")),
-      unclean_leader_elections(
-          AddCounter(r, "kafka_controller_controllerstats_uncleanleaderelections_total")),
-      elections_from_eligible_leader_replicas(
-          AddCounter(r, "kafka_controller_controllerstats_electionfromeligibleleaderreplicas_total")),
-      fetch_session_evictions(
-          AddCounter(r, "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total")),
-      expired_consumer_fetches(
-          AddCounter(r, "kafka_server_delayedfetchmetrics_expires_total", {{"fetcherType", "consumer"}})),
-      expired_follower_fetches(
-          AddCounter(r, "kafka_server_delayedfetchmetrics_expires_total", {{"fetcherType", "follower"}})),
-      expired_produces(AddCounter(r, "kafka_server_delayedproducemetrics_expires_total")),
-      expired_connections_killed(AddCounter(r, "kafka_network_socketserver_expiredconnectionskilledcount")),
-      log_flush_time_us(AddQuantiles(r, "kafka_log_logflushstats_logflushrateandtimems", {}, kMsOfUs)),
-      controller_queue_time_us(
-          AddQuantiles(r, "kafka_controller_controllereventmanager_eventqueuetimems", {}, kMsOfUs)),
-      controller_processing_time_us(
-          AddQuantiles(r, "kafka_controller_controllereventmanager_eventqueueprocessingtimems", {}, kMsOfUs)),
-      classic_rebalance_time_us(AddRebalanceTime(r, "classic")),
-      consumer_rebalance_time_us(AddRebalanceTime(r, "consumer")),
-      totals_(ForTopic("")) {}
+metrics::Histogram ServerMetrics::RebalanceTime(const char* protocol) const {
+  return AddQuantiles(registry, "dohle_group_coordinator_rebalance_duration_seconds",
+                      {{"protocol", protocol}}, /*scale=*/1e-6);
+}
 
 TopicMetrics ServerMetrics::ForTopic(std::string_view topic) const {
   const auto counters = [&](std::string_view what) {
-    const std::string name = fmt::format("kafka_server_brokertopicmetrics_{}_total", what);
-    TopicMetrics::Pair pair{.all = AddCounter(registry, name)};
-    if (!topic.empty()) pair.topic = AddCounter(registry, name, {{"topic", std::string(topic)}});
+    TopicMetrics::Pair pair{.all = TopicCounter(what)};
+    if (!topic.empty()) pair.topic = TopicCounter(what, {{"topic", std::string(topic)}});
     return pair;
   };
   TopicMetrics metrics;
@@ -73,9 +39,9 @@ TopicMetrics ServerMetrics::ForTopic(std::string_view topic) const {
 }
 
 RequestMetrics ServerMetrics::ForRequest(std::string_view request) const {
+  const metrics::Labels labels = {{"request", std::string(request)}};
   const auto time = [&](std::string_view what) {
-    return AddQuantiles(registry, fmt::format("kafka_network_requestmetrics_{}timems", what),
-                        Request(request), kMsOfUs);
+    return TimeInMs(fmt::format("kafka_network_requestmetrics_{}timems", what), labels);
   };
   RequestMetrics metrics;
   metrics.total_time_us = time("total");
@@ -85,8 +51,7 @@ RequestMetrics ServerMetrics::ForRequest(std::string_view request) const {
   metrics.throttle_time_us = time("throttle");
   metrics.response_queue_time_us = time("responsequeue");
   metrics.response_send_time_us = time("responsesend");
-  metrics.request_bytes =
-      AddQuantiles(registry, "kafka_network_requestmetrics_requestbytes", Request(request), 1);
+  metrics.request_bytes = AddQuantiles(registry, "kafka_network_requestmetrics_requestbytes", labels, 1);
   return metrics;
 }
 

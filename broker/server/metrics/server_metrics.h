@@ -84,7 +84,7 @@ struct WaitingRequests {
 
 struct ServerMetrics {
   // `registry` must outlive this object.
-  explicit ServerMetrics(metrics::Registry& registry);
+  explicit ServerMetrics(metrics::Registry& metrics_registry);
 
   // Returns handles to the series of `topic`. The series are removed when their last handle is destroyed.
   // The handles for an empty name update only the totals.
@@ -99,34 +99,49 @@ struct ServerMetrics {
 
   metrics::Registry& registry;
 
-  metrics::Counter invalid_magic_records;
-  metrics::Counter invalid_crc_records;
-  metrics::Counter invalid_offset_or_sequence_records;
-  metrics::Counter no_key_compacted_records;
-  metrics::Counter replication_bytes_in;
-  metrics::Counter replication_bytes_out;
-  metrics::Counter reassignment_bytes_in;
-  metrics::Counter reassignment_bytes_out;
-  metrics::Counter isr_shrinks;
-  metrics::Counter isr_expands;
-  metrics::Counter failed_isr_updates;
-  metrics::Counter unclean_leader_elections;
-  metrics::Counter elections_from_eligible_leader_replicas;
-  metrics::Counter fetch_session_evictions;
+  metrics::Counter invalid_magic_records = TopicCounter("invalidmagicnumberrecords");
+  metrics::Counter invalid_crc_records = TopicCounter("invalidmessagecrcrecords");
+  metrics::Counter invalid_offset_or_sequence_records = TopicCounter("invalidoffsetorsequencerecords");
+  metrics::Counter no_key_compacted_records = TopicCounter("nokeycompactedtopicrecords");
+  metrics::Counter replication_bytes_in = TopicCounter("replicationbytesin");
+  metrics::Counter replication_bytes_out = TopicCounter("replicationbytesout");
+  metrics::Counter reassignment_bytes_in = TopicCounter("reassignmentbytesin");
+  metrics::Counter reassignment_bytes_out = TopicCounter("reassignmentbytesout");
+  metrics::Counter isr_shrinks = AddCounter(registry, "kafka_server_replicamanager_isrshrinks_total");
+  metrics::Counter isr_expands = AddCounter(registry, "kafka_server_replicamanager_isrexpands_total");
+  metrics::Counter failed_isr_updates =
+      AddCounter(registry, "kafka_server_replicamanager_failedisrupdates_total");
+  metrics::Counter unclean_leader_elections =
+      AddCounter(registry, "kafka_controller_controllerstats_uncleanleaderelections_total");
+  metrics::Counter elections_from_eligible_leader_replicas =
+      AddCounter(registry, "kafka_controller_controllerstats_electionfromeligibleleaderreplicas_total");
+  metrics::Counter fetch_session_evictions =
+      AddCounter(registry, "kafka_server_fetchsessioncache_incrementalfetchsessionevictions_total");
   // These three counters count the requests that timed out in a long poll or in a wait for replication.
-  metrics::Counter expired_consumer_fetches;
-  metrics::Counter expired_follower_fetches;
-  metrics::Counter expired_produces;
-  metrics::Counter expired_connections_killed;
-  metrics::Histogram log_flush_time_us;
-  metrics::Histogram controller_queue_time_us;
-  metrics::Histogram controller_processing_time_us;
-  metrics::Histogram classic_rebalance_time_us;
-  metrics::Histogram consumer_rebalance_time_us;
+  metrics::Counter expired_consumer_fetches =
+      AddCounter(registry, "kafka_server_delayedfetchmetrics_expires_total", {{"fetcherType", "consumer"}});
+  metrics::Counter expired_follower_fetches =
+      AddCounter(registry, "kafka_server_delayedfetchmetrics_expires_total", {{"fetcherType", "follower"}});
+  metrics::Counter expired_produces =
+      AddCounter(registry, "kafka_server_delayedproducemetrics_expires_total");
+  metrics::Counter expired_connections_killed =
+      AddCounter(registry, "kafka_network_socketserver_expiredconnectionskilledcount");
+  metrics::Histogram log_flush_time_us = TimeInMs("kafka_log_logflushstats_logflushrateandtimems");
+  metrics::Histogram controller_queue_time_us =
+      TimeInMs("kafka_controller_controllereventmanager_eventqueuetimems");
+  metrics::Histogram controller_processing_time_us =
+      TimeInMs("kafka_controller_controllereventmanager_eventqueueprocessingtimems");
+  metrics::Histogram classic_rebalance_time_us = RebalanceTime("classic");
+  metrics::Histogram consumer_rebalance_time_us = RebalanceTime("consumer");
 
  private:
+  metrics::Counter TopicCounter(std::string_view what, metrics::Labels labels = {}) const;
+  // These histograms record microseconds. The first is served in milliseconds, and the second in seconds.
+  metrics::Histogram TimeInMs(std::string_view name, metrics::Labels labels = {}) const;
+  metrics::Histogram RebalanceTime(const char* protocol) const;
+
   // Handles that keep the totals alive when all topics have been deleted.
-  TopicMetrics totals_;
+  TopicMetrics totals_ = ForTopic("");
 };
 
 }  // namespace dohle::server

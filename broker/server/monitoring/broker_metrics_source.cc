@@ -29,11 +29,11 @@
 namespace dohle::server {
 
 struct GroupCounts {
-  int64_t groups = 0, stable = 0, empty = 0, dead = 0, preparing_rebalance = 0, completing_rebalance = 0;
+  int64_t groups = 0;
   int64_t offsets = 0;
-  int64_t classic = 0, consumer = 0;  // The number of groups that use each protocol.
-  // The number of groups of the consumer protocol in each state.
-  int64_t consumer_empty = 0, consumer_assigning = 0, consumer_reconciling = 0, consumer_stable = 0;
+  std::map<coordinator::GroupType, int64_t> by_type;
+  std::map<coordinator::GroupState, int64_t> by_state;
+  std::map<coordinator::GroupState, int64_t> consumers_by_state;  // Only the groups of KIP-848.
 };
 
 // The groups that this broker coordinates.
@@ -52,21 +52,12 @@ constexpr double kUnknown = std::numeric_limits<double>::quiet_NaN();
 constexpr int32_t kRunning = 3;  // BrokerState.RUNNING in Apache Kafka.
 
 void CountGroup(const coordinator::GroupView& view, GroupCounts* counts) {
-  using coordinator::GroupState;
   ++counts->groups;
-  counts->stable += view.group.Is(GroupState::kStable);
-  counts->empty += view.group.Is(GroupState::kEmpty);
-  counts->dead += view.group.Is(GroupState::kDead);
-  counts->preparing_rebalance += view.group.Is(GroupState::kPreparingRebalance);
-  counts->completing_rebalance += view.group.Is(GroupState::kCompletingRebalance);
-  counts->classic += view.group.type() == coordinator::GroupType::kClassic;
-  counts->consumer += view.group.type() == coordinator::GroupType::kConsumer;
-  counts->offsets += static_cast<int64_t>(view.offsets.size());
-  if (view.group.type() != coordinator::GroupType::kConsumer) return;
-  counts->consumer_empty += view.group.Is(GroupState::kEmpty);
-  counts->consumer_assigning += view.group.Is(GroupState::kAssigning);
-  counts->consumer_reconciling += view.group.Is(GroupState::kReconciling);
-  counts->consumer_stable += view.group.Is(GroupState::kStable);
+  counts->offsets += std::ssize(view.offsets);
+  ++counts->by_type[view.group.type()];
+  ++counts->by_state[view.group.state()];
+  if (view.group.type() == coordinator::GroupType::kConsumer)
+    ++counts->consumers_by_state[view.group.state()];
 }
 
 kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
@@ -109,25 +100,26 @@ void WriteLag(const GroupsSample& groups, Exposition& out) {
   }
 }
 
-void WriteGroupCounts(const GroupCounts& counts, Exposition& out) {
+void WriteGroupCounts(GroupCounts counts, Exposition& out) {
+  using enum coordinator::GroupState;
   const auto count = [&](std::string_view what, int64_t n) {
     WriteMetric(out, "kafka_coordinator_group_groupmetadatamanager_" + std::string(what), n);
   };
   count("numgroups", counts.groups);
-  count("numgroupscompletingrebalance", counts.completing_rebalance);
-  count("numgroupsdead", counts.dead);
-  count("numgroupsempty", counts.empty);
-  count("numgroupspreparingrebalance", counts.preparing_rebalance);
-  count("numgroupsstable", counts.stable);
+  count("numgroupscompletingrebalance", counts.by_state[kCompletingRebalance]);
+  count("numgroupsdead", counts.by_state[kDead]);
+  count("numgroupsempty", counts.by_state[kEmpty]);
+  count("numgroupspreparingrebalance", counts.by_state[kPreparingRebalance]);
+  count("numgroupsstable", counts.by_state[kStable]);
   count("numoffsets", counts.offsets);
   BeginFamily(out, "kafka_server_group_coordinator_metrics_group_count");
-  out.Sample({{"protocol", "classic"}}, counts.classic);
-  out.Sample({{"protocol", "consumer"}}, counts.consumer);
+  out.Sample({{"protocol", "classic"}}, counts.by_type[coordinator::GroupType::kClassic]);
+  out.Sample({{"protocol", "consumer"}}, counts.by_type[coordinator::GroupType::kConsumer]);
   BeginFamily(out, "kafka_server_group_coordinator_metrics_consumer_group_count");
-  out.Sample({{"state", "Assigning"}}, counts.consumer_assigning);
-  out.Sample({{"state", "Empty"}}, counts.consumer_empty);
-  out.Sample({{"state", "Reconciling"}}, counts.consumer_reconciling);
-  out.Sample({{"state", "Stable"}}, counts.consumer_stable);
+  out.Sample({{"state", "Assigning"}}, counts.consumers_by_state[kAssigning]);
+  out.Sample({{"state", "Empty"}}, counts.consumers_by_state[kEmpty]);
+  out.Sample({{"state", "Reconciling"}}, counts.consumers_by_state[kReconciling]);
+  out.Sample({{"state", "Stable"}}, counts.consumers_by_state[kStable]);
 }
 
 void WriteGroupLimits(const coordinator::CoordinatorStats& groups, Exposition& out) {

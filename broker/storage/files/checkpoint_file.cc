@@ -2,51 +2,41 @@
 
 #include <fmt/format.h>
 
+#include "absl/functional/function_ref.h"
 #include "absl/strings/str_cat.h"
 
 namespace dohle::storage {
 namespace {
 
-class Lines {
- public:
-  explicit Lines(std::string_view text) : rest_(text) {}
-  std::optional<std::string_view> Next() {
-    if (rest_.empty()) return std::nullopt;
-    ++number_;
-    const size_t end = rest_.find('\n');
-    std::string_view line = rest_.substr(0, end);
-    rest_.remove_prefix(end == std::string_view::npos ? rest_.size() : end + 1);
-    if (!line.empty() && line.back() == '\r') line.remove_suffix(1);
-    return line;
-  }
-  Status Error(std::string_view what) const {
-    return MakeStatus(StatusCode::kDataLoss, "checkpoint: line {}: {}", number_, what);
-  }
-  bool empty() const { return rest_.empty(); }
-
- private:
-  std::string_view rest_;
-  int number_ = 0;
-};
-
 // Reads the version and the count, and passes each entry to `parse`, which returns false for a malformed one.
-template <typename Parse>
-Status ParseCheckpoint(std::string_view text, Parse parse) {
-  Lines lines(text);
-  const auto version = lines.Next();
-  if (version != "0") return lines.Error("the version is not 0");
-  const auto count_line = lines.Next();
-  const auto count = count_line ? ParseNumber<int32_t>(*count_line) : std::nullopt;
-  if (!count || *count < 0) return lines.Error("the number of entries is missing or invalid");
-  for (int32_t i = 0; i < *count; ++i) {
-    const auto line = lines.Next();
-    if (!line) return lines.Error("the file has fewer entries than its header states");
-    if (!parse(*line)) return lines.Error(fmt::format("malformed entry '{}'", *line));
+Status ParseCheckpoint(std::string_view text, absl::FunctionRef<bool(std::string_view)> parse) {
+  int line_number = 0;
+  const auto next_line = [&] {
+    if (!text.empty()) ++line_number;
+    return TakeLine(text);
+  };
+  const auto error = [&](std::string_view what) {
+    return MakeStatus(StatusCode::kDataLoss, "checkpoint: line {}: {}", line_number, what);
+  };
+  if (next_line() != "0") return error("the version is not 0");
+  const int32_t count = ParseNumber<int32_t>(next_line()).value_or(-1);
+  if (count < 0) return error("the number of entries is missing or invalid");
+  for (int32_t i = 0; i < count; ++i) {
+    if (text.empty()) return error("the file has fewer entries than its header states");
+    const std::string_view line = next_line();
+    if (!parse(line)) return error(fmt::format("malformed entry '{}'", line));
   }
-  return lines.empty() ? OkStatus() : lines.Error("the file has more entries than its header states");
+  return text.empty() ? OkStatus() : error("the file has more entries than its header states");
 }
 
 }  // namespace
+
+std::string_view TakeLine(std::string_view& text) {
+  std::string_view line = text.substr(0, text.find('\n'));
+  text.remove_prefix(std::min(text.size(), line.size() + 1));
+  if (line.ends_with('\r')) line.remove_suffix(1);
+  return line;
+}
 
 std::string EncodeOffsetCheckpoint(const OffsetCheckpoint& offsets) {
   std::string text = fmt::format("0\n{}\n", offsets.size());

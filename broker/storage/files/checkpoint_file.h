@@ -28,6 +28,9 @@ std::optional<T> ParseNumber(std::string_view text) {
   return value;
 }
 
+// Removes the first line from `text`, and returns it without its line ending.
+std::string_view TakeLine(std::string_view& text);
+
 // Reads the text file at `path` and returns the result of `parse`. Returns an empty T if the file does not
 // exist, and kDataLoss with the path if it is malformed. Blocks.
 template <typename T>

@@ -15,17 +15,9 @@ constexpr size_t kMaxNameBytes = 255;
 constexpr size_t kUniqueDigits = 32;
 
 std::string_view SuffixOf(PartitionDirectoryKind kind) {
-  switch (kind) {
-    case PartitionDirectoryKind::kFuture:
-      return "-future";
-    case PartitionDirectoryKind::kDelete:
-      return "-delete";
-    case PartitionDirectoryKind::kStray:
-      return "-stray";
-    case PartitionDirectoryKind::kCurrent:
-      break;
-  }
-  return "";
+  constexpr std::string_view kSuffixes[] = {"", "-future", "-delete",
+                                            "-stray"};  // In the order of the kinds.
+  return kSuffixes[static_cast<size_t>(kind)];
 }
 
 }  // namespace

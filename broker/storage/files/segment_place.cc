@@ -1,4 +1,6 @@
 #include "broker/storage/files/segment_place.h"
+#include <fmt/core.h>
+#include "broker/storage/files/checkpoint_file.h"
 
 namespace dohle::storage {
 
@@ -46,6 +48,18 @@ StatusOr<std::string> ReadIntoMemory(const env::FileSlice& slice) {
   DOHLE_ASSIGN_OR_RETURN(const size_t read, slice.file->ReadAt(slice.position, bytes.data(), bytes.size()));
   bytes.resize(read);
   return bytes;
+}
+
+std::string SegmentFileName(Offset base_offset, std::string_view suffix) {
+  return fmt::format("{:020d}{}", base_offset.value(), suffix);
+}
+
+std::optional<SegmentFileParts> ParseSegmentFileName(std::string_view name) {
+  constexpr size_t kDigits = 20;
+  if (name.size() <= kDigits || name[kDigits] != '.') return std::nullopt;
+  const int64_t number = ParseNumber<int64_t>(name.substr(0, kDigits)).value_or(-1);
+  if (number < 0) return std::nullopt;
+  return SegmentFileParts{Offset(number), name.substr(kDigits)};
 }
 
 }  // namespace dohle::storage

@@ -1,4 +1,4 @@
-// Locates and opens the files of a segment.
+// Names, locates and opens the files of a segment. The names are those of Kafka's LogFileUtils.
 #pragma once
 
 #include <memory>
@@ -6,13 +6,43 @@
 #include <string_view>
 #include <utility>
 
-#include "broker/storage/files/file_names.h"
+#include <optional>
 #include "lib/base/check.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
 #include "lib/env/file_system.h"
 
 namespace dohle::storage {
+
+inline constexpr std::string_view kLogSuffix = ".log";
+inline constexpr std::string_view kIndexSuffix = ".index";
+inline constexpr std::string_view kTimeIndexSuffix = ".timeindex";
+inline constexpr std::string_view kTransactionIndexSuffix = ".txnindex";
+// The suffixes of all files of a segment. The log file comes first.
+inline constexpr std::string_view kSegmentSuffixes[] = {kLogSuffix, kIndexSuffix, kTimeIndexSuffix,
+                                                        kTransactionIndexSuffix};
+inline constexpr std::string_view kSnapshotSuffix = ".snapshot";
+inline constexpr std::string_view kDeletedSuffix = ".deleted";
+inline constexpr std::string_view kCleanedSuffix = ".cleaned";
+inline constexpr std::string_view kSwapSuffix = ".swap";
+// Ends the names of the files of an unfinished repair. It differs from the suffix of the cleaner, which may be
+// working on the same segment.
+inline constexpr std::string_view kRepairSuffix = ".repair.cleaned";
+inline constexpr std::string_view kLeaderEpochFile = "leader-epoch-checkpoint";
+inline constexpr std::string_view kPartitionMetadataFile = "partition.metadata";
+// An offset completes the name of this file. See PartitionDirectory::MarkFirstSegment().
+inline constexpr std::string_view kFirstSegmentMarkerPrefix = "dohle-first-segment-";
+
+// Returns a file name such as "00000000000000000042.log".
+std::string SegmentFileName(Offset base_offset, std::string_view suffix);
+
+struct SegmentFileParts {
+  Offset base_offset;
+  std::string_view suffix;  // The name from the first dot on, such as ".log" or ".index.swap".
+};
+// Splits a segment's file name. Returns nothing unless the name starts with 20 digits and a dot, and the
+// number is a valid offset. The suffix in the result points into `name`.
+std::optional<SegmentFileParts> ParseSegmentFileName(std::string_view name);
 
 // The location of a segment's files. It is cheap to copy, because a path is built only when it is needed.
 struct SegmentPlace {

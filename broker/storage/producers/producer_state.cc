@@ -60,15 +60,6 @@ bool MayHaveEndedTransaction(const ProducerEntry& entry, AppendOrigin origin) {
   return entry.coordinator_epoch >= 0 && origin != AppendOrigin::kClientWithEpochPerTransaction;
 }
 
-// Returns true if a batch that ends with `last_sequence` precedes one that starts with `first_sequence`.
-// Sequence numbers wrap, so both must belong to recent batches of the same producer.
-bool Precedes(int32_t last_sequence, int32_t first_sequence) {
-  constexpr uint32_t kHalf = uint32_t{1} << 30;
-  const uint32_t distance =
-      (static_cast<uint32_t>(first_sequence) - static_cast<uint32_t>(last_sequence)) & INT32_MAX;
-  return distance > 0 && distance < kHalf;
-}
-
 void UpdateLeaderEpoch(ProducerEntry& entry, LeaderEpoch leader_epoch) {
   const LeaderEpoch previous = std::exchange(entry.leader_epoch, leader_epoch);
   if (previous == leader_epoch || previous.value() < 0) return;
@@ -112,7 +103,7 @@ std::optional<AppendResult> FindDuplicate(const ProducerEntry& entry, const Batc
   const bool forgotten = entry.batches_forgotten && !MayHaveEndedTransaction(entry, origin);
   if ((forgotten || IsInherited(entry, batch)) && !retriable.empty() &&
       entry.batches[0].first_offset() > entry.current_transaction_first_offset && batch.base_sequence >= 0 &&
-      Precedes(batch.last_sequence(), entry.batches[0].first_sequence())) {
+      SequencePrecedes(batch.last_sequence(), entry.batches[0].first_sequence())) {
     return AppendResult{{.duplicate = true, .last_offset = entry.batches[0].first_offset() - 1}};
   }
   return std::nullopt;
@@ -131,7 +122,7 @@ std::optional<AppendResult> CheckSequence(const ProducerEntry& entry, const Batc
   }
   if (InSequence(entry.last_sequence(), batch.base_sequence)) return std::nullopt;
   if (MayHaveEndedTransaction(entry, origin) && entry.batch_count > 0 &&
-      !Precedes(entry.last_sequence(), batch.base_sequence)) {
+      !SequencePrecedes(entry.last_sequence(), batch.base_sequence)) {
     // After this error, librdkafka aborts and continues with a new epoch. OUT_OF_ORDER_SEQUENCE_NUMBER is fatal.
     return Rejection(
         ErrorCode::kUnknownProducerId,
@@ -146,6 +137,12 @@ std::optional<AppendResult> CheckSequence(const ProducerEntry& entry, const Batc
 }
 
 }  // namespace
+
+bool SequencePrecedes(int32_t one, int32_t other) {
+  constexpr uint32_t kHalf = uint32_t{1} << 30;
+  const uint32_t distance = (static_cast<uint32_t>(other) - static_cast<uint32_t>(one)) & INT32_MAX;
+  return distance > 0 && distance < kHalf;
+}
 
 std::optional<EndTransactionMarker> ParseEndTransactionMarker(std::string_view batch) {
   if (batch.size() < kBatchHeaderBytes) return std::nullopt;

@@ -20,6 +20,10 @@
 
 namespace dohle::storage {
 
+// Returns true if the sequence number `one` precedes `other`. Sequence numbers wrap, but those of a producer's
+// recent batches are close to each other.
+bool SequencePrecedes(int32_t one, int32_t other);
+
 // The sequence numbers and offsets of one appended batch.
 struct ProducerBatch {
   int32_t last_sequence = -1;

@@ -17,9 +17,7 @@ constexpr size_t kMaxFileBytes = 64 << 10;
 std::map<std::string, std::string, std::less<>> ParseProperties(std::string_view text) {
   std::map<std::string, std::string, std::less<>> properties;
   while (!text.empty()) {
-    const size_t end = text.find('\n');
-    std::string_view line = text.substr(0, end);
-    text.remove_prefix(end == std::string_view::npos ? text.size() : end + 1);
+    std::string_view line = TakeLine(text);
     while (!line.empty() && (line.front() == ' ' || line.front() == '\t')) line.remove_prefix(1);
     while (!line.empty() && (line.back() == '\r' || line.back() == ' ')) line.remove_suffix(1);
     if (line.empty() || line.front() == '#' || line.front() == '!') continue;
