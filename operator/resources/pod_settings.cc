@@ -88,7 +88,7 @@ Json ListenerPart(const ClusterContext& subject, const api::Listener& listener, 
 
 Json QuorumPart(const Quorum& quorum, const Member& member) {
   Json part = {{"id", quorum.cluster_id}};
-  if (member.initial_voter) part["founders"] = IdsText(quorum.initial_voters);
+  if (member.initial_voter) part["initialVoters"] = IdsText(quorum.initial_voters);
   if (quorum.dedicated || IsDedicated(member.id)) part["roles"] = ComponentOf(member.id);
   return part;
 }

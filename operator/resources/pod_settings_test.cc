@@ -51,7 +51,7 @@ constexpr char kFirstDefault[] = R"(
   "podTemplate.spec.affinity":null,"podTemplate.spec.nodeSelector":null,
   "podTemplate.spec.priorityClassName":null,"podTemplate.spec.terminationGracePeriodSeconds":60,
   "podTemplate.spec.tolerations":null,"podTemplate.spec.topologySpreadConstraints":null,
-  "quorum":{"founders":"0","id":"AAAAAAAAQACAAAAAAAAAAQ"},"rack.topologyKey":null,
+  "quorum":{"initialVoters":"0","id":"AAAAAAAAQACAAAAAAAAAAQ"},"rack.topologyKey":null,
   "resources":{"requests":{"cpu":"100m","memory":"128Mi"}},"roll":"",
   "storage.volumes":[{"name":"data"}]})";
 constexpr char kFirstRich[] = R"(
@@ -105,7 +105,7 @@ constexpr char kFirstController[] = R"(
   "periodSeconds":5,"timeoutSeconds":3},"podTemplate.spec.affinity":null,
   "podTemplate.spec.nodeSelector":null,"podTemplate.spec.priorityClassName":null,
   "podTemplate.spec.terminationGracePeriodSeconds":60,"podTemplate.spec.tolerations":null,
-  "podTemplate.spec.topologySpreadConstraints":null,"quorum":{"founders":"1000",
+  "podTemplate.spec.topologySpreadConstraints":null,"quorum":{"initialVoters":"1000",
   "id":"AAAAAAAAQACAAAAAAAAAAQ","roles":"controller"},
   "resources":{"limits":{"memory":"256Mi"}},"roll":""})";
 
