@@ -1,6 +1,5 @@
 #include "operator/reconcile/balancing/balance_history.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -27,10 +26,7 @@ void BalanceHistory::RecordStarted(const Topology& topology, const ReassignParti
   for (const PartitionInfo& info : topology.partitions) {
     const auto move = to.find({topology.topics[info.topic].name, info.index});
     if (move == to.end()) continue;
-    Replicas added;
-    for (const NodeId id : *move->second) {
-      if (!Has(info.replicas, id)) added.push_back(id);
-    }
+    const Replicas added = ReplicasExcept(*move->second, info.replicas);
     if (!added.empty()) Add(topology, info, added);
   }
 }

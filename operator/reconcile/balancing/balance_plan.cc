@@ -123,63 +123,49 @@ void ResumePendingMoves(const Topology& topology, const BalanceGoals& goals, Pla
   placement.CommitMoves();
 }
 
+BalanceMove MoveOf(const Topology& topology, const Placement& placement, uint32_t p) {
+  const PartitionInfo& info = topology.partitions[p];
+  BalanceMove move;
+  move.partition = p;
+  move.reason = placement.partition(p).reason;
+  move.from = ReplicasExcept(info.replicas, info.removing);
+  for (const BrokerIndex b : placement.partition(p).assignment) {
+    const NodeId id = placement.brokers()[b].id;
+    move.to.push_back(id);
+    if (!Has(info.replicas, id)) move.bytes += std::max<int64_t>(info.bytes, 0);
+  }
+  move.cancels = info.reassigned() && SameSet(move.to, ReplicasExcept(info.replicas, info.adding));
+  return move;
+}
+
+bool WantsElection(const Topology& topology, const Placement& placement, uint32_t p) {
+  const PartitionInfo& info = topology.partitions[p];
+  if (info.reassigned() || info.replicas.empty() || info.leader == info.replicas[0]) return false;
+  const PlacedBroker& preferred = placement.brokers()[placement.partition(p).assignment[0]];
+  return preferred.usable && !preferred.down && Has(info.in_sync, preferred.id);
+}
+
 // Converts the differences between a placement and the topology into moves.
-class Differences {
- public:
-  Differences(const Topology& topology, const Placement& placement)
-      : topology_(topology), placement_(placement) {}
-
-  void FillPlan(BalancePlan& plan) const {
-    for (uint32_t p = 0; p < topology_.partitions.size(); ++p) {
-      // The replicas and the reassignments come from separate requests. If the replicas do not include the
-      // new ones, the placement lacks them too, and a move would lower the replication factor.
-      const PartitionInfo& info = topology_.partitions[p];
-      if (std::ranges::any_of(info.adding, [&](NodeId id) { return !Has(info.replicas, id); })) continue;
-      BalanceMove move = MoveOf(p);
-      if (move.from == move.to) {
-        if (WantsElection(p)) plan.elect.push_back(p);
-        continue;
-      }
-      plan.bytes += move.bytes;
-      plan.moves.push_back(std::move(move));
+void FillPlan(const Topology& topology, const Placement& placement, BalancePlan& plan) {
+  for (uint32_t p = 0; p < topology.partitions.size(); ++p) {
+    // The replicas and the reassignments come from separate requests. If the replicas do not include the
+    // new ones, the placement lacks them too, and a move would lower the replication factor.
+    const PartitionInfo& info = topology.partitions[p];
+    if (std::ranges::any_of(info.adding, [&](NodeId id) { return !Has(info.replicas, id); })) continue;
+    BalanceMove move = MoveOf(topology, placement, p);
+    if (move.from == move.to) {
+      if (WantsElection(topology, placement, p)) plan.elect.push_back(p);
+      continue;
     }
-    const auto order = [](const BalanceMove& move) {
-      return std::tuple(move.cancels ? 0 : SameSet(move.from, move.to) ? 2 : 1, move.reason, move.bytes);
-    };
-    std::stable_sort(plan.moves.begin(), plan.moves.end(),
-                     [&](const BalanceMove& a, const BalanceMove& b) { return order(a) < order(b); });
+    plan.bytes += move.bytes;
+    plan.moves.push_back(std::move(move));
   }
-
- private:
-  BalanceMove MoveOf(uint32_t p) const {
-    const PartitionInfo& info = topology_.partitions[p];
-    BalanceMove move;
-    move.partition = p;
-    move.reason = placement_.partition(p).reason;
-    Replicas original;
-    for (const NodeId id : info.replicas) {
-      if (!Has(info.removing, id)) move.from.push_back(id);
-      if (!Has(info.adding, id)) original.push_back(id);
-    }
-    for (const BrokerIndex b : placement_.partition(p).assignment) {
-      const NodeId id = placement_.brokers()[b].id;
-      move.to.push_back(id);
-      if (!Has(info.replicas, id)) move.bytes += std::max<int64_t>(info.bytes, 0);
-    }
-    move.cancels = info.reassigned() && SameSet(move.to, original);
-    return move;
-  }
-
-  bool WantsElection(uint32_t p) const {
-    const PartitionInfo& info = topology_.partitions[p];
-    if (info.reassigned() || info.replicas.empty() || info.leader == info.replicas[0]) return false;
-    const PlacedBroker& preferred = placement_.brokers()[placement_.partition(p).assignment[0]];
-    return preferred.usable && !preferred.down && Has(info.in_sync, preferred.id);
-  }
-
-  const Topology& topology_;
-  const Placement& placement_;
-};
+  const auto order = [](const BalanceMove& move) {
+    return std::tuple(move.cancels ? 0 : SameSet(move.from, move.to) ? 2 : 1, move.reason, move.bytes);
+  };
+  std::stable_sort(plan.moves.begin(), plan.moves.end(),
+                   [&](const BalanceMove& a, const BalanceMove& b) { return order(a) < order(b); });
+}
 
 bool HasDuplicate(const Replicas& replicas) {
   return std::ranges::any_of(replicas, [&](NodeId id) { return std::ranges::count(replicas, id) > 1; });
@@ -237,7 +223,7 @@ BalancePlan MakeBalancePlan(const Topology& topology, const BalanceGoals& goals)
     placement.CommitMoves();
   }
   plan.after = placement.Spreads();
-  Differences(topology, placement).FillPlan(plan);
+  FillPlan(topology, placement, plan);
   if (goals.temporary_drain) plan.elect.clear();
   for (const BalanceMove& move : plan.moves) CheckMove(topology, goals, placement, move);
   return plan;

@@ -61,10 +61,7 @@ class Steps {
 
   void ReportBlocks(const BalancePlan& plan) {
     if (!plan.load_wait_reason.empty()) {
-      PlannedStep& step =
-          Add("ReassignPartitions", "the load of the brokers should be balanced", std::nullopt);
-      step.description.blocked_by = plan.load_wait_reason;
-      step.waiting = true;
+      Wait("the load of the brokers should be balanced", plan.load_wait_reason);
     }
     for (const BalanceBlock& block : plan.blocks) {
       if (block.reason == MoveReason::kDrain) continue;
@@ -84,9 +81,7 @@ class Steps {
         reason += fmt::format("; the first batch has {}", CountText(moves.moves.size(), "partition"));
       Add("ReassignPartitions", std::move(reason), std::move(moves));
     } else if (wave.waiting > 0) {
-      PlannedStep& step = Add("ReassignPartitions", reason, std::nullopt);
-      step.description.blocked_by = wave.wait_reason;
-      step.waiting = true;
+      Wait(reason, wave.wait_reason);
     }
   }
   void Elect(const BalanceWave& wave) {
@@ -99,11 +94,10 @@ class Steps {
 
   // Adds the step that is shown while all moves have started and some are still copying.
   void AwaitCopies(const BalanceWave& wave) {
-    PlannedStep& step = Add("ReassignPartitions", "all planned moves have started", std::nullopt);
-    step.description.blocked_by = fmt::format("the brokers are still copying {} with a total size of {}",
-                                              CountText(wave.in_progress, "partition"),
-                                              BytesText(static_cast<double>(wave.bytes_in_progress)));
-    step.waiting = true;
+    Wait("all planned moves have started",
+         fmt::format("the brokers are still copying {} with a total size of {}",
+                     CountText(wave.in_progress, "partition"),
+                     BytesText(static_cast<double>(wave.bytes_in_progress))));
   }
 
   // `left` is the number of replicas that remain on the drained brokers.
@@ -162,9 +156,7 @@ class Steps {
 
   void AwaitWindow(const std::string& blocker) {
     // The reason has no figures, because they would rewrite the status for as long as the plan waits.
-    PlannedStep& step = Add("ReassignPartitions", "the load of the brokers is uneven", std::nullopt);
-    step.description.blocked_by = blocker;
-    step.waiting = step.long_wait = true;
+    Wait("the load of the brokers is uneven", blocker).long_wait = true;
   }
 
   void Throttle(AlterConfigs changes) {
@@ -181,6 +173,13 @@ class Steps {
   std::vector<PlannedStep> TakeSteps() { return std::move(steps_); }
 
  private:
+  PlannedStep& Wait(std::string reason, std::string blocker) {
+    PlannedStep& step = Add("ReassignPartitions", std::move(reason), std::nullopt);
+    step.description.blocked_by = std::move(blocker);
+    step.waiting = true;
+    return step;
+  }
+
   PlannedStep& Add(std::string action, std::string reason, std::optional<KafkaAction> request) {
     PlannedStep step{.description = {std::move(action), ObjectText(cluster_), std::move(reason)},
                      .background = true};

@@ -15,14 +15,6 @@
 namespace dohle::reconcile {
 namespace {
 
-Replicas AddedReplicas(const PartitionInfo& partition, const Replicas& to) {
-  Replicas added;
-  for (const NodeId id : to) {
-    if (!Has(partition.replicas, id)) added.push_back(id);
-  }
-  return added;
-}
-
 class Wave {
  public:
   Wave(const Topology& topology, const MoveLimits& limits) : topology_(topology), limits_(limits) {
@@ -48,8 +40,8 @@ class Wave {
     for (const BalanceMove& move : plan.moves) {
       const PartitionInfo& partition = At(move);
       if (!partition.reassigned()) continue;
-      if (!partition.adding.empty()) Release(partition);
-      Reserve(partition, AddedReplicas(partition, move.to));
+      Reserve(partition, partition.adding, /*sign=*/-1);
+      Reserve(partition, ReplicasExcept(move.to, partition.replicas));
       ++wave_.cancelled;
       StartMove(plan, move);
     }
@@ -57,7 +49,7 @@ class Wave {
     for (const BalanceMove& move : plan.moves) {
       const PartitionInfo& partition = At(move);
       if (partition.reassigned()) continue;
-      const Replicas added = AddedReplicas(partition, move.to);
+      const Replicas added = ReplicasExcept(move.to, partition.replicas);
       if (added.empty() ? reordered++ >= limits_.reordered : !MayCopy(partition, added, move.reason)) {
         ++wave_.waiting;
         continue;
@@ -99,27 +91,18 @@ class Wave {
     wave_.reassign.moves.push_back(std::move(started));
   }
 
-  void Reserve(const PartitionInfo& partition, const Replicas& added) {
+  // Charges the copies to the brokers in `added` against the limits. A `sign` of -1 releases them again.
+  void Reserve(const PartitionInfo& partition, const Replicas& added, int32_t sign = 1) {
     if (added.empty()) return;
-    ++copied_;
-    bytes_ += BytesOf(partition, added);
-    const int32_t counts = partition.bytes > limits_.small_bytes ? 1 : 0;
+    copied_ += sign;
+    DOHLE_CHECK(copied_ >= 0);
+    bytes_ += sign * BytesOf(partition, added);
+    const int32_t counts = partition.bytes > limits_.small_bytes ? sign : 0;
     sending_[partition.leader] += counts;
     for (const NodeId id : added) {
       receiving_[id] += counts;
       // Reserve the full size, although the part that was already copied is then counted twice.
-      UseDisk(id, static_cast<double>(partition.bytes));
-    }
-  }
-  void Release(const PartitionInfo& partition) {
-    DOHLE_CHECK(copied_ > 0);
-    --copied_;
-    bytes_ -= BytesOf(partition, partition.adding);
-    const int32_t counts = partition.bytes > limits_.small_bytes ? 1 : 0;
-    sending_[partition.leader] -= counts;
-    for (const NodeId id : partition.adding) {
-      receiving_[id] -= counts;
-      UseDisk(id, -static_cast<double>(partition.bytes));
+      UseDisk(id, sign * static_cast<double>(partition.bytes));
     }
   }
 
@@ -175,27 +158,14 @@ Topology TopologyAfterStart(Topology topology, const BalancePlan& plan, const Ba
     PartitionInfo& partition = topology.partitions[move.partition];
     // Replicas that were being added and are no longer wanted disappear immediately. The old replicas stay
     // until the reassignment completes.
-    Replicas original, adding;
-    for (const NodeId id : partition.replicas) {
-      if (!Has(partition.adding, id)) original.push_back(id);
-    }
-    for (const NodeId id : move.to) {
-      if (!Has(original, id)) adding.push_back(id);
-    }
+    const Replicas original = ReplicasExcept(partition.replicas, partition.adding);
+    partition.adding = ReplicasExcept(move.to, original);
+    // A move that copies nothing completes at once.
+    partition.removing = partition.adding.empty() ? Replicas() : ReplicasExcept(original, move.to);
     partition.replicas = move.to;
-    partition.adding = adding;
-    partition.removing = {};
-    const bool copies = !adding.empty();
-    for (const NodeId id : original) {
-      if (Has(move.to, id) || !copies) continue;
-      partition.removing.push_back(id);
-      partition.replicas.push_back(id);
-    }
-    Replicas in_sync;
-    for (const NodeId id : partition.in_sync) {
-      if (Has(partition.replicas, id)) in_sync.push_back(id);
-    }
-    partition.in_sync = in_sync;
+    for (const NodeId id : partition.removing) partition.replicas.push_back(id);
+    const Replicas dropped = ReplicasExcept(partition.in_sync, partition.replicas);
+    partition.in_sync = ReplicasExcept(partition.in_sync, dropped);
   }
   return topology;
 }

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <iterator>
-#include <utility>
 
 #include "lib/base/check.h"
 #include "operator/reconcile/kafka/topology_queries.h"

@@ -9,7 +9,6 @@
 #include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/pod_state.h"
-#include "operator/resources/names.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -25,11 +24,6 @@ bool HasTaint(const Json& node, std::string_view key) {
   return false;
 }
 
-std::string_view NodeLabel(const k8s::ObjectMeta& meta) {
-  const std::string_view broker = meta.Label(resources::kBrokerIdLabel);
-  return broker.empty() ? meta.Label(resources::kControllerIdLabel) : broker;
-}
-
 // The Nodes and PersistentVolumes that need to be fetched.
 struct FetchList {
   std::set<std::string> nodes;
@@ -43,7 +37,7 @@ struct FetchList {
 FetchList ObjectsToFetch(const LiveObjects& live, int64_t now_ms) {
   FetchList to_fetch;
   // The IDs of the brokers and controllers whose Pods cannot be scheduled because of their volumes.
-  std::set<std::string_view> unschedulable;
+  std::set<int32_t> unschedulable;
   for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
     const std::string node = k8s::FindString(*pod->body, "spec.nodeName");
     const bool stuck = now_ms - pod->meta.deletion_time_ms.value_or(now_ms) >= kStuckMs;
@@ -51,22 +45,20 @@ FetchList ObjectsToFetch(const LiveObjects& live, int64_t now_ms) {
     const bool down = state.kubelet_silent || (!state.ready && !state.deleting && state.ready_since_ms > 0 &&
                                                now_ms - state.ready_since_ms >= kStuckMs);
     if ((stuck || down) && !node.empty()) to_fetch.nodes.insert(node);
-    if (state.volume_affinity_conflict) unschedulable.insert(NodeLabel(pod->meta));
+    if (state.volume_affinity_conflict) unschedulable.insert(NodeOf(pod->meta));
   }
   for (const auto& [name, claim] : ObjectsOfKind(live, k8s::kPersistentVolumeClaims)) {
     const std::string_view node = claim->meta.Annotation(kSelectedNodeAnnotation);
     std::string volume = k8s::FindString(*claim->body, "spec.volumeName");
-    if (node.empty() || volume.empty() || !unschedulable.contains(NodeLabel(claim->meta))) continue;
+    if (node.empty() || volume.empty() || !unschedulable.contains(NodeOf(claim->meta))) continue;
     to_fetch.volumes.push_back({name, std::move(volume), std::string(node)});
   }
   return to_fetch;
 }
 
 bool Names(const Json& expression, std::string_view node) {
-  const Json* values = k8s::Find(expression, "values");
-  return k8s::FindString(expression, "operator") == "In" && values != nullptr && values->is_array() &&
-         values->size() == 1 && values->front().is_string() &&
-         values->front().get_ref<const std::string&>() == node;
+  const Json& values = k8s::FindList(expression, "values");
+  return k8s::FindString(expression, "operator") == "In" && values == Json::array({node});
 }
 
 }  // namespace
@@ -89,13 +81,11 @@ NodeState NodeStates::StateOfVolumeNode(const k8s::ObjectMeta& claim) const {
 }
 
 bool IsOnlyOn(const Json& volume, std::string_view node) {
-  const Json* terms = k8s::Find(volume, "spec.nodeAffinity.required.nodeSelectorTerms");
-  if (terms == nullptr || !terms->is_array() || terms->empty()) return false;
-  return std::all_of(terms->begin(), terms->end(), [&](const Json& term) {
-    const Json* expressions = k8s::Find(term, "matchExpressions");
-    return expressions != nullptr && expressions->is_array() &&
-           std::any_of(expressions->begin(), expressions->end(),
-                       [&](const Json& expression) { return Names(expression, node); });
+  const Json& terms = k8s::FindList(volume, "spec.nodeAffinity.required.nodeSelectorTerms");
+  return !terms.empty() && std::all_of(terms.begin(), terms.end(), [&](const Json& term) {
+    const Json& expressions = k8s::FindList(term, "matchExpressions");
+    return std::any_of(expressions.begin(), expressions.end(),
+                       [&](const Json& one) { return Names(one, node); });
   });
 }
 

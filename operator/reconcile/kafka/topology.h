@@ -88,6 +88,15 @@ struct PartitionInfo {
   bool reassigned() const { return !adding.empty() || !removing.empty(); }
 };
 
+// Returns the brokers in `replicas` that are not in `excluded`, in their original order.
+inline Replicas ReplicasExcept(const Replicas& replicas, const Replicas& excluded) {
+  Replicas rest;
+  for (const NodeId id : replicas) {
+    if (!Has(excluded, id)) rest.push_back(id);
+  }
+  return rest;
+}
+
 // A voter or an observer of the metadata quorum.
 struct QuorumVoter {
   NodeId id = kNoNode;

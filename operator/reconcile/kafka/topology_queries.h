@@ -24,6 +24,7 @@ inline bool IsVoter(const Topology& topology, NodeId id) { return FindVoter(topo
 // restarts, and the second to changes of the voters and of their volumes.
 inline constexpr int64_t kVoterLagLimitMs = 5'000;
 inline constexpr int64_t kCaughtUpMs = 10'000;
+inline bool CaughtUp(const QuorumVoter& voter) { return CaughtUpWithin(voter, kCaughtUpMs); }
 
 // Returns the number of voters, other than `id`, that had the entire metadata log within the last `limit_ms`.
 size_t OtherVotersCaughtUp(const Topology& topology, NodeId id, int64_t limit_ms);

@@ -14,8 +14,6 @@ namespace {
 
 using Kind = VoterChange::Kind;
 
-bool CaughtUp(const QuorumVoter& replica) { return CaughtUpWithin(replica, kCaughtUpMs); }
-
 class Chooser {
  public:
   Chooser(const QuorumInfo& quorum, const std::map<NodeId, std::string>& candidates, int32_t wanted)

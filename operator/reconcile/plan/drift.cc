@@ -59,64 +59,47 @@ bool SameScalar(const Json& desired, const Json& live, std::string_view path) {
   return a && b && *a == *b;
 }
 
-class Comparison {
- public:
-  // Returns true if `live` contains everything in `desired`. Otherwise path() returns the first difference.
-  bool Covers(const Json& desired, const Json& live, const std::string& path) {
-    if (desired.is_object() && live.is_object()) return ObjectCovers(desired, live, path);
-    if (desired.is_array() && live.is_array()) return ListCovers(desired, live, path);
-    return SameScalar(desired, live, path) || (Empty(desired) && Empty(live)) || Differs(path);
-  }
-  const std::string& path() const { return path_; }
+using Difference = std::optional<std::string>;
 
- private:
-  bool Differs(const std::string& path) {
-    path_ = path;
-    return false;
-  }
-  bool ObjectCovers(const Json& desired, const Json& live, const std::string& path) {
-    for (const auto& [key, value] : desired.items()) {
-      std::string below = path;
-      if (!below.empty()) below += '.';
-      below += key;
-      const auto it = live.find(key);
-      if (it == live.end()) {
-        if (Empty(value)) continue;
-        return Differs(below);
-      }
-      if (!Covers(value, *it, below)) return false;
-    }
-    return true;
-  }
-  bool ListCovers(const Json& desired, const Json& live, const std::string& path) {
-    // This also covers lists whose keys are not unique, such as tolerations.
-    if (desired == live) return true;
-    if (const char* field = NamingField(desired)) {
-      for (const Json& element : desired) {
-        const auto& name = element.at(field).get_ref<const std::string&>();
-        const std::string below = path + "[" + name + "]";
-        const Json* existing = FindNamed(live, field, name);
-        if (existing == nullptr) return Differs(below);
-        if (!Covers(element, *existing, below)) return false;
-      }
-      return true;
-    }
-    if (desired.size() != live.size()) return Differs(path);
-    for (size_t i = 0; i < desired.size(); ++i) {
-      if (!Covers(desired[i], live[i], path + "[" + std::to_string(i) + "]")) return false;
-    }
-    return true;
-  }
+Difference DifferenceAt(const Json& desired, const Json& live, const std::string& path);
 
-  std::string path_;
-};
+Difference ObjectDifference(const Json& desired, const Json& live, const std::string& path) {
+  for (const auto& [key, value] : desired.items()) {
+    const std::string below = path.empty() ? key : path + "." + key;
+    const auto it = live.find(key);
+    if (it == live.end() && Empty(value)) continue;
+    if (it == live.end()) return below;
+    if (Difference found = DifferenceAt(value, *it, below)) return found;
+  }
+  return std::nullopt;
+}
+
+Difference ListDifference(const Json& desired, const Json& live, const std::string& path) {
+  // This also covers lists whose keys are not unique, such as tolerations.
+  if (desired == live) return std::nullopt;
+  const char* field = NamingField(desired);
+  if (field == nullptr && desired.size() != live.size()) return path;
+  for (size_t i = 0; i < desired.size(); ++i) {
+    const std::string name = field != nullptr ? desired[i].at(field).get<std::string>() : std::to_string(i);
+    const std::string below = path + "[" + name + "]";
+    const Json* existing = field != nullptr ? FindNamed(live, field, name) : &live[i];
+    if (existing == nullptr) return below;
+    if (Difference found = DifferenceAt(desired[i], *existing, below)) return found;
+  }
+  return std::nullopt;
+}
+
+Difference DifferenceAt(const Json& desired, const Json& live, const std::string& path) {
+  if (desired.is_object() && live.is_object()) return ObjectDifference(desired, live, path);
+  if (desired.is_array() && live.is_array()) return ListDifference(desired, live, path);
+  if (SameScalar(desired, live, path) || (Empty(desired) && Empty(live))) return std::nullopt;
+  return path;
+}
 
 }  // namespace
 
 std::optional<std::string> FirstDifference(const Json& desired, const Json& live) {
-  Comparison comparison;
-  if (comparison.Covers(desired, live, "")) return std::nullopt;
-  return comparison.path();
+  return DifferenceAt(desired, live, "");
 }
 
 }  // namespace dohle::reconcile

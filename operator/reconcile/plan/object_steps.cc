@@ -11,6 +11,7 @@
 #include "operator/reconcile/plan/drift.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/pod_state.h"
+#include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_settings.h"
 
@@ -170,6 +171,12 @@ class ObjectPlanner {
   ObjectSteps steps_;
 };
 
+const OwnedObject* FindRecord(const ClusterResource& cluster, const LiveObjects& live,
+                              const std::string& name) {
+  const OwnedObject* map = FindLive(live, k8s::kConfigMaps, {cluster.meta.name.ns, name});
+  return map != nullptr && BelongsToCluster(map->meta, cluster.meta) ? map : nullptr;
+}
+
 }  // namespace
 
 ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<DesiredObject>& desired,
@@ -183,6 +190,27 @@ PlannedStep ApplyStep(const DesiredObject& desired, std::string reason) {
                           desired.blocked_by},
           .action = ApplyObject{key, std::make_shared<const Json>(desired.body)},
           .waiting = !desired.blocked_by.empty()};
+}
+
+RecordData ReadRecord(const ClusterResource& cluster, const LiveObjects& live, const std::string& name) {
+  const OwnedObject* map = FindRecord(cluster, live, name);
+  const Json* data = map == nullptr ? nullptr : k8s::Find(*map->body, "data");
+  if (data == nullptr || !data->is_object()) return {};
+  RecordData record;
+  for (const auto& [key, value] : data->items()) {
+    if (value.is_string()) record[key] = value.get<std::string>();
+  }
+  return record;
+}
+
+PlannedStep RecordStep(const ClusterResource& cluster, const LiveObjects& live, const std::string& name,
+                       const RecordData& data, std::string reason) {
+  const resources::Options any_options;  // The metadata does not depend on the options.
+  Json body = resources::NewClusterObject({cluster.meta, cluster.spec, any_options}, k8s::kConfigMaps, name);
+  body["data"] = data;
+  PlannedStep step = ApplyStep({k8s::kConfigMaps, std::move(body), ""}, std::move(reason));
+  std::get<ApplyObject>(step.action).creates = FindRecord(cluster, live, name) == nullptr;
+  return step;
 }
 
 }  // namespace dohle::reconcile

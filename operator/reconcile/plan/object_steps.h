@@ -33,4 +33,11 @@ ObjectSteps PlanObjects(const ClusterResource& cluster, const std::vector<Desire
 // ApplyObject::creates is false, so the caller must set it if the object does not exist yet.
 PlannedStep ApplyStep(const DesiredObject& desired, std::string reason);
 
+// The operator keeps small records of its own in ConfigMaps of the Cluster. ReadRecord() returns the data of the
+// ConfigMap `name`, which is empty if it is missing or belongs to something else. RecordStep() replaces the data.
+using RecordData = std::map<std::string, std::string>;
+RecordData ReadRecord(const ClusterResource& cluster, const LiveObjects& live, const std::string& name);
+PlannedStep RecordStep(const ClusterResource& cluster, const LiveObjects& live, const std::string& name,
+                       const RecordData& data, std::string reason);
+
 }  // namespace dohle::reconcile

@@ -1,14 +1,11 @@
 #include "operator/reconcile/rolling/proven_revision.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <utility>
 
 #include "operator/api/decode.h"
 #include "operator/api/encode.h"
 #include "operator/reconcile/membership/desired_objects.h"
-#include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
@@ -62,12 +59,7 @@ ProvenRevision::ProvenRevision(const ClusterResource& cluster, const Membership&
   spec.hibernated = spec.paused = false;
   wanted_ = k8s::WriteJson(api::EncodeSpec(spec));
 
-  const OwnedObject* map = FindLive(live, k8s::kConfigMaps, key().name);
-  const k8s::Json* data = map == nullptr ? nullptr : k8s::Find(*map->body, "data");
-  if (data == nullptr || !data->is_object() || !BelongsToCluster(map->meta, cluster.meta)) return;
-  for (const auto& [name, value] : data->items()) {
-    if (value.is_string()) record_[name] = value.get<std::string>();
-  }
+  record_ = ReadRecord(cluster, live, key().name.name);
   if (!record_.contains(kProvenSpec) || !record_.contains(kProvenNodes) || record_[kProvenSpec] == wanted_)
     return;
   k8s::Json object;
@@ -201,13 +193,8 @@ void ProvenRevision::Record(bool healthy, bool stale, PlannedSteps* plan) const 
   }
   const std::map<std::string, std::string> next = NextRecord(healthy, *plan);
   if (stale || next == record_) return;
-  DesiredObject map{k8s::kConfigMaps,
-                    resources::NewClusterObject({cluster_.meta, cluster_.spec, options_}, k8s::kConfigMaps,
-                                                key().name.name),
-                    ""};
-  map.body["data"] = next;
-  PlannedStep step = ApplyStep(map, "the operator records which revision of the Pods has worked");
-  std::get<ApplyObject>(step.action).creates = FindLive(live_, k8s::kConfigMaps, key().name) == nullptr;
+  PlannedStep step = RecordStep(cluster_, live_, key().name.name, next,
+                                "the operator records which revision of the Pods has worked");
   // The Cluster is only reported as up to date once it could return to this revision.
   step.background = !next.contains(kProvenSpec) || next.at(kProvenSpec) != wanted_;
   plan->insert(std::ranges::find_if(*plan, restarts), std::move(step));

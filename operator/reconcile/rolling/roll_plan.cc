@@ -35,12 +35,7 @@ class RollPlanner {
         controllers_(!nodes.empty() && resources::IsDedicated(nodes.front().id.value())),
         topology_(topology),
         limits_(limits),
-        now_ms_(now_ms) {
-    if (topology == nullptr) return;
-    for (const BrokerInfo& info : topology->brokers) {
-      if (!info.fenced) unfenced_.insert(info.id);
-    }
-  }
+        now_ms_(now_ms) {}
 
   RollPlan Plan(const std::string& hold, const std::string& pause) {
     if (std::ranges::none_of(nodes_, &RollNode::restart)) {
@@ -92,7 +87,7 @@ class RollPlanner {
 
   // Returns true if the topology shows that a broker serves clients, or that a controller serves the quorum.
   bool IsKnownToServe(NodeId id) const {
-    return topology_ != nullptr && (controllers_ ? IsCaughtUpVoter(id) : unfenced_.contains(id));
+    return topology_ != nullptr && (controllers_ ? IsCaughtUpVoter(id) : IsServing(*topology_, id));
   }
 
   // Selects the outdated nodes that are already down. Restarting them costs no availability, and the new
@@ -141,7 +136,7 @@ class RollPlanner {
     if (topology_ == nullptr)
       return "no broker answers, so the operator cannot check whether the replicas are in sync";
     for (const RollNode& node : nodes_) {
-      if (!unfenced_.contains(node.id))
+      if (!IsServing(*topology_, node.id))
         return fmt::format("broker {} is not registered or is fenced", node.id.value());
     }
     return PartitionWaitReason();
@@ -258,7 +253,6 @@ class RollPlanner {
   const Topology* const topology_;
   const RollLimits& limits_;
   const int64_t now_ms_;
-  absl::flat_hash_set<NodeId> unfenced_;
   RollPlan plan_;
 };
 

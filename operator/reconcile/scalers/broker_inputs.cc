@@ -1,7 +1,5 @@
 #include "operator/reconcile/scalers/broker_inputs.h"
 
-#include <algorithm>
-
 #include "operator/reconcile/state/internal_topics.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/resources/names.h"

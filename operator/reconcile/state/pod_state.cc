@@ -4,7 +4,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string_view>
@@ -143,10 +142,7 @@ void ReadPodSecurity(const OwnedObject& pod, PodState& state) {
 PodState Read(const OwnedObject& pod) {
   const Json& body = *pod.body;
   PodState state;
-  std::string_view id = pod.meta.Label(resources::kBrokerIdLabel);
-  if (id.empty()) id = pod.meta.Label(resources::kControllerIdLabel);
-  if (int32_t number = -1; std::from_chars(id.data(), id.data() + id.size(), number).ec == std::errc())
-    state.id = NodeId(number);
+  state.id = NodeId(NodeOf(pod.meta));
   state.name = pod.meta.name.name;
   state.uid = pod.meta.uid;
   state.template_digest =

@@ -46,10 +46,7 @@ Claim ReadClaim(const k8s::ObjectMeta& meta, const Json& body) {
   claim.capacity = Bytes(FindString(body, "status.capacity.storage"));
   claim.specified = Bytes(meta.Annotation(resources::kSizeAnnotation));
   claim.grown = Bytes(meta.Annotation(resources::kGrownAnnotation));
-  if (const Json* conditions = k8s::Find(body, "status.conditions");
-      conditions != nullptr && conditions->is_array()) {
-    for (const Json& condition : *conditions) ReadCondition(condition, &claim);
-  }
+  for (const Json& condition : k8s::FindList(body, "status.conditions")) ReadCondition(condition, &claim);
   const std::string allocated = FindString(body, "status.allocatedResourceStatuses.storage");
   if (allocated.ends_with("Infeasible") || allocated.ends_with("Failed"))
     claim.resize = Claim::Resize::kFailed;

@@ -22,8 +22,6 @@ namespace {
 // same limit (balancing/balance_goals.h).
 constexpr double kMaxDiskUsage = 0.85;
 
-bool CaughtUp(const QuorumVoter& voter) { return CaughtUpWithin(voter, kCaughtUpMs); }
-
 // Returns true if another broker could take over the replica that broker `id` has of `partition`.
 bool HasOtherDestination(const Topology& topology, const PartitionInfo& partition, NodeId id) {
   return std::any_of(topology.brokers.begin(), topology.brokers.end(), [&](const BrokerInfo& broker) {
@@ -116,8 +114,7 @@ std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& re
            "the storage change";
   // Without directory IDs, the quorum cannot detect that a voter has lost its disk and forgotten its votes.
   if (const QuorumVoter* voter = FindVoter(topology, id); voter != nullptr && voter->directory.is_zero())
-    return "the broker is a voter in a static quorum and cannot lose its "
-           "disk; revert the storage change";
+    return "the broker is a voter in a static quorum and cannot lose its disk; revert the storage change";
   int64_t moving = 0, held = 0;
   for (const PartitionInfo& partition : topology.partitions) {
     if (!Has(partition.replicas, id)) continue;
