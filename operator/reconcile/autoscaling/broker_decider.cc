@@ -74,7 +74,12 @@ void EvaluateTarget(const Target& kind, double target, const BrokerObservation& 
     known += *value;
     ++reporting;
   }
-  if (reporting == 0) return;
+  if (reporting == 0) {
+    // An unknown load counts as being on target, so that the other targets alone cannot remove a broker.
+    if (!requirements.in || requirements.in->brokers < observed.brokers)
+      requirements.in = Requirement{kind.reason, static_cast<double>(observed.brokers), ""};
+    return;
+  }
   BrokerScalingState::Demand demand = {known / target,
                                        known / target + std::max(observed.brokers - reporting, 0)};
   if (smoothed != nullptr) demand = Smooth(demand, observed.time_ms, *smoothed);

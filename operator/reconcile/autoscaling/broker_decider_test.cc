@@ -320,5 +320,14 @@ TEST(BrokerDecider, ScalesUpAndDownOnceADayUnderRecordedLoad) {
   }
 }
 
+TEST(UnknownBrokerLoad, EmptyDisksAloneRemoveNoBroker) {
+  const BrokerLimits limits{.max_brokers = 3, .bytes_per_second = 1000, .disk_share = 0.5};
+  BrokerObservation observed{.brokers = 3};
+  observed.readings.assign(3, BrokerReading{.disk_used_bytes = 1, .disk_bytes = 100});
+  BrokerScalingState state;
+  for (; observed.time_ms < 2 * limits.scale_in_window_ms; observed.time_ms += kPeriodMs)
+    ASSERT_FALSE(DecideBrokers(limits, observed, state).scale);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile::autoscaling
