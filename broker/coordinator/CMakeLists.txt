@@ -10,9 +10,9 @@ dohle_library(broker_coordinator
     consumer/regex_subscriptions.cc consumer/target_assignment.cc preserved/preserved_groups.cc
     runtime/shard_loader.cc runtime/write_queue.cc state/group.cc state/group_admission.cc
     state/group_budget.cc state/group_records.cc state/growth_announcements.cc state/offset_store.cc
-    state/pending_offsets.cc state/responses.cc state/shard_core.cc state/subscribed_topics.cc
+    state/pending_offsets.cc state/responses.cc state/shard_core.cc
     state/timer_queue.cc
-  DEPS broker_assignors kafka_client kafka regex env base)
+  DEPS broker_assignors kafka regex env base)
 
 dohle_test(broker_coordinator_test
   SRCS classic_membership_test.cc group_budget_test.cc group_coordinator_test.cc growth_announcements_test.cc

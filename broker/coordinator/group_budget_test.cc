@@ -210,7 +210,7 @@ TEST(SubscriptionParserTest, CollectsDistinctTopicsUpToItsLimit) {
   // This is a valid subscription to 2^18 empty names.
   const std::string too_long = std::string("\0\0\0\4\0\0", 6) + std::string(size_t{2} << 18, '\0');
   EXPECT_FALSE(parser.AddSubscription(too_long));
-  const TopicSet topics(parser.TakeTopics());
+  const kafka::TopicSet topics(parser.TakeTopics());
   for (const char* topic : {"a", "b", "c"}) EXPECT_TRUE(topics.Contains(topic));
   for (const char* topic : {"", "ab", "d"}) EXPECT_FALSE(topics.Contains(topic));
 }

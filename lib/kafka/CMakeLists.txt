@@ -69,7 +69,7 @@ add_dependencies(kafka_encoding kafka_protocol)
 # The library that other targets link. It contains the messages, record batches and compression.
 dohle_library(kafka
   SRCS compression.cc compression_streams.cc control_record.cc error_code.cc record.cc record_batch.cc record_batch_builder.cc
-    compressor.cc crc32.cc group_partition.cc acl.cc user_registry.cc partition_history.cc
+    compressor.cc crc32.cc group_partition.cc acl.cc user_registry.cc partition_history.cc subscribed_topics.cc
   DEPS kafka_messages kafka_settings PkgConfig::LZ4 PkgConfig::ZSTD ZLIB::ZLIB ${SNAPPY_LIBRARY})
 
 dohle_library(kafka_scram PROFILE plain

@@ -6,7 +6,6 @@
 #include "broker/coordinator/classic/classic_records.h"
 #include "broker/coordinator/state/shrink_table.h"
 #include "lib/base/check.h"
-#include "lib/kafka/client/member_topics.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -304,7 +303,7 @@ MemberSummary ClassicGroup::SummarizeMembers(const SubscriptionParser::Filter& k
     parser.AddAssignment(member.assignment);
     if (!Is(GroupState::kStable)) continue;
     summary.client_ids.push_back(member.client_id);
-    summary.idle_members += kafka::client::IsEmptyAssignment(member.assignment);
+    summary.idle_members += kafka::IsEmptyAssignment(member.assignment);
   }
   summary.topics = parser.TakeTopics();
   return summary;

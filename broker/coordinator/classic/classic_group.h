@@ -191,7 +191,7 @@ class ClassicGroup final : public Group {
   StringSet pending_syncs_;
   StringMap<size_t> protocol_counts_;  // The number of members that support each protocol.
   size_t awaiting_join_count_ = 0;
-  std::optional<TopicSet> subscribed_topics_;
+  std::optional<kafka::TopicSet> subscribed_topics_;
   size_t joined_bytes_ = 0;  // The sum of BytesOf() over `members_`.
 };
 

@@ -14,13 +14,14 @@
 #include "absl/functional/any_invocable.h"
 #include "broker/coordinator/runtime/effects.h"
 #include "broker/coordinator/state/group_budget.h"
-#include "broker/coordinator/state/subscribed_topics.h"
 #include "broker/coordinator/state/timer_queue.h"
 #include "lib/kafka/error_code.h"
+#include "lib/kafka/subscribed_topics.h"
 
 namespace dohle::coordinator {
 
 using kafka::ErrorCode;
+using kafka::SubscriptionParser;
 
 enum class GroupState : uint8_t {
   kEmpty,

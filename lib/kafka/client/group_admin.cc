@@ -5,7 +5,6 @@
 
 #include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
-#include "lib/kafka/client/member_topics.h"
 #include "lib/kafka/client/serving_brokers.h"
 #include "lib/kafka/messages/consumer_group_describe_request.h"
 #include "lib/kafka/messages/consumer_group_describe_response.h"
@@ -15,6 +14,7 @@
 #include "lib/kafka/messages/list_groups_response.h"
 #include "lib/kafka/messages/offset_fetch_request.h"
 #include "lib/kafka/messages/offset_fetch_response.h"
+#include "lib/kafka/subscribed_topics.h"
 
 namespace dohle::kafka::client {
 namespace {
@@ -66,7 +66,10 @@ StatusOr<GroupDescription> ResultOfGroup(const DescribeGroupsResponse::Described
                                static_cast<int>(group.members.size())};
   if (group.protocol_type.view() == "consumer") {
     for (const auto& member : group.members) {
-      AddMemberTopics(member.member_metadata.view(), member.member_assignment.view(), &description.topics);
+      SubscriptionParser parser;
+      parser.AddSubscription(member.member_metadata.view());
+      parser.AddAssignment(member.member_assignment.view());
+      for (const std::string_view topic : parser.TakeTopics()) description.topics.emplace(topic);
       description.idle_members +=
           description.state == "Stable" && IsEmptyAssignment(member.member_assignment.view());
     }

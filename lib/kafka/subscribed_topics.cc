@@ -1,10 +1,10 @@
-#include "broker/coordinator/state/subscribed_topics.h"
+#include "lib/kafka/subscribed_topics.h"
 
 #include <algorithm>
 
 #include "lib/kafka/reader.h"
 
-namespace dohle::coordinator {
+namespace dohle::kafka {
 namespace {
 
 // Both formats start with a version, which is followed by the list of topics in every version.
@@ -27,7 +27,7 @@ bool SubscriptionParser::AddAssignment(std::string_view assignment) {
 }
 
 std::string_view SubscriptionParser::AddList(std::string_view bytes, bool with_partitions) {
-  kafka::Reader reader(bytes);
+  Reader reader(bytes);
   const int32_t count = reader.Int32();
   if (count < 0 || static_cast<size_t>(count) > kMaxNames - names_read_) return {};
   for (int32_t i = 0; i < count && reader.ok(); ++i) {
@@ -78,4 +78,16 @@ bool TopicSet::Contains(std::string_view topic) const {
   return false;
 }
 
-}  // namespace dohle::coordinator
+bool IsEmptyAssignment(std::string_view assignment) {
+  if (assignment.empty()) return true;
+  Reader reader(assignment);
+  reader.Int16();
+  const int64_t count = reader.ArrayLength(/*flexible=*/false, /*nullable=*/false, sizeof(int16_t));
+  for (int64_t i = 0; i < count && reader.ok(); ++i) {
+    reader.String(/*flexible=*/false);
+    if (reader.Int32() > 0) return false;
+  }
+  return true;
+}
+
+}  // namespace dohle::kafka

@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-namespace dohle::coordinator {
+namespace dohle::kafka {
 
 // Collects topic names from the metadata of one group's members. It keeps views of the metadata, which must
 // outlive the parser and its result.
@@ -58,4 +58,7 @@ class TopicSet {
   std::vector<uint32_t> ends_;  // The position in `text_` at which each name ends.
 };
 
-}  // namespace dohle::coordinator
+// Returns whether a ConsumerProtocolAssignment has no partition. A malformed assignment may count as empty.
+bool IsEmptyAssignment(std::string_view assignment);
+
+}  // namespace dohle::kafka
