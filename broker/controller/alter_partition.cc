@@ -15,29 +15,21 @@ using metadata::LeaderRecoveryState;
 using PartitionData = kafka::AlterPartitionRequest::PartitionData;
 using PartitionResult = kafka::AlterPartitionResponse::PartitionData;
 
-constexpr BrokerEpoch kAnyEpoch{-1};
+constexpr int64_t kAnyEpoch = -1;
 constexpr size_t kMaxLoggedRefusals = 20;  // The limit applies to each request.
 
-struct IsrMember {
-  NodeId id;
-  BrokerEpoch epoch = kAnyEpoch;
-};
+using IsrMember = kafka::AlterPartitionRequest::BrokerState;
 
 std::vector<IsrMember> WantedIsr(const PartitionData& data, int16_t version) {
+  if (version >= 3) return data.new_isr_with_epochs;
   std::vector<IsrMember> isr;
-  if (version < 3) {
-    for (const int32_t id : data.new_isr) isr.push_back({NodeId(id), kAnyEpoch});
-  } else {
-    for (const auto& member : data.new_isr_with_epochs) {
-      isr.push_back({NodeId(member.broker_id), BrokerEpoch(member.broker_epoch)});
-    }
-  }
+  for (const int32_t id : data.new_isr) isr.push_back({id, kAnyEpoch});
   return isr;
 }
 
 Replicas IdsOf(const std::vector<IsrMember>& isr) {
   Replicas ids;
-  for (const IsrMember& member : isr) ids.push_back(member.id);
+  for (const IsrMember& member : isr) ids.push_back(NodeId(member.broker_id));
   return ids;
 }
 
@@ -56,15 +48,16 @@ bool MayLeave(const PartitionRegistration& partition, const Replicas& others) {
 ApiError CheckEligible(const DecisionContext& context, const IsrMember& member) {
   const auto ineligible = [&](std::string_view reason) {
     return MakeApiError(ErrorCode::kIneligibleReplica, "replica {} is not eligible for the ISR: {}",
-                        member.id.value(), reason);
+                        member.broker_id, reason);
   };
-  const metadata::BrokerRegistration* broker = context.image.cluster.Broker(member.id);
+  const metadata::BrokerRegistration* broker = context.image.cluster.Broker(NodeId(member.broker_id));
   if (broker == nullptr) return ineligible("not registered");
   if (broker->in_controlled_shutdown) return ineligible("shutting down");
   if (broker->fenced) return ineligible("fenced");
-  if (member.epoch == kAnyEpoch || member.epoch == broker->epoch || !context.config.rules.check_broker_epochs)
+  if (member.broker_epoch == kAnyEpoch || member.broker_epoch == broker->epoch.value() ||
+      !context.config.rules.check_broker_epochs)
     return ApiError();
-  return ineligible(fmt::format("broker epoch mismatch: requested={} VS expected={}", member.epoch.value(),
+  return ineligible(fmt::format("broker epoch mismatch: requested={} VS expected={}", member.broker_epoch,
                                 broker->epoch.value()));
 }
 

@@ -60,29 +60,26 @@ std::optional<std::string> ReasonNotSupportedByCluster(const DecisionContext& co
   return std::nullopt;
 }
 
-// Returns a message if this level of `feature` requires a higher level of another feature. The dependencies
+// Returns a message if this level of `feature` requires a higher level of metadata.version. The dependencies
 // are those of Kafka's *Version classes.
 std::optional<std::string> MissingDependency(std::string_view feature, int16_t level,
                                              const std::map<std::string, int16_t, std::less<>>& proposed) {
   struct Dependency {
     std::string_view feature;
     int16_t level;
-    std::string_view needs;
-    int16_t needs_level;
+    int16_t metadata_version;
   };
   static constexpr Dependency kDependencies[] = {
-      {metadata::kTransactionVersion, 2, metadata::kMetadataVersion, 24},
-      {metadata::kGroupVersion, 1, metadata::kMetadataVersion, 22},
-      {metadata::kElrVersion, 1, metadata::kMetadataVersion, 23},
-      {metadata::kShareVersion, 1, metadata::kMetadataVersion, 28},
-      {metadata::kStreamsVersion, 1, metadata::kMetadataVersion, 29},
+      {metadata::kTransactionVersion, 2, 24}, {metadata::kGroupVersion, 1, 22},
+      {metadata::kElrVersion, 1, 23},         {metadata::kShareVersion, 1, 28},
+      {metadata::kStreamsVersion, 1, 29},
   };
   for (const Dependency& dependency : kDependencies) {
     if (dependency.feature != feature || level < dependency.level) continue;
-    const auto found = proposed.find(dependency.needs);
-    if (found != proposed.end() && found->second >= dependency.needs_level) continue;
+    const auto found = proposed.find(metadata::kMetadataVersion);
+    if (found != proposed.end() && found->second >= dependency.metadata_version) continue;
     return fmt::format("{} could not be set to {} because it depends on {} level {}", feature, level,
-                       dependency.needs, dependency.needs_level);
+                       metadata::kMetadataVersion, dependency.metadata_version);
   }
   return std::nullopt;
 }

@@ -27,20 +27,18 @@ bool IsReserved(const DirectoryId& id) {
 }
 
 ApiError CheckDirectories(const MetadataImage& image, const kafka::BrokerRegistrationRequest& request) {
-  const auto invalid = [](std::string message) {
-    return ApiError(ErrorCode::kInvalidRegistration, std::move(message));
-  };
-  if (request.log_dirs.empty()) return invalid("No directories specified in request");
+  if (request.log_dirs.empty()) return InvalidRegistration("No directories specified in request");
   if (std::any_of(request.log_dirs.begin(), request.log_dirs.end(), IsReserved)) {
-    return invalid("Reserved directory ID in request");
+    return InvalidRegistration("Reserved directory ID in request");
   }
   const std::set<DirectoryId> wanted(request.log_dirs.begin(), request.log_dirs.end());
-  if (wanted.size() != request.log_dirs.size()) return invalid("Duplicate directory ID in request");
+  if (wanted.size() != request.log_dirs.size())
+    return InvalidRegistration("Duplicate directory ID in request");
   for (const auto& [id, broker] : image.cluster.brokers) {
     if (id.value() == request.broker_id) continue;
     for (const DirectoryId& dir : broker.log_dirs) {
       if (!wanted.contains(dir)) continue;
-      return invalid(
+      return InvalidRegistration(
           fmt::format("Broker {} is already registered with directory {}", id.value(), ToString(dir)));
     }
   }
@@ -50,7 +48,7 @@ ApiError CheckDirectories(const MetadataImage& image, const kafka::BrokerRegistr
 // The broker must support the finalized level of every feature.
 ApiError CheckFeatures(const MetadataImage& image, const SupportedFeatures& features) {
   if (!features.contains(metadata::kMetadataVersion)) {
-    return ApiError(ErrorCode::kInvalidRegistration, "Request features do not contain 'metadata.version'");
+    return InvalidRegistration("Request features do not contain 'metadata.version'");
   }
   SupportedFeatures all = features;
   for (const auto& [name, level] : image.features.finalized)
@@ -87,8 +85,8 @@ ApiError CheckRegistration(const DecisionContext& context, const BrokerSessions&
   }
   DOHLE_RETURN_IF_API_ERROR(CheckLimits(request));
   if (existing == nullptr && context.image.cluster.brokers.size() >= kMaxRegisteredNodes) {
-    return ApiError(ErrorCode::kInvalidRegistration,
-                    "Too many brokers are registered. Unregister the brokers that no longer exist.");
+    return InvalidRegistration(
+        "Too many brokers are registered. Unregister the brokers that no longer exist.");
   }
   if (existing != nullptr && existing->incarnation_id != request.incarnation_id &&
       !IsRestartOfLocalBroker(context, request, *existing) &&
@@ -249,7 +247,7 @@ Decision<kafka::ControllerRegistrationResponse> RegisterController(
   const auto& registered = context.image.cluster.controllers;
   ApiError error = CheckLimits(request);
   if (registered.size() >= kMaxRegisteredNodes && !registered.Contains(NodeId(request.controller_id))) {
-    error = ApiError(ErrorCode::kInvalidRegistration, "Too many controllers are registered.");
+    error = InvalidRegistration("Too many controllers are registered.");
   }
   if (error.ok() && context.metadata_version() < kControllerRegistrationVersion) {
     error = ApiError(ErrorCode::kUnsupportedVersion,

@@ -45,6 +45,7 @@ inline metadata::Replicas ToReplicas(const std::vector<int32_t>& ids) {
 }
 inline std::vector<int32_t> ToIds(const metadata::Replicas& replicas) {
   std::vector<int32_t> ids;
+  ids.reserve(replicas.size());
   for (const NodeId id : replicas) ids.push_back(id.value());
   return ids;
 }

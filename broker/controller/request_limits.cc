@@ -28,10 +28,6 @@ constexpr int16_t kLastSecurityProtocol = 3;  // SASL_SSL
 constexpr size_t kMaxQuotedNameBytes = 255;
 constexpr size_t kElementsPerRecord = kMaxRequestElements / kMaxRecordsPerRequest;
 
-ApiError InvalidRegistration(std::string message) {
-  return ApiError(ErrorCode::kInvalidRegistration, std::move(message));
-}
-
 template <typename Request>
 ApiError CheckNode(int32_t node_id, const Request& request) {
   if (node_id < 0) return InvalidRegistration("The node id is negative.");
@@ -193,6 +189,10 @@ ApiError CheckLimits(const kafka::BrokerRegistrationRequest& request) {
 
 ApiError CheckLimits(const kafka::ControllerRegistrationRequest& request) {
   return CheckNode(request.controller_id, request);
+}
+
+ApiError InvalidRegistration(std::string message) {
+  return ApiError(ErrorCode::kInvalidRegistration, std::move(message));
 }
 
 ApiError TooManyRecords() {

@@ -74,6 +74,9 @@ ApiError CheckLimits(const kafka::ControllerRegistrationRequest& request);
 // strings differently, and could then fail to replay the metadata log.
 bool HasValidText(const metadata::VersionedRecord& record);
 
+// Returns INVALID_REGISTRATION with `message`.
+ApiError InvalidRegistration(std::string message);
+
 // Returns Apache Kafka's error for a request that would produce too many records.
 ApiError TooManyRecords();
 

@@ -6,6 +6,7 @@
 #include <string_view>
 #include <utility>
 
+#include "broker/controller/replica_lists.h"
 #include "broker/metadata/format.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/publisher.h"
@@ -142,13 +143,8 @@ void AddBrokers(const RequestContext& context, const metadata::MetadataImage& im
   for (const auto& [id, registration] : image.cluster.brokers) {
     const metadata::ListenerEndpoint* endpoint = registration.Endpoint(listener);
     if (endpoint == nullptr || (registration.fenced && !fenced_too)) continue;
-    DescribeClusterResponse::DescribeClusterBroker broker;
-    broker.broker_id = id.value();
-    broker.host = kafka::Text::Copy(endpoint->host);
-    broker.port = endpoint->port;
-    if (registration.rack) broker.rack = kafka::Text::Copy(*registration.rack);
-    broker.is_fenced = registration.fenced;
-    response->brokers.push_back(std::move(broker));
+    ListBroker(registration, *endpoint, &response->brokers);
+    response->brokers.back().is_fenced = registration.fenced;
   }
 }
 
@@ -157,11 +153,8 @@ void AddControllers(const RequestContext& context, const metadata::MetadataImage
   for (const auto& [id, registration] : image.cluster.controllers) {
     for (const metadata::ListenerEndpoint& endpoint : registration.endpoints) {
       if (endpoint.name != context.connection.listener_name) continue;
-      DescribeClusterResponse::DescribeClusterBroker controller;
-      controller.broker_id = id.value();
-      controller.host = kafka::Text::Copy(endpoint.host);
-      controller.port = endpoint.port;
-      response->brokers.push_back(std::move(controller));
+      response->brokers.push_back(
+          {.broker_id = id.value(), .host = kafka::Text::Copy(endpoint.host), .port = endpoint.port});
     }
   }
 }
@@ -216,10 +209,10 @@ DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponsePartition Descri
   partition.partition_index = index.value();
   partition.leader_id = registration.leader.value();
   partition.leader_epoch = registration.leader_epoch.value();
-  partition.replica_nodes = NodeNumbers(registration.replicas);
-  partition.isr_nodes = NodeNumbers(registration.isr);
-  partition.eligible_leader_replicas = NodeNumbers(registration.elr);
-  partition.last_known_elr = NodeNumbers(registration.last_known_elr);
+  partition.replica_nodes = controller::ToIds(registration.replicas);
+  partition.isr_nodes = controller::ToIds(registration.isr);
+  partition.eligible_leader_replicas = controller::ToIds(registration.elr);
+  partition.last_known_elr = controller::ToIds(registration.last_known_elr);
   partition.offline_replicas = OfflineReplicas(image, registration, listener);
   // Unlike Metadata, this API reports no error code if the leader is unavailable.
   const metadata::BrokerRegistration* leader = image.cluster.Broker(registration.leader);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_set.h"
+#include "broker/controller/replica_lists.h"
 #include "broker/metadata/image.h"
 #include "broker/metadata/publisher.h"
 #include "broker/metadata/topic_name.h"
@@ -66,10 +67,7 @@ env::Task<DistinctTopics> RemoveRepeatedTopics(const MetadataRequest& request) {
 // Removes the unavailable replicas from `partition`, as version 0 of the API requires.
 void KeepReachable(const MetadataImage& image, std::string_view listener,
                    MetadataResponse::MetadataResponsePartition* partition) {
-  const auto unreachable = [&](int32_t node) {
-    const metadata::BrokerRegistration* broker = image.cluster.Broker(NodeId(node));
-    return broker == nullptr || broker->fenced || broker->Endpoint(listener) == nullptr;
-  };
+  const auto unreachable = [&](int32_t node) { return !IsReachable(image, NodeId(node), listener); };
   const size_t left_out =
       std::erase_if(partition->replica_nodes, unreachable) + std::erase_if(partition->isr_nodes, unreachable);
   if (left_out > 0 && partition->error_code == 0) {
@@ -85,8 +83,8 @@ MetadataResponse::MetadataResponsePartition DescribeMetadata(
   partition.partition_index = index.value();
   partition.leader_id = registration.leader.value();
   partition.leader_epoch = registration.leader_epoch.value();
-  partition.replica_nodes = NodeNumbers(registration.replicas);
-  partition.isr_nodes = NodeNumbers(registration.isr);
+  partition.replica_nodes = controller::ToIds(registration.replicas);
+  partition.isr_nodes = controller::ToIds(registration.isr);
   partition.offline_replicas = OfflineReplicas(image, registration, listener);
   const metadata::BrokerRegistration* leader = image.cluster.Broker(registration.leader);
   if (leader == nullptr || leader->Endpoint(listener) == nullptr) {
@@ -148,21 +146,14 @@ void AddReachableBrokers(const RequestContext& context, NodeId own_id,
     // A restarted broker serves clients a moment before its own metadata shows it as unfenced.
     const bool listed =
         all_fenced || id == own_id || !registration.fenced || departed_brokers.DepartedRecently(id);
-    if (!listed || endpoint == nullptr) continue;
-    MetadataResponse::MetadataResponseBroker broker;
-    broker.node_id = id.value();
-    broker.host = kafka::Text::Copy(endpoint->host);
-    broker.port = endpoint->port;
-    if (registration.rack) broker.rack = kafka::Text::Copy(*registration.rack);
-    response->brokers.push_back(std::move(broker));
+    if (listed && endpoint != nullptr) ListBroker(registration, *endpoint, &response->brokers);
   }
 }
 
 bool LeadsAny(NodeId broker, const metadata::TopicImage* topic) {
   if (topic == nullptr) return false;
-  for (PartitionIndex index(0); index < PartitionIndex(topic->partition_count()); ++index) {
-    const metadata::PartitionRegistration* registration = topic->Partition(index);
-    if (registration != nullptr && registration->leader == broker) return true;
+  for (const auto& [index, partition] : topic->partitions) {
+    if (partition.leader == broker) return true;
   }
   return false;
 }

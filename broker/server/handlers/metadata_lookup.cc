@@ -4,11 +4,9 @@
 
 namespace dohle::server {
 
-std::vector<int32_t> NodeNumbers(const metadata::Replicas& nodes) {
-  std::vector<int32_t> numbers;
-  numbers.reserve(nodes.size());
-  for (const NodeId node : nodes) numbers.push_back(node.value());
-  return numbers;
+bool IsReachable(const metadata::MetadataImage& image, NodeId node, std::string_view listener) {
+  const metadata::BrokerRegistration* broker = image.cluster.Broker(node);
+  return broker != nullptr && !broker->fenced && broker->Endpoint(listener) != nullptr;
 }
 
 std::vector<int32_t> OfflineReplicas(const metadata::MetadataImage& image,
@@ -16,8 +14,7 @@ std::vector<int32_t> OfflineReplicas(const metadata::MetadataImage& image,
                                      std::string_view listener) {
   std::vector<int32_t> offline;
   for (const NodeId node : partition.replicas) {
-    const metadata::BrokerRegistration* broker = image.cluster.Broker(node);
-    const bool usable = broker != nullptr && !broker->fenced && broker->Endpoint(listener) != nullptr &&
+    const bool usable = IsReachable(image, node, listener) &&
                         controller::HasOnlineDirectory(image, node, partition.DirectoryOf(node));
     if (!usable) offline.push_back(node.value());
   }
@@ -26,14 +23,10 @@ std::vector<int32_t> OfflineReplicas(const metadata::MetadataImage& image,
 
 NodeId ControllerForClients(const metadata::MetadataImage& image, std::string_view listener,
                             NodeId active_controller, NodeId this_node) {
-  const auto is_suitable = [&](NodeId id) {
-    const metadata::BrokerRegistration* broker = image.cluster.Broker(id);
-    return broker != nullptr && !broker->fenced && broker->Endpoint(listener) != nullptr;
-  };
-  if (is_suitable(active_controller)) return active_controller;
-  if (is_suitable(this_node)) return this_node;
+  if (IsReachable(image, active_controller, listener)) return active_controller;
+  if (IsReachable(image, this_node, listener)) return this_node;
   for (const auto& [id, registration] : image.cluster.brokers) {
-    if (is_suitable(id)) return id;
+    if (IsReachable(image, id, listener)) return id;
   }
   return kNoNode;
 }

@@ -12,8 +12,16 @@
 
 namespace dohle::server {
 
-// Converts node ids to the numbers that responses contain.
-std::vector<int32_t> NodeNumbers(const metadata::Replicas& nodes);
+// Returns whether `node` is an unfenced broker that has `listener`.
+bool IsReachable(const metadata::MetadataImage& image, NodeId node, std::string_view listener);
+
+// Adds `broker` with its `endpoint` to a response's list of brokers, whose entries start with the ID.
+template <typename Entry>
+void ListBroker(const metadata::BrokerRegistration& broker, const metadata::ListenerEndpoint& endpoint,
+                std::vector<Entry>* entries) {
+  entries->push_back({broker.id.value(), kafka::Text::Copy(endpoint.host), endpoint.port});
+  if (broker.rack) entries->back().rack = kafka::Text::Copy(*broker.rack);
+}
 
 // Returns the ids of the replicas that clients of `listener` cannot use. A replica is offline if its broker
 // is unknown, is fenced or lacks the listener, or if its log directory is offline.
@@ -36,14 +44,7 @@ void AddNodeEndpoint(const metadata::MetadataImage& image, std::string_view list
                      std::vector<NodeEndpoint>* endpoints) {
   if (std::ranges::find(*endpoints, leader.value(), &NodeEndpoint::node_id) != endpoints->end()) return;
   const metadata::BrokerRegistration* broker = image.cluster.Broker(leader);
-  if (broker == nullptr || broker->fenced) return;
-  const metadata::ListenerEndpoint* where = broker->Endpoint(listener);
-  if (where == nullptr) return;
-  NodeEndpoint& endpoint = endpoints->emplace_back();
-  endpoint.node_id = leader.value();
-  endpoint.host = kafka::Text::Copy(where->host);
-  endpoint.port = where->port;
-  if (broker->rack) endpoint.rack = kafka::Text::Copy(*broker->rack);
+  if (IsReachable(image, leader, listener)) ListBroker(*broker, *broker->Endpoint(listener), endpoints);
 }
 
 }  // namespace dohle::server
