@@ -163,8 +163,8 @@ class Exposition {
   std::string Take() { return std::move(text_); }
 
  private:
-  void Begin(std::string_view suffix);
-  void AddLabel(bool first, std::string_view name, std::string_view value);
+  template <typename LabelList>
+  void Begin(std::string_view suffix, const LabelList& labels);
   void End(double value);
   void End(int64_t value);
 

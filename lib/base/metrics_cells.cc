@@ -5,8 +5,6 @@
 #include <new>
 #include <vector>
 
-#include "lib/base/check.h"
-
 namespace dohle::metrics::internal {
 namespace {
 

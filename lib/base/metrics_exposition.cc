@@ -53,17 +53,19 @@ void Exposition::Family(std::string_view name, std::string_view help, Type type)
   text_ += '\n';
 }
 
-void Exposition::Begin(std::string_view suffix) {
+template <typename LabelList>
+void Exposition::Begin(std::string_view suffix, const LabelList& labels) {
   text_ += name_;
   text_ += suffix;
-}
-
-void Exposition::AddLabel(bool first, std::string_view name, std::string_view value) {
-  text_ += first ? '{' : ',';
-  text_ += name;
-  text_ += "=\"";
-  AppendEscaped(value, true, text_);
-  text_ += '"';
+  bool first = true;
+  for (const auto& [name, value] : labels) {
+    text_ += std::exchange(first, false) ? '{' : ',';
+    text_ += name;
+    text_ += "=\"";
+    AppendEscaped(value, true, text_);
+    text_ += '"';
+  }
+  if (!first) text_ += '}';
 }
 
 void Exposition::End(double value) {
@@ -86,26 +88,17 @@ void Exposition::End(int64_t value) {
 }
 
 void Exposition::Sample(LabelViews labels, double value, std::string_view suffix) {
-  Begin(suffix);
-  bool first = true;
-  for (const auto& [name, text] : labels) AddLabel(std::exchange(first, false), name, text);
-  if (!first) text_ += '}';
+  Begin(suffix, labels);
   End(value);
 }
 
 void Exposition::Sample(LabelViews labels, int64_t value, std::string_view suffix) {
-  Begin(suffix);
-  bool first = true;
-  for (const auto& [name, text] : labels) AddLabel(std::exchange(first, false), name, text);
-  if (!first) text_ += '}';
+  Begin(suffix, labels);
   End(value);
 }
 
 void Exposition::Sample(const Labels& labels, double value, std::string_view suffix) {
-  Begin(suffix);
-  bool first = true;
-  for (const auto& [name, text] : labels) AddLabel(std::exchange(first, false), name, text);
-  if (!first) text_ += '}';
+  Begin(suffix, labels);
   End(value);
 }
 

@@ -1,7 +1,5 @@
 #include "lib/env/executor.h"
 
-#include <utility>
-
 #include "lib/base/check.h"
 
 namespace dohle::env {

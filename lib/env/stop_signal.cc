@@ -1,7 +1,5 @@
 #include "lib/env/stop_signal.h"
 
-#include <utility>
-
 namespace dohle::env {
 
 Task<bool> StopSignal::SleepFor(absl::Duration duration) {

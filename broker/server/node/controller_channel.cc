@@ -7,7 +7,6 @@
 #include "broker/controller/create_topics.h"
 #include "broker/controller/decision_runner.h"
 #include "broker/server/metrics/error_tally.h"
-#include "lib/base/log.h"
 #include "lib/env/run_on.h"
 #include "lib/env/with_timeout.h"
 #include "lib/kafka/error_code.h"

@@ -1,7 +1,5 @@
 #include "broker/server/node/failure_detector.h"
 
-#include <memory>
-
 #include "broker/controller/controller.h"
 #include "lib/base/log.h"
 #include "lib/env/deadline.h"

@@ -1,7 +1,5 @@
 #include "lib/env/sim/sim_inode.h"
 
-#include <algorithm>
-
 namespace dohle::env {
 namespace {
 

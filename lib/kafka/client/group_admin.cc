@@ -1,6 +1,5 @@
 #include "lib/kafka/client/group_admin.h"
 
-#include <algorithm>
 #include <map>
 
 #include "lib/kafka/client/admin_requests.h"

@@ -1,6 +1,5 @@
 #include "lib/kafka/client/security_admin.h"
 
-#include <span>
 #include <utility>
 
 #include "lib/kafka/client/admin_requests.h"
