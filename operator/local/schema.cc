@@ -48,13 +48,10 @@ Status ReadRules(const json& definition, const std::string& path, Schema& schema
 void ReadBounds(const json& definition, Schema& schema) {
   schema.minimum = Number(definition, "minimum");
   schema.maximum = Number(definition, "maximum");
-  schema.exclusive_minimum = k8s::FindBool(definition, "exclusiveMinimum", false);
-  schema.exclusive_maximum = k8s::FindBool(definition, "exclusiveMaximum", false);
   schema.min_length = Count(definition, "minLength");
   schema.max_length = Count(definition, "maxLength");
   schema.min_items = Count(definition, "minItems");
   schema.max_items = Count(definition, "maxItems");
-  schema.min_properties = Count(definition, "minProperties");
   schema.max_properties = Count(definition, "maxProperties");
 }
 
@@ -69,12 +66,9 @@ StatusOr<Schema> ReadSchema(const json& definition, const std::string& path, int
   schema.type = k8s::FindString(definition, "type");
   schema.required = Strings(definition, "required");
   schema.list_keys = Strings(definition, "x-kubernetes-list-map-keys");
-  schema.is_set = k8s::FindString(definition, "x-kubernetes-list-type") == "set";
   schema.format = k8s::FindString(definition, "format");
-  schema.nullable = k8s::FindBool(definition, "nullable", false);
   schema.int_or_string = k8s::FindBool(definition, "x-kubernetes-int-or-string", false);
-  schema.preserve_unknown = k8s::FindBool(definition, "x-kubernetes-preserve-unknown-fields", false) ||
-                            k8s::FindBool(definition, "x-kubernetes-embedded-resource", false);
+  schema.preserve_unknown = k8s::FindBool(definition, "x-kubernetes-preserve-unknown-fields", false);
   ReadBounds(definition, schema);
   schema.choices = k8s::FindList(definition, "enum").get_ref<const json::array_t&>();
   if (const auto found = definition.find("default"); found != definition.end()) schema.default_value = *found;
@@ -93,8 +87,6 @@ StatusOr<Schema> ReadSchema(const json& definition, const std::string& path, int
   if (additional != definition.end() && additional->is_object()) {
     DOHLE_ASSIGN_OR_RETURN(Schema values, ReadSchema(*additional, path + ".additionalProperties", depth + 1));
     schema.additional = std::make_unique<Schema>(std::move(values));
-  } else if (additional != definition.end() && additional->is_boolean() && additional->get<bool>()) {
-    schema.preserve_unknown = true;
   }
   const auto properties = definition.find("properties");
   if (properties == definition.end() || !properties->is_object()) return schema;

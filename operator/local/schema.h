@@ -29,16 +29,13 @@ struct Schema {
   std::vector<std::string> required;
   std::vector<nlohmann::json> choices;  // The values that `enum` lists.
   std::optional<double> minimum, maximum;
-  bool exclusive_minimum = false, exclusive_maximum = false;
-  std::optional<int64_t> min_length, max_length, min_items, max_items, min_properties, max_properties;
+  std::optional<int64_t> min_length, max_length, min_items, max_items, max_properties;
   std::string pattern;
   std::optional<api::RegularExpression> expression;
   std::string format;
-  bool nullable = false;
   bool int_or_string = false;
   bool preserve_unknown = false;
   std::optional<nlohmann::json> default_value;
-  bool is_set = false;  // True if x-kubernetes-list-type is "set".
   std::vector<std::string> list_keys;
   std::vector<SchemaRule> rules;
 };

@@ -60,8 +60,8 @@ void SetDefaults(const Schema& schema, Json& value) {
   if (value.is_object()) {
     for (const auto& [name, property] : schema.properties) {
       const auto found = value.find(name);
-      const bool unset = found == value.end() || (found->is_null() && !property.nullable);
-      if (unset && property.default_value) value[name] = *property.default_value;
+      if (found != value.end() && found->is_null()) value.erase(found);
+      if (!value.contains(name) && property.default_value) value[name] = *property.default_value;
     }
     for (auto& [name, inner] : value.items()) {
       const auto property = schema.properties.find(name);
@@ -94,7 +94,6 @@ class Validation {
   // Checks the type, the bounds and the structure of a value.
   void Check(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
     if (Full()) return;
-    if (value.is_null() && schema.nullable) return;
     if (!HasType(value, schema)) {
       return Invalid(
           path, value,
@@ -153,16 +152,10 @@ class Validation {
 
   void CheckNumber(const Schema& schema, const Json& value, const std::string& path) {
     const auto number = value.get<double>();
-    if (schema.minimum &&
-        (number < *schema.minimum || (schema.exclusive_minimum && number == *schema.minimum)))
-      Invalid(path, value,
-              fmt::format("should be greater than{} {}", schema.exclusive_minimum ? "" : " or equal to",
-                          *schema.minimum));
-    if (schema.maximum &&
-        (number > *schema.maximum || (schema.exclusive_maximum && number == *schema.maximum)))
-      Invalid(path, value,
-              fmt::format("should be less than{} {}", schema.exclusive_maximum ? "" : " or equal to",
-                          *schema.maximum));
+    if (schema.minimum && number < *schema.minimum)
+      Invalid(path, value, fmt::format("should be greater than or equal to {}", *schema.minimum));
+    if (schema.maximum && number > *schema.maximum)
+      Invalid(path, value, fmt::format("should be less than or equal to {}", *schema.maximum));
     if (schema.format == "int32" && (number < INT32_MIN || number > INT32_MAX))
       Invalid(path, value, "should fit in 32 bits");
     const bool beyond = value.is_number_unsigned() && value.get<uint64_t>() > uint64_t{INT64_MAX};
@@ -201,15 +194,12 @@ class Validation {
   }
 
   void CheckDuplicates(const Schema& schema, const Json& value, const std::string& path) {
-    if (!schema.is_set && schema.list_keys.empty()) return;
+    if (schema.list_keys.empty()) return;
     std::vector<std::string> seen;
     for (size_t i = 0; i < value.size(); ++i) {
-      Json key = value[i];
-      if (!schema.is_set) {
-        key = Json::object();
-        for (const std::string& name : schema.list_keys) {
-          if (const Json* part = Child(&value[i], name)) key[name] = *part;
-        }
+      Json key = Json::object();
+      for (const std::string& name : schema.list_keys) {
+        if (const Json* part = Child(&value[i], name)) key[name] = *part;
       }
       std::string text = k8s::WriteJson(key);
       if (std::find(seen.begin(), seen.end(), text) != seen.end())
@@ -220,8 +210,6 @@ class Validation {
 
   void CheckObject(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
     const auto size = static_cast<int64_t>(value.size());
-    if (schema.min_properties && size < *schema.min_properties)
-      Invalid(path, value, fmt::format("should have at least {} properties", *schema.min_properties));
     if (schema.max_properties && size > *schema.max_properties)
       errors.push_back(
           {path, fmt::format("Too many: {}: must have at most {} items", size, *schema.max_properties)});

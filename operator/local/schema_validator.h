@@ -2,11 +2,10 @@
 // the openAPIV3Schema, and then evaluates the x-kubernetes-validations (see cel.h). An instance is immutable
 // and may be used on any thread.
 //
-// The supported keywords are type, properties, additionalProperties, items, required, enum,
-// minimum, maximum, exclusiveMinimum, exclusiveMaximum, minLength, maxLength, pattern, minItems, maxItems,
-// minProperties, maxProperties, format (int32 and int64), nullable and default. The supported x-kubernetes
-// extensions are int-or-string, preserve-unknown-fields, embedded-resource, list-type, list-map-keys and
-// validations (without messageExpression).
+// It supports the keywords that api/schema_writer.h writes: type, properties, additionalProperties, items,
+// required, enum, minimum, maximum, minLength, maxLength, pattern, minItems, maxItems, maxProperties, format
+// (int32 and int64) and default. The supported x-kubernetes extensions are int-or-string,
+// preserve-unknown-fields, list-map-keys and validations. A field that is null counts as omitted.
 //
 // A real API server only warns about an unknown field by default. Here it is an error, unless the stored
 // object already has that field. The error names the field that was probably meant.

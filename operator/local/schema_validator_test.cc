@@ -17,14 +17,14 @@ const char* kDefinition =
       "partitions": {"type": "integer", "format": "int32", "minimum": 1, "maximum": 100,
         "x-kubernetes-validations": [{"rule": "self >= oldSelf", "message": "can only grow"}]},
       "replicas": {"type": "integer", "default": 1},
-      "ratio": {"type": "number", "exclusiveMinimum": true, "minimum": 0},
+      "ratio": {"type": "number", "minimum": 0.5},
       "policy": {"type": "string", "enum": ["Delete", "Retain"], "default": "Delete"},
       "topicName": {"type": "string", "minLength": 2, "maxLength": 5, "pattern": "^[a-z]+$"},
       "port": {"x-kubernetes-int-or-string": true},
       "anything": {"type": "object", "x-kubernetes-preserve-unknown-fields": true},
       "config": {"type": "object", "maxProperties": 2, "additionalProperties": {"type": "string"}},
       "probe": {"type": "object", "default": {}, "properties": {"period": {"type": "integer", "default": 5}}},
-      "note": {"type": "string", "nullable": true},
+      "note": {"type": "string"},
       "listeners": {"type": "array", "maxItems": 3, "x-kubernetes-list-type": "map",
         "x-kubernetes-list-map-keys": ["name"], "items": {"type": "object", "properties": {
           "name": {"type": "string"}, "port": {"type": "integer", "default": 9092},
@@ -68,7 +68,8 @@ TEST_F(SchemaValidatorTest, EnforcesTypesAndBounds) {
       {R"({"partitions": 0})", "spec.partitions: Invalid value: 0: should be greater than or equal to 1\n"},
       {R"({"partitions": 101})",
        "spec.partitions: Invalid value: 101: should be less than or equal to 100\n"},
-      {R"({"partitions": 2, "ratio": 0})", "spec.ratio: Invalid value: 0: should be greater than 0\n"},
+      {R"({"partitions": 2, "ratio": 0})",
+       "spec.ratio: Invalid value: 0: should be greater than or equal to 0.5\n"},
       {R"({"partitions": 1, "policy": "Keep"})",
        "spec.policy: Unsupported value: \"Keep\": supported values: \"Delete\", \"Retain\"\n"},
       {R"({"partitions": 1, "topicName": "a"})",
@@ -89,8 +90,8 @@ TEST_F(SchemaValidatorTest, EnforcesTypesAndBounds) {
        "spec.listeners[0].ports: unknown field, did you mean port?\n"},
       {R"({"partitions": 1, "zzzzzzzzz": 1})", "spec.zzzzzzzzz: unknown field\n"},
       {R"({"partitions": 1, "anything": {"x": [1]}, "port": "80", "note": null})", ""},
-      {R"({"partitions": 1, "anything": null})",
-       "spec.anything: Invalid value: null: must be of type object: \"null\"\n"},
+      {R"({"partitions": 1, "anything": 1})",
+       "spec.anything: Invalid value: 1: must be of type object: \"number\"\n"},
   };
   for (const auto& [spec, expected] : cases) EXPECT_EQ(Faults(spec), expected) << spec;
 }

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "lib/base/text_list.h"
 #include "operator/k8s/object.h"
 
 namespace dohle::local {
@@ -12,12 +13,6 @@ namespace {
 
 using k8s::Json;
 constexpr size_t kMaxSelectorBytes = 4096;
-
-std::string_view Trim(std::string_view text) {
-  while (!text.empty() && text.front() == ' ') text.remove_prefix(1);
-  while (!text.empty() && text.back() == ' ') text.remove_suffix(1);
-  return text;
-}
 
 // Splits `text` at the commas that are outside parentheses.
 std::vector<std::string_view> Split(std::string_view text) {
@@ -28,7 +23,7 @@ std::vector<std::string_view> Split(std::string_view text) {
     if (i < text.size() && text[i] == '(') ++depth;
     if (i < text.size() && text[i] == ')') --depth;
     if (i == text.size() || (text[i] == ',' && depth == 0)) {
-      const std::string_view part = Trim(text.substr(from, i - from));
+      const std::string_view part = Trimmed(text.substr(from, i - from));
       if (!part.empty() || i < text.size()) parts.push_back(part);
       from = i + 1;
     }
@@ -53,17 +48,17 @@ std::optional<std::string> Label(const Json& object, const std::string& key) {
 StatusOr<ObjectSelector::Requirement> ObjectSelector::ParseLabel(std::string_view text) {
   Requirement requirement;
   if (text.starts_with('!')) {
-    requirement.key = std::string(Trim(text.substr(1)));
+    requirement.key = std::string(Trimmed(text.substr(1)));
     requirement.op = Operator::kExistsNot;
     return requirement;
   }
   if (text.ends_with(')')) {
     const size_t open = text.find('(');
     if (open == std::string_view::npos) return Malformed(text);
-    const std::string_view head = Trim(text.substr(0, open));
+    const std::string_view head = Trimmed(text.substr(0, open));
     const size_t space = head.find(' ');
     if (space == std::string_view::npos) return Malformed(text);
-    const std::string_view word = Trim(head.substr(space));
+    const std::string_view word = Trimmed(head.substr(space));
     if (word != "in" && word != "notin") return Malformed(text);
     requirement.key = std::string(head.substr(0, space));
     requirement.op = word == "in" ? Operator::kIn : Operator::kNotIn;
@@ -78,11 +73,11 @@ StatusOr<ObjectSelector::Requirement> ObjectSelector::ParseLabel(std::string_vie
     return requirement;
   }
   const bool negated = equals > 0 && text[equals - 1] == '!';
-  requirement.key = std::string(Trim(text.substr(0, equals - (negated ? 1 : 0))));
+  requirement.key = std::string(Trimmed(text.substr(0, equals - (negated ? 1 : 0))));
   requirement.op = negated ? Operator::kNotIn : Operator::kIn;
   std::string_view value = text.substr(equals + 1);
   if (value.starts_with('=') && !negated) value.remove_prefix(1);
-  requirement.values.emplace_back(Trim(value));
+  requirement.values.emplace_back(Trimmed(value));
   return requirement;
 }
 
