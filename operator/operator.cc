@@ -143,7 +143,6 @@ struct Operator::Parts {
                                            : cluster.status.pending_topic_deletions;
     });
     copies.OnRequest(std::bind_front(&ClusterController::Wake, &clusters));
-    metrics.AddSource([this](runtime::MetricSink& sink) { Collect(sink); });
   }
 
   bool IsLeader() const { return !election || election->IsLeader(); }
@@ -265,7 +264,7 @@ env::Task<http::HttpResponse> Operator::Readiness() {
 env::Task<http::HttpResponse> Operator::Metrics() {
   http::HttpResponse response;
   response.content_type = http::kMetricsContentType;
-  response.body = parts_->metrics.Collect();
+  response.body = parts_->metrics.Collect(std::bind_front(&Parts::Collect, parts_.get()));
   co_return response;
 }
 

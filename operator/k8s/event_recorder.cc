@@ -7,6 +7,7 @@
 
 #include "lib/env/random.h"
 #include "operator/k8s/object.h"
+#include "operator/k8s/requests.h"
 
 namespace dohle::k8s {
 namespace {
@@ -189,8 +190,7 @@ env::Task<Status> EventRecorder::Write(std::string key) {
   }
   ObjectName name{NamespaceOf(entry.regarding), entry.event_name};
   Json patch = {{"series", {{"count", entry.count}, {"lastObservedTime", FormatMicroTime(entry.last_ms)}}}};
-  const Status status =
-      (co_await client_.MergePatch(kEvents, std::move(name), std::move(patch), Subresource::kNone)).status();
+  const Status status = co_await Patch(&client_, kEvents, name, patch);
   if (status.code() != StatusCode::kNotFound) co_return status;
   // The server deletes Events after an hour. Return a retriable error, so that the next attempt recreates it.
   SetCreated(key, entry.event_name, false);

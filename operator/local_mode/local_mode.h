@@ -19,6 +19,11 @@
 #include "lib/env/task.h"
 #include "lib/http/http_server.h"
 #include "operator/k8s/client.h"
+#include "operator/local/api_store.h"
+#include "operator/local/manifest_directory.h"
+#include "operator/local/pod_runner.h"
+#include "operator/local/service_proxy.h"
+#include "operator/local_mode/client_configs.h"
 
 namespace dohle {
 
@@ -32,7 +37,6 @@ class LocalMode {
 
   // `env` and `launcher` must outlive this object.
   LocalMode(env::Env& env, env::ProcessLauncher& launcher, Options options);
-  ~LocalMode();
 
   // Opens the API store and returns it. The store lives as long as this object. Fails if another operator
   // uses the data directory, or if the stored objects cannot be read. All other methods require that it has
@@ -56,8 +60,17 @@ class LocalMode {
   std::vector<std::string> errors() const;
 
  private:
-  struct Parts;
-  std::unique_ptr<Parts> parts_;
+  env::Env& env_;
+  env::Executor& executor_;
+  env::ProcessLauncher& launcher_;
+  const Options options_;
+  std::unique_ptr<env::FileLock> lock_;
+  std::unique_ptr<local::ApiStore> store_;
+  std::unique_ptr<local::PodRunner> pods_;
+  std::unique_ptr<local::ServiceProxy> proxy_;
+  std::unique_ptr<local::ManifestDirectory> manifests_;
+  std::unique_ptr<ClientConfigWriter> client_configs_;
+  std::vector<local::ManifestError> errors_;  // The current errors in the manifests.
 };
 
 // Returns the path of the file in which a running local operator stores its HTTP address as "host:port".

@@ -15,28 +15,6 @@ using prometheus::Histogram;
 const Histogram::BucketBoundaries kSeconds = {0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1,
                                               0.25,  0.5,    1,     2.5,  5,     10,   30};
 
-// Writes the metrics of the sources as text.
-class TextSink : public MetricSink {
- public:
-  explicit TextSink(metrics::Exposition* text) : text_(text) {}
-
-  void Gauge(std::string_view name, std::string_view help) override {
-    text_->Family(name, help, metrics::Type::kGauge);
-  }
-  void Counter(std::string_view name, std::string_view help) override {
-    text_->Family(name, help, metrics::Type::kCounter);
-  }
-  void Sample(const MetricLabels& labels, double value) override {
-    labels_.clear();
-    for (const auto& [name, text] : labels) labels_.emplace_back(name, text);
-    text_->Sample(labels_, value);
-  }
-
- private:
-  metrics::Exposition* text_;
-  metrics::Labels labels_;
-};
-
 template <typename Builder>
 auto& Family(prometheus::Registry& registry, Builder builder, const char* name, const char* help) {
   return builder.Name(name).Help(help).Register(registry);
@@ -61,7 +39,6 @@ struct OperatorMetrics::Parts {
   prometheus::Family<prometheus::Counter>& events =
       Family(registry, prometheus::BuildCounter(), "dohle_operator_events_total",
              "The number of Events that were recorded on resources, by reason.");
-  std::vector<MetricSource> sources;
 };
 
 OperatorMetrics::OperatorMetrics() : parts_(std::make_unique<Parts>()) {}
@@ -86,12 +63,16 @@ void OperatorMetrics::EventRecorded(std::string_view reason) {
   parts_->events.Add({{"reason", std::string(reason)}}).Increment();
 }
 
-void OperatorMetrics::AddSource(MetricSource source) { parts_->sources.push_back(std::move(source)); }
+void MetricSink::Sample(const MetricLabels& labels, double value) {
+  labels_.clear();
+  for (const auto& [name, text] : labels) labels_.emplace_back(name, text);
+  text_.Sample(labels_, value);
+}
 
-std::string OperatorMetrics::Collect() const {
+std::string OperatorMetrics::Collect(const MetricSource& source) const {
   metrics::Exposition text;
-  TextSink sink(&text);
-  for (const MetricSource& source : parts_->sources) source(sink);
+  MetricSink sink(text);
+  source(sink);
   return prometheus::TextSerializer().Serialize(parts_->registry.Collect()) + text.Take();
 }
 

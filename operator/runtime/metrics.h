@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "lib/base/metrics.h"
 #include "lib/base/status.h"
 #include "operator/api/condition.h"
 
@@ -25,11 +26,20 @@ using MetricLabels = std::vector<std::pair<std::string_view, std::string_view>>;
 // family must come from only one source.
 class MetricSink {
  public:
-  virtual ~MetricSink() = default;
-  virtual void Gauge(std::string_view name, std::string_view help) = 0;
-  virtual void Counter(std::string_view name, std::string_view help) = 0;
+  // `text` must outlive the sink.
+  explicit MetricSink(metrics::Exposition& text) : text_(text) {}
+  void Gauge(std::string_view name, std::string_view help) {
+    text_.Family(name, help, metrics::Type::kGauge);
+  }
+  void Counter(std::string_view name, std::string_view help) {
+    text_.Family(name, help, metrics::Type::kCounter);
+  }
   // Adds a sample to the current family.
-  virtual void Sample(const MetricLabels& labels, double value) = 0;
+  void Sample(const MetricLabels& labels, double value);
+
+ private:
+  metrics::Exposition& text_;
+  metrics::Labels labels_;
 };
 // Writes one sample for each condition: 1 for True, 0 for False and -1 for Unknown.
 void SampleConditions(const std::vector<api::Condition>& conditions, MetricLabels labels, MetricSink* sink);
@@ -49,11 +59,8 @@ class OperatorMetrics {
   // Counts one Kubernetes Event that was passed to the recorder, even if it is dropped later.
   void EventRecorded(std::string_view reason);
 
-  // Adds a source that is called during each scrape. Sources are called in the order in which they were
-  // added.
-  void AddSource(MetricSource source);
-  // Returns all metrics in the Prometheus text format 0.0.4.
-  std::string Collect() const;
+  // Returns the operator's own metrics and those of `source` in the Prometheus text format 0.0.4.
+  std::string Collect(const MetricSource& source) const;
 
  private:
   struct Parts;

@@ -80,12 +80,12 @@ TEST_F(TopicControllerTest, DropsWorkerSomeTimeAfterItsLastTopic) {
 
 TEST_F(TopicControllerTest, AClusterIsPublishedOnceAndOnlyByTheLeader) {
   runtime::OperatorMetrics metrics;
-  metrics.AddSource([this](runtime::MetricSink& sink) { measurements_.Collect(sink); });
+  const auto source = [this](runtime::MetricSink& sink) { measurements_.Collect(sink); };
   // Waits until the family has a sample for the topic under exactly these cluster labels.
   const auto published = [&](const std::string& family, const std::vector<std::string>& clusters) {
     const auto matches = [&] {
       std::vector<std::string> found;
-      std::istringstream page(metrics.Collect());
+      std::istringstream page(metrics.Collect(source));
       for (std::string line; std::getline(page, line);) {
         if (!line.starts_with(family + "{")) continue;
         found.push_back(line.substr(family.size() + 1, line.find(",topic=") - family.size() - 1));
@@ -106,11 +106,11 @@ TEST_F(TopicControllerTest, AClusterIsPublishedOnceAndOnlyByTheLeader) {
 
   targets_.push_back({"default/demo", bootstrap, /*managed=*/true});
   EXPECT_TRUE(published(rate, {R"(namespace="default",dohle_cluster="demo")"}));
-  EXPECT_THAT(metrics.Collect(), Not(HasSubstr("\nkafka_"))) << "the brokers publish these series";
+  EXPECT_THAT(metrics.Collect(source), Not(HasSubstr("\nkafka_"))) << "the brokers publish these series";
   EXPECT_TRUE(measurements_.Of("a/=first", "orders").has_value());
 
   is_leader_ = false;
-  EXPECT_THAT(metrics.Collect(), Not(HasSubstr(rate)));
+  EXPECT_THAT(metrics.Collect(source), Not(HasSubstr(rate)));
   is_leader_ = true;
   targets_.clear();
   EXPECT_TRUE(published(rate, {}));

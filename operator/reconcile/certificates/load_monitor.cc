@@ -41,20 +41,10 @@ std::string JoinFingerprints(const std::vector<pki::Certificate>& certificates) 
   return text;
 }
 
-// The UID keeps the patch from reaching a later Pod of the same name.
-k8s::Json RefreshPatch(const std::string& uid, int64_t now_ms) {
-  k8s::Json patch;
-  patch["metadata"]["uid"] = uid;
-  patch["metadata"]["annotations"][std::string(resources::kRefreshAnnotation)] = k8s::FormatMicroTime(now_ms);
-  return patch;
-}
-
 }  // namespace
 
 CertificatesFetcher MakeHttpCertificatesFetcher(env::Transport& transport, env::Executor& executor) {
-  return [&transport, &executor](std::string pod_ip) {
-    return FetchCertificatesPage(&transport, &executor, std::move(pod_ip));
-  };
+  return std::bind_front(FetchCertificatesPage, &transport, &executor);
 }
 
 FileFingerprints FingerprintsOf(const NodeFiles& files) {
@@ -111,9 +101,10 @@ env::Task<void> LoadMonitor::Check(k8s::ObjectName name, const PodState* pod, bo
   }
   if (!node.behind || pod->deleting || clock_.Now() < node.next_refresh) co_return;
   node.next_refresh = clock_.Now() + kRefreshBackoff.Delay(node.refreshes++);
-  k8s::Json patch = RefreshPatch(pod->uid, clock_.WallTimeMs());
+  const k8s::ObjectMeta meta{name, pod->uid};
   // After a failure, the volume is only refreshed later.
-  const Status patched = co_await k8s::Patch(&client_, k8s::kPods, name, std::move(patch));
+  const Status patched = co_await k8s::SetAnnotation(
+      &client_, k8s::kPods, meta, resources::kRefreshAnnotation, k8s::FormatMicroTime(clock_.WallTimeMs()));
   patched.IgnoreError();
 }
 

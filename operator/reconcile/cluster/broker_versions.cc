@@ -23,9 +23,7 @@ env::Task<StatusOr<std::string>> FetchVersion(env::Transport* transport, env::Ex
 }  // namespace
 
 VersionFetcher MakeHttpVersionFetcher(env::Transport& transport, env::Executor& executor) {
-  return [&transport, &executor](std::string pod_ip) {
-    return FetchVersion(&transport, &executor, std::move(pod_ip));
-  };
+  return std::bind_front(FetchVersion, &transport, &executor);
 }
 
 std::string ParseVersionResponse(const http::HttpClientResponse& response) {
