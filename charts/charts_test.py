@@ -31,6 +31,7 @@ def fields_of_spec(crd):
     def children(at):
         end = next((i for i in range(at + 1, len(lines)) if indent(i) <= indent(at)), len(lines))
         return {lines[i].strip().rstrip(":"): i for i in range(at + 1, end) if indent(i) == indent(at + 1)}
+
     at = next(i for i, line in enumerate(lines) if line.strip() == "openAPIV3Schema:")
     for key in ("properties", "spec", "properties"):
         at = children(at)[key]
@@ -42,14 +43,18 @@ class Charts(unittest.TestCase):
         wanted = generate.copies()
         self.assertGreaterEqual(len(wanted), 2, "there are two CRDs at least")
         for path, text in wanted.items():
-            self.assertTrue(path.exists() and path.read_text() == text, f"{path} is stale: run `charts/generate copies`")
+            self.assertTrue(
+                path.exists() and path.read_text() == text, f"{path} is stale: run `charts/generate copies`"
+            )
         self.assertEqual(generate.stale_copies(wanted), [])
 
     def test_versions_match_the_project(self):
         version = re.search(r"project\(dohle VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text()).group(1)
         for chart in CHARTS:
             text = (chart / "Chart.yaml").read_text()
-            self.assertEqual(re.findall(r"^(?:version|appVersion): (\S+)$", text, re.M), [version, version], chart.name)
+            self.assertEqual(
+                re.findall(r"^(?:version|appVersion): (\S+)$", text, re.M), [version, version], chart.name
+            )
 
     def test_every_value_is_in_the_schema(self):
         for chart in CHARTS:
@@ -62,14 +67,20 @@ class Charts(unittest.TestCase):
         """The chart's schema must list the fields, because Helm would silently drop a misspelled one."""
         schema = json.loads((ROOT / "charts/dohle-cluster/values.schema.json").read_text())["properties"]
         self.assertEqual(set(schema["spec"]["properties"]), fields_of_spec("clusters"))
-        self.assertEqual(set(schema["topics"]["additionalProperties"]["properties"]),
-                         fields_of_spec("topics") - {"cluster", "bootstrapServers", "tls", "authentication"})
+        self.assertEqual(
+            set(schema["topics"]["additionalProperties"]["properties"]),
+            fields_of_spec("topics") - {"cluster", "bootstrapServers", "tls", "authentication"},
+        )
 
     def test_rights_are_named(self):
         for path in (ROOT / "charts/dohle/templates/rbac.yaml", ROOT / "manifests/operator/operator.yaml"):
             text = path.read_text()
             self.assertNotRegex(text, r"[\[\"']\*[\]\"']", path.name)
-            self.assertEqual(re.findall(r"secrets.*\n.*", text), ["secrets]\n    verbs: [get, create, update, patch, delete]"], path.name)
+            self.assertEqual(
+                re.findall(r"secrets.*\n.*", text),
+                ["secrets]\n    verbs: [get, create, update, patch, delete]"],
+                path.name,
+            )
             self.assertIn("clusters/scale", text)
 
     def test_the_operator_may_write_the_status_of_every_kind(self):

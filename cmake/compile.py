@@ -5,9 +5,10 @@
 
 TOP is the top directory of the source tree. LAUNCHER is a command such as ccache.
 
-Most of the work on a C++ source is spent on templates that its neighbours instantiate, too. DohleTargets.cmake
-therefore writes batch files that include several sources of a directory, which halves the build time. The sources of a
-batch would see each other's private names, so this launcher splits a batch whenever that could matter:
+Most of the work on a C++ source is spent on templates that its neighbours instantiate, too.
+DohleTargets.cmake therefore writes batch files that include several sources of a directory, which halves the
+build time. The sources of a batch would see each other's private names, so this launcher splits a batch
+whenever that could matter:
 
 - If a source mentions a name that an earlier source declares privately, the two are compiled apart.
   Otherwise the compiler could silently choose an overload from the wrong file.
@@ -26,7 +27,9 @@ import sys
 
 BATCH_SUFFIX = ".batch.cc"
 
-_COMMENT_OR_LITERAL = re.compile(r"""//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'""", re.S)
+_COMMENT_OR_LITERAL = re.compile(
+    r"""//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<!\w)'(?:\\.|[^'\\\n])+'""", re.S
+)
 _UNQUALIFIED_NAME = re.compile(r"(?<![\w.])(?<!->)(?<!\w::)[A-Za-z_]\w*")
 _TEMPLATE_ARGUMENTS = re.compile(r"<[^<>]*>|\[\[.*?\]\]")
 _DECLARED_NAME = re.compile(r"(\w+)(?: final)?\s*(?:[(={;\[]|: )")
@@ -54,7 +57,7 @@ class Source:
             elif original.startswith("}  // namespace"):
                 del namespaces[-1:]
             elif line.startswith("#define "):
-                self.private.add(re.split(r"\W", line[len("#define "):])[0])
+                self.private.add(re.split(r"\W", line[len("#define ") :])[0])
             elif line.startswith(("using ", "namespace ")):
                 self.aliases[_declared_name(line)] = line
             elif any(namespaces) or line.startswith(("static ", "constexpr ", "const ")):
@@ -65,7 +68,9 @@ class Source:
     def affects(self, later):
         """Returns whether compiling `later` after this source in one unit could change its meaning."""
         return bool(self.private & later.mentioned) or any(
-            name in later.mentioned and later.aliases.get(name) != declaration for name, declaration in self.aliases.items())
+            name in later.mentioned and later.aliases.get(name) != declaration
+            for name, declaration in self.aliases.items()
+        )
 
 
 def _first_column_lines(text):
@@ -93,8 +98,12 @@ def partition(sources):
     for source in sources:
         for part in parts:
             # The source must come after all sources that it affects, and before all that affect it.
-            position = max((index + 1 for index, other in enumerate(part) if source.affects(other)), default=0)
-            first_obstacle = next((index for index, other in enumerate(part) if other.affects(source)), len(part))
+            position = max(
+                (index + 1 for index, other in enumerate(part) if source.affects(other)), default=0
+            )
+            first_obstacle = next(
+                (index for index, other in enumerate(part) if other.affects(source)), len(part)
+            )
             if position <= first_obstacle:
                 part.insert(first_obstacle, source)
                 break
@@ -124,11 +133,15 @@ class Command:
     def __init__(self, top, launcher, arguments):
         self.top = top
         self.launcher = launcher
-        # ccache makes most paths relative itself, but not those of the precompiled header, which follow -Xclang.
-        self.arguments = [os.path.relpath(word) if previous == "-Xclang" and os.path.isabs(word) else word
-                          for previous, word in zip([None, *arguments], arguments)]
+        # ccache makes most paths relative itself, but not those of the precompiled header, which follow
+        # -Xclang.
+        self.arguments = [
+            os.path.relpath(word) if previous == "-Xclang" and os.path.isabs(word) else word
+            for previous, word in zip([None, *arguments], arguments)
+        ]
         self.source, self.output, self.dependency_file = (
-            arguments[arguments.index(option) + 1] for option in ("-c", "-o", "-MF"))
+            arguments[arguments.index(option) + 1] for option in ("-c", "-o", "-MF")
+        )
 
     def run(self):
         """Compiles, and returns the exit code."""
@@ -141,8 +154,8 @@ class Command:
     def _precompile(self):
         """Compiles a precompiled header, and writes the checksum by which ccache identifies it.
 
-        The header contains absolute paths, so it is never cached. Its checksum covers only the options and the contents
-        of its inputs, which lets different checkouts share the cached objects that use it.
+        The header contains absolute paths, so it is never cached. Its checksum covers only the options and
+        the contents of its inputs, which lets different checkouts share the cached objects that use it.
         """
         code = subprocess.call(self.arguments)
         if code == 0:
@@ -158,9 +171,14 @@ class Command:
         objects = []
         if not all([self._compile_part(part, objects) for part in partition(sources)]):
             return 1
-        # The temporary sources are written after this command has started, so Ninja would always find them too new.
-        prerequisites = dict.fromkeys(path for name in objects for path in _prerequisites(name + ".d")
-                                      if not _TEMPORARY_SOURCE.search(path))
+        # The temporary sources are written after this command has started, so Ninja would always find them
+        # too new.
+        prerequisites = dict.fromkeys(
+            path
+            for name in objects
+            for path in _prerequisites(name + ".d")
+            if not _TEMPORARY_SOURCE.search(path)
+        )
         _write(self.dependency_file, f"{self.output}: {' '.join(prerequisites)}\n")
         if len(objects) == 1:
             os.replace(objects[0], self.output)
@@ -175,10 +193,16 @@ class Command:
         output = f"{self.output}.{len(objects)}.o"
         _write(source, "".join(f'#include "{member.path}"\n' for member in part))
         replacements = {self.source: source, self.output: output, self.dependency_file: output + ".d"}
-        result = subprocess.run(self.launcher + [replacements.get(word, word) for word in self.arguments],
-                                stderr=subprocess.PIPE, check=False)
+        result = subprocess.run(
+            self.launcher + [replacements.get(word, word) for word in self.arguments],
+            stderr=subprocess.PIPE,
+            check=False,
+        )
         if result.returncode != 0 and len(part) > 1 and (conflict := _NAME_CONFLICT.search(result.stderr)):
-            print(f"Compiling the batch of {part[0].path} in pieces, which is slower: {conflict[0][7:].decode()}")
+            print(
+                f"Compiling the batch of {part[0].path} in pieces, which is slower: "
+                f"{conflict[0][7:].decode()}"
+            )
             middle = len(part) // 2
             return all([self._compile_part(half, objects) for half in (part[:middle], part[middle:])])
         sys.stderr.buffer.write(result.stderr)
@@ -189,13 +213,18 @@ class Command:
 
 
 def main(top, *words):
-    # ccache needs the sloppiness for precompiled headers. In depend mode it does not run the preprocessor separately.
-    os.environ.update(CCACHE_SLOPPINESS="pch_defines,time_macros", CCACHE_BASEDIR=top, CCACHE_DEPEND="1",
-                      CCACHE_PCH_EXTSUM="1")
+    # ccache needs the sloppiness for precompiled headers. In depend mode it does not run the preprocessor
+    # separately.
+    os.environ.update(
+        CCACHE_SLOPPINESS="pch_defines,time_macros",
+        CCACHE_BASEDIR=top,
+        CCACHE_DEPEND="1",
+        CCACHE_PCH_EXTSUM="1",
+    )
     # Huge pages and fewer requests for memory make the compiler almost a tenth faster in a virtual machine.
     os.environ.setdefault("GLIBC_TUNABLES", f"glibc.malloc.hugetlb=1:glibc.malloc.top_pad={64 << 20}")
     separator = words.index("--")
-    return Command(top, list(words[:separator]), list(words[separator + 1:])).run()
+    return Command(top, list(words[:separator]), list(words[separator + 1 :])).run()
 
 
 if __name__ == "__main__":

@@ -52,36 +52,74 @@ class Replay(Prometheus):
         self.last = self.first + STORY_SECONDS
 
     def last_reassignment(self):
-        """Returns the last time at which a reassignment had much left to copy, or else the end of the recording."""
-        query = "dohle_cluster_reassignment_remaining_seconds > 5 and dohle_cluster_reassignment_remaining_bytes > 1e6"
-        rows = self.get("query_range", query=query, start=self.first, end=self.last, step=SCRAPE_SECONDS)["result"]
+        """Returns the last time at which a reassignment had much left to copy, or else the end of the
+        recording.
+        """
+        query = (
+            "dohle_cluster_reassignment_remaining_seconds > 5 and "
+            "dohle_cluster_reassignment_remaining_bytes > 1e6"
+        )
+        rows = self.get("query_range", query=query, start=self.first, end=self.last, step=SCRAPE_SECONDS)[
+            "result"
+        ]
         return max((row["values"][-1][0] for row in rows), default=self.last)
 
 
 def render(replay, output, end=None):
-    """Writes a PNG file of each dashboard to `output`, as it looked at the time `end`. Raises Failure if one fails.
+    """Writes a PNG file of each dashboard to `output`, as it looked at the time `end`.
 
-    By default, the dashboards that show the operator's work end during a reassignment, and the others end with the demo.
+    Raises Failure if one fails.
+
+    By default, the dashboards that show the operator's work end during a reassignment, and the others end
+    with the demo.
     """
     ends = {} if end else dict.fromkeys(["dohle-overview", "dohle-operator"], replay.last_reassignment())
     output.mkdir(parents=True, exist_ok=True)
-    settings = {"modules": str(packages.node_modules(HERE / "render") / "node_modules"), "output": str(output),
-                "chromium": packages.command("chromium", "chromium"),
-                "dashboards": [json.loads(path.read_text()) for path in sorted(HERE.glob("*.json"))],
-                "prometheus": {"url": f"http://127.0.0.1:{replay.port}", "from": replay.first, "to": end or replay.last,
-                               "scrapeSeconds": SCRAPE_SECONDS},
-                "ends": ends}
-    run([packages.command("node", "nodejs"), HERE / "render/src/main.mjs"], stdin=json.dumps(settings), timeout_s=900)
+    settings = {
+        "modules": str(packages.node_modules(HERE / "render") / "node_modules"),
+        "output": str(output),
+        "chromium": packages.command("chromium", "chromium"),
+        "dashboards": [json.loads(path.read_text()) for path in sorted(HERE.glob("*.json"))],
+        "prometheus": {
+            "url": f"http://127.0.0.1:{replay.port}",
+            "from": replay.first,
+            "to": end or replay.last,
+            "scrapeSeconds": SCRAPE_SECONDS,
+        },
+        "ends": ends,
+    }
+    run(
+        [packages.command("node", "nodejs"), HERE / "render/src/main.mjs"],
+        stdin=json.dumps(settings),
+        timeout_s=900,
+    )
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--directory", type=pathlib.Path, default=ROOT / "build/screenshots",
-                        help="keep the recording and all pictures here (default: build/screenshots)")
-    parser.add_argument("--programs", type=pathlib.Path, default=ROOT / "build/bin", help="run the demo with these executables (default: build/bin)")
-    parser.add_argument("--record", action="store_true", help="play the demo again even if a recording exists")
-    parser.add_argument("--until", type=int, metavar="SECONDS",
-                        help="show the dashboards this long after the start of the demo")
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument(
+        "--directory",
+        type=pathlib.Path,
+        default=ROOT / "build/screenshots",
+        help="keep the recording and all pictures here (default: build/screenshots)",
+    )
+    parser.add_argument(
+        "--programs",
+        type=pathlib.Path,
+        default=ROOT / "build/bin",
+        help="run the demo with these executables (default: build/bin)",
+    )
+    parser.add_argument(
+        "--record", action="store_true", help="play the demo again even if a recording exists"
+    )
+    parser.add_argument(
+        "--until",
+        type=int,
+        metavar="SECONDS",
+        help="show the dashboards this long after the start of the demo",
+    )
     options = parser.parse_args()
     if options.until is not None and not 0 < options.until <= STORY_SECONDS:
         parser.error(f"--until must be between 1 and {STORY_SECONDS}")
@@ -92,8 +130,17 @@ def main():
     with Replay(directory) as replay:
         render(replay, directory, options.until and replay.first + options.until)
     for name in PUBLISHED:
-        run([packages.command("pngquant", "pngquant"), "--force", "--strip", "--nofs", "--output", ROOT / f"docs/images/dashboard-{name}.png",
-             directory / f"{name}.png"])
+        run(
+            [
+                packages.command("pngquant", "pngquant"),
+                "--force",
+                "--strip",
+                "--nofs",
+                "--output",
+                ROOT / f"docs/images/dashboard-{name}.png",
+                directory / f"{name}.png",
+            ]
+        )
     print(f"Updated docs/images. The pictures of all dashboards are in {directory}.")
 
 

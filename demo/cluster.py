@@ -14,19 +14,25 @@ def write_json(path, *documents):
 
 
 class LocalCluster:
-    """Starts the operator from the directory `programs` on the given resources, and keeps its state in `directory`."""
+    """Starts the operator from the directory `programs` on the given resources, and keeps its state in
+    `directory`.
+    """
 
     def __init__(self, directory, programs, resources, logs):
         for name in ("dohle-operator", "dohle-broker"):
             if not (programs / name).exists():
                 raise DemoError(f"{programs} does not contain {name}. Build it with `make programs`.")
-        # Each broker listens on these ports of its own loopback address, so they conflict only with a program that
-        # listens on all addresses. Local mode gives no Pod the address of the probe.
+        # Each broker listens on these ports of its own loopback address, so they conflict only with a program
+        # that listens on all addresses. Local mode gives no Pod the address of the probe.
         for port, user in ((9093, "the controllers"), (9404, "the metrics of the brokers")):
             choose_port(port, user, host="127.255.255.254")
         self.directory = directory
         self.apply(resources)
-        self.process = Process("operator", [programs / "dohle-operator", "--local", directory, "--plain", "--metrics-port", "0"], logs)
+        self.process = Process(
+            "operator",
+            [programs / "dohle-operator", "--local", directory, "--plain", "--metrics-port", "0"],
+            logs,
+        )
 
     def apply(self, resources):
         """Replaces the manifests. The operator notices the change within a second."""
@@ -44,7 +50,13 @@ class LocalCluster:
 
     def wait_until_ready(self, count):
         """Waits until `count` Clusters and Topics are Ready."""
+
         def ready():
-            conditions = [c for thing in self.objects("Cluster", "Topic") for c in thing.get("status", {}).get("conditions", [])]
+            conditions = [
+                c
+                for thing in self.objects("Cluster", "Topic")
+                for c in thing.get("status", {}).get("conditions", [])
+            ]
             return sum(c["type"] == "Ready" and c["status"] == "True" for c in conditions) >= count
+
         self.process.wait_until(ready, "the cluster and its topics")

@@ -20,8 +20,10 @@ def find_program(name):
     """Returns the path of a program on the PATH, or raises DemoError."""
     path = shutil.which(name)
     if not path:
-        raise DemoError(f"The demo needs the program {name}, which is not on the PATH. Install the package "
-                        f"{PACKAGES[name]}, and start the demo again.")
+        raise DemoError(
+            f"The demo needs the program {name}, which is not on the PATH. Install the package "
+            f"{PACKAGES[name]}, and start the demo again."
+        )
     return path
 
 
@@ -35,8 +37,12 @@ def choose_port(port, user, option=None, host="127.0.0.1"):
         try:
             probe.bind((host, port))
         except (OSError, OverflowError) as error:
-            other = f", or let the system choose another one with `make demo ARGS={option}=0`" if option else ""
-            raise DemoError(f"Cannot use port {port} for {user}: {error}. Stop the program that uses the port{other}.") from None
+            other = (
+                f", or let the system choose another one with `make demo ARGS={option}=0`" if option else ""
+            )
+            raise DemoError(
+                f"Cannot use port {port} for {user}: {error}. Stop the program that uses the port{other}."
+            ) from None
         return probe.getsockname()[1]
 
 
@@ -52,16 +58,19 @@ def http_get(url):
 class Process:
     """Runs a program that writes its output to LOGS/NAME.log. `options` are passed to subprocess.Popen.
 
-    The program has its own session, so Ctrl-C reaches only the demo, which stops the programs in order. The kernel
-    ends the program if the thread that has started it dies.
+    The program has its own session, so Ctrl-C reaches only the demo, which stops the programs in order. The
+    kernel ends the program if the thread that has started it dies.
     """
 
     def __init__(self, name, argv, logs, **options):
         self.name = name
         self._log = logs / f"{name}.log"
         with open(self._log, "ab") as log:
-            self.popen = subprocess.Popen([find_program("setpriv"), "--pdeathsig", "TERM", *map(str, argv)], start_new_session=True,
-                                          **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **options})
+            self.popen = subprocess.Popen(
+                [find_program("setpriv"), "--pdeathsig", "TERM", *map(str, argv)],
+                start_new_session=True,
+                **{"stdin": subprocess.DEVNULL, "stdout": log, "stderr": log, **options},
+            )
 
     def check(self):
         """Raises DemoError if the program has ended."""
@@ -69,7 +78,10 @@ class Process:
             raise self._error(f"The process {self.name} has ended with code {self.popen.returncode}.")
 
     def wait_until(self, condition, what):
-        """Returns the first true result of condition(). Raises DemoError after a timeout or if the program ends."""
+        """Returns the first true result of condition().
+
+        Raises DemoError after a timeout or if the program ends.
+        """
         deadline = time.monotonic() + START_TIMEOUT_S
         while not (result := condition()):
             self.check()
@@ -88,4 +100,7 @@ class Process:
             self.popen.wait()
 
     def _error(self, message):
-        return DemoError(f"{message} The log of {self.name} ends as follows:\n{self._log.read_text(errors='replace')[-2000:]}")
+        return DemoError(
+            f"{message} The log of {self.name} ends as follows:\n"
+            f"{self._log.read_text(errors='replace')[-2000:]}"
+        )

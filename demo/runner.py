@@ -18,14 +18,23 @@ NEEDED_BYTES = 10**9
 class Demo:
     """Runs the demo in the empty directory `directory` while the context is entered. It is not thread-safe.
 
-    A port of 0 means any free port. Grafana starts only if it is installed and `grafana_port` is not None. `report`
-    receives a sentence for each step of the story and each event of the operator. All methods can raise DemoError.
+    A port of 0 means any free port. Grafana starts only if it is installed and `grafana_port` is not None.
+    `report` receives a sentence for each step of the story and each event of the operator. All methods can
+    raise DemoError.
 
     Entering the context sets `bootstrap`, `prometheus_url`, `grafana_url` (None without Grafana) and
     `prometheus_data`, which is Prometheus's database. Leaving it stops all processes and keeps the files.
     """
 
-    def __init__(self, directory, programs=PROGRAMS, kafka_port=0, prometheus_port=0, grafana_port=None, report=lambda _: None):
+    def __init__(
+        self,
+        directory,
+        programs=PROGRAMS,
+        kafka_port=0,
+        prometheus_port=0,
+        grafana_port=None,
+        report=lambda _: None,
+    ):
         self.directory = pathlib.Path(directory).resolve()
         self._programs = pathlib.Path(programs).resolve()
         self._ports = kafka_port, prometheus_port, grafana_port
@@ -79,8 +88,11 @@ class Demo:
         logs = self.directory / "logs"
         logs.mkdir(parents=True, exist_ok=True)
         if (free := shutil.disk_usage(logs).free) < NEEDED_BYTES:
-            raise DemoError(f"The demo needs {NEEDED_BYTES // 10**6} MB in {self.directory}, but only {free // 10**6} MB are "
-                            "free. Choose another file system with `make demo ARGS=--directory=DIR`.")
+            raise DemoError(
+                f"The demo needs {NEEDED_BYTES // 10**6} MB in {self.directory}, but only {free // 10**6} "
+                "MB are "
+                "free. Choose another file system with `make demo ARGS=--directory=DIR`."
+            )
 
         resources = story.resources(kafka_port)
         self.cluster = own(LocalCluster(self.directory / "manifests", self._programs, resources, logs))
@@ -89,7 +101,9 @@ class Demo:
         self.bootstrap = f"localhost:{kafka_port}"
         self.prometheus_url, self.prometheus_data = self._prometheus.url, self._prometheus.data
         if grafana:
-            started = own(Grafana(self.directory / "grafana", grafana_port, self.prometheus_url, grafana, logs))
+            started = own(
+                Grafana(self.directory / "grafana", grafana_port, self.prometheus_url, grafana, logs)
+            )
             started.wait_until_ready()
             self.grafana_url = started.url
         self.cluster.wait_until_ready(len(resources))
@@ -106,9 +120,16 @@ class Demo:
             self._prometheus.discover([pod for pod in objects if pod["kind"] == "Pod"])
         for event in objects:
             name = event["metadata"]["name"]
-            if event["kind"] == "Event" and event["regarding"]["kind"] in ("Cluster", "Topic") and name not in self._seen_events:
+            if (
+                event["kind"] == "Event"
+                and event["regarding"]["kind"] in ("Cluster", "Topic")
+                and name not in self._seen_events
+            ):
                 self._seen_events.add(name)
-                self._say(f"  {event['regarding']['kind']} {event['regarding']['name']}, {event['reason']}: {event['note']}")
+                self._say(
+                    f"  {event['regarding']['kind']} {event['regarding']['name']}, {event['reason']}: "
+                    f"{event['note']}"
+                )
 
     def _say(self, text):
         minutes, seconds = divmod(int(time.monotonic() - self._started), 60)

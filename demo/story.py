@@ -2,8 +2,9 @@
 
 from .clients import Client, partitions_led_by
 
-# These rates are in records of 1 KiB per second. Producers and consumers together cause about 530 KiB/s at first, and
-# 1,010 KiB/s after the orders have risen. At 270 KiB/s for each broker, that needs a fourth broker.
+# These rates are in records of 1 KiB per second. Producers and consumers together cause about 530 KiB/s at
+# first, and 1,010 KiB/s after the orders have risen. At 270 KiB/s for each broker, that needs a fourth
+# broker.
 QUIET_ORDERS, BUSY_ORDERS, CLICKS, AUDIT = 60, 300, 200, 10
 BROKER_TARGET, PARTITION_TARGET = "270Ki", "64Ki"
 
@@ -19,28 +20,61 @@ def _topic(name, partitions, retention_minutes, **spec):
 
 def resources(port):
     """Returns the Cluster, followed by its Topics. The short retention keeps the data below 1 GB."""
-    cluster = _resource("Cluster", "demo", {
-        "listeners": [{"name": "internal", "port": port, "type": "Internal"}],
-        "config": {"log.retention.check.interval.ms": "10000"},
-        # The spec omits `brokers`, so the cluster starts with minBrokers and the autoscaler owns the number.
-        "autoscaling": {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": BROKER_TARGET},
-        # The throttle makes the copies slow enough to watch.
-        "balance": {"throttle": "1Mi"}})
-    growth = {"maxPartitions": 8, "targetBytesPerSecondPerPartition": PARTITION_TARGET, "targetLagSeconds": 60, "keyOrder": "Relaxed"}
-    return [cluster, _topic("orders", 3, 5, autoscaling=growth), _topic("clicks", 6, 5), _topic("audit", 3, 10)]
+    cluster = _resource(
+        "Cluster",
+        "demo",
+        {
+            "listeners": [{"name": "internal", "port": port, "type": "Internal"}],
+            "config": {"log.retention.check.interval.ms": "10000"},
+            # The spec omits `brokers`, so the cluster starts with minBrokers and the autoscaler owns the
+            # number.
+            "autoscaling": {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": BROKER_TARGET},
+            # The throttle makes the copies slow enough to watch.
+            "balance": {"throttle": "1Mi"},
+        },
+    )
+    growth = {
+        "maxPartitions": 8,
+        "targetBytesPerSecondPerPartition": PARTITION_TARGET,
+        "targetLagSeconds": 60,
+        "keyOrder": "Relaxed",
+    }
+    return [
+        cluster,
+        _topic("orders", 3, 5, autoscaling=growth),
+        _topic("clicks", 6, 5),
+        _topic("audit", 3, 10),
+    ]
 
 
 class Story:
-    """Controls the clients. `steps` lists (seconds since the start, description, action) in chronological order."""
+    """Controls the clients.
+
+    `steps` lists (seconds since the start, description, action) in chronological order.
+    """
 
     def __init__(self, cluster, port, logs):
         self._cluster, self._port, self._logs = cluster, port, logs
         self._bootstrap = f"localhost:{port}"
         self.clients = {}
         self.steps = [
-            (0, "The load starts. One broker receives all clicks, so the operator will move leaders.", self._start),
-            (30, "Orders rise fivefold. The operator will add partitions, add a fourth broker and move replicas to it.", self._raise_orders),
-            (45, "The group archiver stops permanently. Watch its time until retention deletes unread records.", lambda: self._stop("archiver")),
+            (
+                0,
+                "The load starts. One broker receives all clicks, so the operator will move leaders.",
+                self._start,
+            ),
+            (
+                30,
+                "Orders rise fivefold. The operator will add partitions, add a fourth broker and move "
+                "replicas to it.",
+                self._raise_orders,
+            ),
+            (
+                45,
+                "The group archiver stops permanently. Watch its time until retention deletes unread "
+                "records.",
+                lambda: self._stop("archiver"),
+            ),
             (150, "The group analytics stops, and its lag grows.", lambda: self._stop("analytics")),
             (220, "The group analytics returns. Watch its time to catch up.", self._start_analytics),
             (300, "A rolling restart begins. The clients keep working.", self._restart),
@@ -55,13 +89,21 @@ class Story:
         self.clients["audit"] = Client.producer(self._bootstrap, "audit", AUDIT, self._logs)
         hot = partitions_led_by(self._bootstrap, "clicks", 0) or [0]
         for partition in hot:
-            self.clients[f"clicks-{partition}"] = Client.producer(self._bootstrap, "clicks", CLICKS / len(hot), self._logs, partition)
-        self.clients["billing"] = Client.consumer(self._bootstrap, "billing", "orders", 3 * BUSY_ORDERS, self._logs)
-        self.clients["archiver"] = Client.consumer(self._bootstrap, "archiver", "audit", 10 * AUDIT, self._logs)
+            self.clients[f"clicks-{partition}"] = Client.producer(
+                self._bootstrap, "clicks", CLICKS / len(hot), self._logs, partition
+            )
+        self.clients["billing"] = Client.consumer(
+            self._bootstrap, "billing", "orders", 3 * BUSY_ORDERS, self._logs
+        )
+        self.clients["archiver"] = Client.consumer(
+            self._bootstrap, "archiver", "audit", 10 * AUDIT, self._logs
+        )
         self._start_analytics()
 
     def _start_analytics(self):
-        self.clients["analytics"] = Client.consumer(self._bootstrap, "analytics", "clicks", 1.7 * CLICKS, self._logs)
+        self.clients["analytics"] = Client.consumer(
+            self._bootstrap, "analytics", "clicks", 1.7 * CLICKS, self._logs
+        )
 
     def _raise_orders(self):
         self.clients["orders"].rate = BUSY_ORDERS

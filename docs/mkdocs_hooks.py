@@ -1,8 +1,8 @@
 """MkDocs hooks that make the documentation work both in the repository and as a self-contained site.
 
-A page may link to any file of the repository, such as a sample manifest. MkDocs publishes only docs/, so these
-hooks add a page below repository/ for each such file. They also warn about links to headings that do not exist
-and about pages that are missing from the navigation. In strict mode, a warning fails the build.
+A page may link to any file of the repository, such as a sample manifest. MkDocs publishes only docs/, so
+these hooks add a page below repository/ for each such file. They also warn about links to headings that do
+not exist and about pages that are missing from the navigation. In strict mode, a warning fails the build.
 """
 
 import logging
@@ -82,7 +82,9 @@ def on_page_markdown(markdown, page, **_):
     if source is None:
         return markdown
     directory = posixpath.dirname(page.file.src_uri) or "."
-    return LINK.sub(lambda link: posixpath.relpath(_site_path(_resolve(source, link[0])), directory), markdown)
+    return LINK.sub(
+        lambda link: posixpath.relpath(_site_path(_resolve(source, link[0])), directory), markdown
+    )
 
 
 def on_page_content(html, page, **_):

@@ -21,13 +21,18 @@ import subprocess
 import architectures
 
 TEMPLATES = pathlib.Path(__file__).resolve().parent / "completions"
-# Matches an option. The second group matches if a placeholder for its value follows, as in "-n, --namespace NAME".
+# Matches an option. The second group matches if a placeholder for its value follows, as in "-n, --namespace
+# NAME".
 OPTION = re.compile(r"(?<![\w-])(--?[a-z][a-z-]*)(?=((?:, --[a-z-]+)? [A-Z])?)")
 
 
 @dataclasses.dataclass
 class Entry:
-    """Holds a usage line or an option. `details` has the indented entries below it. Plain text has no `term`."""
+    """Holds a usage line or an option.
+
+    `details` has the indented entries below it. Plain text has no `term`.
+    """
+
     term: str
     description: str
     details: list = dataclasses.field(default_factory=list)
@@ -58,20 +63,29 @@ class Help:
             entry = Entry(term, description) if term.startswith("-") else Entry("", line.strip())
             (self.options or self.usages)[-1].details.append(entry)
         else:
-            raise SystemExit(f"Cannot parse this line of `{self.program} --help`: {line!r}. "
-                             "packaging/help_text.py describes the expected layout.")
+            raise SystemExit(
+                f"Cannot parse this line of `{self.program} --help`: {line!r}. "
+                "packaging/help_text.py describes the expected layout."
+            )
 
     def commands(self):
-        """Maps each command, such as "/storage/format", to its subcommands and its options. The top level is ""."""
+        """Maps each command, such as "/storage/format", to its subcommands and its options.
+
+        The top level is "".
+        """
         common = [name for entry in self.options for name, _ in OPTION.findall(entry.term)]
         commands = {"": (set(), set(common))}
         for usage in self.usages:
             command = ""
-            for word in re.match(r"( [a-z][a-z-]*)*", usage.term.removeprefix(self.invocation)).group().split():
+            for word in (
+                re.match(r"( [a-z][a-z-]*)*", usage.term.removeprefix(self.invocation)).group().split()
+            ):
                 commands[command][0].add(word)
                 command += f"/{word}"
                 commands.setdefault(command, (set(), set(common)))
-            commands[command][1].update(name for entry in [usage, *usage.details] for name, _ in OPTION.findall(entry.term))
+            commands[command][1].update(
+                name for entry in [usage, *usage.details] for name, _ in OPTION.findall(entry.term)
+            )
         return {command: (sorted(words), sorted(options)) for command, (words, options) in commands.items()}
 
     def value_options(self):
@@ -81,7 +95,9 @@ class Help:
 
 
 def _fill(template, values):
-    return re.sub(r"@([A-Z_]+)@", lambda match: values[match.group(1)], (TEMPLATES / f"{template}.in").read_text())
+    return re.sub(
+        r"@([A-Z_]+)@", lambda match: values[match.group(1)], (TEMPLATES / f"{template}.in").read_text()
+    )
 
 
 def completion(help_text, shell):
@@ -93,15 +109,22 @@ def completion(help_text, shell):
         rule = f"complete -c {help_text.program} -n '{function}_at \"{command}\"'"
         cases.append(f"    {command}:-*) printf '%s\\n' {' '.join(options)} ;;")
         if options:
-            fish_rules.append(rule + "".join(f" -l {name[2:]}" if name[1] == "-" else f" -s {name[1]}" for name in options))
+            fish_rules.append(
+                rule + "".join(f" -l {name[2:]}" if name[1] == "-" else f" -s {name[1]}" for name in options)
+            )
         if words:
             cases.append(f"    {command}:*) printf '%s\\n' {' '.join(words)} ;;")
             fish_rules.append(f"{rule} -a '{' '.join(words)}'")
     names = [command for command in commands if command]
     values = {
-        "PROGRAM": help_text.program, "FUNCTION": function, "CASES": "\n".join(cases), "FISH_RULES": "\n".join(fish_rules),
-        "COMMANDS": " ".join(names), "COMMAND_PATTERN": " | ".join(names),
-        "VALUE_OPTIONS": " ".join(help_text.value_options()), "VALUE_OPTION_PATTERN": " | ".join(help_text.value_options()),
+        "PROGRAM": help_text.program,
+        "FUNCTION": function,
+        "CASES": "\n".join(cases),
+        "FISH_RULES": "\n".join(fish_rules),
+        "COMMANDS": " ".join(names),
+        "COMMAND_PATTERN": " | ".join(names),
+        "VALUE_OPTIONS": " ".join(help_text.value_options()),
+        "VALUE_OPTION_PATTERN": " | ".join(help_text.value_options()),
     }
     return _fill(shell, {**values, "LOOKUP": _fill("lookup", values).rstrip()})
 
@@ -127,13 +150,26 @@ def _roff_entries(entries):
 
 
 def man_page(help_text, version, date, files, related):
-    """Returns the man page in roff. `files` maps paths to descriptions, and `related` names other man pages."""
+    """Returns the man page in roff.
+
+    `files` maps paths to descriptions, and `related` names other man pages.
+    """
     name = help_text.program.replace("-", "\\-")
-    lines = [f'.TH {help_text.program.upper()} 1 {date} "Dohle {version}" "Dohle Manual"', ".nh", ".ad l",
-             ".SH NAME", f"{name} \\- {help_text.summary}", ".SH SYNOPSIS", *_roff_entries(help_text.usages)]
+    lines = [
+        f'.TH {help_text.program.upper()} 1 {date} "Dohle {version}" "Dohle Manual"',
+        ".nh",
+        ".ad l",
+        ".SH NAME",
+        f"{name} \\- {help_text.summary}",
+        ".SH SYNOPSIS",
+        *_roff_entries(help_text.usages),
+    ]
     if help_text.options:
         lines += [".SH OPTIONS", *_roff_entries(help_text.options)]
     if files:
-        lines += [".SH FILES", *_roff_entries(Entry(path, description) for path, description in files.items())]
+        lines += [
+            ".SH FILES",
+            *_roff_entries(Entry(path, description) for path, description in files.items()),
+        ]
     lines += [".SH SEE ALSO", ", ".join(f"\\fB{_roff(page)}\\fR(1)" for page in related)]
     return "\n".join(lines) + "\n"

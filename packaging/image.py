@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Writes an OCI image of a program. It needs neither a container engine nor a network.
 
-The image has one layer, which holds the stripped program, its shared libraries with their licences and package
-records, and a few files in /etc. The operator's image also holds the time zone database, for maintenance windows.
-Binaries for several architectures make a multi-platform image. The output is both an OCI layout and a Docker
-archive, so `ctr images import`, `podman load` and `docker load` all accept it. The same input always produces the
-same bytes.
+The image has one layer, which holds the stripped program, its shared libraries with their licences and
+package records, and a few files in /etc. The operator's image also holds the time zone database, for
+maintenance windows. Binaries for several architectures make a multi-platform image. The output is both an OCI
+layout and a Docker archive, so `ctr images import`, `podman load` and `docker load` all accept it. The same
+input always produces the same bytes.
 
   packaging/image.py --program dohle-broker --binary build/bin/dohle-broker --output dohle-broker.tar
 """
@@ -41,12 +41,14 @@ class Program:
 
     The Containerfile repeats them, and tests/install checks that both agree.
     """
+
     name: str
     max_bytes: int  # The limit applies to each platform.
     ports: tuple
     arguments: tuple = ()  # The default arguments of the program.
     data: str = "/"  # The working directory. Any directory other than / is also a volume.
-    files: dict = dataclasses.field(default_factory=dict)  # Maps paths in the image to files in the repository.
+    # Maps paths in the image to files in the repository.
+    files: dict = dataclasses.field(default_factory=dict)
     time_zones: bool = False  # If true, the image contains the time zone database.
 
     @property
@@ -54,11 +56,20 @@ class Program:
         return f"/{self.name}"
 
 
-PROGRAMS = {program.name: program for program in [
-    Program("dohle-broker", 40 * 10**6, (9092, 9404), ("/etc/dohle/server.properties",), "/var/lib/dohle",
-            {"/etc/dohle/server.properties": "packaging/server.properties"}),
-    Program("dohle-operator", 60 * 10**6, (9404,), time_zones=True),
-]}
+PROGRAMS = {
+    program.name: program
+    for program in [
+        Program(
+            "dohle-broker",
+            40 * 10**6,
+            (9092, 9404),
+            ("/etc/dohle/server.properties",),
+            "/var/lib/dohle",
+            {"/etc/dohle/server.properties": "packaging/server.properties"},
+        ),
+        Program("dohle-operator", 60 * 10**6, (9404,), time_zones=True),
+    ]
+}
 
 PASSWD = f"root:x:0:0:root:/:/sbin/nologin\nnonroot:x:{USER}:{USER}:nonroot:/:/sbin/nologin\n"
 GROUP = f"root:x:0:\nnonroot:x:{USER}:\n"
@@ -73,16 +84,28 @@ def legacy_provider(found):
 
     `found` is a result of Architecture.libraries(). It lacks the module, which OpenSSL loads at run time.
     """
-    modules = (file.parent / "ossl-modules/legacy.so" for file in found.values() if file.name.startswith("libcrypto."))
+    modules = (
+        file.parent / "ossl-modules/legacy.so"
+        for file in found.values()
+        if file.name.startswith("libcrypto.")
+    )
     return next((module for module in modules if module.exists()), None)
 
 
 def time_zones():
     """Maps the path of each zone in this machine's time zone database to its content."""
-    # Names that begin with a lower-case letter are tables, other variants of the database, or the machine's own zone.
-    files = {str(path): path.read_bytes() for top in TIME_ZONES.glob("[A-Z]*") for path in [top, *top.rglob("*")] if path.is_file()}
+    # Names that begin with a lower-case letter are tables, other variants of the database, or the machine's
+    # own zone.
+    files = {
+        str(path): path.read_bytes()
+        for top in TIME_ZONES.glob("[A-Z]*")
+        for path in [top, *top.rglob("*")]
+        if path.is_file()
+    }
     if not files:
-        raise SystemExit(f"Cannot package the time zones, because {TIME_ZONES} is empty. Install the package tzdata.")
+        raise SystemExit(
+            f"Cannot package the time zones, because {TIME_ZONES} is empty. Install the package tzdata."
+        )
     return files
 
 
@@ -144,7 +167,8 @@ def add(tar, name, mode, owner, content):
 def make_tar(files):
     """Returns a tar archive of `files` and their parent directories.
 
-    `files` maps each path to (mode, owner, content). The content is None for a directory, and a path for a link.
+    `files` maps each path to (mode, owner, content). The content is None for a directory, and a path for a
+    link.
     """
     parents = {str(parent) for path in files for parent in pathlib.PurePath(path).parents if parent.name}
     files = {**dict.fromkeys(parents, (0o755, 0, None)), **files}
@@ -164,11 +188,19 @@ def to_json(value):
 
 
 def settings(program):
-    labels = {"org.opencontainers.image.title": program.name, "org.opencontainers.image.version": version(),
-              "org.opencontainers.image.licenses": "Apache-2.0"}
+    labels = {
+        "org.opencontainers.image.title": program.name,
+        "org.opencontainers.image.version": version(),
+        "org.opencontainers.image.licenses": "Apache-2.0",
+    }
     return {
-        "User": f"{USER}:{USER}", "WorkingDir": program.data, "Env": ["PATH=/"], "Labels": labels,
-        "Entrypoint": [program.path], "Cmd": list(program.arguments), "StopSignal": "SIGTERM",
+        "User": f"{USER}:{USER}",
+        "WorkingDir": program.data,
+        "Env": ["PATH=/"],
+        "Labels": labels,
+        "Entrypoint": [program.path],
+        "Cmd": list(program.arguments),
+        "StopSignal": "SIGTERM",
         "ExposedPorts": {f"{port}/tcp": {} for port in program.ports},
         "Volumes": {} if program.data == "/" else {program.data: {}},
     }
@@ -197,11 +229,18 @@ def make_archive(reference, config, file_systems):
         platform = {"architecture": architecture.name, "os": "linux"}
         tar = make_tar(files)
         layer = store(LAYER, gzip.compress(tar, compresslevel=6, mtime=0))
-        configuration = store(CONFIG, to_json({
-            **platform, "created": EPOCH, "config": config,
-            "rootfs": {"type": "layers", "diff_ids": [digest(tar)]},
-            "history": [{"created": EPOCH, "created_by": "packaging/image.py"}],
-        }))
+        configuration = store(
+            CONFIG,
+            to_json(
+                {
+                    **platform,
+                    "created": EPOCH,
+                    "config": config,
+                    "rootfs": {"type": "layers", "diff_ids": [digest(tar)]},
+                    "history": [{"created": EPOCH, "created_by": "packaging/image.py"}],
+                }
+            ),
+        )
         manifest = store(MANIFEST, document(MANIFEST, config=configuration, layers=[layer]))
         manifests.append({**manifest, "platform": platform})
         docker = {"Config": path(configuration), "Layers": [path(layer)], "RepoTags": [reference]}
@@ -220,12 +259,18 @@ def build(program, binaries, name):
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("--program", choices=sorted(PROGRAMS), required=True)
-    parser.add_argument("--binary", nargs="+", required=True, help="the built program, once for each architecture")
+    parser.add_argument(
+        "--binary", nargs="+", required=True, help="the built program, once for each architecture"
+    )
     parser.add_argument("--output", required=True, help="the tar file to write")
     parser.add_argument("--name", help="the name of the image (default: localhost/PROGRAM)")
-    parser.add_argument("--layer-only", action="store_true", help="write only the root file system, for the Containerfile")
+    parser.add_argument(
+        "--layer-only", action="store_true", help="write only the root file system, for the Containerfile"
+    )
     options = parser.parse_args()
     program = PROGRAMS[options.program]
     output = pathlib.Path(options.output)
@@ -237,8 +282,10 @@ def main():
     archive = build(program, options.binary, name)
     limit = program.max_bytes * len(options.binary)
     if len(archive) > limit:
-        raise SystemExit(f"The image of {program.name} has {len(archive)} bytes, which exceeds its limit of "
-                         f"{limit}. Check for new shared libraries, or raise the limit in packaging/image.py.")
+        raise SystemExit(
+            f"The image of {program.name} has {len(archive)} bytes, which exceeds its limit of "
+            f"{limit}. Check for new shared libraries, or raise the limit in packaging/image.py."
+        )
     output.write_bytes(archive)
     print(f"{output}: {name}:{version()}, {len(archive) / 1e6:.1f} MB")
 

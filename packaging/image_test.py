@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Checks that an image is small, consistent and reproducible, and that it runs unprivileged on a read-only file system.
+"""Checks that an image is small, consistent and reproducible, and that it runs unprivileged on a read-only
+file system.
 
   packaging/image_test.py [--program dohle-broker|dohle-operator] [--binary build/bin/dohle-broker]
 
@@ -34,7 +35,9 @@ class Image(unittest.TestCase):
             cls.files = {m.name: tar.extractfile(m).read() for m in tar.getmembers() if m.isfile()}
         cls.manifest = cls.blob(json.loads(cls.files["index.json"])["manifests"][0])
         cls.config = cls.blob(cls.manifest["config"])
-        cls.layer = gzip.decompress(cls.files["blobs/" + cls.manifest["layers"][0]["digest"].replace(":", "/")])
+        cls.layer = gzip.decompress(
+            cls.files["blobs/" + cls.manifest["layers"][0]["digest"].replace(":", "/")]
+        )
 
     @classmethod
     def blob(cls, descriptor):
@@ -49,15 +52,21 @@ class Image(unittest.TestCase):
         for name in blobs:
             self.assertEqual(name, "blobs/sha256/" + hashlib.sha256(self.files[name]).hexdigest())
         for descriptor in [self.manifest["config"], *self.manifest["layers"]]:
-            self.assertEqual(len(self.files["blobs/" + descriptor["digest"].replace(":", "/")]), descriptor["size"])
+            self.assertEqual(
+                len(self.files["blobs/" + descriptor["digest"].replace(":", "/")]), descriptor["size"]
+            )
 
     def test_config_has_the_digest_of_the_uncompressed_layer(self):
-        self.assertEqual(self.config["rootfs"]["diff_ids"], ["sha256:" + hashlib.sha256(self.layer).hexdigest()])
+        self.assertEqual(
+            self.config["rootfs"]["diff_ids"], ["sha256:" + hashlib.sha256(self.layer).hexdigest()]
+        )
 
     def test_docker_manifest_refers_to_the_same_blobs(self):
         docker = json.loads(self.files["manifest.json"])[0]
         self.assertEqual(docker["Config"], "blobs/" + self.manifest["config"]["digest"].replace(":", "/"))
-        self.assertEqual(docker["Layers"], ["blobs/" + self.manifest["layers"][0]["digest"].replace(":", "/")])
+        self.assertEqual(
+            docker["Layers"], ["blobs/" + self.manifest["layers"][0]["digest"].replace(":", "/")]
+        )
 
     def test_second_build_has_the_same_bytes(self):
         self.assertEqual(self.archive, image.build(program, [binary], f"localhost/{program.name}"))
@@ -78,10 +87,14 @@ class Image(unittest.TestCase):
         self.assertEqual(names, sorted(names))
 
     def test_has_the_legacy_provider_where_openssl_looks_for_it(self):
-        directory = subprocess.run(["openssl", "info", "-modulesdir"], capture_output=True, text=True, check=True).stdout.strip()
+        directory = subprocess.run(
+            ["openssl", "info", "-modulesdir"], capture_output=True, text=True, check=True
+        ).stdout.strip()
         with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
             self.assertIn(f"{directory}/legacy.so".lstrip("/"), tar.getnames())
-            self.assertIn("usr/share/doc/dohle/licenses/libssl3", {name.removesuffix("t64") for name in tar.getnames()})
+            self.assertIn(
+                "usr/share/doc/dohle/licenses/libssl3", {name.removesuffix("t64") for name in tar.getnames()}
+            )
 
     def test_lists_openssl_and_the_distribution_for_scanners(self):
         with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
@@ -101,24 +114,34 @@ class Image(unittest.TestCase):
         with tempfile.TemporaryDirectory() as root:
             os.chmod(root, 0o755)
             with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
-                tar.extractall(root, filter="fully_trusted") if hasattr(tarfile, "data_filter") else tar.extractall(root)
-            script = ('mount --bind "$1" "$1" && mount -o remount,ro,bind "$1" && '
-                      '{ touch "$1/written" 2>/dev/null && exit 77; }; '
-                      'exec chroot $3 "$1" "$2" --version')
+                tar.extractall(root, filter="fully_trusted") if hasattr(
+                    tarfile, "data_filter"
+                ) else tar.extractall(root)
+            script = (
+                'mount --bind "$1" "$1" && mount -o remount,ro,bind "$1" && '
+                '{ touch "$1/written" 2>/dev/null && exit 77; }; '
+                'exec chroot $3 "$1" "$2" --version'
+            )
             if os.getuid() == 0:
                 unshare, user = ["unshare", "--mount"], "--userspec=65532:65532"
             else:
                 unshare, user = ["unshare", "--mount", "--map-root-user"], ""
                 if subprocess.run([*unshare, "true"], capture_output=True, check=False).returncode != 0:
                     self.skipTest("This test needs root or user namespaces.")
-            done = subprocess.run([*unshare, "sh", "-c", script, "sh", root, program.path, user],
-                                  capture_output=True, text=True, check=False)
+            done = subprocess.run(
+                [*unshare, "sh", "-c", script, "sh", root, program.path, user],
+                capture_output=True,
+                text=True,
+                check=False,
+            )
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
             self.assertRegex(done.stdout, r"\d+\.\d+")
 
 
 if __name__ == "__main__":
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("--program", choices=sorted(image.PROGRAMS), default=program.name)
     parser.add_argument("--binary")
     options, rest = parser.parse_known_args()

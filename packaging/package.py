@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
 """Writes a Debian package and a relocatable archive of the programs that are already built.
 
-Both contain the same files. debhelper turns them into the Debian package, which depends on the shared libraries of
-the distribution that it is built on. The archive includes those libraries instead, except for the C library.
+Both contain the same files. debhelper turns them into the Debian package, which depends on the shared
+libraries of the distribution that it is built on. The archive includes those libraries instead, except for
+the C library.
 
-The variables DEBFULLNAME and DEBEMAIL name the maintainer of the Debian package. Without them, it has no address.
+The variables DEBFULLNAME and DEBEMAIL name the maintainer of the Debian package. Without them, it has no
+address.
 """
 
 import argparse
@@ -29,10 +31,14 @@ ROOT = image.ROOT
 PACKAGING = ROOT / "packaging"
 PROGRAMS = ["dohle-broker", "dohle-operator", "kubectl-dohle"]
 AUTHORS = "The Dohle authors"
-MAN_PAGE_FILES = {"dohle-broker": {
-    "/etc/dohle/server.properties": "The systemd unit dohle-broker.service reads this configuration.",
-    "/var/lib/dohle": "The service keeps its data in this directory. Removing the package does not delete it.",
-}}
+MAN_PAGE_FILES = {
+    "dohle-broker": {
+        "/etc/dohle/server.properties": "The systemd unit dohle-broker.service reads this configuration.",
+        "/var/lib/dohle": (
+            "The service keeps its data in this directory. Removing the package does not delete it."
+        ),
+    }
+}
 # The archive takes glibc from the user's system, because glibc must match the system's dynamic loader.
 GLIBC = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|resolv))\.so")
 
@@ -41,7 +47,9 @@ def run(*command, **options):
     """Runs a command and returns its standard output. If the command fails, exits with all of its output."""
     result = subprocess.run(command, capture_output=True, text=True, check=False, **options)
     if result.returncode != 0:
-        raise SystemExit(f"{result.stdout}{result.stderr}{command[0]} failed with exit code {result.returncode}.")
+        raise SystemExit(
+            f"{result.stdout}{result.stderr}{command[0]} failed with exit code {result.returncode}."
+        )
     return result.stdout
 
 
@@ -52,11 +60,15 @@ def write(path, content, mode=0o644):
 
 
 def source_date():
-    """Returns the timestamp for all packaged files, so that packaging the same programs twice gives the same bytes."""
+    """Returns the timestamp for all packaged files, so that packaging the same programs twice gives the same
+    bytes.
+    """
     seconds = os.environ.get("SOURCE_DATE_EPOCH")
     if not seconds and (ROOT / ".git").exists():
         seconds = run("git", "-C", ROOT, "log", "-1", "--format=%ct")
-    return datetime.datetime.fromtimestamp(int(seconds or (ROOT / "CHANGELOG.md").stat().st_mtime), datetime.timezone.utc)
+    return datetime.datetime.fromtimestamp(
+        int(seconds or (ROOT / "CHANGELOG.md").stat().st_mtime), datetime.timezone.utc
+    )
 
 
 def stage(binaries, architecture, tree, date):
@@ -65,8 +77,10 @@ def stage(binaries, architecture, tree, date):
         write(tree / "bin" / program, architecture.stripped(binaries / program), 0o755)
         text = help_text.Help(binaries / program)
         related = [other for other in PROGRAMS if other != program]
-        write(tree / f"share/man/man1/{program}.1",
-              help_text.man_page(text, image.version(), date.date(), MAN_PAGE_FILES.get(program), related))
+        write(
+            tree / f"share/man/man1/{program}.1",
+            help_text.man_page(text, image.version(), date.date(), MAN_PAGE_FILES.get(program), related),
+        )
         write(tree / f"share/bash-completion/completions/{program}", help_text.completion(text, "bash"))
         write(tree / f"share/zsh/site-functions/_{program}", help_text.completion(text, "zsh"))
         write(tree / f"share/fish/vendor_completions.d/{program}.fish", help_text.completion(text, "fish"))
@@ -95,12 +109,24 @@ def build_deb(architecture, tree, date):
     version = f"{image.version()}+{system['ID']}{system.get('VERSION_ID', '')}"
     maintainer = f"{os.environ.get('DEBFULLNAME') or AUTHORS} <{os.environ.get('DEBEMAIL', '')}>"
     # The syntax of the changelog requires the brackets even if there is no address.
-    write(debian / "control", (debian / "control").read_text().replace(AUTHORS, maintainer.removesuffix(" <>")))
-    write(debian / "changelog", f"dohle ({version}) {system.get('VERSION_CODENAME', 'unstable')}; urgency=medium\n\n"
-          f"  * Release {image.version()}. See /usr/share/doc/dohle/CHANGELOG.md.gz.\n\n"
-          f" -- {maintainer}  {email.utils.format_datetime(date)}\n")
-    run("dpkg-buildpackage", "--build=binary", "--no-sign", "--no-pre-clean", f"--host-arch={architecture.name}",
-        cwd=tree, env={**os.environ, "SYSROOT": str(architecture.root) if architecture.foreign else ""})
+    write(
+        debian / "control", (debian / "control").read_text().replace(AUTHORS, maintainer.removesuffix(" <>"))
+    )
+    write(
+        debian / "changelog",
+        f"dohle ({version}) {system.get('VERSION_CODENAME', 'unstable')}; urgency=medium\n\n"
+        f"  * Release {image.version()}. See /usr/share/doc/dohle/CHANGELOG.md.gz.\n\n"
+        f" -- {maintainer}  {email.utils.format_datetime(date)}\n",
+    )
+    run(
+        "dpkg-buildpackage",
+        "--build=binary",
+        "--no-sign",
+        "--no-pre-clean",
+        f"--host-arch={architecture.name}",
+        cwd=tree,
+        env={**os.environ, "SYSROOT": str(architecture.root) if architecture.foreign else ""},
+    )
     return next(tree.parent.glob(f"*_{architecture.name}.deb"))
 
 
@@ -109,7 +135,9 @@ def build_archive(architecture, tree, date):
     libraries = {}
     for program in PROGRAMS:
         binary = tree / "bin" / program
-        libraries.update({os.path.basename(path): file for path, file in architecture.libraries(binary).items()})
+        libraries.update(
+            {os.path.basename(path): file for path, file in architecture.libraries(binary).items()}
+        )
         # Unlike DT_RUNPATH, DT_RPATH also applies to the libraries that other libraries load.
         run("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib/dohle", binary)
     bundled = {name: file for name, file in libraries.items() if not GLIBC.match(name)}
@@ -121,16 +149,38 @@ def build_archive(architecture, tree, date):
         write(tree / "lib/dohle/ossl-modules" / provider.name, provider.read_bytes())
     write(tree / "share/doc/dohle/LICENSE", (ROOT / "LICENSE").read_bytes())
     archive = tree.parent / f"{tree.name}.tar.gz"
-    run("tar", "--create", "--gzip", "--sort=name", "--owner=0", "--group=0", "--numeric-owner",
-        f"--mtime=@{date.timestamp():.0f}", "--file", archive, "--directory", tree.parent, tree.name)
+    run(
+        "tar",
+        "--create",
+        "--gzip",
+        "--sort=name",
+        "--owner=0",
+        "--group=0",
+        "--numeric-owner",
+        f"--mtime=@{date.timestamp():.0f}",
+        "--file",
+        archive,
+        "--directory",
+        tree.parent,
+        tree.name,
+    )
     return archive
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--binaries", type=pathlib.Path, nargs="+", required=True,
-                        help="the directory of the programs, once for each architecture")
-    parser.add_argument("--output", type=pathlib.Path, default=ROOT / "build/package", help="the directory for the packages")
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument(
+        "--binaries",
+        type=pathlib.Path,
+        nargs="+",
+        required=True,
+        help="the directory of the programs, once for each architecture",
+    )
+    parser.add_argument(
+        "--output", type=pathlib.Path, default=ROOT / "build/package", help="the directory for the packages"
+    )
     options = parser.parse_args()
     os.umask(0o022)
     date = source_date()

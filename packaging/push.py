@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Publishes the two images and the Helm charts to a registry, and prints the command that installs the operator.
+"""Publishes the two images and the Helm charts to a registry, and prints the command that installs the
+operator.
 
 `make push` runs this script. Log in to the registry first. docs/installation.md describes the procedure.
 """
@@ -18,7 +19,8 @@ import image  # noqa: E402
 
 CHARTS = ["dohle", "dohle-cluster"]
 ENGINES = ["docker", "podman", "buildah"]
-# Matches a host with an optional port and path. Docker treats a name without a dot or a port as a path, not a host.
+# Matches a host with an optional port and path. Docker treats a name without a dot or a port as a path, not a
+# host.
 REGISTRY = re.compile(r"(localhost|[\w-]+(\.[\w-]+)+|[\w-]+(?=:))(:\d+)?(/[a-z0-9][a-z0-9._-]*)*")
 
 
@@ -36,23 +38,43 @@ def find_helm():
     if helm := shutil.which("helm"):
         return helm
     print("helm is not on the PATH. Trying the copy that the Kubernetes tests install.", file=sys.stderr)
-    result = subprocess.run([image.ROOT / "tests/e2e/kube/lab", "programs"], stdout=subprocess.PIPE, text=True, check=False)
+    result = subprocess.run(
+        [image.ROOT / "tests/e2e/kube/lab", "programs"], stdout=subprocess.PIPE, text=True, check=False
+    )
     if result.returncode != 0:
-        raise SystemExit("Cannot publish the charts, because helm is not available. Install Helm 3.13 or later.")
+        raise SystemExit(
+            "Cannot publish the charts, because helm is not available. Install Helm 3.13 or later."
+        )
     return f"{result.stdout.splitlines()[-1]}/helm"
 
 
 def push_image(program, options):
     local = f"localhost/{program}:{image.version()}"
     remote = f"{options.registry}/{program}:{image.version()}"
-    advice = (f"Check that you have run `{options.engine or 'skopeo'} login {options.registry.partition('/')[0]}`. "
-              "If the registry does not use TLS, add PLAIN_HTTP=1.")
+    advice = (
+        f"Check that you have run `{options.engine or 'skopeo'} login {options.registry.partition('/')[0]}`. "
+        "If the registry does not use TLS, add PLAIN_HTTP=1."
+    )
     if not options.engine:
-        run("skopeo", "copy", "--all", *["--dest-tls-verify=false"] * options.plain_http,
-            f"oci-archive:{image.ROOT}/build/image/{program}.tar", f"docker://{remote}", advice=advice)
+        run(
+            "skopeo",
+            "copy",
+            "--all",
+            *["--dest-tls-verify=false"] * options.plain_http,
+            f"oci-archive:{image.ROOT}/build/image/{program}.tar",
+            f"docker://{remote}",
+            advice=advice,
+        )
         return
-    run(options.engine, "tag", local, remote,
-        advice=f"Build the image first: {options.engine} build -f Containerfile --target {program} -t {local} .")
+    run(
+        options.engine,
+        "tag",
+        local,
+        remote,
+        advice=(
+            f"Build the image first: {options.engine} build -f Containerfile --target {program} -t {local} ."
+        ),
+    )
     # Docker has no such option. Its daemon's setting insecure-registries decides instead.
     insecure = options.plain_http and options.engine != "docker"
     run(options.engine, "push", *["--tls-verify=false"] * insecure, remote, advice=advice)
@@ -64,33 +86,64 @@ def push_chart(chart, helm, options):
     with tempfile.TemporaryDirectory() as directory:
         copy = shutil.copytree(image.ROOT / "charts" / chart, pathlib.Path(directory, chart))
         values = copy / "values.yaml"
-        values.write_text(values.read_text().replace("repository: localhost/", f"repository: {options.registry}/"))
-        run(helm, "package", copy, "--version", version, "--app-version", version, "--destination", directory,
-            advice=f"Check the chart with `helm lint charts/{chart}`.")
-        run(helm, "push", f"{directory}/{chart}-{version}.tgz", f"oci://{options.registry}/charts",
+        values.write_text(
+            values.read_text().replace("repository: localhost/", f"repository: {options.registry}/")
+        )
+        run(
+            helm,
+            "package",
+            copy,
+            "--version",
+            version,
+            "--app-version",
+            version,
+            "--destination",
+            directory,
+            advice=f"Check the chart with `helm lint charts/{chart}`.",
+        )
+        run(
+            helm,
+            "push",
+            f"{directory}/{chart}-{version}.tgz",
+            f"oci://{options.registry}/charts",
             *["--plain-http"] * options.plain_http,
-            advice=f"Check that you have run `helm registry login {options.registry.partition('/')[0]}`.")
+            advice=f"Check that you have run `helm registry login {options.registry.partition('/')[0]}`.",
+        )
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("--registry", default="", help="the destination, as HOST[:PORT][/PATH]")
-    parser.add_argument("--engine", choices=ENGINES,
-                        help="publish the images that this program built from the Containerfile, instead of build/image/")
+    parser.add_argument(
+        "--engine",
+        choices=ENGINES,
+        help="publish the images that this program built from the Containerfile, instead of build/image/",
+    )
     parser.add_argument("--plain-http", action="store_true", help="connect to the registry without TLS")
     options = parser.parse_args()
     options.registry = options.registry.rstrip("/")
     if not REGISTRY.fullmatch(options.registry):
-        problem = f"{options.registry!r} is not HOST[:PORT][/PATH] with a lowercase path" if options.registry else "is not set"
-        raise SystemExit(f"Cannot publish, because REGISTRY {problem}. Example: make push REGISTRY=registry.example.com/team")
+        problem = (
+            f"{options.registry!r} is not HOST[:PORT][/PATH] with a lowercase path"
+            if options.registry
+            else "is not set"
+        )
+        raise SystemExit(
+            f"Cannot publish, because REGISTRY {problem}. Example: make push "
+            "REGISTRY=registry.example.com/team"
+        )
     helm = find_helm()
     for program in image.PROGRAMS:
         push_image(program, options)
     for chart in CHARTS:
         push_chart(chart, helm, options)
-    print(f"\nThe images and the charts are published. Install the operator with:\n\n"
-          f"helm install dohle oci://{options.registry}/charts/dohle --version {image.version()} "
-          f"--namespace dohle-system --create-namespace{' --plain-http' * options.plain_http}")
+    print(
+        f"\nThe images and the charts are published. Install the operator with:\n\n"
+        f"helm install dohle oci://{options.registry}/charts/dohle --version {image.version()} "
+        f"--namespace dohle-system --create-namespace{' --plain-http' * options.plain_http}"
+    )
 
 
 if __name__ == "__main__":

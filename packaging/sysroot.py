@@ -3,9 +3,9 @@
 
   packaging/sysroot.py arm64
 
-The packages come from this machine's apt sources. The script needs no privileges, and it changes neither apt's
-nor dpkg's state. It downloads the packages again after this machine's own copy of one of them was upgraded, so
-that a security update reaches the images of all architectures.
+The packages come from this machine's apt sources. The script needs no privileges, and it changes neither
+apt's nor dpkg's state. It downloads the packages again after this machine's own copy of one of them was
+upgraded, so that a security update reaches the images of all architectures.
 """
 
 import fcntl
@@ -113,5 +113,7 @@ if __name__ == "__main__":
     try:
         print(prepare(sys.argv[1]))
     except subprocess.CalledProcessError as error:
-        sys.exit(f"Cannot create the sysroot, because {error.cmd[0]} failed. "
-                 f"Check that this machine's apt sources offer packages for {sys.argv[1]}.")
+        sys.exit(
+            f"Cannot create the sysroot, because {error.cmd[0]} failed. "
+            f"Check that this machine's apt sources offer packages for {sys.argv[1]}."
+        )

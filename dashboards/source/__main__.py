@@ -10,8 +10,13 @@ from grafana_foundation_sdk.cog.encoder import JSONEncoder
 from . import broker, consumer_lag, operator_work, overview, topics
 
 DIRECTORY = pathlib.Path(__file__).resolve().parents[1]
-FILES = {"cluster-overview.json": overview, "broker.json": broker, "topics.json": topics,
-         "consumer-lag.json": consumer_lag, "operator.json": operator_work}
+FILES = {
+    "cluster-overview.json": overview,
+    "broker.json": broker,
+    "topics.json": topics,
+    "consumer-lag.json": consumer_lag,
+    "operator.json": operator_work,
+}
 
 
 def _without_menu_placement(fields):
@@ -20,7 +25,10 @@ def _without_menu_placement(fields):
 
 
 def _encode(dashboard):
-    return json.dumps(json.loads(JSONEncoder().encode(dashboard), object_hook=_without_menu_placement), indent=1) + "\n"
+    return (
+        json.dumps(json.loads(JSONEncoder().encode(dashboard), object_hook=_without_menu_placement), indent=1)
+        + "\n"
+    )
 
 
 def main():

@@ -1,8 +1,8 @@
 """Builds the PromQL fragments that several dashboards use.
 
 The labels namespace and dohle_cluster identify a cluster, and dohle_broker identifies a node. Every query
-aggregates away the labels that change when a Pod restarts, such as instance, so that a series continues across
-restarts.
+aggregates away the labels that change when a Pod restarts, such as instance, so that a series continues
+across restarts.
 """
 
 CLUSTER = 'namespace="$namespace", dohle_cluster="$cluster"'
@@ -25,7 +25,8 @@ TIME_TO_CATCH_UP = "dohle_consumergroup:time_to_catch_up:seconds"
 TIME_TO_LOSS = "dohle_consumergroup:time_to_loss:seconds"
 LOST_RECORDS = "dohle_consumergroup:lost_records:sum"
 
-# The estimates are +Inf if the event will not happen. Value mappings need a finite number to replace with words.
+# The estimates are +Inf if the event will not happen. Value mappings need a finite number to replace with
+# words.
 NEVER_SECONDS = 365 * 24 * 3600
 # A table shows the present, so its rates use a fixed window that does not grow with the time range.
 TABLE_WINDOW = "2m"
@@ -55,8 +56,14 @@ def estimate(metric, where=CLUSTER, by="", function="min"):
 
 
 def request_time(phase, request, quantile, where=CLUSTER, by=""):
-    """Returns a quantile of the milliseconds that a type of request spends in a phase, on the slowest broker."""
-    return largest(f"kafka_network_requestmetrics_{phase}timems", f'{where}, request="{request}", quantile="{quantile}"', by)
+    """Returns a quantile of the milliseconds that a type of request spends in a phase, on the
+    slowest broker.
+    """
+    return largest(
+        f"kafka_network_requestmetrics_{phase}timems",
+        f'{where}, request="{request}", quantile="{quantile}"',
+        by,
+    )
 
 
 def _top(expression, ranking, by):
@@ -66,7 +73,9 @@ def _top(expression, ranking, by):
 
 def top_rates(counter, where, by):
     """Returns the rates of the ten series that have increased most in the dashboard's time range."""
-    return _top(rate(counter, where, by), f"sum by ({by}) (increase({counter}{{{where}}}[$__range] @ end()))", by)
+    return _top(
+        rate(counter, where, by), f"sum by ({by}) (increase({counter}{{{where}}}[$__range] @ end()))", by
+    )
 
 
 def top_values(metric, where, by, function="max"):

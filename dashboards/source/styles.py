@@ -1,7 +1,7 @@
 """Defines how values look: their units, their thresholds, and the words that replace special values.
 
-Green, orange and red always judge a value. A value that is neither good nor bad has the colour of the text. Where
-an alert watches a value, the first threshold that is not green is that of the alert.
+Green, orange and red always judge a value. A value that is neither good nor bad has the colour of the text.
+Where an alert watches a value, the first threshold that is not green is that of the alert.
 """
 
 import dataclasses
@@ -25,13 +25,23 @@ class Style:
     maximum: float | None = None
 
     def thresholds(self):
-        steps = [model.Threshold(None, self.base), *(model.Threshold(value, color) for value, color in self.steps)]
+        steps = [
+            model.Threshold(None, self.base),
+            *(model.Threshold(value, color) for value, color in self.steps),
+        ]
         return model.ThresholdsConfig(model.ThresholdsMode.ABSOLUTE, steps)
 
     def mappings(self, missing):
-        """Returns the value mappings. Without the one for `missing`, an absent value would have the base colour."""
-        words = {str(value): model.ValueMappingResult(text, color) for value, (text, color) in self.words.items()}
-        absent = model.DashboardSpecialValueMapOptions(model.SpecialValueMatch.NULL_AND_NAN, model.ValueMappingResult(missing, NEUTRAL))
+        """Returns the value mappings.
+
+        Without the one for `missing`, an absent value would have the base colour.
+        """
+        words = {
+            str(value): model.ValueMappingResult(text, color) for value, (text, color) in self.words.items()
+        }
+        absent = model.DashboardSpecialValueMapOptions(
+            model.SpecialValueMatch.NULL_AND_NAN, model.ValueMappingResult(missing, NEUTRAL)
+        )
         return [*([model.ValueMap(words)] if words else []), model.SpecialValueMap(absent)]
 
 
@@ -62,6 +72,15 @@ SHARE_OF_TARGET = Style("percentunit", GOOD, ((1.1, WARNING),), decimals=0)
 
 LAG = Style("s", GOOD, ((300, WARNING), (HOUR, CRITICAL)))
 LOST = Style("short", GOOD, ((1, CRITICAL),))
-TIME_TO_CATCH_UP = Style("s", BUSY, ((HOUR, WARNING),), {0: ("Caught up", GOOD), NEVER_SECONDS: ("Not gaining", WARNING)})
-TIME_TO_LOSS = Style("s", CRITICAL, ((4 * HOUR, WARNING), (SAFE_FORECAST_SECONDS, GOOD)), {0: ("Now", CRITICAL), NEVER_SECONDS: ("Not at risk", GOOD)})
-TIME_TO_FULL = dataclasses.replace(TIME_TO_LOSS, words={0: ("Full", CRITICAL), NEVER_SECONDS: ("Not growing", GOOD)})
+TIME_TO_CATCH_UP = Style(
+    "s", BUSY, ((HOUR, WARNING),), {0: ("Caught up", GOOD), NEVER_SECONDS: ("Not gaining", WARNING)}
+)
+TIME_TO_LOSS = Style(
+    "s",
+    CRITICAL,
+    ((4 * HOUR, WARNING), (SAFE_FORECAST_SECONDS, GOOD)),
+    {0: ("Now", CRITICAL), NEVER_SECONDS: ("Not at risk", GOOD)},
+)
+TIME_TO_FULL = dataclasses.replace(
+    TIME_TO_LOSS, words={0: ("Full", CRITICAL), NEVER_SECONDS: ("Not growing", GOOD)}
+)

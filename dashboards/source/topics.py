@@ -1,4 +1,6 @@
-"""Describes the dashboard that compares topics, or shows the traffic, partitions and consumers of one topic."""
+"""Describes the dashboard that compares topics, or shows the traffic, partitions and consumers of
+one topic.
+"""
 
 from . import queries as q
 from . import shared, styles
@@ -14,49 +16,129 @@ def _topic_graph(title, description, style, query, **options):
 def _traffic():
     return [
         "How much flows through the topics?",
-        _topic_graph("Records in", "The records that producers write to the ten busiest topics.", styles.RECORD_RATE,
-                     top_rates(q.RECORDS_IN, TOPIC, "topic")),
-        _topic_graph("Bytes in", "The bytes that producers write to the ten busiest topics, after compression.", styles.BYTE_RATE,
-                     top_rates(q.BYTES_IN, TOPIC, "topic")),
-        _topic_graph("Bytes out", "The bytes that consumers read from the ten busiest topics. Each consumer group adds its own share.",
-                     styles.BYTE_RATE, top_rates(q.BYTES_OUT, TOPIC, "topic"))]
+        _topic_graph(
+            "Records in",
+            "The records that producers write to the ten busiest topics.",
+            styles.RECORD_RATE,
+            top_rates(q.RECORDS_IN, TOPIC, "topic"),
+        ),
+        _topic_graph(
+            "Bytes in",
+            "The bytes that producers write to the ten busiest topics, after compression.",
+            styles.BYTE_RATE,
+            top_rates(q.BYTES_IN, TOPIC, "topic"),
+        ),
+        _topic_graph(
+            "Bytes out",
+            "The bytes that consumers read from the ten busiest topics. Each consumer group adds its own "
+            "share.",
+            styles.BYTE_RATE,
+            top_rates(q.BYTES_OUT, TOPIC, "topic"),
+        ),
+    ]
 
 
 def _partitions():
     by = "topic, partition"
     return [
         "Is the load spread over the partitions?",
-        table("Busiest partitions", "The 50 partitions with the most incoming bytes. If one is far above the others of its topic, a few "
-              "keys dominate, and more partitions will not help. The size is that of one replica. Replicas that are being added "
-              "count as out of sync.", ["topic", "partition"],
-              Column("Bytes in", rate("dohle_partition_bytes_in_total", TOPIC, by, TABLE_WINDOW), styles.Style("binBps", styles.BUSY), bar=True),
-              Column("Leader", largest("kafka_topic_partition_leader", TOPIC, by), styles.COUNT, link="dohle_broker"),
-              Column("Replicas", largest("kafka_topic_partition_replicas", TOPIC, by), styles.COUNT),
-              Column("Out of sync", f"{largest('kafka_topic_partition_replicas', TOPIC, by)} - "
-                     f"{largest('kafka_topic_partition_in_sync_replica', TOPIC, by)}", styles.WARN_IF_ANY),
-              Column("Size", largest("kafka_log_log_size", TOPIC, by), styles.BYTES), sort_by="Bytes in", limit=50, width=16, height=9),
-        shared.partition_counts(top_values("kafka_topic_partitions", TOPIC, "topic"), "The partitions of the ten topics that have the most. "
-                                "A group cannot use more consumers than a topic has partitions.", height=9)]
+        table(
+            "Busiest partitions",
+            "The 50 partitions with the most incoming bytes. If one is far above the others of its topic, "
+            "a few keys dominate, and more partitions will not help. The size is that of one replica. "
+            "Replicas that are being added count as out of sync.",
+            ["topic", "partition"],
+            Column(
+                "Bytes in",
+                rate("dohle_partition_bytes_in_total", TOPIC, by, TABLE_WINDOW),
+                styles.Style("binBps", styles.BUSY),
+                bar=True,
+            ),
+            Column(
+                "Leader",
+                largest("kafka_topic_partition_leader", TOPIC, by),
+                styles.COUNT,
+                link="dohle_broker",
+            ),
+            Column("Replicas", largest("kafka_topic_partition_replicas", TOPIC, by), styles.COUNT),
+            Column(
+                "Out of sync",
+                f"{largest('kafka_topic_partition_replicas', TOPIC, by)} - "
+                f"{largest('kafka_topic_partition_in_sync_replica', TOPIC, by)}",
+                styles.WARN_IF_ANY,
+            ),
+            Column("Size", largest("kafka_log_log_size", TOPIC, by), styles.BYTES),
+            sort_by="Bytes in",
+            limit=50,
+            width=16,
+            height=9,
+        ),
+        shared.partition_counts(
+            top_values("kafka_topic_partitions", TOPIC, "topic"),
+            "The partitions of the ten topics that have the most. "
+            "A group cannot use more consumers than a topic has partitions.",
+            height=9,
+        ),
+    ]
 
 
 def _storage_and_errors():
-    # Every replica reports these offsets. Those that only the leader reports are missing for a moment when it changes.
-    offsets = f"max by (topic, partition) (kafka_log_log_logendoffset{{{TOPIC}}} - kafka_log_log_logstartoffset{{{TOPIC}}})"
+    # Every replica reports these offsets. Those that only the leader reports are missing for a moment when it
+    # changes.
+    offsets = (
+        f"max by (topic, partition) (kafka_log_log_logendoffset{{{TOPIC}}} - "
+        f"kafka_log_log_logstartoffset{{{TOPIC}}})"
+    )
     # A sum that lacks a partition would look like a loss of records.
-    retained = f"sum by (topic) ({offsets}) unless count by (topic) ({offsets}) < {largest('kafka_topic_partitions', TOPIC, 'topic')}"
+    retained = (
+        f"sum by (topic) ({offsets}) unless count by (topic) ({offsets}) < "
+        f"{largest('kafka_topic_partitions', TOPIC, 'topic')}"
+    )
     size = top_values("kafka_log_log_size", TOPIC, "topic", "sum")
     return [
         "How much is stored, and do requests fail?",
-        _topic_graph("Size", "The size of all replicas of the ten largest topics. It drops when retention deletes a segment.", styles.BYTES, size),
-        _topic_graph("Retained records", "The offsets between the start and the end of the ten largest topics. Records that compaction has "
-                     "removed are included.", styles.RECORDS, f"({retained}) and on (topic) ({size})", bridged=True),
-        graph("Failed reads and writes", "The reads and writes of a partition that failed, in all selected topics. The dashboard for brokers "
-              "shows the error codes.", styles.REQUEST_RATE,
-              Series(rate("kafka_server_brokertopicmetrics_failedproducerequests_total", TOPIC), "Writes", color="red"),
-              Series(rate("kafka_server_brokertopicmetrics_failedfetchrequests_total", TOPIC), "Reads", color="orange"))]
+        _topic_graph(
+            "Size",
+            "The size of all replicas of the ten largest topics. It drops when retention deletes a segment.",
+            styles.BYTES,
+            size,
+        ),
+        _topic_graph(
+            "Retained records",
+            "The offsets between the start and the end of the ten largest topics. Records that "
+            "compaction has removed are included.",
+            styles.RECORDS,
+            f"({retained}) and on (topic) ({size})",
+            bridged=True,
+        ),
+        graph(
+            "Failed reads and writes",
+            "The reads and writes of a partition that failed, in all selected topics. The dashboard for "
+            "brokers shows the error codes.",
+            styles.REQUEST_RATE,
+            Series(
+                rate("kafka_server_brokertopicmetrics_failedproducerequests_total", TOPIC),
+                "Writes",
+                color="red",
+            ),
+            Series(
+                rate("kafka_server_brokertopicmetrics_failedfetchrequests_total", TOPIC),
+                "Reads",
+                color="orange",
+            ),
+        ),
+    ]
 
 
 def build():
-    return board("dohle-topics", "Topics", "Shows the traffic, the consumers, the partitions and the size of the selected topics.", [TOPICS],
-                 [shared.topic_table(TOPIC, height=6)], _traffic(),
-                 ["Do the consumers keep up?", shared.group_table(TOPIC, width=16), shared.lag_graph(TOPIC)], _partitions(), _storage_and_errors())
+    return board(
+        "dohle-topics",
+        "Topics",
+        "Shows the traffic, the consumers, the partitions and the size of the selected topics.",
+        [TOPICS],
+        [shared.topic_table(TOPIC, height=6)],
+        _traffic(),
+        ["Do the consumers keep up?", shared.group_table(TOPIC, width=16), shared.lag_graph(TOPIC)],
+        _partitions(),
+        _storage_and_errors(),
+    )

@@ -24,13 +24,15 @@ stopping = threading.Event()
 for number in (signal.SIGINT, signal.SIGTERM):
     signal.signal(number, lambda *_: stopping.set())
 
-consumer = Consumer({
-    "bootstrap.servers": bootstrap,
-    "group.id": "python-async-commit",
-    "auto.offset.reset": "earliest",
-    "enable.auto.commit": False,
-    "on_commit": report,
-})
+consumer = Consumer(
+    {
+        "bootstrap.servers": bootstrap,
+        "group.id": "python-async-commit",
+        "auto.offset.reset": "earliest",
+        "enable.auto.commit": False,
+        "on_commit": report,
+    }
+)
 consumer.subscribe([topic])
 while not stopping.is_set():
     record = consumer.poll(0.5)

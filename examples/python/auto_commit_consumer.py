@@ -17,15 +17,18 @@ stopping = threading.Event()
 for number in (signal.SIGINT, signal.SIGTERM):
     signal.signal(number, lambda *_: stopping.set())
 
-consumer = Consumer({
-    "bootstrap.servers": bootstrap,
-    "group.id": "python-auto-commit",
-    "auto.offset.reset": "earliest",
-    "enable.auto.commit": True,
-    "auto.commit.interval.ms": 1000,
-    # By default, this client may commit a record as soon as poll() returns it, and a crash could then skip it.
-    "enable.auto.offset.store": False,
-})
+consumer = Consumer(
+    {
+        "bootstrap.servers": bootstrap,
+        "group.id": "python-auto-commit",
+        "auto.offset.reset": "earliest",
+        "enable.auto.commit": True,
+        "auto.commit.interval.ms": 1000,
+        # By default, this client may commit a record as soon as poll() returns it, and a crash could then
+        # skip it.
+        "enable.auto.offset.store": False,
+    }
+)
 consumer.subscribe([topic])
 while not stopping.is_set():
     record = consumer.poll(0.5)

@@ -17,12 +17,14 @@ stopping = threading.Event()
 for number in (signal.SIGINT, signal.SIGTERM):
     signal.signal(number, lambda *_: stopping.set())
 
-consumer = Consumer({
-    "bootstrap.servers": bootstrap,
-    "group.id": "python-sync-commit",
-    "auto.offset.reset": "earliest",
-    "enable.auto.commit": False,
-})
+consumer = Consumer(
+    {
+        "bootstrap.servers": bootstrap,
+        "group.id": "python-sync-commit",
+        "auto.offset.reset": "earliest",
+        "enable.auto.commit": False,
+    }
+)
 consumer.subscribe([topic])
 while not stopping.is_set():
     record = consumer.poll(0.5)

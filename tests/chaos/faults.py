@@ -38,7 +38,9 @@ class SmallDisk:
     def close(self, keep):
         """Unmounts the disk. With `keep`, first copies its contents to the sibling directory `data.kept`."""
         if keep:
-            shutil.copytree(self._path, self._path.with_suffix(".kept"), ignore=shutil.ignore_patterns(self._filler.name))
+            shutil.copytree(
+                self._path, self._path.with_suffix(".kept"), ignore=shutil.ignore_patterns(self._filler.name)
+            )
         run_process(["umount", "-l", self._path], check=False)
 
 
@@ -95,7 +97,9 @@ class _NetworkFault(Fault):
 
     def __init__(self, ground, node, chance, others=None):
         super().__init__(ground, node, chance)
-        self._others = others or [i for i in ground.nodes if i != node.node_id] + ([CLIENTS] if self.from_clients else [])
+        self._others = others or [i for i in ground.nodes if i != node.node_id] + (
+            [CLIENTS] if self.from_clients else []
+        )
 
     def begin(self):
         self.node.apart = True
@@ -109,7 +113,11 @@ class _NetworkFault(Fault):
 
     def _ways(self):
         me = self.node.node_id
-        return [way for other in self._others for way in ([] if self.hears else [(other, me)]) + ([] if self.speaks else [(me, other)])]
+        return [
+            way
+            for other in self._others
+            for way in ([] if self.hears else [(other, me)]) + ([] if self.speaks else [(me, other)])
+        ]
 
     def _hurt(self, source, target):
         self.ground.cluster.network.cut(source, target)

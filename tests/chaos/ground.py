@@ -12,7 +12,10 @@ from interop.ground import Ground
 
 
 class ChaosGround(Ground):
-    """Runs nodes with their own network namespaces and clocks. With `small_disks`, their disks can be filled."""
+    """Runs nodes with their own network namespaces and clocks.
+
+    With `small_disks`, their disks can be filled.
+    """
 
     def __init__(self, testbed, name, nodes, small_disks=True, **overrides):
         super().__init__(testbed, name, nodes, network=Namespaces(), **overrides)
@@ -49,10 +52,15 @@ class ChaosGround(Ground):
         self._record(f"ends    {fault}")
         fault.end()
 
-    def inject_random_faults(self, seconds, possible_faults=lambda node: faults.BORNE_BY[node.kind], rest_s=(0.3, 3)):
-        """Begins and ends random faults. They usually affect a minority of the nodes at a time, and sometimes more.
+    def inject_random_faults(
+        self, seconds, possible_faults=lambda node: faults.BORNE_BY[node.kind], rest_s=(0.3, 3)
+    ):
+        """Begins and ends random faults.
 
-        `possible_faults` returns the types of fault that a node can get. `rest_s` bounds the time between two events.
+        They usually affect a minority of the nodes at a time, and sometimes more.
+
+        `possible_faults` returns the types of fault that a node can get. `rest_s` bounds the time between two
+        events.
         """
         count = len(self.nodes)
         active, begun = {}, 0
@@ -81,7 +89,9 @@ class ChaosGround(Ground):
         self._record("all replicas are in sync")
         refused = super().settle(topic, partitions)
         equal([], refused, "the records whose sending failed")
-        eventually(lambda: self.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical")
+        eventually(
+            lambda: self.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical"
+        )
         self.check_metadata_logs()
 
 

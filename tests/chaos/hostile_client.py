@@ -35,12 +35,19 @@ class HostileClient:
 
     def __init__(self, cluster, seed, log_path):
         for topic in OWN_TOPICS:
-            cluster.state.create_topic(topic, 1, configs={"retention.bytes": 1 << 20, "segment.bytes": 1 << 20})
-        settings = {"seed": seed, "cluster_id": cluster.state.metadata([])["clusterId"],
-                    "brokers": [(node.host, node.port) for node in cluster.brokers()],
-                    "controllers": [(node.host, node.controller_port) for node in cluster.controllers()]}
+            cluster.state.create_topic(
+                topic, 1, configs={"retention.bytes": 1 << 20, "segment.bytes": 1 << 20}
+            )
+        settings = {
+            "seed": seed,
+            "cluster_id": cluster.state.metadata([])["clusterId"],
+            "brokers": [(node.host, node.port) for node in cluster.brokers()],
+            "controllers": [(node.host, node.controller_port) for node in cluster.controllers()],
+        }
         environment = {**os.environ, "PYTHONPATH": f"{_TESTS}:{_TESTS / 'support'}"}
-        self._child = Child([sys.executable, "-B", "-m", __name__, json.dumps(settings)], log_path, env=environment)
+        self._child = Child(
+            [sys.executable, "-B", "-m", __name__, json.dumps(settings)], log_path, env=environment
+        )
         self._command("pause")
 
     def __enter__(self):
@@ -98,7 +105,9 @@ class _Attacks:
         self._exchange(listener, [self._requests(listener).damaged()], timeout_s=0.2)
 
     def other_protocol(self):
-        greeting = self._rng.choice([b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", b"GET / HTTP/1.1\r\n\r\n", b"\xff" * 64])
+        greeting = self._rng.choice(
+            [b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", b"GET / HTTP/1.1\r\n\r\n", b"\xff" * 64]
+        )
         self._hold(self._rng.choice(self._target.listeners), greeting)
 
     def unfinished_request(self):
@@ -106,15 +115,42 @@ class _Attacks:
         self._hold(self._rng.choice(self._target.listeners), announced + bytes(self._rng.choice([8, 900])))
 
     def unread_responses(self):
-        request = self._target.protocol.request("DescribeConfigs", 4, {
-            "resources": [{"resourceType": 2, "resourceName": topic, "configurationKeys": None} for topic in OWN_TOPICS]})
+        request = self._target.protocol.request(
+            "DescribeConfigs",
+            4,
+            {
+                "resources": [
+                    {"resourceType": 2, "resourceName": topic, "configurationKeys": None}
+                    for topic in OWN_TOPICS
+                ]
+            },
+        )
         self._hold(self._rng.choice(self._target.brokers), (struct.pack(">i", len(request)) + request) * 10)
 
     def expensive_request(self):
-        # A random request may have deleted the topic, and a batch for a missing topic costs the broker nothing.
-        create = self._target.protocol.request("CreateTopics", 5, {"timeoutMs": 1000, "topics": [
-            {"name": OWN_TOPICS[0], "numPartitions": 1, "replicationFactor": -1, "assignments": [], "configs": []}]})
-        self._exchange(self._rng.choice(self._target.brokers), [create, self._rng.choice(self._target.expensive_requests)], timeout_s=10)
+        # A random request may have deleted the topic, and a batch for a missing topic costs the broker
+        # nothing.
+        create = self._target.protocol.request(
+            "CreateTopics",
+            5,
+            {
+                "timeoutMs": 1000,
+                "topics": [
+                    {
+                        "name": OWN_TOPICS[0],
+                        "numPartitions": 1,
+                        "replicationFactor": -1,
+                        "assignments": [],
+                        "configs": [],
+                    }
+                ],
+            },
+        )
+        self._exchange(
+            self._rng.choice(self._target.brokers),
+            [create, self._rng.choice(self._target.expensive_requests)],
+            timeout_s=10,
+        )
 
     def close(self):
         while self._held:
@@ -125,7 +161,10 @@ class _Attacks:
 
     def _exchange(self, listener, requests, timeout_s):
         """Sends the requests one after another. The node may close the connection or let the client wait."""
-        with contextlib.closing(listener.connect(timeout_s)) as connection, contextlib.suppress(socket.timeout, ConnectionError):
+        with (
+            contextlib.closing(listener.connect(timeout_s)) as connection,
+            contextlib.suppress(socket.timeout, ConnectionError),
+        ):
             for request in requests:
                 connection.send(request)
                 if connection.receive() is None:
@@ -141,41 +180,71 @@ class _Attacks:
 
 def _expensive_requests(protocol):
     """Returns requests that cost a naive broker much more than they cost the client."""
+
     def produce(batch):
         partitions = [{"index": 0, "records": batch}]
-        return protocol.request("Produce", 9, {"acks": 1, "timeoutMs": 1000, "topicData": [{"name": OWN_TOPICS[0], "partitionData": partitions}]})
+        return protocol.request(
+            "Produce",
+            9,
+            {
+                "acks": 1,
+                "timeoutMs": 1000,
+                "topicData": [{"name": OWN_TOPICS[0], "partitionData": partitions}],
+            },
+        )
 
     names = [f"zz-{number}" for number in range(100_000)]
     return [
         produce(bomb("zstd", value_bytes=1 << 30)),
         produce(bomb("gzip", empty_headers=5_000_000)),
-        protocol.request("Metadata", 9, {"topics": [{"name": name} for name in names], "allowAutoTopicCreation": False}),
-        protocol.request("OffsetCommit", 8, {"groupId": "zz-hostile-a", "topics": [{"name": name, "partitions": [{}]} for name in names]}),
+        protocol.request(
+            "Metadata", 9, {"topics": [{"name": name} for name in names], "allowAutoTopicCreation": False}
+        ),
+        protocol.request(
+            "OffsetCommit",
+            8,
+            {"groupId": "zz-hostile-a", "topics": [{"name": name, "partitions": [{}]} for name in names]},
+        ),
         protocol.request("DescribeGroups", 5, {"groups": names}),
-        protocol.request("DescribeConfigs", 4, {"resources": [{"resourceType": 4, "resourceName": "1", "configurationKeys": None}] * 10_000}),
+        protocol.request(
+            "DescribeConfigs",
+            4,
+            {"resources": [{"resourceType": 4, "resourceName": "1", "configurationKeys": None}] * 10_000},
+        ),
     ]
 
 
 class _Attacker:
     """Runs the attacking threads. Each list in _THREADS names the attacks among which one thread chooses."""
 
-    _THREADS = [["random_requests"], ["random_requests", "damaged_request"],
-                ["other_protocol", "unfinished_request", "unread_responses"], ["expensive_request"]]
+    _THREADS = [
+        ["random_requests"],
+        ["random_requests", "damaged_request"],
+        ["other_protocol", "unfinished_request", "unread_responses"],
+        ["expensive_request"],
+    ]
 
     def __init__(self, settings):
         self.protocol = wire.Protocol()
         self.cluster_id = settings["cluster_id"]
         self.brokers = [_Listener(self.protocol, address) for address in settings["brokers"]]
-        self.listeners = self.brokers + [_Listener(self.protocol, address) for address in settings["controllers"]]
+        self.listeners = self.brokers + [
+            _Listener(self.protocol, address) for address in settings["controllers"]
+        ]
         self.expensive_requests = _expensive_requests(self.protocol)
         self.counts = {name: 0 for names in self._THREADS for name in names}
-        self._rngs = [random.Random(f"{settings['seed']} hostile {number}") for number in range(len(self._THREADS))]
+        self._rngs = [
+            random.Random(f"{settings['seed']} hostile {number}") for number in range(len(self._THREADS))
+        ]
         self._pausing = threading.Event()
         self._threads = []
 
     def attack(self):
         self._pausing.clear()
-        self._threads = [threading.Thread(target=self._run, args=pair, daemon=True) for pair in zip(self._THREADS, self._rngs)]
+        self._threads = [
+            threading.Thread(target=self._run, args=pair, daemon=True)
+            for pair in zip(self._THREADS, self._rngs)
+        ]
         for thread in self._threads:
             thread.start()
 

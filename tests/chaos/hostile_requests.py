@@ -18,8 +18,21 @@ _NODE_ID = re.compile(r"(broker|replica|voter|leader|candidate|controller)Id$")
 _UNKNOWN_NODE_IDS = [-1, 0, 77, 2**31 - 1]
 _BITS = {"int8": 8, "int16": 16, "int32": 32, "int64": 64}
 # A changed byte in any other request could produce the id of a real node, or a huge number of partitions.
-_MAY_CHANGE_BYTES = {"Produce", "ListOffsets", "OffsetCommit", "OffsetFetch", "FindCoordinator", "JoinGroup", "Heartbeat",
-                     "LeaveGroup", "SyncGroup", "DescribeGroups", "DeleteGroups", "DescribeConfigs", "DeleteRecords"}
+_MAY_CHANGE_BYTES = {
+    "Produce",
+    "ListOffsets",
+    "OffsetCommit",
+    "OffsetFetch",
+    "FindCoordinator",
+    "JoinGroup",
+    "Heartbeat",
+    "LeaveGroup",
+    "SyncGroup",
+    "DescribeGroups",
+    "DeleteGroups",
+    "DescribeConfigs",
+    "DeleteRecords",
+}
 _QUORUM_APIS = {"Vote", "BeginQuorumEpoch", "EndQuorumEpoch", "DescribeQuorum", "FetchSnapshot", "Fetch"}
 
 
@@ -38,16 +51,20 @@ class HostileRequests:
         return self._protocol.request(api, version, body, client_id=client_id)
 
     def damaged(self):
-        """Returns a request that is truncated, or in which a byte after the API key and version is changed."""
+        """Returns a request that is truncated, or in which a byte after the API key and version is
+        changed.
+        """
         api = self._rng.choice(sorted(self._apis))
         request = bytearray(self.well_formed(api))
         if api in _MAY_CHANGE_BYTES:
             request[self._rng.randrange(4, len(request))] = self._rng.randrange(256)
             return bytes(request)
-        return bytes(request[:self._rng.randrange(len(request))])
+        return bytes(request[: self._rng.randrange(len(request))])
 
     def _struct(self, api, struct, version):
-        return {field.name: self._field(api, field, version) for field in struct.fields if field.present(version)}
+        return {
+            field.name: self._field(api, field, version) for field in struct.fields if field.present(version)
+        }
 
     def _field(self, api, field, version):
         # A null list of partitions would start elections in the topics of the other clients.
@@ -70,10 +87,23 @@ class HostileRequests:
             return self._string(api, field.name)
         if field.element == "records":
             records = [wire.record(0, b"key", b"value")]
-            return wire.batch(records, int(time.time() * 1000), producer_id=choice([-1, -1, 2**62]), producer_epoch=0,
-                              base_sequence=choice([0, 1, 2**31 - 1]), attributes=choice([0, 0, 0, 1, 16, 32]))
-        return choice({"bool": [False, True], "uint16": [0, 65535], "float64": [0.0, -1.0, float("nan")],
-                       "uuid": ["0" * 32, "7" * 32], "bytes": [b"", bytes(10), b"\xff" * 1000]}[field.element])
+            return wire.batch(
+                records,
+                int(time.time() * 1000),
+                producer_id=choice([-1, -1, 2**62]),
+                producer_epoch=0,
+                base_sequence=choice([0, 1, 2**31 - 1]),
+                attributes=choice([0, 0, 0, 1, 16, 32]),
+            )
+        return choice(
+            {
+                "bool": [False, True],
+                "uint16": [0, 65535],
+                "float64": [0.0, -1.0, float("nan")],
+                "uuid": ["0" * 32, "7" * 32],
+                "bytes": [b"", bytes(10), b"\xff" * 1000],
+            }[field.element]
+        )
 
     def _string(self, api, name):
         if name == "clusterId":

@@ -1,8 +1,8 @@
 """Injects faults into real nodes while idempotent and plain librdkafka and Java clients produce and consume.
 
-Each node has its own network namespace. Afterwards, no acknowledged record may be lost, no record of an idempotent
-producer may appear twice, the order must be preserved, and consumers must have skipped nothing. All replicas and all
-metadata logs must contain the same bytes.
+Each node has its own network namespace. Afterwards, no acknowledged record may be lost, no record of an
+idempotent producer may appear twice, the order must be preserved, and consumers must have skipped nothing.
+All replicas and all metadata logs must contain the same bytes.
 """
 
 import statistics
@@ -19,20 +19,23 @@ from harness.scenario import check, equal, eventually
 from interop.ground import RF
 
 
-@pytest.mark.parametrize("fault, of_controller, goes_on", [
-    pytest.param(faults.CutFromNodes, False, True, id="cut_from_nodes"),
-    pytest.param(faults.CutFromNodes, True, True, id="cut_from_nodes_controller"),
-    pytest.param(faults.CutFromAll, False, True, id="cut_from_all"),
-    pytest.param(faults.Deaf, False, True, id="deaf"),
-    pytest.param(faults.Deaf, True, True, id="deaf_controller"),
-    pytest.param(faults.Mute, False, True, id="mute"),
-    pytest.param(faults.Mute, True, True, id="mute_controller"),
-    pytest.param(faults.CutFromOne, False, True, id="cut_from_one"),
-    pytest.param(faults.Lossy, False, True, id="lossy"),
-    pytest.param(faults.FullDisk, False, False, id="full_disk"),
-    pytest.param(faults.FullDisk, True, True, id="full_disk_controller"),
-    pytest.param(faults.WrongClock, True, True, id="wrong_clock"),
-])
+@pytest.mark.parametrize(
+    "fault, of_controller, goes_on",
+    [
+        pytest.param(faults.CutFromNodes, False, True, id="cut_from_nodes"),
+        pytest.param(faults.CutFromNodes, True, True, id="cut_from_nodes_controller"),
+        pytest.param(faults.CutFromAll, False, True, id="cut_from_all"),
+        pytest.param(faults.Deaf, False, True, id="deaf"),
+        pytest.param(faults.Deaf, True, True, id="deaf_controller"),
+        pytest.param(faults.Mute, False, True, id="mute"),
+        pytest.param(faults.Mute, True, True, id="mute_controller"),
+        pytest.param(faults.CutFromOne, False, True, id="cut_from_one"),
+        pytest.param(faults.Lossy, False, True, id="lossy"),
+        pytest.param(faults.FullDisk, False, False, id="full_disk"),
+        pytest.param(faults.FullDisk, True, True, id="full_disk_controller"),
+        pytest.param(faults.WrongClock, True, True, id="wrong_clock"),
+    ],
+)
 def test_single_fault_loses_no_record(testbed, fault, of_controller, goes_on):
     """Injects one fault into the active controller or another node.
 
@@ -43,7 +46,11 @@ def test_single_fault_loses_no_record(testbed, fault, of_controller, goes_on):
         topic = ground.topic("hurt", 3)
         ground.load(topic)
         controller = ground.state.active_controller()
-        others = [node for node in ground.nodes.values() if node is not controller and fault in faults.BORNE_BY[node.kind]]
+        others = [
+            node
+            for node in ground.nodes.values()
+            if node is not controller and fault in faults.BORNE_BY[node.kind]
+        ]
         victim = controller if of_controller else ground.chance.choice(others)
         hurt = fault(ground, victim, ground.chance)
         ground.begin(hurt)
@@ -62,19 +69,30 @@ def test_full_disk_hands_over(testbed):
     """
     # The long lag time shows that the victim also leaves the ISRs of the partitions that it follows without
     # waiting for that timeout.
-    with ChaosGround(testbed, "chaos-hands-over", combined_nodes([DOHLE], 3), **{"replica.lag.time.max.ms": "600000"}) as ground:
+    with ChaosGround(
+        testbed, "chaos-hands-over", combined_nodes([DOHLE], 3), **{"replica.lag.time.max.ms": "600000"}
+    ) as ground:
         topic = ground.topic("full", 3)
         ground.load(topic)
         controller = ground.state.active_controller()
         victim = next(node for node in ground.nodes.values() if node is not controller)
-        check(victim.node_id in {p.leader for p in ground.state.partitions(topic).values()},
-              "the victim leads no partition before the fault")
+        check(
+            victim.node_id in {p.leader for p in ground.state.partitions(topic).values()},
+            "the victim leads no partition before the fault",
+        )
         pid, hurt = victim.pid, faults.FullDisk(ground, victim, ground.chance)
         ground.begin(hurt)
-        eventually(lambda: victim.node_id not in {p.leader for p in ground.state.partitions(topic).values()},
-                   "the victim has handed over all its leaderships", 20)
+        eventually(
+            lambda: victim.node_id not in {p.leader for p in ground.state.partitions(topic).values()},
+            "the victim has handed over all its leaderships",
+            20,
+        )
         ground.progress(f"while {hurt}", 60)
-        paused_ms = max(longest_gap_ms([ack for ack in stream.acks() if ack.partition == p]) for stream in ground.streams for p in range(3))
+        paused_ms = max(
+            longest_gap_ms([ack for ack in stream.acks() if ack.partition == p])
+            for stream in ground.streams
+            for p in range(3)
+        )
         print(f"no acknowledgement of a partition for at most {paused_ms:.0f} ms", flush=True)
         ground.end(hurt)
         ground.settle(topic)
@@ -85,7 +103,9 @@ def _everything(testbed, name, nodes, replication_factor=RF, **overrides):
     """Injects random faults, usually into a minority of the nodes at a time, and then checks the result."""
     with ChaosGround(testbed, f"chaos-{name}", nodes, **overrides) as ground:
         partitions = 2 * len(nodes)
-        topic = ground.topic("everything", partitions, replication_factor, **{"min.insync.replicas": replication_factor - 1})
+        topic = ground.topic(
+            "everything", partitions, replication_factor, **{"min.insync.replicas": replication_factor - 1}
+        )
         ground.load(topic, partitions)
         ground.inject_random_faults(testbed.seconds)
         ground.settle(topic, partitions)
@@ -119,7 +139,8 @@ def test_hostile_client_and_latency(testbed):
     rounds = 5
     with ChaosGround(testbed, "chaos-hostile-latency", combined_nodes([DOHLE], 3)) as ground:
         topic = ground.topic("attacked", 3)
-        # One light client leaves the processors idle, so that the test measures the brokers and not the scheduler.
+        # One light client leaves the processors idle, so that the test measures the brokers and not the
+        # scheduler.
         stream = ground.stream("librdkafka", topic, rate=200)
         ground.progress("at first", 90)
         calm, attacked = [], []
@@ -133,8 +154,13 @@ def test_hostile_client_and_latency(testbed):
         ground.settle(topic)
         acks = stream.acks()
         calm_ms, attacked_ms = _p99_ms(acks, calm), _p99_ms(acks, attacked)
-        print(f"p99 latency: {calm_ms:.1f} ms without the hostile client, {attacked_ms:.1f} ms with it", flush=True)
-        check(attacked_ms <= 2 * calm_ms, f"The p99 latency rose from {calm_ms:.1f} ms to {attacked_ms:.1f} ms.")
+        print(
+            f"p99 latency: {calm_ms:.1f} ms without the hostile client, {attacked_ms:.1f} ms with it",
+            flush=True,
+        )
+        check(
+            attacked_ms <= 2 * calm_ms, f"The p99 latency rose from {calm_ms:.1f} ms to {attacked_ms:.1f} ms."
+        )
 
 
 def _let_time_pass(seconds):
@@ -146,7 +172,9 @@ def _let_time_pass(seconds):
 
 def _p99_ms(acks, periods):
     """Returns the 99th percentile of the latency of the records that were sent in one of the periods."""
-    latencies_us = [ack.acked_us - ack.sent_us for ack in acks if any(ack.sent_us in period for period in periods)]
+    latencies_us = [
+        ack.acked_us - ack.sent_us for ack in acks if any(ack.sent_us in period for period in periods)
+    ]
     return statistics.quantiles(latencies_us, n=100)[-1] / 1000
 
 
@@ -156,6 +184,16 @@ def test_both_kinds_survive_random_faults(testbed):
 
 
 def test_control_run_of_apache_kafka_survives_the_faults(testbed):
-    """Runs only Apache Kafka, so a failure points to the test or to Kafka. It uses two nodes to save memory."""
+    """Runs only Apache Kafka, so a failure points to the test or to Kafka.
+
+    It uses two nodes to save memory.
+    """
     of_two = {name: "2" for name in ("default.replication.factor", "offsets.topic.replication.factor")}
-    _everything(testbed, "control", {1: (APACHE, BOTH), 2: (APACHE, BROKER)}, 2, **of_two, **{"min.insync.replicas": "1"})
+    _everything(
+        testbed,
+        "control",
+        {1: (APACHE, BOTH), 2: (APACHE, BROKER)},
+        2,
+        **of_two,
+        **{"min.insync.replicas": "1"},
+    )

@@ -23,8 +23,14 @@ def test_a_disk_is_full_at_the_predicted_time(tmp_path):
         world.cleanup.callback(Client.producer(world.bootstrap, "filling", 250, tmp_path).stop)
         prometheus = start_prometheus(world)
 
-        made = time_of(lambda: len(prometheus.query("dohle_volume:used:ratio > 0.5")) == 3, "half of the disk is used")
+        made = time_of(
+            lambda: len(prometheus.query("dohle_volume:used:ratio > 0.5")) == 3, "half of the disk is used"
+        )
         predicted = predicted_time(prometheus, "dohle_volume:time_to_full:seconds")
-        equal([CAPACITY_BYTES] * 3, [row.value for row in prometheus.query("dohle_volume:capacity:bytes")], "the capacities")
+        equal(
+            [CAPACITY_BYTES] * 3,
+            [row.value for row in prometheus.query("dohle_volume:capacity:bytes")],
+            "the capacities",
+        )
         full = time_of(lambda: prometheus.query("dohle_storage_errors_total > 0"), "a broker cannot write")
         check_prediction("The full disk", made, predicted, full)

@@ -24,7 +24,9 @@ def test_a_full_volume_is_named(tmp_path):
         ballast = volumes / "ballast"
         ballast.write_bytes(bytes(shutil.disk_usage(volumes).free - RESERVE_BYTES))
         contains(world.not_ready("main", "VolumeFull", LONG, kind="Cluster"), "spec.storage", "the message")
-        contains(world.not_ready("orders", "PartitionsUnwritable", LONG), "full volume", "the Topic's message")
+        contains(
+            world.not_ready("orders", "PartitionsUnwritable", LONG), "full volume", "the Topic's message"
+        )
         code = world.kcat("-P", "-t", "orders", "-X", "message.timeout.ms=2000", stdin="no\n", check=False)[0]
         check(code != 0, "the cluster accepts records although its status denies that")
 

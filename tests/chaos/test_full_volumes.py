@@ -1,4 +1,7 @@
-"""Producers fill the volumes of three brokers with default settings. Every way to free space must still work."""
+"""Producers fill the volumes of three brokers with default settings.
+
+Every way to free space must still work.
+"""
 
 import contextlib
 import shutil
@@ -19,7 +22,9 @@ RECORD_BYTES = 500_000
 @pytest.fixture
 def cluster(tmp_path):
     with contextlib.ExitStack() as cleanup:
-        cluster = Cluster(tmp_path, {node_id: (DOHLE, BOTH) for node_id in (1, 2, 3)}, overrides=DEFAULT_SETTINGS)
+        cluster = Cluster(
+            tmp_path, {node_id: (DOHLE, BOTH) for node_id in (1, 2, 3)}, overrides=DEFAULT_SETTINGS
+        )
         for node in cluster.brokers():
             cleanup.callback(SmallDisk(node).close, keep=False)
         cleanup.enter_context(cluster).start()
@@ -32,23 +37,40 @@ def cluster(tmp_path):
 
 def fill(cluster, acks=-1):
     for records in (batch_of(RECORD_BYTES, b"key"), batch_of(5000, b"key")):
-        eventually(lambda: all(produce(cluster, "bulk", records, acks=acks) == KAFKA_STORAGE_ERROR for _ in range(20)),
-                   "the leader refuses records", interval_s=0.005)
+        eventually(
+            lambda: all(
+                produce(cluster, "bulk", records, acks=acks) == KAFKA_STORAGE_ERROR for _ in range(20)
+            ),
+            "the leader refuses records",
+            interval_s=0.005,
+        )
 
 
 def await_space(cluster):
-    eventually(lambda: all(Admin(node).scrape().get("dohle_log_dir_available_bytes", logDirectory=str(node.data)) > 10 << 20
-                           for node in cluster.brokers()), "all brokers have space", 40, 0.5)
+    eventually(
+        lambda: all(
+            Admin(node).scrape().get("dohle_log_dir_available_bytes", logDirectory=str(node.data)) > 10 << 20
+            for node in cluster.brokers()
+        ),
+        "all brokers have space",
+        40,
+        0.5,
+    )
     records = batch_of(RECORD_BYTES)
     eventually(lambda: produce(cluster, "orders", records) == 0, "records are accepted again")
 
 
 def shorten_retention(cluster):
-    equal(0, alter(cluster, TOPIC, ["bulk"], "retention.ms", "1")["errorCode"], "the error code of the change")
+    equal(
+        0, alter(cluster, TOPIC, ["bulk"], "retention.ms", "1")["errorCode"], "the error code of the change"
+    )
 
 
 def delete_records(cluster):
-    body = {"topics": [{"name": "bulk", "partitions": [{"partitionIndex": 0, "offset": -1}]}], "timeoutMs": 10000}
+    body = {
+        "topics": [{"name": "bulk", "partitions": [{"partitionIndex": 0, "offset": -1}]}],
+        "timeoutMs": 10000,
+    }
     response = cluster.state.ask(cluster.state.leader("bulk"), "DeleteRecords", 2, body)
     equal(0, response["topics"][0]["partitions"][0]["errorCode"], "the error code of DeleteRecords")
 
@@ -69,18 +91,41 @@ def ask_transaction_coordinator(cluster, api, **body):
 
 
 def commit_offset(cluster):
-    body = {"groupId": "billing", "topics": [{"name": "bulk", "partitions": [{"partitionIndex": 0, "committedOffset": 7}]}]}
-    return cluster.state.ask(cluster.state.group_coordinator("billing"), "OffsetCommit", 8, body)["topics"][0]["partitions"][0]["errorCode"]
+    body = {
+        "groupId": "billing",
+        "topics": [{"name": "bulk", "partitions": [{"partitionIndex": 0, "committedOffset": 7}]}],
+    }
+    return cluster.state.ask(cluster.state.group_coordinator("billing"), "OffsetCommit", 8, body)["topics"][
+        0
+    ]["partitions"][0]["errorCode"]
 
 
 @pytest.mark.parametrize("free_space", [shorten_retention, delete_records, delete_topic])
 def test_full_volumes_leave_a_way_out(cluster, free_space):
-    started = ask_transaction_coordinator(cluster, "InitProducerId", transactionalId="copier", transactionTimeoutMs=600_000)
+    started = ask_transaction_coordinator(
+        cluster, "InitProducerId", transactionalId="copier", transactionTimeoutMs=600_000
+    )
     producer = {key: started[key] for key in ("producerId", "producerEpoch")}
-    ask_transaction_coordinator(cluster, "AddPartitionsToTxn", v3AndBelowTransactionalId="copier", v3AndBelowProducerId=started["producerId"],
-                                v3AndBelowProducerEpoch=started["producerEpoch"], v3AndBelowTopics=[{"name": "orders", "partitions": [0]}])
-    records = batch_of(10, attributes=TRANSACTIONAL, producer_id=started["producerId"], producer_epoch=started["producerEpoch"], base_sequence=0)
-    equal(0, produce(cluster, "orders", records, transactional_id="copier"), "the error code of the transactional record")
+    ask_transaction_coordinator(
+        cluster,
+        "AddPartitionsToTxn",
+        v3AndBelowTransactionalId="copier",
+        v3AndBelowProducerId=started["producerId"],
+        v3AndBelowProducerEpoch=started["producerEpoch"],
+        v3AndBelowTopics=[{"name": "orders", "partitions": [0]}],
+    )
+    records = batch_of(
+        10,
+        attributes=TRANSACTIONAL,
+        producer_id=started["producerId"],
+        producer_epoch=started["producerEpoch"],
+        base_sequence=0,
+    )
+    equal(
+        0,
+        produce(cluster, "orders", records, transactional_id="copier"),
+        "the error code of the transactional record",
+    )
 
     fill(cluster)
     for node in cluster.brokers():
@@ -92,10 +137,16 @@ def test_full_volumes_leave_a_way_out(cluster, free_space):
             getattr(node, stop)()
         cluster.start().await_whole("bulk", "orders")
     ask_transaction_coordinator(cluster, "EndTxn", transactionalId="copier", committed=True, **producer)
-    eventually(lambda: cluster.state.last_stable_offset("orders", 0) == 2, "the transaction marker is replicated")
+    eventually(
+        lambda: cluster.state.last_stable_offset("orders", 0) == 2, "the transaction marker is replicated"
+    )
     eventually(lambda: commit_offset(cluster) == 0, "an offset is committed after the restarts")
     groups = [f"{index}" + "x" * 30_000 for index in range(200)]
-    equal(POLICY_VIOLATION, alter(cluster, GROUP, groups, "consumer.session.timeout.ms", "50000")["errorCode"], "the error for 6 MB of metadata")
+    equal(
+        POLICY_VIOLATION,
+        alter(cluster, GROUP, groups, "consumer.session.timeout.ms", "50000")["errorCode"],
+        "the error for 6 MB of metadata",
+    )
 
     free_space(cluster)
     await_space(cluster)
@@ -134,9 +185,17 @@ def test_followers_that_fill_up_first_free_space_too(cluster):
 
 
 def test_compaction_uses_the_reserve(cluster):
-    equal(0, alter(cluster, TOPIC, ["bulk"], "segment.bytes", str(4 << 20))["errorCode"], "the error code of the change")
+    equal(
+        0,
+        alter(cluster, TOPIC, ["bulk"], "segment.bytes", str(4 << 20))["errorCode"],
+        "the error code of the change",
+    )
     fill(cluster)
-    equal(0, alter(cluster, TOPIC, ["bulk"], "cleanup.policy", "compact")["errorCode"], "the error code of the change")
+    equal(
+        0,
+        alter(cluster, TOPIC, ["bulk"], "cleanup.policy", "compact")["errorCode"],
+        "the error code of the change",
+    )
     await_space(cluster)
 
 
@@ -149,7 +208,12 @@ def test_move_pauses_at_the_reserve(tmp_path):
         cleanup.enter_context(cluster).start().state.create_topic("bulk", 1, 1)
 
         def move_to(path):
-            cluster.state.ask(node, "AlterReplicaLogDirs", 2, {"dirs": [{"path": str(path), "topics": [{"name": "bulk", "partitions": [0]}]}]})
+            cluster.state.ask(
+                node,
+                "AlterReplicaLogDirs",
+                2,
+                {"dirs": [{"path": str(path), "topics": [{"name": "bulk", "partitions": [0]}]}]},
+            )
 
         move_to(large)
         eventually((large / "bulk-0").exists, "the replica is on the large volume")

@@ -1,4 +1,6 @@
-"""Checks that consumers leave a group coordinator that is cut off from its cluster, but only such a coordinator."""
+"""Checks that consumers leave a group coordinator that is cut off from its cluster, but only such a
+coordinator.
+"""
 
 from chaos import faults
 from chaos.ground import ChaosGround, combined_nodes
@@ -13,13 +15,27 @@ GROUP = "readers"
 
 def _coordinator(ground, asked):
     """Returns the node that `asked` names as the coordinator of GROUP, or None."""
-    return ground.nodes.get(ground.state.ask(asked, "FindCoordinator", 3, {"key": GROUP, "keyType": 0})["nodeId"])
+    return ground.nodes.get(
+        ground.state.ask(asked, "FindCoordinator", 3, {"key": GROUP, "keyType": 0})["nodeId"]
+    )
 
 
 def _consume_one(ground, node, topic):
     """Joins GROUP with librdkafka, which knows only the address of `node`, and waits for a record."""
-    consumer = Child([packages.command("kcat", "kcat"), "-b", node.bootstrap, "-u", "-X", "auto.offset.reset=earliest", "-G", GROUP, topic],
-                     ground.directory / "consumer.log")
+    consumer = Child(
+        [
+            packages.command("kcat", "kcat"),
+            "-b",
+            node.bootstrap,
+            "-u",
+            "-X",
+            "auto.offset.reset=earliest",
+            "-G",
+            GROUP,
+            topic,
+        ],
+        ground.directory / "consumer.log",
+    )
     try:
         consumer.wait_for(lambda lines: "record" in lines, "the consumer reads a record", 90)
     finally:
@@ -29,12 +45,17 @@ def _consume_one(ground, node, topic):
 def _topic_with_record(ground, replicas):
     ground.state.create_topic("orders", -1, assignment={0: replicas})
     ground.cluster.await_whole("orders")
-    run([packages.command("kcat", "kcat"), "-b", ground.cluster.bootstrap, "-P", "-t", "orders"], stdin="record\n")
+    run(
+        [packages.command("kcat", "kcat"), "-b", ground.cluster.bootstrap, "-P", "-t", "orders"],
+        stdin="record\n",
+    )
     return "orders"
 
 
 def test_consumer_leaves_an_isolated_coordinator(testbed):
-    with ChaosGround(testbed, "isolated-coordinator", combined_nodes([DOHLE], 3), small_disks=False) as ground:
+    with ChaosGround(
+        testbed, "isolated-coordinator", combined_nodes([DOHLE], 3), small_disks=False
+    ) as ground:
         coordinator = eventually(lambda: _coordinator(ground, ground.nodes[1]), "the group has a coordinator")
         ground.cluster.await_whole()
         topic = _topic_with_record(ground, [i for i in ground.nodes if i != coordinator.node_id])
@@ -50,7 +71,12 @@ def test_coordinator_works_without_controllers(testbed):
         topic = _topic_with_record(ground, [2, 3, 4])
         ground.nodes[1].kill()
         # Six failed heartbeats take longer than broker.session.timeout.ms.
-        eventually(lambda: coordinator.log_path.read_text().count("The heartbeat to the active controller failed") >= 6,
-                   "the coordinator has lost contact with the controller", 90)
+        eventually(
+            lambda: (
+                coordinator.log_path.read_text().count("The heartbeat to the active controller failed") >= 6
+            ),
+            "the coordinator has lost contact with the controller",
+            90,
+        )
         equal(coordinator, _coordinator(ground, coordinator), "the coordinator that the broker names")
         _consume_one(ground, coordinator, topic)

@@ -1,4 +1,6 @@
-"""Checks that a cluster with default timeouts replaces a node that is cut off, but not a node that is only slow."""
+"""Checks that a cluster with default timeouts replaces a node that is cut off, but not a node that is only
+slow.
+"""
 
 import contextlib
 import os
@@ -41,7 +43,9 @@ def _overloaded_cores():
 
 
 def _pause_at_random(nodes, chance, seconds):
-    """Pauses one node, two nodes or all nodes every few seconds, and yields the measured length of each pause in seconds."""
+    """Pauses one node, two nodes or all nodes every few seconds, and yields the measured length of each pause
+    in seconds.
+    """
     end = time.monotonic() + seconds
     while time.monotonic() < end:
         began = time.monotonic()
@@ -55,7 +59,9 @@ def _pause_at_random(nodes, chance, seconds):
 
 
 def _count_elections(nodes):
-    return sum(node.log_path.read_text().count("has become the leader of the metadata quorum") for node in nodes)
+    return sum(
+        node.log_path.read_text().count("has become the leader of the metadata quorum") for node in nodes
+    )
 
 
 def test_no_false_failover(testbed):
@@ -67,7 +73,10 @@ def test_no_false_failover(testbed):
         node.environment.update({"LD_PRELOAD": str(library), "SLOW_DISK": str(slow_disk)})
     with ground:
         for node in nodes:  # The dynamic linker only warns if it cannot load the library.
-            check(library.name in pathlib.Path(f"/proc/{node.pid}/maps").read_text(), f"node {node.node_id} has not loaded {library}")
+            check(
+                library.name in pathlib.Path(f"/proc/{node.pid}/maps").read_text(),
+                f"node {node.node_id} has not loaded {library}",
+            )
         topic = ground.topic("steady")
         ground.load(topic, rate=50)
         await_pings(ground.cluster)
@@ -78,13 +87,23 @@ def test_no_false_failover(testbed):
         with _overloaded_cores():
             for length in _pause_at_random(nodes, random.Random(testbed.seed), testbed.seconds):
                 pauses.append(length)
-                # A long run stops at the first failover. On an overloaded machine, a pause can last longer than intended.
+                # A long run stops at the first failover. On an overloaded machine, a pause can last longer
+                # than intended.
                 when = f"after pause {len(pauses)}, which lasted {length:.2f} s"
-                check(not logged(ground.cluster, "has stopped sending pings"), f"a node was mistaken for a failed one {when}")
-                equal(elections, _count_elections(nodes), f"the number of elections in the metadata quorum {when}")
+                check(
+                    not logged(ground.cluster, "has stopped sending pings"),
+                    f"a node was mistaken for a failed one {when}",
+                )
+                equal(
+                    elections,
+                    _count_elections(nodes),
+                    f"the number of elections in the metadata quorum {when}",
+                )
         slow_disk.unlink()
-        print(f"seed {testbed.seed}: {len(pauses)} pauses of up to {max(pauses, default=0):.2f} s in {testbed.seconds} s, "
-              f"load average {os.getloadavg()[0]:.1f}")
+        print(
+            f"seed {testbed.seed}: {len(pauses)} pauses of up to {max(pauses, default=0):.2f} s in "
+            f"{testbed.seconds} s, load average {os.getloadavg()[0]:.1f}"
+        )
         # The brokers close idle connections after ten minutes, so the next requests must use new ones.
         ground.state.close()
         equal(before, ground.state.topics(), "the leaders, leader epochs and in-sync replicas")
@@ -96,7 +115,10 @@ def test_no_false_failover(testbed):
 
 
 def test_paused_cluster_blames_no_node(testbed):
-    """All nodes are paused for longer than a session, as when their machine is suspended. The only controller stays active."""
+    """All nodes are paused for longer than a session, as when their machine is suspended.
+
+    The only controller stays active.
+    """
     nodes = {i: (kind, roles if i == 1 else "broker") for i, (kind, roles) in THREE.items()}
     with Ground(testbed, "suspended", nodes) as ground:
         ground.topic("steady")

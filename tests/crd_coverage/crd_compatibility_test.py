@@ -6,8 +6,8 @@ import unittest
 
 from crd_schemas import CURRENT, HERE, nodes, read_schemas
 
-# The test cannot judge a new CEL rule or pattern. List it here once you have made sure that it refuses nothing
-# that was valid, for example because it only concerns a new field.
+# The test cannot judge a new CEL rule or pattern. List it here once you have made sure that it refuses
+# nothing that was valid, for example because it only concerns a new field.
 REVIEWED = set()
 
 
@@ -55,22 +55,36 @@ class CrdCompatibilityTest(unittest.TestCase):
 
     def test_released_resources_stay_valid(self):
         current = read_schemas(CURRENT)
-        released = [(version.name, *entry) for version in (HERE / "released").iterdir() for entry in read_schemas(version).items()]
+        released = [
+            (version.name, *entry)
+            for version in (HERE / "released").iterdir()
+            for entry in read_schemas(version).items()
+        ]
         self.assertTrue(released)
         for version, kind, schema in released:
             with self.subTest(version=version, kind=kind):
-                self.assertEqual([], list(incompatibilities(schema, current[kind])), "Add an optional field instead.")
+                self.assertEqual(
+                    [], list(incompatibilities(schema, current[kind])), "Add an optional field instead."
+                )
 
     def test_changes_are_judged(self):
         schema = read_schemas(CURRENT)["Cluster"]
         for path, keyword, value, compatible in (
-                ("spec.brokers", "maximum", 100000, True), ("spec.brokers", "maximum", 2, False),
-                ("spec.brokers", "minimum", 2, False), ("spec.brokers", "type", "string", False),
-                ("spec.brokers", "description", "", True), ("spec.paused", "default", True, False),
-                ("spec.healing.mode", "enum", ["Auto", "Report", "Other"], True), ("spec.healing.mode", "enum", ["Auto"], False),
-                ("spec.rack", "properties", {}, False), ("spec.rack", "required", ["topologyKey"], False),
-                ("spec.image", "pattern", "^a", False), ("spec.listeners", "x-kubernetes-list-type", "atomic", False),
-                ("spec.listeners", "x-kubernetes-validations", [], True), ("spec", "x-kubernetes-validations", [{"rule": "false"}], False)):
+            ("spec.brokers", "maximum", 100000, True),
+            ("spec.brokers", "maximum", 2, False),
+            ("spec.brokers", "minimum", 2, False),
+            ("spec.brokers", "type", "string", False),
+            ("spec.brokers", "description", "", True),
+            ("spec.paused", "default", True, False),
+            ("spec.healing.mode", "enum", ["Auto", "Report", "Other"], True),
+            ("spec.healing.mode", "enum", ["Auto"], False),
+            ("spec.rack", "properties", {}, False),
+            ("spec.rack", "required", ["topologyKey"], False),
+            ("spec.image", "pattern", "^a", False),
+            ("spec.listeners", "x-kubernetes-list-type", "atomic", False),
+            ("spec.listeners", "x-kubernetes-validations", [], True),
+            ("spec", "x-kubernetes-validations", [{"rule": "false"}], False),
+        ):
             with self.subTest(path=path, keyword=keyword, value=value):
                 changed = copy.deepcopy(schema)
                 dict(nodes(changed))[path][keyword] = value

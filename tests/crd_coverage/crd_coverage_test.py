@@ -8,14 +8,20 @@ from crd_schemas import CURRENT, HERE, ROOT, nodes, read_schemas
 
 
 def needs_scenario(path, node):
-    # The fields within Kubernetes' own types have no description. The schema names keys of spec.config only to
-    # forbid them, and the template of the controllers has the same fields as that of the brokers.
-    return ("description" in node and path.startswith(("spec.", "status."))
-            and not path.startswith(("spec.config.", "spec.controllers.podTemplate.")))
+    # The fields within Kubernetes' own types have no description. The schema names keys of spec.config only
+    # to forbid them, and the template of the controllers has the same fields as that of the brokers.
+    return (
+        "description" in node
+        and path.startswith(("spec.", "status."))
+        and not path.startswith(("spec.config.", "spec.controllers.podTemplate."))
+    )
 
 
 def scenarios_of(suite):
-    """Returns "SUITE:NAME" for every function test_NAME of a suite. It reads the source, so it does not need pytest."""
+    """Returns "SUITE:NAME" for every function test_NAME of a suite.
+
+    It reads the source, so it does not need pytest.
+    """
     trees = [ast.parse(source.read_text()) for source in (ROOT / "tests" / suite).rglob("test_*.py")]
     functions = {node.name for tree in trees for node in ast.walk(tree) if isinstance(node, ast.FunctionDef)}
     return {f"{suite}:{name.removeprefix('test_')}" for name in functions if name.startswith("test_")}
@@ -37,21 +43,38 @@ class CrdCoverageTest(unittest.TestCase):
     maxDiff = None
 
     def setUp(self):
-        self.fields = {(kind, path) for kind, schema in read_schemas(CURRENT).items() for path, node in nodes(schema) if needs_scenario(path, node)}
+        self.fields = {
+            (kind, path)
+            for kind, schema in read_schemas(CURRENT).items()
+            for path, node in nodes(schema)
+            if needs_scenario(path, node)
+        }
         self.entries = read_entries()
 
     def test_every_field_has_a_scenario(self):
         covered = {(kind, field) for kind, field, scenarios in self.entries if scenarios}
-        self.assertEqual([], sorted(self.fields - covered), "Write a scenario for these fields, and name it in tests/crd_coverage/fields.txt.")
+        self.assertEqual(
+            [],
+            sorted(self.fields - covered),
+            "Write a scenario for these fields, and name it in tests/crd_coverage/fields.txt.",
+        )
 
     def test_every_entry_names_a_field(self):
         listed = {(kind, field) for kind, field, _ in self.entries}
-        self.assertEqual([], sorted(listed - self.fields), "The CRDs do not have these fields. Remove them from tests/crd_coverage/fields.txt.")
+        self.assertEqual(
+            [],
+            sorted(listed - self.fields),
+            "The CRDs do not have these fields. Remove them from tests/crd_coverage/fields.txt.",
+        )
 
     def test_every_named_scenario_exists(self):
         existing = scenarios_of("local") | scenarios_of("e2e")
         named = {name for _, _, scenarios in self.entries for name in scenarios}
-        self.assertEqual([], sorted(named - existing), "These scenarios do not exist. Correct them in tests/crd_coverage/fields.txt.")
+        self.assertEqual(
+            [],
+            sorted(named - existing),
+            "These scenarios do not exist. Correct them in tests/crd_coverage/fields.txt.",
+        )
 
 
 if __name__ == "__main__":

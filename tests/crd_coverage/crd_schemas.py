@@ -1,4 +1,7 @@
-"""Reads the schemas of the CRDs. It parses only the YAML that dohle-crd writes, so that it needs no library."""
+"""Reads the schemas of the CRDs.
+
+It parses only the YAML that dohle-crd writes, so that it needs no library.
+"""
 
 import gzip
 import json
@@ -23,7 +26,10 @@ def _parse(lines):
     if not lines[0].startswith("- ") and not _ENTRY.fullmatch(lines[0]):
         return _scalar(lines[0])
     starts = [i for i, line in enumerate(lines) if not line.startswith(" ")]
-    blocks = [(lines[start], [line[2:] for line in lines[start + 1:end]]) for start, end in zip(starts, [*starts[1:], None])]
+    blocks = [
+        (lines[start], [line[2:] for line in lines[start + 1 : end]])
+        for start, end in zip(starts, [*starts[1:], None])
+    ]
     if lines[0].startswith("- "):
         return [_parse([head[2:], *body]) for head, body in blocks]
     entries = [(_ENTRY.fullmatch(head), body) for head, body in blocks]
@@ -41,7 +47,10 @@ def read_schemas(directory):
 
 
 def nodes(schema, path=""):
-    """Yields (path, schema) for `schema` and everything within it. A path looks like "spec.listeners[].port"."""
+    """Yields (path, schema) for `schema` and everything within it.
+
+    A path looks like "spec.listeners[].port".
+    """
     yield path, schema
     for name, field in schema.get("properties", {}).items():
         yield from nodes(field, f"{path}.{name}" if path else name)

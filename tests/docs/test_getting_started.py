@@ -1,14 +1,16 @@
 """Runs the commands of docs/getting-started.md, and compares their output with the guide.
 
-The test runs each line that starts with `$ ` in a `console` block. The following lines are the expected output.
-Differences in white space and in the measurements of `dohle-operator get` are ignored. A comment before a block changes how it runs:
+The test runs each line that starts with `$ ` in a `console` block. The following lines are the expected
+output. Differences in white space and in the measurements of `dohle-operator get` are ignored. A comment
+before a block changes how it runs:
 
     <!-- test: background -->   The command keeps running until the block that is marked `stop`.
     <!-- test: retry -->        The commands only read, so they are repeated until their output matches.
     <!-- test: stop -->         The background command gets Ctrl-C before the block runs.
 
-The commands run in a copy of the few files that they need, with free ports instead of the documented ones. `make run`
-uses the programs in build/bin and does not compile them. tests/install covers the build from a fresh clone.
+The commands run in a copy of the few files that they need, with free ports instead of the documented ones.
+`make run` uses the programs in build/bin and does not compile them. tests/install covers the build from a
+fresh clone.
 """
 
 import contextlib
@@ -59,8 +61,12 @@ class Checkout:
 
     def start(self, command):
         # The command gets its own process group, because a terminal sends Ctrl-C to the whole group.
-        self._background = Child(["setsid", "bash", "-c", command], self._directory / "background.log",
-                                 self._environment, self._directory)
+        self._background = Child(
+            ["setsid", "bash", "-c", command],
+            self._directory / "background.log",
+            self._environment,
+            self._directory,
+        )
 
     def stop(self):
         os.killpg(self._background.process.pid, signal.SIGINT)
@@ -73,9 +79,13 @@ class Checkout:
             self._background.kill()
 
     def check_output(self, command, expected):
-        output = run(["bash", "-o", "pipefail", "-c", command], TIMEOUT_S, env=self._environment, cwd=self._directory)[1]
-        check(MEASUREMENTS.sub("", expected).split() == MEASUREMENTS.sub("", output).split(),
-              f"`{command}` printed:\n{output}\nThe guide shows:\n{expected}")
+        output = run(
+            ["bash", "-o", "pipefail", "-c", command], TIMEOUT_S, env=self._environment, cwd=self._directory
+        )[1]
+        check(
+            MEASUREMENTS.sub("", expected).split() == MEASUREMENTS.sub("", output).split(),
+            f"`{command}` printed:\n{output}\nThe guide shows:\n{expected}",
+        )
         return True
 
     def describe_failure(self):
@@ -92,9 +102,14 @@ def checkout(tmp_path):
 @pytest.mark.quick
 def test_getting_started_commands_work(checkout):
     guide = GUIDE.read_text()
-    check("```sh" not in guide, "Put the guide's commands into `console` blocks, because the test runs only those.")
+    check(
+        "```sh" not in guide,
+        "Put the guide's commands into `console` blocks, because the test runs only those.",
+    )
     blocks = BLOCK.findall(checkout.with_free_ports(guide))
-    equal(("background", "stop"), (blocks[0][0], blocks[-1][0]), "the markers of the first and the last block")
+    equal(
+        ("background", "stop"), (blocks[0][0], blocks[-1][0]), "the markers of the first and the last block"
+    )
     for marker, block in blocks:
         if marker == "stop":
             checkout.stop()
@@ -102,6 +117,8 @@ def test_getting_started_commands_work(checkout):
             if marker == "background":
                 checkout.start(command)
             elif marker == "retry":
-                eventually(lambda: checkout.check_output(command, expected), command, TIMEOUT_S, interval_s=0.5)
+                eventually(
+                    lambda: checkout.check_output(command, expected), command, TIMEOUT_S, interval_s=0.5
+                )
             else:
                 checkout.check_output(command, expected)

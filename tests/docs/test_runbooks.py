@@ -20,20 +20,36 @@ def _alerts():
 
 def test_every_alert_has_a_runbook():
     alerts = _alerts()
-    equal(sorted(alerts), sorted(path.stem for path in RUNBOOKS.glob("*.md") if path.stem != "index"), "the runbooks")
+    equal(
+        sorted(alerts),
+        sorted(path.stem for path in RUNBOOKS.glob("*.md") if path.stem != "index"),
+        "the runbooks",
+    )
     for name, rule in alerts.items():
         severity = re.search(r"severity: (\w+)", rule)[1]
         runbook = (RUNBOOKS / f"{name}.md").read_text()
         contains(rule, f"runbook: docs/runbooks/{name}.md", f"the annotations of {name}")
         contains(runbook, f"Severity: **{severity}**", f"the runbook of {name}")
-        contains((RUNBOOKS / "index.md").read_text(), f"[{name}]({name}.md) | {severity} |", "the index of the runbooks")
-        equal(["Meaning", "Impact", "Diagnosis", "Mitigation"], re.findall(r"^## (.*)", runbook, re.MULTILINE),
-              f"the sections of the runbook of {name}")
+        contains(
+            (RUNBOOKS / "index.md").read_text(),
+            f"[{name}]({name}.md) | {severity} |",
+            "the index of the runbooks",
+        )
+        equal(
+            ["Meaning", "Impact", "Diagnosis", "Mitigation"],
+            re.findall(r"^## (.*)", runbook, re.MULTILINE),
+            f"the sections of the runbook of {name}",
+        )
 
 
 def test_runbooks_use_existing_metrics():
     known = set(re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/metrics.md").read_text(), re.MULTILINE))
-    known.update(re.findall(r"- record: (\S+)", "".join(path.read_text() for path in (ROOT / "dashboards/rules").glob("*.yaml"))))
+    known.update(
+        re.findall(
+            r"- record: (\S+)",
+            "".join(path.read_text() for path in (ROOT / "dashboards/rules").glob("*.yaml")),
+        )
+    )
     for path in RUNBOOKS.glob("*.md"):
         used = set(re.findall(r"\b(?:kafka|dohle)_[a-z]+[_:][\w:]*\w", path.read_text()))
         equal(set(), used - known, f"metrics in {path.name} that docs/metrics.md does not list")

@@ -9,19 +9,32 @@ from harness.process import Failure
 
 CORE = ("pods", "services", "persistentvolumeclaims", "configmaps", "serviceaccounts", "nodes", "namespaces")
 GROUPS = {
-    "clusters": "apis/dohle.dev/v1alpha1", "topics": "apis/dohle.dev/v1alpha1", "deployments": "apis/apps/v1",
-    "leases": "apis/coordination.k8s.io/v1", "events": "apis/events.k8s.io/v1", "poddisruptionbudgets": "apis/policy/v1",
-    "customresourcedefinitions": "apis/apiextensions.k8s.io/v1", "roles": "apis/rbac.authorization.k8s.io/v1",
-    "rolebindings": "apis/rbac.authorization.k8s.io/v1", "clusterroles": "apis/rbac.authorization.k8s.io/v1",
-    "clusterrolebindings": "apis/rbac.authorization.k8s.io/v1", "endpointslices": "apis/discovery.k8s.io/v1",
-    "horizontalpodautoscalers": "apis/autoscaling/v2", "networkpolicies": "apis/networking.k8s.io/v1",
+    "clusters": "apis/dohle.dev/v1alpha1",
+    "topics": "apis/dohle.dev/v1alpha1",
+    "deployments": "apis/apps/v1",
+    "leases": "apis/coordination.k8s.io/v1",
+    "events": "apis/events.k8s.io/v1",
+    "poddisruptionbudgets": "apis/policy/v1",
+    "customresourcedefinitions": "apis/apiextensions.k8s.io/v1",
+    "roles": "apis/rbac.authorization.k8s.io/v1",
+    "rolebindings": "apis/rbac.authorization.k8s.io/v1",
+    "clusterroles": "apis/rbac.authorization.k8s.io/v1",
+    "clusterrolebindings": "apis/rbac.authorization.k8s.io/v1",
+    "endpointslices": "apis/discovery.k8s.io/v1",
+    "horizontalpodautoscalers": "apis/autoscaling/v2",
+    "networkpolicies": "apis/networking.k8s.io/v1",
     **{kind: "api/v1" for kind in CORE},
-    "users": "apis/dohle.dev/v1alpha1", "secrets": "api/v1", "persistentvolumes": "api/v1",
+    "users": "apis/dohle.dev/v1alpha1",
+    "secrets": "api/v1",
+    "persistentvolumes": "api/v1",
 }
 
 
 class Api:
-    """Reads from a lab's API server as the administrator. It must be used inside the lab's network namespace."""
+    """Reads from a lab's API server as the administrator.
+
+    It must be used inside the lab's network namespace.
+    """
 
     def __init__(self, pki):
         self._context = ssl.create_default_context(cafile=pki / "ca.crt")
@@ -53,7 +66,9 @@ class Api:
         Other errors raise Failure, so that eventually() retries them. A loaded server can time out or briefly
         reject requests.
         """
-        connection = http.client.HTTPSConnection("127.0.0.1", 6443, context=self._context, timeout=deadlines.REQUEST)
+        connection = http.client.HTTPSConnection(
+            "127.0.0.1", 6443, context=self._context, timeout=deadlines.REQUEST
+        )
         try:
             connection.request("GET", path)
             response = connection.getresponse()

@@ -51,15 +51,29 @@ def world(request):
 @pytest.fixture(scope="package")
 def operator(world):
     """Installs the chart, and waits until the operator is ready."""
-    # The API server builds its OpenAPI document on the first request. On a loaded machine, that can exceed Helm's fixed timeout.
+    # The API server builds its OpenAPI document on the first request. On a loaded machine, that can exceed
+    # Helm's fixed timeout.
     world.kubectl("get", "--raw", "/openapi/v2", timeout_s=deadlines.HELM)
-    world.helm("upgrade", "--install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--create-namespace", "--reset-values", "--wait",
-               "--timeout", f"{deadlines.HELM}s")
+    world.helm(
+        "upgrade",
+        "--install",
+        RELEASE,
+        CHART,
+        "-n",
+        OPERATOR_NAMESPACE,
+        "--create-namespace",
+        "--reset-values",
+        "--wait",
+        "--timeout",
+        f"{deadlines.HELM}s",
+    )
 
 
 @pytest.fixture(scope="package")
 def quickstart(world, operator):
-    """Applies manifests/samples/quickstart.yaml in the namespace NAMESPACE, and waits until everything is Ready."""
+    """Applies manifests/samples/quickstart.yaml in the namespace NAMESPACE, and waits until everything is
+    Ready.
+    """
     world.namespace(NAMESPACE)
     started = time.monotonic()
     world.apply((ROOT / "manifests/samples/quickstart.yaml").read_text())

@@ -18,4 +18,5 @@ TAKE_OVER = 120  # Another replica of the operator becomes the leader.
 LED_AGAIN = 120  # Every partition of a lost broker has another leader.
 SCALED = 480  # Brokers are added, or are drained and removed.
 ROLLED = 480  # Three brokers restart, one after another.
-NODE_LOST = 480  # A broker is recreated on another node. Kubernetes alone needs up to 40 s to give up the old Pod.
+# A broker is recreated on another node. Kubernetes alone needs up to 40 s to give up the old Pod.
+NODE_LOST = 480

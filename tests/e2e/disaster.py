@@ -1,9 +1,9 @@
 """Provides Site, which is a Cluster of three brokers under counted load, for a test that causes a disaster.
 
-    def test_something(site):
-        site.start()
-        site.kubectl("delete", "pod", "main-broker-1")
-        site.recovered()
+def test_something(site):
+    site.start()
+    site.kubectl("delete", "pod", "main-broker-1")
+    site.recovered()
 """
 
 import copy
@@ -48,8 +48,10 @@ class Site:
         self.kubectl("delete", "namespace", self.namespace, "--wait=false", "--ignore-not-found")
 
     def describe_failure(self):
-        commands = (["dohle", "status", CLUSTER],
-                    ["logs", "-l", f"dohle.dev/cluster={CLUSTER}", "--tail=15", "--prefix", "--ignore-errors"])
+        commands = (
+            ["dohle", "status", CLUSTER],
+            ["logs", "-l", f"dohle.dev/cluster={CLUSTER}", "--tail=15", "--prefix", "--ignore-errors"],
+        )
         return "".join("".join(self.kubectl(*words, check=False)[1:]) for words in commands)
 
     # --- Commands
@@ -71,8 +73,13 @@ class Site:
         """Deletes the claims and the Pods of `brokers`, and their volumes, which the operator might save."""
         claims = [f"data-{CLUSTER}-{broker}" for broker in brokers]
         volumes = [self.get("persistentvolumeclaims", name)["spec"]["volumeName"] for name in claims]
-        self.kubectl("delete", "--wait=false", *(f"pv/{name}" for name in volumes),
-                     *(f"pvc/{name}" for name in claims), *(f"pod/{CLUSTER}-broker-{broker}" for broker in brokers))
+        self.kubectl(
+            "delete",
+            "--wait=false",
+            *(f"pv/{name}" for name in volumes),
+            *(f"pvc/{name}" for name in claims),
+            *(f"pod/{CLUSTER}-broker-{broker}" for broker in brokers),
+        )
 
     # --- Observations
 
@@ -85,8 +92,10 @@ class Site:
 
     def degraded(self, *reasons):
         """Waits until the Cluster is Degraded for one of `reasons`, and returns the condition's message."""
+
         def matches(found):
             return (condition(found, "Degraded") or {}).get("reason") in reasons
+
         return condition(self.until(matches, f"the Cluster is Degraded: {reasons}"), "Degraded")["message"]
 
     def healthy(self):
@@ -95,8 +104,13 @@ class Site:
 
         def settled(found):
             status = found.get("status", {})
-            return (is_ready(found) and status.get("replicas") == status.get("readyReplicas") == brokers
-                    and not status.get("underReplicatedPartitions") and not status.get("offlinePartitions"))
+            return (
+                is_ready(found)
+                and status.get("replicas") == status.get("readyReplicas") == brokers
+                and not status.get("underReplicatedPartitions")
+                and not status.get("offlinePartitions")
+            )
+
         return self.until(settled, f"the Cluster is Ready with {brokers} brokers in sync", deadlines.ROLLED)
 
     # --- Clients
@@ -112,14 +126,24 @@ class Site:
         if self._running is None:
             name = f"load{len(self._streams)}"
             command = [self.world.python, STREAM]
-            self._running = history.Stream(command, self.bootstrap(), TOPIC, PARTITIONS, name,
-                                           self.world.directory / f"{self.namespace}-{name}.log",
-                                           rate=_RATE, hasty=True)
+            self._running = history.Stream(
+                command,
+                self.bootstrap(),
+                TOPIC,
+                PARTITIONS,
+                name,
+                self.world.directory / f"{self.namespace}-{name}.log",
+                rate=_RATE,
+                hasty=True,
+            )
             self._streams.append(self._running)
         self._running.await_progress("under load", deadlines.POD_BACK)
 
     def stop_load(self):
-        """Kills the producer. A test calls this after it has deleted the Services, whose node ports change."""
+        """Kills the producer.
+
+        A test calls this after it has deleted the Services, whose node ports change.
+        """
         if self._running is not None:
             self._running.kill()
             self._running = None
@@ -128,7 +152,10 @@ class Site:
         return sum(stream.count("acked") for stream in self._streams)
 
     def recovered(self):
-        """Waits until the Cluster is healthy and accepts writes. Then stops the load and checks its records."""
+        """Waits until the Cluster is healthy and accepts writes.
+
+        Then stops the load and checks its records.
+        """
         self.healthy()
         self.start_load()
         self.stop_load()
@@ -140,6 +167,7 @@ class Site:
                 logs[int(partition)].append((int(offset), value))
             history.check_producers(self._streams, logs)
             return True
+
         # A new leader exposes the last records only after its followers have fetched from it.
         eventually(complete, "the topic contains every acknowledged record", deadlines.REQUEST, 1)
         self.world.note(f"All {self.acknowledged()} acknowledged records are in the topic.")

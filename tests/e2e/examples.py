@@ -1,4 +1,6 @@
-"""Applies the YAML of the how-to guides to a Cluster named `main`, and checks that Cluster with real clients."""
+"""Applies the YAML of the how-to guides to a Cluster named `main`, and checks that Cluster with
+real clients.
+"""
 
 import json
 
@@ -28,7 +30,9 @@ def merge(world, namespace, fragment):
 
 def node_pods(world, namespace):
     """Returns the Pods of the brokers and controllers by name."""
-    return {p["metadata"]["name"]: p for p in world.api.list("pods", namespace, f"dohle.dev%2Fcluster%3D{NAME}")}
+    return {
+        p["metadata"]["name"]: p for p in world.api.list("pods", namespace, f"dohle.dev%2Fcluster%3D{NAME}")
+    }
 
 
 def pod_uids(world, namespace):
@@ -36,11 +40,15 @@ def pod_uids(world, namespace):
 
 
 def degraded(world, namespace, reason, text):
-    """Waits until the present spec is Degraded with this reason and text, and until an event has the reason."""
+    """Waits until the present spec is Degraded with this reason and text, and until an event has
+    the reason.
+    """
+
     def reported(cluster):
         found = condition(cluster, "Degraded") or {}
         current = found.get("observedGeneration") == cluster["metadata"]["generation"]
         return current and found.get("reason") == reason and text in found["message"]
+
     world.until("clusters", NAME, reported, f"Degraded with {reason}: {text}", deadlines.POD_BACK, namespace)
     equal("Warning", world.event(NAME, reason, namespace)["type"], f"the type of the event {reason}")
 
@@ -51,16 +59,33 @@ def advertised(world, address):
 
 
 def round_trip(world, address, topic, brokers):
-    """Writes and reads a record in every partition, after waiting until each of `brokers` leads one of them."""
+    """Writes and reads a record in every partition, after waiting until each of `brokers` leads one
+    of them.
+    """
+
     def partitions():
-        found = next(t for t in json.loads(world.kcat(address, "-L", "-J", "-t", topic))["topics"])["partitions"]
+        found = next(t for t in json.loads(world.kcat(address, "-L", "-J", "-t", topic))["topics"])[
+            "partitions"
+        ]
         return found if {p["leader"] for p in found} == set(brokers) else None
-    numbers = [p["partition"] for p in eventually(partitions, f"each of the brokers {list(brokers)} leads a partition", deadlines.SCALED, 1)]
+
+    numbers = [
+        p["partition"]
+        for p in eventually(
+            partitions, f"each of the brokers {list(brokers)} leads a partition", deadlines.SCALED, 1
+        )
+    ]
     before = world.kcat(address, "-C", "-t", topic, "-o", "beginning", "-e", "-q").splitlines()
     for number in numbers:
-        world.kcat(address, "-P", "-t", topic, "-p", str(number), "-X", "acks=all", stdin=f"{len(before)}-{number}\n")
+        world.kcat(
+            address, "-P", "-t", topic, "-p", str(number), "-X", "acks=all", stdin=f"{len(before)}-{number}\n"
+        )
     after = world.kcat(address, "-C", "-t", topic, "-o", "beginning", "-e", "-q").splitlines()
-    equal(sorted(before + [f"{len(before)}-{number}" for number in numbers]), sorted(after), f"the records of {topic}")
+    equal(
+        sorted(before + [f"{len(before)}-{number}" for number in numbers]),
+        sorted(after),
+        f"the records of {topic}",
+    )
     return len(after)
 
 
@@ -71,7 +96,9 @@ def node_port_address(world, namespace):
 
 def process_directory(world, pod):
     """Returns the directory in /proc of the main process of the Pod's first container."""
-    container = next(c for c in pod["status"]["containerStatuses"] if c["name"] == pod["spec"]["containers"][0]["name"])
+    container = next(
+        c for c in pod["status"]["containerStatuses"] if c["name"] == pod["spec"]["containers"][0]["name"]
+    )
     tasks = world.lab.ctr(pod["spec"]["nodeName"], "tasks", "list")
     identifier = container["containerID"].removeprefix("containerd://")
     contains(tasks, identifier, "the tasks of the node")

@@ -37,8 +37,16 @@ class MetricsServer:
             threading.Thread(target=server.serve_forever, daemon=True).start()
             self._exit.callback(server.shutdown)
             self._exit.enter_context(registered(self.world, _GROUP, server.server_port))
-            eventually(lambda: self.world.kubectl("get", "--raw", f"/apis/{_GROUP}/namespaces/{_PLACE}/pods", check=False)[0] == 0,
-                       "the API server serves metrics", deadlines.CHANGE_SEEN)
+            eventually(
+                lambda: (
+                    self.world.kubectl(
+                        "get", "--raw", f"/apis/{_GROUP}/namespaces/{_PLACE}/pods", check=False
+                    )[0]
+                    == 0
+                ),
+                "the API server serves metrics",
+                deadlines.CHANGE_SEEN,
+            )
             self._exit = self._exit.pop_all()
         return self
 
@@ -50,19 +58,43 @@ class MetricsServer:
         url = urllib.parse.urlsplit(path)
         words = url.path.strip("/").split("/")
         if words == ["apis", *_GROUP.split("/")]:
-            return {"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": _GROUP, "resources": [
-                {"name": "pods", "singularName": "", "namespaced": True, "kind": "PodMetrics", "verbs": ["get", "list"]}]}
+            return {
+                "kind": "APIResourceList",
+                "apiVersion": "v1",
+                "groupVersion": _GROUP,
+                "resources": [
+                    {
+                        "name": "pods",
+                        "singularName": "",
+                        "namespaced": True,
+                        "kind": "PodMetrics",
+                        "verbs": ["get", "list"],
+                    }
+                ],
+            }
         if len(words) == 6 and words[3] == "namespaces" and words[5] == "pods":
             selector = urllib.parse.parse_qs(url.query).get("labelSelector", [""])[0]
             pods = self.world.api.list("pods", words[4], urllib.parse.quote(selector))
             self.found[selector] = sorted(pod["metadata"]["name"] for pod in pods)
-            return {"kind": "PodMetricsList", "apiVersion": _GROUP, "metadata": {}, "items": [self._usage(pod) for pod in pods]}
+            return {
+                "kind": "PodMetricsList",
+                "apiVersion": _GROUP,
+                "metadata": {},
+                "items": [self._usage(pod) for pod in pods],
+            }
         return None
 
     def _usage(self, pod):
         now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%SZ")
-        return {"metadata": {key: pod["metadata"].get(key) for key in ("name", "namespace", "labels")}, "timestamp": now, "window": "1s",
-                "containers": [{"name": c["name"], "usage": {"cpu": f"{self.cpu_m}m", "memory": "1Mi"}} for c in pod["spec"]["containers"]]}
+        return {
+            "metadata": {key: pod["metadata"].get(key) for key in ("name", "namespace", "labels")},
+            "timestamp": now,
+            "window": "1s",
+            "containers": [
+                {"name": c["name"], "usage": {"cpu": f"{self.cpu_m}m", "memory": "1Mi"}}
+                for c in pod["spec"]["containers"]
+            ],
+        }
 
     def _handler(outer):
         class Handler(http.server.BaseHTTPRequestHandler):
@@ -79,6 +111,7 @@ class MetricsServer:
 
             def log_message(self, *_):
                 pass
+
         return Handler
 
 
@@ -98,11 +131,35 @@ def registered(world, api, port):
 
 
 def _objects(api, port):
-    service = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": _NAME}, "spec": {"ports": [{"name": "https", "port": 443}]}}
-    slice_ = {"apiVersion": "discovery.k8s.io/v1", "kind": "EndpointSlice", "addressType": "IPv4",
-              "metadata": {"name": _NAME, "labels": {"kubernetes.io/service-name": _NAME}},
-              "ports": [{"name": "https", "port": port}], "endpoints": [{"addresses": [_HOST]}]}
+    service = {
+        "apiVersion": "v1",
+        "kind": "Service",
+        "metadata": {"name": _NAME},
+        "spec": {"ports": [{"name": "https", "port": 443}]},
+    }
+    slice_ = {
+        "apiVersion": "discovery.k8s.io/v1",
+        "kind": "EndpointSlice",
+        "addressType": "IPv4",
+        "metadata": {"name": _NAME, "labels": {"kubernetes.io/service-name": _NAME}},
+        "ports": [{"name": "https", "port": port}],
+        "endpoints": [{"addresses": [_HOST]}],
+    }
     group, version = api.split("/")
-    return [service, slice_, {"apiVersion": "apiregistration.k8s.io/v1", "kind": "APIService", "metadata": {"name": f"{version}.{group}"}, "spec": {
-        "group": group, "version": version, "groupPriorityMinimum": 100, "versionPriority": 100, "insecureSkipTLSVerify": True,
-        "service": {"name": _NAME, "namespace": _PLACE}}}]
+    return [
+        service,
+        slice_,
+        {
+            "apiVersion": "apiregistration.k8s.io/v1",
+            "kind": "APIService",
+            "metadata": {"name": f"{version}.{group}"},
+            "spec": {
+                "group": group,
+                "version": version,
+                "groupPriorityMinimum": 100,
+                "versionPriority": 100,
+                "insecureSkipTLSVerify": True,
+                "service": {"name": _NAME, "namespace": _PLACE},
+            },
+        },
+    ]

@@ -6,11 +6,32 @@ pytest.ini loads this module as a plugin, because pytest parses the command line
 
 def pytest_addoption(parser):
     group = parser.getgroup("e2e", "tests on a real Kubernetes")
-    group.addoption("--lab-name", default="e2e", metavar="NAME",
-                    help="the name of the Kubernetes lab; labs with different names can run at the same time (default: e2e)")
-    group.addoption("--lab-nodes", type=int, default=3, choices=range(1, 10), metavar="N",
-                    help="the number of nodes; with fewer than three, the three_brokers tests are skipped (default: 3)")
-    group.addoption("--keep-lab", action="store_true",
-                    help="leave the lab running at the end, and reuse a running lab after importing the present images")
-    group.addoption("--accident-rounds", type=int, default=5, metavar="N",
-                    help="the number of random combinations of accidents (default: 5)")
+    group.addoption(
+        "--lab-name",
+        default="e2e",
+        metavar="NAME",
+        help=(
+            "the name of the Kubernetes lab; labs with different names can run at the same time "
+            "(default: e2e)"
+        ),
+    )
+    group.addoption(
+        "--lab-nodes",
+        type=int,
+        default=3,
+        choices=range(1, 10),
+        metavar="N",
+        help="the number of nodes; with fewer than three, the three_brokers tests are skipped (default: 3)",
+    )
+    group.addoption(
+        "--keep-lab",
+        action="store_true",
+        help="leave the lab running at the end, and reuse a running lab after importing the present images",
+    )
+    group.addoption(
+        "--accident-rounds",
+        type=int,
+        default=5,
+        metavar="N",
+        help="the number of random combinations of accidents (default: 5)",
+    )

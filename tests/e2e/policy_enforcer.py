@@ -1,8 +1,8 @@
 """Enforces the ingress rules of NetworkPolicies in the lab, whose network plugin ignores them.
 
 It translates the policies into iptables rules for forwarded packets. As Kubernetes specifies, replies and
-connections from a Pod's own Node always pass. It supports only TCP, port numbers and matchLabels, and it fails
-on other selectors. It is this project's reading of the specification, and not a real network plugin.
+connections from a Pod's own Node always pass. It supports only TCP, port numbers and matchLabels, and it
+fails on other selectors. It is this project's reading of the specification, and not a real network plugin.
 """
 
 import contextlib
@@ -25,8 +25,16 @@ def _sources(rule, namespace, pods, namespaces):
     sources = []
     for peer in rule["from"]:
         check("ipBlock" not in peer, "the enforcer does not support ipBlock")
-        places = [n["metadata"]["name"] for n in namespaces if _selects(peer["namespaceSelector"], n)] if "namespaceSelector" in peer else [namespace]
-        sources += [pod["status"]["podIP"] for pod in pods if pod["metadata"]["namespace"] in places and _selects(peer.get("podSelector", {}), pod)]
+        places = (
+            [n["metadata"]["name"] for n in namespaces if _selects(peer["namespaceSelector"], n)]
+            if "namespaceSelector" in peer
+            else [namespace]
+        )
+        sources += [
+            pod["status"]["podIP"]
+            for pod in pods
+            if pod["metadata"]["namespace"] in places and _selects(peer.get("podSelector", {}), pod)
+        ]
     return sources
 
 
@@ -42,12 +50,20 @@ def _rules(api):
     for policy in api.list("networkpolicies"):
         namespace, spec = policy["metadata"]["namespace"], policy["spec"]
         for pod in pods:
-            if pod["metadata"]["namespace"] != namespace or "Ingress" not in spec["policyTypes"] or not _selects(spec["podSelector"], pod):
+            if (
+                pod["metadata"]["namespace"] != namespace
+                or "Ingress" not in spec["policyTypes"]
+                or not _selects(spec["podSelector"], pod)
+            ):
                 continue
             address = pod["status"]["podIP"]
             dropped.append(f"-d {address} -j DROP")
-            admitted += [f"-s {source} -d {address} -p tcp --dport {ports} -j RETURN" for rule in spec.get("ingress", [])
-                         for source in _sources(rule, namespace, pods, namespaces) for ports in _port_ranges(rule)]
+            admitted += [
+                f"-s {source} -d {address} -p tcp --dport {ports} -j RETURN"
+                for rule in spec.get("ingress", [])
+                for source in _sources(rule, namespace, pods, namespaces)
+                for ports in _port_ranges(rule)
+            ]
     return admitted + dropped
 
 
@@ -61,12 +77,19 @@ def enforced(api):
         while not stop.wait(0.5):
             try:
                 if (rules := _rules(api)) != applied:
-                    lines = ["*filter", f":{CHAIN} - [0:0]", *(f"-A {CHAIN} {rule}" for rule in rules), "COMMIT"]
+                    lines = [
+                        "*filter",
+                        f":{CHAIN} - [0:0]",
+                        *(f"-A {CHAIN} {rule}" for rule in rules),
+                        "COMMIT",
+                    ]
                     run(["iptables-restore", "-w", "--noflush"], stdin="\n".join(lines) + "\n")
                     applied = rules
                 failures.clear()
-            except Exception as error:  # A loaded API server can fail a request, so only a lasting error counts.
+            # A loaded API server can fail a request, so only a lasting error counts.
+            except Exception as error:
                 failures.append(error)
+
     run(["iptables", "-w", "-N", CHAIN])
     run(["iptables", "-w", "-I", "FORWARD", "-j", CHAIN])
     thread = threading.Thread(target=follow)

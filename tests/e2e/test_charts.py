@@ -7,8 +7,11 @@ from harness.process import run
 from harness.scenario import check, contains, equal
 
 CLUSTER_CHART = ROOT / "charts/dohle-cluster"
-ALL_MONITORING = [word for part in ("serviceMonitor", "podMonitor", "rules", "dashboards")
-                  for word in ("--set", f"monitoring.{part}.enabled=true")]
+ALL_MONITORING = [
+    word
+    for part in ("serviceMonitor", "podMonitor", "rules", "dashboards")
+    for word in ("--set", f"monitoring.{part}.enabled=true")
+]
 VARIANTS = {
     "default": [],
     "two replicas": ["--set", "replicas=2"],
@@ -20,8 +23,11 @@ VARIANTS = {
 
 def test_install_lint_accepts_the_charts(world):
     for chart in (CHART, CLUSTER_CHART):
-        contains(world.helm("lint", "--strict", chart), "1 chart(s) linted, 0 chart(s) failed",
-                 f"the output of `helm lint {chart.name}`")
+        contains(
+            world.helm("lint", "--strict", chart),
+            "1 chart(s) linted, 0 chart(s) failed",
+            f"the output of `helm lint {chart.name}`",
+        )
 
 
 def test_install_generated_is_up_to_date(world):
@@ -29,39 +35,74 @@ def test_install_generated_is_up_to_date(world):
 
 
 def test_install_values_are_checked(world):
-    for bad, place in ((["--set", "replicas=many"], "replicas"), (["--set", "replica=2"], "replica"),
-                       (["--set", "monitoring.rules.enabled=perhaps"], "enabled")):
+    for bad, place in (
+        (["--set", "replicas=many"], "replicas"),
+        (["--set", "replica=2"], "replica"),
+        (["--set", "monitoring.rules.enabled=perhaps"], "enabled"),
+    ):
         code, _, err = run(["helm", "template", "x", CHART, *bad], check=False)
         check(code != 0, f"helm template accepted the invalid values {bad}")
         contains(err, place, f"the error for {bad}")
-    for bad in ("spec.brokerz=3", "topics.orders.partition=3", "topics.orders.cluster=other", "spec.config.log.retention.ms=1"):
+    for bad in (
+        "spec.brokerz=3",
+        "topics.orders.partition=3",
+        "topics.orders.cluster=other",
+        "spec.config.log.retention.ms=1",
+    ):
         code, _, _ = run(["helm", "template", "x", CLUSTER_CHART, "--set", bad], check=False)
         check(code != 0, f"helm template accepted the invalid value {bad}")
 
 
 def test_install_templates_are_accepted(world):
-    world.helm("template", "x", CLUSTER_CHART, "--set", "topics.orders.partitions=3", "--set", "topics.plain=null")
+    world.helm(
+        "template", "x", CLUSTER_CHART, "--set", "topics.orders.partitions=3", "--set", "topics.plain=null"
+    )
     world.namespace(OPERATOR_NAMESPACE)
     for name, values in VARIANTS.items():
         text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, *values)
-        check("monitoring.coreos.com" not in text,
-              f"the variant '{name}' renders monitoring objects although their API is not served")
+        check(
+            "monitoring.coreos.com" not in text,
+            f"the variant '{name}' renders monitoring objects although their API is not served",
+        )
         world.kubectl("apply", "--dry-run=server", "-f", "-", stdin=text)
 
 
 def test_install_leases_differ_between_namespaces(world):
     """Releases that watch different namespaces use different Leases, named as in the operator's LeaseName."""
-    for watch, name in (([], "dohle-operator"), (["--set", "watch.namespaced=true"], f"dohle-operator-{OPERATOR_NAMESPACE}"),
-                        (["--set", "watch.namespaced=true", "--set", "watch.namespace=a"], "dohle-operator-a")):
-        text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--show-only", "templates/lease.yaml", *watch)
+    for watch, name in (
+        ([], "dohle-operator"),
+        (["--set", "watch.namespaced=true"], f"dohle-operator-{OPERATOR_NAMESPACE}"),
+        (["--set", "watch.namespaced=true", "--set", "watch.namespace=a"], "dohle-operator-a"),
+    ):
+        text = world.helm(
+            "template",
+            RELEASE,
+            CHART,
+            "-n",
+            OPERATOR_NAMESPACE,
+            "--show-only",
+            "templates/lease.yaml",
+            *watch,
+        )
         equal([name], [lease["metadata"]["name"] for lease in world.objects(text)], f"the Lease with {watch}")
 
 
 def test_install_monitoring_is_rendered_if_enabled_or_available(world):
     """The chart renders the monitoring objects if they are enabled, or if their API exists."""
+
     def kinds(*arguments):
-        text = world.helm("template", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--show-only", "templates/monitoring.yaml", *arguments)
+        text = world.helm(
+            "template",
+            RELEASE,
+            CHART,
+            "-n",
+            OPERATOR_NAMESPACE,
+            "--show-only",
+            "templates/monitoring.yaml",
+            *arguments,
+        )
         return {line.removeprefix("kind: ") for line in text.splitlines() if line.startswith("kind: ")}
+
     files = CHART / "files"
     expected = {"ServiceMonitor", "PodMonitor"}
     if any(files.glob("rules/*.yaml")):
@@ -69,15 +110,33 @@ def test_install_monitoring_is_rendered_if_enabled_or_available(world):
     if any(files.glob("dashboards/*.json")):
         expected.add("ConfigMap")
     equal(expected, kinds(*ALL_MONITORING), "the kinds when monitoring is enabled explicitly")
-    equal(expected, kinds("--api-versions", "monitoring.coreos.com/v1"), "the kinds when the monitoring API is detected")
+    equal(
+        expected,
+        kinds("--api-versions", "monitoring.coreos.com/v1"),
+        "the kinds when the monitoring API is detected",
+    )
 
 
 def test_install_runbook_links_cover_every_alert(world):
-    text = run(["helm", "template", RELEASE, CHART, "--show-only", "templates/monitoring.yaml", "--set", "monitoring.rules.enabled=true",
-                "--set-json", 'monitoring.rules.runbookUrl="https://example.com/{alert}.md"'])[1]
+    text = run(
+        [
+            "helm",
+            "template",
+            RELEASE,
+            CHART,
+            "--show-only",
+            "templates/monitoring.yaml",
+            "--set",
+            "monitoring.rules.enabled=true",
+            "--set-json",
+            'monitoring.rules.runbookUrl="https://example.com/{alert}.md"',
+        ]
+    )[1]
     alerts = re.findall(r"- alert: (\w+)", text)
     check(alerts, "the chart renders no alerts")
-    equal(alerts, re.findall(r'runbook_url: "https://example.com/(\w+).md"', text), "the links to the runbooks")
+    equal(
+        alerts, re.findall(r'runbook_url: "https://example.com/(\w+).md"', text), "the links to the runbooks"
+    )
 
 
 def test_install_manifests_are_accepted(world):
@@ -89,10 +148,14 @@ def test_install_manifests_are_accepted(world):
 def test_install_crds_are_the_manifests(world):
     """The CRDs that Helm renders are identical to those in manifests/crds."""
     for crd in ("clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"):
-        ours, = world.objects((ROOT / f"manifests/crds/{crd}.yaml").read_text())
+        (ours,) = world.objects((ROOT / f"manifests/crds/{crd}.yaml").read_text())
         text_by_helm = world.helm("template", RELEASE, CHART, "--show-only", "templates/crds.yaml")
         by_helm = next(d for d in world.objects(text_by_helm) if d["metadata"]["name"] == crd)
-        equal(None, _difference(ours["spec"], by_helm["spec"]), f"the first field in which the chart's {crd} differs")
+        equal(
+            None,
+            _difference(ours["spec"], by_helm["spec"]),
+            f"the first field in which the chart's {crd} differs",
+        )
 
 
 def _difference(a, b, path="spec"):

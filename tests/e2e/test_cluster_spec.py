@@ -32,15 +32,21 @@ MODES = {"client-side": [], "server-side": ["--server-side"]}
 
 
 def _apply(world, name, spec, *options):
-    code, out, err = world.kubectl("apply", "-n", PLACE, *options, "-f", "-", stdin=HEAD.format(name=name) + spec, check=False)
+    code, out, err = world.kubectl(
+        "apply", "-n", PLACE, *options, "-f", "-", stdin=HEAD.format(name=name) + spec, check=False
+    )
     return code, out + err
 
 
 def _observed(world, name):
     """Returns the Cluster once the operator has reported on its present spec."""
+
     def observed(cluster):
         return cluster.get("status", {}).get("observedGeneration") == cluster["metadata"]["generation"]
-    cluster = world.until("clusters", name, observed, "the operator has observed the spec", deadlines.CHANGE_SEEN, PLACE)
+
+    cluster = world.until(
+        "clusters", name, observed, "the operator has observed the spec", deadlines.CHANGE_SEEN, PLACE
+    )
     equal("Paused", cluster["status"]["phase"], f"the phase ({condition(cluster, 'Degraded')})")
     return cluster
 
@@ -62,27 +68,32 @@ def test_spec_unquoted_values_are_accepted(world):
     for mode, options in MODES.items():
         for balance in ("{mode: Auto, throttle: Disabled}", "{mode: Disabled, throttle: 50000000}"):
             _applied(world, f"unquoted-{mode}", f"{UNQUOTED}  balance: {balance}\n", *options)
-        topic = ("apiVersion: dohle.dev/v1alpha1\nkind: Topic\nmetadata: {name: unquoted}\nspec:\n  cluster: none\n"
-                 "  config: {preallocate: true, min.cleanable.dirty.ratio: 0.1}\n"
-                 "  autoscaling: {maxPartitions: 4, targetBytesPerSecondPerPartition: 1000000}\n")
+        topic = (
+            "apiVersion: dohle.dev/v1alpha1\nkind: Topic\nmetadata: {name: unquoted}\nspec:\n"
+            "  cluster: none\n"
+            "  config: {preallocate: true, min.cleanable.dirty.ratio: 0.1}\n"
+            "  autoscaling: {maxPartitions: 4, targetBytesPerSecondPerPartition: 1000000}\n"
+        )
         world.kubectl("apply", "-n", PLACE, *options, "--dry-run=server", "-f", "-", stdin=topic)
 
 
 def test_spec_invalid_values_are_refused(world):
     world.namespace(PLACE)
-    for spec, message in (("config: {log.dirs: /x}", "Use spec.storage.volumes instead."),
-                          ("config: {node.id: 7}", "node.id must not be set"),
-                          ("storage: {volumes: [{name: data, size: 10GB}]}", "must be a size such as 10Gi"),
-                          ("storage: {volumes: [{name: data, size: 0}]}", "size"),
-                          ("balance: {mode: Off}", "Disabled"),
-                          ("resources: {limts: {memory: 1Gi}}", "spec.resources.limts"),
-                          ("resources: {limits: {memory: lots}}", "spec.resources.limits.memory"),
-                          ("podTemplate: {spec: {tolerations: [{efect: NoSchedule}]}}", "tolerations[0].efect"),
-                          ("controllers: {resources: {}}", "set mode to Dedicated"),
-                          ("balance: {throttle: On}", "throttle"),
-                          ("balance: {throttle: fast}", "throttle"),
-                          ("roll: {maxUnavailable: 0}", "maxUnavailable"),
-                          ("listeners: [{name: a, advertisedPort: 70000}]", "advertisedPort")):
+    for spec, message in (
+        ("config: {log.dirs: /x}", "Use spec.storage.volumes instead."),
+        ("config: {node.id: 7}", "node.id must not be set"),
+        ("storage: {volumes: [{name: data, size: 10GB}]}", "must be a size such as 10Gi"),
+        ("storage: {volumes: [{name: data, size: 0}]}", "size"),
+        ("balance: {mode: Off}", "Disabled"),
+        ("resources: {limts: {memory: 1Gi}}", "spec.resources.limts"),
+        ("resources: {limits: {memory: lots}}", "spec.resources.limits.memory"),
+        ("podTemplate: {spec: {tolerations: [{efect: NoSchedule}]}}", "tolerations[0].efect"),
+        ("controllers: {resources: {}}", "set mode to Dedicated"),
+        ("balance: {throttle: On}", "throttle"),
+        ("balance: {throttle: fast}", "throttle"),
+        ("roll: {maxUnavailable: 0}", "maxUnavailable"),
+        ("listeners: [{name: a, advertisedPort: 70000}]", "advertisedPort"),
+    ):
         code, output = _apply(world, "invalid", f"  {spec}\n", "--dry-run=server")
         check(code != 0, f"the API server accepted {spec}")
         contains(output, message, f"the error for {spec}")
@@ -92,8 +103,18 @@ def test_spec_listeners_are_merged_by_name(world):
     world.namespace(PLACE)
     _applied(world, "keyed", "", "--server-side")
     _applied(world, "keyed", "  listeners: [{name: apps, type: internal}]\n", "--server-side")
-    merged = _applied(world, "keyed", "  listeners: [{name: outside, port: 9094, type: NodePort}]\n", "--server-side", "--field-manager=edge")
-    equal(["apps", "outside"], [listener["name"] for listener in merged["spec"]["listeners"]], "the listeners of both managers")
+    merged = _applied(
+        world,
+        "keyed",
+        "  listeners: [{name: outside, port: 9094, type: NodePort}]\n",
+        "--server-side",
+        "--field-manager=edge",
+    )
+    equal(
+        ["apps", "outside"],
+        [listener["name"] for listener in merged["spec"]["listeners"]],
+        "the listeners of both managers",
+    )
 
 
 def _differences(path, ours, theirs, types):
@@ -102,7 +123,9 @@ def _differences(path, ours, theirs, types):
         theirs = types[reference.rpartition("/")[2]]
     if ours.get("x-kubernetes-preserve-unknown-fields"):
         return
-    if ours.get("type") != theirs.get("type") or not set(ours.get("required", [])) <= set(theirs.get("required", [])):
+    if ours.get("type") != theirs.get("type") or not set(ours.get("required", [])) <= set(
+        theirs.get("required", [])
+    ):
         yield f"{path} has another type or more required fields"
     if "enum" in ours and not set(theirs.get("enum", [])) <= set(ours["enum"]):
         yield f"{path} lacks some of {theirs['enum']}"
@@ -117,11 +140,17 @@ def _differences(path, ours, theirs, types):
 
 def test_embedded_types_match_kubernetes(world):
     types = json.loads(world.kubectl("get", "--raw", "/openapi/v3/api/v1")[1])["components"]["schemas"]
-    schema = json.loads(world.kubectl("get", "crd", "clusters.dohle.dev", "-o", "json")[1])["spec"]["versions"][0]["schema"]["openAPIV3Schema"]
+    schema = json.loads(world.kubectl("get", "crd", "clusters.dohle.dev", "-o", "json")[1])["spec"][
+        "versions"
+    ][0]["schema"]["openAPIV3Schema"]
     for name in ("spec", "podTemplate", "spec"):
         schema = schema["properties"][name]
     pod = types["io.k8s.api.core.v1.PodSpec"]["properties"]
-    found = [text for name, field in schema["properties"].items() for text in _differences(name, field, pod[name], types)]
+    found = [
+        text
+        for name, field in schema["properties"].items()
+        for text in _differences(name, field, pod[name], types)
+    ]
     check(not found, "Update operator/api/kubernetes_types.cc:\n" + "\n".join(found))
 
 
@@ -131,14 +160,27 @@ def test_spec_omitted_fields_keep_their_values(world):
         name = f"omitted-{mode}"
         effective = _applied(world, name, LARGE, *options)["status"]["effective"]
         for spec in ("  controllers: {mode: Dedicated}\n  storage: {volumes: [{name: data}]}\n", ""):
-            equal(effective, _applied(world, name, spec, *options)["status"]["effective"], f"the settings after a {mode} apply")
+            equal(
+                effective,
+                _applied(world, name, spec, *options)["status"]["effective"],
+                f"the settings after a {mode} apply",
+            )
             equal(5, _scale_of(world, name), "the replicas of the scale subresource")
         # The operator has written spec.brokers, but that must not cause a conflict with a later apply.
-        equal(6, _applied(world, name, "  brokers: 6\n", *options)["spec"]["brokers"],
-              "spec.brokers after the manifest sets it again")
+        equal(
+            6,
+            _applied(world, name, "  brokers: 6\n", *options)["spec"]["brokers"],
+            "spec.brokers after the manifest sets it again",
+        )
         _applied(world, name, "", *options)
-        world.kubectl("scale", f"clusters.dohle.dev/{name}", "-n", PLACE, "--current-replicas=6", "--replicas=7")
-        equal(7, _applied(world, name, "", *options)["spec"]["brokers"], "spec.brokers after kubectl scale and another apply")
+        world.kubectl(
+            "scale", f"clusters.dohle.dev/{name}", "-n", PLACE, "--current-replicas=6", "--replicas=7"
+        )
+        equal(
+            7,
+            _applied(world, name, "", *options)["spec"]["brokers"],
+            "spec.brokers after kubectl scale and another apply",
+        )
 
 
 def test_spec_omitted_values_of_the_chart(world):
@@ -147,8 +189,11 @@ def test_spec_omitted_values_of_the_chart(world):
 
     def upgrade(spec):
         values.write_text(f"spec:\n  paused: true\n{spec}")
-        world.helm("upgrade", "--install", "charted", ROOT / "charts/dohle-cluster", "-n", PLACE, "-f", values)
+        world.helm(
+            "upgrade", "--install", "charted", ROOT / "charts/dohle-cluster", "-n", PLACE, "-f", values
+        )
         return _observed(world, "charted")["status"]["effective"]
+
     equal(upgrade(LARGE), upgrade(""), "the settings after the values were removed")
     equal(5, _scale_of(world, "charted"), "the replicas of the scale subresource")
     upgrade(f"{UNQUOTED}  balance: {{mode: Disabled}}\n")

@@ -1,4 +1,6 @@
-"""Tests the example that scales consumers on their lag, with the real Prometheus, prometheus-adapter and autoscaler."""
+"""Tests the example that scales consumers on their lag, with the real Prometheus, prometheus-adapter and
+autoscaler.
+"""
 
 import contextlib
 import json
@@ -19,10 +21,14 @@ INTEGRATIONS = ROOT / "manifests/integrations"
 PLACE, CLUSTER, TOPIC, GROUP = "billing", "three-brokers", "ledger", "billing"
 API = "external.metrics.k8s.io/v1beta1"
 CONSUMERS = 3
-# Each consumer handles at most 20 records a second. The records are large, so that few of them fit into the pipe.
+# Each consumer handles at most 20 records a second. The records are large, so that few of them fit into the
+# pipe.
 RECORD = "x" * 1000
-CONSUME = (f"kcat -b {CLUSTER}-bootstrap:9092 -G {GROUP} -u -q -X auto.offset.reset=earliest -X auto.commit.interval.ms=1000 "
-           f"-X session.timeout.ms=10000 {TOPIC} | while read -r record; do echo handled; usleep 50000; done")
+CONSUME = (
+    f"kcat -b {CLUSTER}-bootstrap:9092 -G {GROUP} -u -q -X auto.offset.reset=earliest -X "
+    f"auto.commit.interval.ms=1000 -X session.timeout.ms=10000 {TOPIC} | while read -r record; do echo "
+    "handled; usleep 50000; done"
+)
 
 
 def _consumers():
@@ -30,18 +36,37 @@ def _consumers():
     del pod["nodeSelector"]
     pod["containers"][0]["command"] = ["sh", "-c", CONSUME]
     labels = {"app": GROUP}
-    return {"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": GROUP},
-            "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": pod}}}
+    return {
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": GROUP},
+        "spec": {
+            "selector": {"matchLabels": labels},
+            "template": {"metadata": {"labels": labels}, "spec": pod},
+        },
+    }
 
 
 @contextlib.contextmanager
 def _adapter(world, program, prometheus):
     """Runs prometheus-adapter next to the lab, and registers it as the server of external metrics."""
     port = free_port()
-    credentials = [f"--{purpose}-kubeconfig={world.lab.kubeconfig}" for purpose in ("lister", "authentication", "authorization")]
-    adapter = Child([program, *credentials, f"--config={INTEGRATIONS / 'prometheus-adapter.yaml'}", f"--secure-port={port}",
-                     f"--cert-dir={world.directory / 'adapter'}", f"--prometheus-url=http://127.0.0.1:{prometheus.port}",
-                     "--metrics-relist-interval=5s"], world.directory / "adapter.log")
+    credentials = [
+        f"--{purpose}-kubeconfig={world.lab.kubeconfig}"
+        for purpose in ("lister", "authentication", "authorization")
+    ]
+    adapter = Child(
+        [
+            program,
+            *credentials,
+            f"--config={INTEGRATIONS / 'prometheus-adapter.yaml'}",
+            f"--secure-port={port}",
+            f"--cert-dir={world.directory / 'adapter'}",
+            f"--prometheus-url=http://127.0.0.1:{prometheus.port}",
+            "--metrics-relist-interval=5s",
+        ],
+        world.directory / "adapter.log",
+    )
     try:
         with metrics_server.registered(world, API, port):
             yield
@@ -60,19 +85,27 @@ def _pods(world):
 
 
 def _working_consumers(world):
-    return sum("handled" in world.kubectl("logs", "-n", PLACE, pod["metadata"]["name"], "--tail=1")[1] for pod in _pods(world) if pod_ready(pod))
+    return sum(
+        "handled" in world.kubectl("logs", "-n", PLACE, pod["metadata"]["name"], "--tail=1")[1]
+        for pod in _pods(world)
+        if pod_ready(pod)
+    )
 
 
 def test_consumers_scale_with_their_lag(world):
     with world.outer_network():
-        program = packages.go_program(HERE / "programs/adapter", "sigs.k8s.io/prometheus-adapter/cmd/adapter", optimize=False)
+        program = packages.go_program(
+            HERE / "programs/adapter", "sigs.k8s.io/prometheus-adapter/cmd/adapter", optimize=False
+        )
     world.namespace(PLACE)
     cluster, topic = world.objects((ROOT / "manifests/samples/three-brokers.yaml").read_text())
     world.apply([cluster, topic], PLACE)
     world.ready("clusters", CLUSTER, deadlines.CLUSTER_READY, PLACE)
     world.ready("topics", TOPIC, deadlines.TOPIC_READY, PLACE)
     brokers = [world.broker_pod(CLUSTER, broker, PLACE)["status"]["podIP"] for broker in range(3)]
-    targets = [Target(f"{address}:9404", {"namespace": PLACE, "dohle_cluster": CLUSTER}) for address in brokers]
+    targets = [
+        Target(f"{address}:9404", {"namespace": PLACE, "dohle_cluster": CLUSTER}) for address in brokers
+    ]
     [autoscaler] = world.objects((INTEGRATIONS / "consumer-hpa.yaml").read_text())
     # The test differs from the example only in its size and in its patience.
     autoscaler["spec"]["maxReplicas"] = CONSUMERS
@@ -81,19 +114,62 @@ def test_consumers_scale_with_their_lag(world):
     world.until("pods", "client", pod_ready, "Ready", deadlines.POD_BACK, PLACE)
 
     def produce(records):
-        world.kubectl("exec", "-i", "-n", PLACE, "client", "--", "kcat", "-b", f"{CLUSTER}-bootstrap:9092", "-P", "-t", TOPIC,
-                      "-X", "sticky.partitioning.linger.ms=0", stdin=f"{RECORD}\n" * records, timeout_s=deadlines.KCAT)
-    with Prometheus(world.directory / "prometheus", targets, [ROOT / "dashboards/rules/recording.yaml"]) as prometheus, \
-            _adapter(world, program, prometheus):
+        world.kubectl(
+            "exec",
+            "-i",
+            "-n",
+            PLACE,
+            "client",
+            "--",
+            "kcat",
+            "-b",
+            f"{CLUSTER}-bootstrap:9092",
+            "-P",
+            "-t",
+            TOPIC,
+            "-X",
+            "sticky.partitioning.linger.ms=0",
+            stdin=f"{RECORD}\n" * records,
+            timeout_s=deadlines.KCAT,
+        )
+
+    with (
+        Prometheus(
+            world.directory / "prometheus", targets, [ROOT / "dashboards/rules/recording.yaml"]
+        ) as prometheus,
+        _adapter(world, program, prometheus),
+    ):
         produce(60)
-        eventually(lambda: _lag(world) == ["0"], "the first consumer has caught up", deadlines.POD_BACK, interval_s=1)
+        eventually(
+            lambda: _lag(world) == ["0"], "the first consumer has caught up", deadlines.POD_BACK, interval_s=1
+        )
         equal(1, len(_pods(world)), "the number of consumers without lag")
 
         produce(2400)
-        eventually(lambda: _working_consumers(world) == CONSUMERS, f"{CONSUMERS} consumers handle records", deadlines.SCALED, interval_s=1)
+        eventually(
+            lambda: _working_consumers(world) == CONSUMERS,
+            f"{CONSUMERS} consumers handle records",
+            deadlines.SCALED,
+            interval_s=1,
+        )
         world.note(world.kubectl("get", "hpa", "-n", PLACE)[1])
-        keda_query = " ".join((INTEGRATIONS / "consumer-keda.yaml").read_text().split("query: >-")[1].split("threshold:")[0].split())
-        equal([True], [row.value > 0 for row in prometheus.query(keda_query)], "whether the query for KEDA returns one positive lag")
+        keda_query = " ".join(
+            (INTEGRATIONS / "consumer-keda.yaml")
+            .read_text()
+            .split("query: >-")[1]
+            .split("threshold:")[0]
+            .split()
+        )
+        equal(
+            [True],
+            [row.value > 0 for row in prometheus.query(keda_query)],
+            "whether the query for KEDA returns one positive lag",
+        )
 
-        eventually(lambda: len(_pods(world)) == 1 and _lag(world) == ["0"], "the lag is gone and one consumer is left", deadlines.SCALED, interval_s=1)
+        eventually(
+            lambda: len(_pods(world)) == 1 and _lag(world) == ["0"],
+            "the lag is gone and one consumer is left",
+            deadlines.SCALED,
+            interval_s=1,
+        )
     world.leave(PLACE)

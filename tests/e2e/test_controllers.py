@@ -25,13 +25,23 @@ def pod(controller):
 def claims(world):
     """Returns {name: UID} for the controllers' claims."""
     found = world.api.list("persistentvolumeclaims", PLACE, f"dohle.dev%2Fcluster%3D{CLUSTER}")
-    return {c["metadata"]["name"]: c["metadata"]["uid"] for c in found if "-controller-" in c["metadata"]["name"]}
+    return {
+        c["metadata"]["name"]: c["metadata"]["uid"] for c in found if "-controller-" in c["metadata"]["name"]
+    }
 
 
 def votes(world, timeout_s=deadlines.ROLLED):
     """Waits until the Cluster is Ready and all three controllers are voters, and returns the Cluster."""
-    return world.until("clusters", CLUSTER, lambda c: is_ready(c) and [v["id"] for v in c["status"].get("controllers", []) if v.get("votes")] == VOTERS,
-                       f"the Cluster is Ready with the voters {VOTERS}", timeout_s, PLACE)
+    return world.until(
+        "clusters",
+        CLUSTER,
+        lambda c: (
+            is_ready(c) and [v["id"] for v in c["status"].get("controllers", []) if v.get("votes")] == VOTERS
+        ),
+        f"the Cluster is Ready with the voters {VOTERS}",
+        timeout_s,
+        PLACE,
+    )
 
 
 def metadata_is_written(world, name):
@@ -54,12 +64,22 @@ def dedicated_cluster(world, all_nodes):
 
 @pytest.fixture(scope="module", autouse=True)
 def check_records(world, dedicated_cluster):
-    """Produces during all tests of the module. Returns a function that stops the producer and checks that no record is lost.
+    """Produces during all tests of the module.
 
-    The fixture calls that function at the end if no test has done so."""
+    Returns a function that stops the producer and checks that no record is lost.
+
+    The fixture calls that function at the end if no test has done so.
+    """
     # With -E, kcat continues when it cannot reach any broker for a moment.
-    producer = NumberedProducer([packages.command("kcat", "kcat")], world.bootstrap("external", CLUSTER, PLACE), TOPIC,
-                                world.directory / "controllers-producer.err", "-E", "-X", "message.timeout.ms=60000")
+    producer = NumberedProducer(
+        [packages.command("kcat", "kcat")],
+        world.bootstrap("external", CLUSTER, PLACE),
+        TOPIC,
+        world.directory / "controllers-producer.err",
+        "-E",
+        "-X",
+        "message.timeout.ms=60000",
+    )
     checked = False
 
     def stop_and_check():
@@ -67,8 +87,11 @@ def check_records(world, dedicated_cluster):
         checked = True
         sent = producer.end()
         check(sent > 0, "the producer sent no records")
-        out = world.kcat(world.bootstrap("external", CLUSTER, PLACE), "-C", "-t", TOPIC, "-o", "beginning", "-e", "-q")
+        out = world.kcat(
+            world.bootstrap("external", CLUSTER, PLACE), "-C", "-t", TOPIC, "-o", "beginning", "-e", "-q"
+        )
         equal(sorted(map(str, range(sent))), sorted(out.splitlines()), "the records")
+
     yield stop_and_check
     if not checked:
         stop_and_check()
@@ -88,7 +111,14 @@ def test_controllers_replace_a_killed_leader(world):
     before = world.api.get("pods", pod(active), PLACE)
     world.signal(before, before["spec"]["containers"][0]["name"])
     metadata_is_written(world, "after-killed")
-    world.until("pods", pod(active), lambda p: p["status"]["containerStatuses"][0]["restartCount"] > 0, "restarted", deadlines.POD_BACK, PLACE)
+    world.until(
+        "pods",
+        pod(active),
+        lambda p: p["status"]["containerStatuses"][0]["restartCount"] > 0,
+        "restarted",
+        deadlines.POD_BACK,
+        PLACE,
+    )
     votes(world)
 
 
@@ -96,7 +126,11 @@ def test_controllers_stop_while_fenced(world):
     """The fence annotation stops one of three controllers, which restarts when the annotation is removed."""
     fence = f"clusters.dohle.dev/{CLUSTER}", "-n", PLACE, "--overwrite"
     world.kubectl("annotate", *fence, "dohle.dev/fence=1001")
-    eventually(lambda: world.api.get("pods", pod(1001), PLACE) is None, "controller 1001 is stopped", deadlines.POD_BACK)
+    eventually(
+        lambda: world.api.get("pods", pod(1001), PLACE) is None,
+        "controller 1001 is stopped",
+        deadlines.POD_BACK,
+    )
     metadata_is_written(world, "while-fenced")
     world.kubectl("annotate", *fence, "dohle.dev/fence-")
     votes(world)
@@ -111,12 +145,27 @@ def test_controllers_move_to_smaller_volumes(world):
     def new():
         now = claims(world)
         return len(now) == 3 and not set(before.values()) & set(now.values())
+
     eventually(new, "all claims are replaced", 2 * deadlines.ROLLED)
     votes(world)
     metadata_is_written(world, "after-renewed")
 
 
 def test_controllers_nothing_lost(world, check_records):
-    eventually(lambda: world.kcat(world.bootstrap("external", CLUSTER, PLACE), "-C", "-t", TOPIC, "-o", "beginning", "-c", "1", "-e", "-q"),
-               "the producer has started", deadlines.CHANGE_SEEN)
+    eventually(
+        lambda: world.kcat(
+            world.bootstrap("external", CLUSTER, PLACE),
+            "-C",
+            "-t",
+            TOPIC,
+            "-o",
+            "beginning",
+            "-c",
+            "1",
+            "-e",
+            "-q",
+        ),
+        "the producer has started",
+        deadlines.CHANGE_SEEN,
+    )
     check_records()

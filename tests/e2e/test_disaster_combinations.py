@@ -30,13 +30,29 @@ class Probe:
         self._site = site
         self._acknowledged = {SINGLE: set(), REPLICATED: set()}
         self._attempts = 0
-        self.manifests = [topic(SINGLE, CLUSTER, partitions=1, replicas=1, config={"min.insync.replicas": "1"}),
-                          topic(REPLICATED, CLUSTER, partitions=1, replicas=3)]
+        self.manifests = [
+            topic(SINGLE, CLUSTER, partitions=1, replicas=1, config={"min.insync.replicas": "1"}),
+            topic(REPLICATED, CLUSTER, partitions=1, replicas=3),
+        ]
 
     def _write(self, address, name):
         self._attempts += 1
-        code, _, _ = run([packages.command("kcat", "kcat"), "-b", address, "-P", "-t", name, "-X", "acks=all",
-                          "-X", "message.timeout.ms=3000"], stdin=f"{self._attempts}\n", check=False)
+        code, _, _ = run(
+            [
+                packages.command("kcat", "kcat"),
+                "-b",
+                address,
+                "-P",
+                "-t",
+                name,
+                "-X",
+                "acks=all",
+                "-X",
+                "message.timeout.ms=3000",
+            ],
+            stdin=f"{self._attempts}\n",
+            check=False,
+        )
         if code == 0:
             self._acknowledged[name].add(str(self._attempts))
         return code == 0
@@ -46,14 +62,18 @@ class Probe:
         claims = [(condition(found, kind) or {}).get("status") for kind in ("Ready", "Degraded")]
         if claims != ["True", "False"]:
             return True
-        address = next(one.get("bootstrap") for one in found["status"]["listeners"] if one["name"] == "external")
+        address = next(
+            one.get("bootstrap") for one in found["status"]["listeners"] if one["name"] == "external"
+        )
         return address and all(self._write(address, name) for name in self._acknowledged)
 
     def check_status(self, duration_s=0):
         """Compares the status with a client's experience at least once, and repeatedly for `duration_s`."""
         end = time.monotonic() + duration_s
         while True:
-            eventually(self._status_is_true, "a client can write, or the status reports a problem", TRUTH_WITHIN_S)
+            eventually(
+                self._status_is_true, "a client can write, or the status reports a problem", TRUTH_WITHIN_S
+            )
             if time.monotonic() >= end:
                 return
             time.sleep(1)
@@ -64,6 +84,7 @@ class Probe:
                 stored = self._site.kcat("-C", "-t", name, "-o", "beginning", "-e", "-q").split()
                 equal(set(), values - set(stored), f"the acknowledged records that {name} has lost")
             return True
+
         eventually(complete, "no acknowledged record is missing", deadlines.REQUEST, 1)
 
 
@@ -97,13 +118,21 @@ class Round:
         return self.recover_quorum
 
     def recover_quorum(self):
-        eventually(lambda: self.site.kubectl("dohle", "recover-quorum", CLUSTER, "--yes", timeout_s=deadlines.POD_BACK),
-                   "the command accepts the recovery", deadlines.POD_BACK, 2)
+        eventually(
+            lambda: self.site.kubectl(
+                "dohle", "recover-quorum", CLUSTER, "--yes", timeout_s=deadlines.POD_BACK
+            ),
+            "the command accepts the recovery",
+            deadlines.POD_BACK,
+            2,
+        )
 
     # --- Accidents
 
     def mistype_storage_class(self):
-        return self._change(storage={"volumes": [{"name": "data", "size": "1Gi", "storageClassName": "fsat"}]})
+        return self._change(
+            storage={"volumes": [{"name": "data", "size": "1Gi", "storageClassName": "fsat"}]}
+        )
 
     def mistype_image(self):
         return self._change(image="localhost/dohle-broker:none")
@@ -118,8 +147,9 @@ class Round:
         self._delete("pod", f"{CLUSTER}-broker-{self.others[1]}")
 
     def delete_topics(self):
-        self.site.kubectl("delete", "topics.dohle.dev", "--all", f"--timeout={deadlines.GONE}s",
-                          timeout_s=deadlines.GONE)
+        self.site.kubectl(
+            "delete", "topics.dohle.dev", "--all", f"--timeout={deadlines.GONE}s", timeout_s=deadlines.GONE
+        )
         return self._apply_topics
 
     def recreate_cluster(self):
@@ -151,16 +181,35 @@ class Round:
         self.site.kubectl("dohle", "replace-volumes", CLUSTER, str(self.holder), check=False)
 
     def restart_operator(self):
-        self.site.world.kubectl("delete", "pods", "-n", OPERATOR_NAMESPACE, "--wait=false",
-                                "-l", "app.kubernetes.io/name=dohle-operator")
+        self.site.world.kubectl(
+            "delete",
+            "pods",
+            "-n",
+            OPERATOR_NAMESPACE,
+            "--wait=false",
+            "-l",
+            "app.kubernetes.io/name=dohle-operator",
+        )
 
     def _choose(self):
         losses = self.rng.choice([[], [], [self.lose_one_volume], [self.lose_two_volumes]])
         # Together, the last two would make Kubernetes delete the only copy, whatever the operator does.
-        accidents = [self.mistype_storage_class, self.mistype_image, self.mistype_node_selector, self.delete_pod,
-                     self.delete_topics, self.restore_cluster,
-                     self.rng.choice([self.delete_claim_of_only_copy, self.recreate_cluster])]
-        edits = [self.add_broker, self.change_pods, self.change_setting, self.restart_broker, self.replace_volumes]
+        accidents = [
+            self.mistype_storage_class,
+            self.mistype_image,
+            self.mistype_node_selector,
+            self.delete_pod,
+            self.delete_topics,
+            self.restore_cluster,
+            self.rng.choice([self.delete_claim_of_only_copy, self.recreate_cluster]),
+        ]
+        edits = [
+            self.add_broker,
+            self.change_pods,
+            self.change_setting,
+            self.restart_broker,
+            self.replace_volumes,
+        ]
         steps = [*self.rng.sample(accidents, 2), self.rng.choice(edits), self.restart_operator]
         self.rng.shuffle(steps)
         return losses + steps
@@ -181,9 +230,14 @@ class Round:
 
 
 def _check_converged(site, probe):
-    site.until(lambda found: not found.get("status", {}).get("plan")
-               and (condition(found, "Degraded") or {}).get("status") == "False",
-               "the Cluster has no problem and no plan", deadlines.ROLLED)
+    site.until(
+        lambda found: (
+            not found.get("status", {}).get("plan")
+            and (condition(found, "Degraded") or {}).get("status") == "False"
+        ),
+        "the Cluster has no problem and no plan",
+        deadlines.ROLLED,
+    )
     site.recovered()
     for name in (TOPIC, SINGLE, REPLICATED):
         site.world.ready("topics", name, deadlines.TOPIC_READY, site.namespace)

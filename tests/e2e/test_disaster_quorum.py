@@ -28,8 +28,11 @@ def test_disaster_quorum_claims_deleted(site):
     _delete_volumes(site, 0, 1)
     contains(site.degraded("QuorumLost"), "kubectl dohle recover-quorum main", "the advice")
     contains(_refusal(site), "may be lost", "the proposal")
-    equal(None, site.get("clusters", "main")["metadata"].get("annotations", {}).get("dohle.dev/approve"),
-          "the approval without an answer")
+    equal(
+        None,
+        site.get("clusters", "main")["metadata"].get("annotations", {}).get("dohle.dev/approve"),
+        "the approval without an answer",
+    )
     site.world.note(site.kubectl("dohle", "recover-quorum", "main", stdin="yes\n")[1])
     site.healthy()
     # The quorum survives this only if the other brokers vote again.
@@ -48,8 +51,11 @@ def test_disaster_quorum_node_lost(site):
         world.lab.stop_pods(node)
         _delete_volumes(site, (broker + 1) % 3)
         world.kubectl("taint", "node", node, TAINT)
-        site.until(lambda c: c["status"].get("quorumRecovery", {}).get("plan"), "a recovery is proposed",
-                   deadlines.NODE_LOST)
+        site.until(
+            lambda c: c["status"].get("quorumRecovery", {}).get("plan"),
+            "a recovery is proposed",
+            deadlines.NODE_LOST,
+        )
         world.note(site.kubectl("dohle", "recover-quorum", "main", "--yes")[1])
         site.recovered()
     finally:

@@ -33,12 +33,20 @@ class Clients(users.Site):
 
     def await_users(self, reason):
         for name in LOGINS:
-            self.site.world.until("users", name, lambda u: (condition(u, "Ready") or {}).get("reason") == reason,
-                                  reason, deadlines.CHANGE_SEEN, self.site.namespace)
+            self.site.world.until(
+                "users",
+                name,
+                lambda u: (condition(u, "Ready") or {}).get("reason") == reason,
+                reason,
+                deadlines.CHANGE_SEEN,
+                self.site.namespace,
+            )
 
     def expect(self, result):
         for kind, login in self.first.items():
-            self.await_result(result, {**login, "bootstrap.servers": self.bootstrap(kind)}, "produce", "public")
+            self.await_result(
+                result, {**login, "bootstrap.servers": self.bootstrap(kind)}, "produce", "public"
+            )
 
 
 def as_restored(thing):
@@ -68,7 +76,9 @@ def _lose_namespace(site):
     for claim in claims:
         _patch_volume(site, claim, {"persistentVolumeReclaimPolicy": "Retain"})
     site.kubectl("delete", "namespace", site.namespace, "--wait=false")
-    eventually(lambda: not site.world.api.list("pods", site.namespace), "the Pods are deleted", deadlines.GONE)
+    eventually(
+        lambda: not site.world.api.list("pods", site.namespace), "the Pods are deleted", deadlines.GONE
+    )
     site.stop_load()
     site.world.gone("namespaces", site.namespace, None)
     site.world.namespace(site.namespace)
@@ -77,8 +87,11 @@ def _lose_namespace(site):
 
 def test_namespace_is_restored_in_the_worst_order(site):
     clients = Clients(site, podTemplate={"spec": {"terminationGracePeriodSeconds": 10}})
-    backup = [as_restored(thing) for thing in json.loads(site.kubectl("get", KINDS, "-o", "json")[1])["items"]
-              if thing["metadata"]["name"] not in ("default", "kube-root-ca.crt")]
+    backup = [
+        as_restored(thing)
+        for thing in json.loads(site.kubectl("get", KINDS, "-o", "json")[1])["items"]
+        if thing["metadata"]["name"] not in ("default", "kube-root-ca.crt")
+    ]
     seed = random.randrange(1 << 32)
     print(f"The seed is {seed}.")
     random.Random(seed).shuffle(backup)
@@ -87,11 +100,20 @@ def test_namespace_is_restored_in_the_worst_order(site):
         chosen = [t for t in backup if t["kind"] in kinds and t["metadata"]["name"].startswith(prefix)]
         backup[:] = [thing for thing in backup if thing not in chosen]
         create(site, chosen)
+
     for claim in _lose_namespace(site):
         _reserve_volume(site, claim, claim["metadata"]["name"])
     restore("Cluster", "ServiceAccount")
     contains(site.degraded("AwaitingRestore"), "claim data-main-0", "the condition")
-    restore("PersistentVolumeClaim", "Pod", "Service", "ConfigMap", "PodDisruptionBudget", "NetworkPolicy", "Topic")
+    restore(
+        "PersistentVolumeClaim",
+        "Pod",
+        "Service",
+        "ConfigMap",
+        "PodDisruptionBudget",
+        "NetworkPolicy",
+        "Topic",
+    )
     pod = site.get("pods", "main-broker-0")["metadata"]["uid"]
     restore("Secret", prefix="main-")
     uid = site.healthy()["metadata"]["uid"]
@@ -113,23 +135,49 @@ def test_namespace_is_restored_in_the_worst_order(site):
     site.recovered()
     site.cluster_manifest["spec"]["listeners"][-1]["port"] = 9097
     site.world.patch("clusters", "main", site.cluster_manifest["spec"], site.namespace)
-    site.world.until("services", "main-scram-0", lambda s: [p["port"] for p in s["spec"]["ports"]] == [9097],
-                     "an adopted Service follows the spec", deadlines.CHANGE_SEEN, site.namespace)
+    site.world.until(
+        "services",
+        "main-scram-0",
+        lambda s: [p["port"] for p in s["spec"]["ports"]] == [9097],
+        "an adopted Service follows the spec",
+        deadlines.CHANGE_SEEN,
+        site.namespace,
+    )
 
 
 def test_cluster_is_applied_over_retained_volumes(site):
-    """The volume of broker 0 is lost. The others get claims without annotations, which are swapped at first."""
+    """The volume of broker 0 is lost.
+
+    The others get claims without annotations, which are swapped at first.
+    """
+
     def bind(claims):
         for broker, claim in enumerate(claims, 1):
             _reserve_volume(site, claim, f"data-main-{broker}")
-        create(site, [{"apiVersion": "v1", "kind": "PersistentVolumeClaim", "spec": claim["spec"],
-                       "metadata": {"name": f"data-main-{broker}"}} for broker, claim in enumerate(claims, 1)])
-    cluster_id = site.start(podTemplate={"spec": {"terminationGracePeriodSeconds": 10}}).healthy()["status"]["clusterId"]
+        create(
+            site,
+            [
+                {
+                    "apiVersion": "v1",
+                    "kind": "PersistentVolumeClaim",
+                    "spec": claim["spec"],
+                    "metadata": {"name": f"data-main-{broker}"},
+                }
+                for broker, claim in enumerate(claims, 1)
+            ],
+        )
+
+    cluster_id = site.start(podTemplate={"spec": {"terminationGracePeriodSeconds": 10}}).healthy()["status"][
+        "clusterId"
+    ]
     retained = _lose_namespace(site)[1:]
     bind(retained[::-1])
     site.apply(site.cluster_manifest, site.topic_manifest)
-    eventually(lambda: "to the claim of node" in site.degraded("ForeignVolume"), "the status names the right claim",
-               deadlines.POD_BACK)
+    eventually(
+        lambda: "to the claim of node" in site.degraded("ForeignVolume"),
+        "the status names the right claim",
+        deadlines.POD_BACK,
+    )
     site.edit(paused=True)
     site.until(lambda found: condition(found, "Progressing")["reason"] == "Paused", "the operator has paused")
     # The operator may just have deleted a Pod that had the provisional cluster id.
@@ -148,8 +196,11 @@ def test_slow_api_server_degrades_nothing(site, world):
         return world.kubectl("logs", "deployment/dohle-operator", "-n", OPERATOR_NAMESPACE)[1][skipped:]
 
     def stall(*pauses_s):
-        world.lab.shell("pid=$(cat /run/kubelab/kube-apiserver.pid); " + "".join(
-            f"kill -STOP $pid; sleep {pause}; kill -CONT $pid; sleep 1; " for pause in pauses_s))
+        world.lab.shell(
+            "pid=$(cat /run/kubelab/kube-apiserver.pid); "
+            + "".join(f"kill -STOP $pid; sleep {pause}; kill -CONT $pid; sleep 1; " for pause in pauses_s)
+        )
+
     site.start()
     skipped = 0
     skipped = len(log())

@@ -38,17 +38,37 @@ def _exhaust_memory(pod):
 def test_status_of_lost_quorum(world, site):
     site.start()
     eventually(lambda: not _eviction_error(site, SURVIVOR), "an eviction is allowed", deadlines.CHANGE_SEEN)
-    site.kubectl("delete", "pvc/data-main-1", "pvc/data-main-2", "pod/main-broker-1", "pod/main-broker-2",
-                 "--wait=false")
+    site.kubectl(
+        "delete",
+        "pvc/data-main-1",
+        "pvc/data-main-2",
+        "pod/main-broker-1",
+        "pod/main-broker-2",
+        "--wait=false",
+    )
     contains(site.degraded("NoQuorum", "QuorumLost"), "kubectl dohle recover-quorum", "the message")
     found = site.get("clusters", CLUSTER)
-    equal(["False", "Unknown"], [condition(found, kind)["status"] for kind in ("Ready", "FaultTolerant")],
-          "Ready and FaultTolerant")
-    world.until("topics", TOPIC, lambda t: condition(t, "Ready")["status"] == "Unknown", "Ready is Unknown",
-                deadlines.POD_BACK, site.namespace)
-    world.until("pods", "main-broker-2",
-                lambda p: p["status"]["phase"] == "Running" and "deletionTimestamp" not in p["metadata"],
-                "the empty broker runs", deadlines.POD_BACK, site.namespace)
+    equal(
+        ["False", "Unknown"],
+        [condition(found, kind)["status"] for kind in ("Ready", "FaultTolerant")],
+        "Ready and FaultTolerant",
+    )
+    world.until(
+        "topics",
+        TOPIC,
+        lambda t: condition(t, "Ready")["status"] == "Unknown",
+        "Ready is Unknown",
+        deadlines.POD_BACK,
+        site.namespace,
+    )
+    world.until(
+        "pods",
+        "main-broker-2",
+        lambda p: p["status"]["phase"] == "Running" and "deletionTimestamp" not in p["metadata"],
+        "the empty broker runs",
+        deadlines.POD_BACK,
+        site.namespace,
+    )
     text = site.kubectl("dohle", "status", CLUSTER)[1]
     world.note(text + site.kubectl("get", "topics.dohle.dev,pdb")[1])
     contains(text, "Unknown offline", "the status")
@@ -81,7 +101,9 @@ def test_status_of_memory_kill_and_node_down(world, site):
     world.lab.cut_off(node)
     try:
         world.lab.stop_pods(node)
-        contains(site.degraded("NodeDown"), f"Node {node} is down, which affects broker {broker}", "the message")
+        contains(
+            site.degraded("NodeDown"), f"Node {node} is down, which affects broker {broker}", "the message"
+        )
         site.until(lambda c: condition(c, "Ready")["status"] == "True", "the other brokers serve")
         world.note(site.kubectl("dohle", "status", CLUSTER)[1])
     finally:

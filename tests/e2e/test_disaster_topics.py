@@ -12,8 +12,17 @@ TENANT, CRD = "topics-tenant", "topics.dohle.dev"
 
 
 def _upgrade(world, *options):
-    world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, *options, "--wait",
-               "--timeout", f"{deadlines.HELM}s")
+    world.helm(
+        "upgrade",
+        RELEASE,
+        CHART,
+        "-n",
+        OPERATOR_NAMESPACE,
+        *options,
+        "--wait",
+        "--timeout",
+        f"{deadlines.HELM}s",
+    )
 
 
 def _pending(cluster):
@@ -21,8 +30,15 @@ def _pending(cluster):
 
 
 def _restart_operator(world):
-    world.kubectl("delete", "pod", "-n", OPERATOR_NAMESPACE, "-l", "app.kubernetes.io/name=dohle-operator",
-                  timeout_s=deadlines.GONE)
+    world.kubectl(
+        "delete",
+        "pod",
+        "-n",
+        OPERATOR_NAMESPACE,
+        "-l",
+        "app.kubernetes.io/name=dohle-operator",
+        timeout_s=deadlines.GONE,
+    )
     eventually(world.leader, "a new operator leads", deadlines.POD_BACK)
 
 
@@ -35,11 +51,17 @@ def _backup_of_topics(world):
     finally:
         _upgrade(world, "--reuse-values")
         for old in saved:
-            metadata = {key: value for key, value in old["metadata"].items()
-                        if key in ("name", "labels", "annotations", "finalizers")}
+            metadata = {
+                key: value
+                for key, value in old["metadata"].items()
+                if key in ("name", "labels", "annotations", "finalizers")
+            }
             # The namespace of an earlier test may have disappeared since.
-            world.apply([{**topic(""), "metadata": metadata, "spec": old["spec"]}], old["metadata"]["namespace"],
-                        check=False)
+            world.apply(
+                [{**topic(""), "metadata": metadata, "spec": old["spec"]}],
+                old["metadata"]["namespace"],
+                check=False,
+            )
 
 
 @contextlib.contextmanager
@@ -49,9 +71,14 @@ def _operator_for_one_namespace(world, namespace):
         eventually(world.no_operator_left, "the operator has stopped", deadlines.GONE)
         world.kubectl("delete", "-n", OPERATOR_NAMESPACE, "deployment/dohle-operator")
         _upgrade(world, "--reset-values", *options)
+
     try:
-        reinstall("--set", f"watch.namespaced=true,watch.namespace={namespace}",
-                  "--set", f"bootstrapServersNamespaces={{{namespace}}}")
+        reinstall(
+            "--set",
+            f"watch.namespaced=true,watch.namespace={namespace}",
+            "--set",
+            f"bootstrapServersNamespaces={{{namespace}}}",
+        )
         yield
     finally:
         reinstall()
@@ -61,7 +88,9 @@ def _delete_topic(world, site):
     world.delete("topic", TOPIC, site.namespace)
     world.event(TOPIC, "TopicDeletionScheduled", site.namespace)
     site.until(_pending, "a deletion is pending")
-    contains(site.kubectl("dohle", "status", CLUSTER)[1], f"Topic {TOPIC} will be deleted after", "the status")
+    contains(
+        site.kubectl("dohle", "status", CLUSTER)[1], f"Topic {TOPIC} will be deleted after", "the status"
+    )
     _restart_operator(world)
     # Without a grace period, only the rule for the CRD protects the records from now on.
     site.topic_manifest["spec"].update(deletionGracePeriodSeconds=0, adoptionPolicy="Refuse")
@@ -93,8 +122,16 @@ def _delete_tenant(world, site):
         site.kcat("-P", "-t", name, "-X", "acks=all", stdin="kept\n")
 
     def set_finalizers_of_role(finalizers):
-        world.kubectl("patch", "role/dohle-operator", "rolebinding/dohle-operator", "-n", TENANT, "--type=merge",
-                      "-p", json.dumps({"metadata": {"finalizers": finalizers}}))
+        world.kubectl(
+            "patch",
+            "role/dohle-operator",
+            "rolebinding/dohle-operator",
+            "-n",
+            TENANT,
+            "--type=merge",
+            "-p",
+            json.dumps({"metadata": {"finalizers": finalizers}}),
+        )
 
     def used():
         quota = json.loads(world.kubectl("get", "quota", "topics", "-n", TENANT, "-o", "json")[1])
@@ -109,8 +146,14 @@ def _delete_tenant(world, site):
         world.delete("topic", "first", TENANT)
         eventually(lambda: used() == "0", "Kubernetes no longer counts the Topic", deadlines.POD_BACK)
         apply("second", 0)
-        world.until("topics", "second", lambda t: (condition(t, "Ready") or {}).get("reason") == "QuotaExceeded",
-                    "the pending deletion counts", deadlines.TOPIC_READY, TENANT)
+        world.until(
+            "topics",
+            "second",
+            lambda t: (condition(t, "Ready") or {}).get("reason") == "QuotaExceeded",
+            "the pending deletion counts",
+            deadlines.TOPIC_READY,
+            TENANT,
+        )
         fill("second")
         equal(False, '"first"' in site.kcat("-L"), "whether the expired topic exists")
         # The operator must keep its permissions, or the records would survive without its decision.

@@ -23,8 +23,14 @@ def _uids(site, kind):
 
 def _replaced(site, kind, before, *names):
     for name in names:
-        site.world.until(kind, name, lambda found, old=before[name]: found["metadata"]["uid"] != old,
-                         f"{name} is replaced", deadlines.POD_BACK, site.namespace)
+        site.world.until(
+            kind,
+            name,
+            lambda found, old=before[name]: found["metadata"]["uid"] != old,
+            f"{name} is replaced",
+            deadlines.POD_BACK,
+            site.namespace,
+        )
 
 
 def _write_only_copies(site):
@@ -41,8 +47,11 @@ def _recovered_with_only_copies(site):
 
 def _await_retained(site, count):
     selector = f"dohle.dev/retained-for=cluster.{site.get('clusters', 'main')['status']['clusterId']}.id"
-    eventually(lambda: len(site.world.api.list("persistentvolumes", None, selector)) == count,
-               f"{count} volumes are retained", deadlines.CHANGE_SEEN)
+    eventually(
+        lambda: len(site.world.api.list("persistentvolumes", None, selector)) == count,
+        f"{count} volumes are retained",
+        deadlines.CHANGE_SEEN,
+    )
 
 
 def test_storage_mistakes_cost_no_claim(site):
@@ -52,15 +61,24 @@ def test_storage_mistakes_cost_no_claim(site):
     site.start()
     before = _uids(site, CLAIMS), _uids(site, "pods")
     for name in ("dead", "rationed"):
-        site.apply({"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": name},
-                    "provisioner": "example.com/absent"})
-    site.kubectl("create", "quota", "none",
-                 "--hard=rationed.storageclass.storage.k8s.io/persistentvolumeclaims=0")
+        site.apply(
+            {
+                "apiVersion": "storage.k8s.io/v1",
+                "kind": "StorageClass",
+                "metadata": {"name": name},
+                "provisioner": "example.com/absent",
+            }
+        )
+    site.kubectl(
+        "create", "quota", "none", "--hard=rationed.storageclass.storage.k8s.io/persistentvolumeclaims=0"
+    )
     added = {"volumes": _storage()["volumes"] + _storage(name="more", storageClassName="fsat")["volumes"]}
-    for storage, reason, text in ((_storage(storageClassName="fsat"), "StorageClassNotFound", "fsat"),
-                                  (added, "StorageClassNotFound", "volume more"),
-                                  (_storage(storageClassName="dead"), "VolumeNotProvisioned", "describe pvc"),
-                                  (_storage(storageClassName="rationed"), "StepFailed", "quota")):
+    for storage, reason, text in (
+        (_storage(storageClassName="fsat"), "StorageClassNotFound", "fsat"),
+        (added, "StorageClassNotFound", "volume more"),
+        (_storage(storageClassName="dead"), "VolumeNotProvisioned", "describe pvc"),
+        (_storage(storageClassName="rationed"), "StepFailed", "quota"),
+    ):
         site.edit(storage=storage)
         contains(site.degraded(reason), text, "the message")
         site.edit(storage=_storage())
@@ -78,8 +96,14 @@ def test_deleted_claims_lose_no_only_copy(site):
     before = _uids(site, CLAIMS)
     site.kubectl("delete", "pvc", "-l", OURS, "--wait=false")
     equal("Warning", site.world.event("main", "ClaimDeleted", site.namespace)["type"], "the event's type")
-    site.world.until("poddisruptionbudgets", "main", lambda budget: budget["spec"]["minAvailable"] == 3,
-                     "no eviction is allowed", deadlines.CHANGE_SEEN, site.namespace)
+    site.world.until(
+        "poddisruptionbudgets",
+        "main",
+        lambda budget: budget["spec"]["minAvailable"] == 3,
+        "no eviction is allowed",
+        deadlines.CHANGE_SEEN,
+        site.namespace,
+    )
     _replaced(site, CLAIMS, before, *before)
     _recovered_with_only_copies(site)
     _await_retained(site, 0)
@@ -105,12 +129,18 @@ def test_bad_image_stays_on_one_broker_and_commands_act_on_one(site):
         before = _uids(site, "pods")
         site.kubectl("delete", "pod", *victims, "--wait=false")
         _replaced(site, "pods", before, *victims)
-        eventually(lambda: len(list(filter(pod_ready, _list(site, "pods")))) >= 2, "two brokers are ready",
-                   deadlines.POD_BACK)
+        eventually(
+            lambda: len(list(filter(pod_ready, _list(site, "pods")))) >= 2,
+            "two brokers are ready",
+            deadlines.POD_BACK,
+        )
         site.start_load()
     site.edit(image=None)
     site.healthy()
-    for verb, kind, name in (("restart", "pods", "main-broker-1"), ("replace-volumes", CLAIMS, "data-main-1")):
+    for verb, kind, name in (
+        ("restart", "pods", "main-broker-1"),
+        ("replace-volumes", CLAIMS, "data-main-1"),
+    ):
         before = _uids(site, kind)
         site.kubectl("dohle", verb, "main", "1")
         _replaced(site, kind, before, name)

@@ -1,4 +1,6 @@
-"""Follows docs/how-to/expose-cluster.md with real clients, and with Traefik as the implementation of the Gateway API."""
+"""Follows docs/how-to/expose-cluster.md with real clients, and with Traefik as the implementation of the
+Gateway API.
+"""
 
 import contextlib
 import json
@@ -20,14 +22,17 @@ GUIDE, PLACE, TOPIC = "expose-cluster", "exposed", "visits"
 NODES = ("10.245.0.1", "10.245.0.2")  # up.sh assigns these addresses to the first two nodes.
 DNS_NAME = "external-dns.alpha.kubernetes.io/hostname"
 TCP_ROUTES = "tcproutes.gateway.networking.k8s.io"
-FIRST_PORT = 19100  # The guide's port of broker 0. The lab has its own network, so the guide's ports are free.
+# The guide's port of broker 0. The lab has its own network, so the guide's ports are free.
+FIRST_PORT = 19100
 TRAEFIK_VERSION = "3.7.1"
 GATEWAY_API_OF_TRAEFIK, GATEWAY_API_WITH_STABLE_TCP_ROUTE = "v1.5.1", "v1.6.3"
 
 
 def _listener(world, heading):
     """Returns the external listener of an example."""
-    main, = world.objects(as_cluster(example(GUIDE, heading).replace("host: kafka.example.com", f"host: {NODES[0]}")))
+    (main,) = world.objects(
+        as_cluster(example(GUIDE, heading).replace("host: kafka.example.com", f"host: {NODES[0]}"))
+    )
     return main["spec"]["listeners"][1]
 
 
@@ -45,7 +50,9 @@ def _crds(world, version):
 
 
 def _routes(world):
-    return sorted(world.kubectl("get", TCP_ROUTES, "-n", PLACE, "-o", "jsonpath={.items[*].metadata.name}")[1].split())
+    return sorted(
+        world.kubectl("get", TCP_ROUTES, "-n", PLACE, "-o", "jsonpath={.items[*].metadata.name}")[1].split()
+    )
 
 
 def _route_names(brokers):
@@ -53,7 +60,14 @@ def _route_names(brokers):
 
 
 def _await_accepted_routes(world):
-    world.until("clusters", NAME, lambda c: condition(c, "RoutesReady")["status"] == "True", "RoutesReady", deadlines.POD_BACK, PLACE)
+    world.until(
+        "clusters",
+        NAME,
+        lambda c: condition(c, "RoutesReady")["status"] == "True",
+        "RoutesReady",
+        deadlines.POD_BACK,
+        PLACE,
+    )
 
 
 @pytest.fixture(scope="module")
@@ -63,14 +77,26 @@ def cleanup():
 
 
 def test_external_services_are_created(world):
-    """The Cluster has the listeners of all three examples. It serves although the Gateway API is not installed."""
+    """The Cluster has the listeners of all three examples.
+
+    It serves although the Gateway API is not installed.
+    """
     world.namespace(PLACE)
-    main, = world.objects(as_cluster(example(GUIDE, "Use fixed node ports")))
-    main["spec"]["listeners"] += [_listener(world, "Use load balancers with DNS names"), _listener(world, "Add the listener")]
+    (main,) = world.objects(as_cluster(example(GUIDE, "Use fixed node ports")))
+    main["spec"]["listeners"] += [
+        _listener(world, "Use load balancers with DNS names"),
+        _listener(world, "Add the listener"),
+    ]
     world.apply([main, topic(TOPIC, NAME, partitions=8)], PLACE)
     degraded(world, PLACE, "GatewayApiMissing", f"{TCP_ROUTES} is not installed")
-    world.until("clusters", NAME, lambda c: c["status"].get("readyReplicas") == 3 and condition(c, "Ready")["status"] == "True",
-                "three brokers serve", deadlines.CLUSTER_READY, PLACE)
+    world.until(
+        "clusters",
+        NAME,
+        lambda c: c["status"].get("readyReplicas") == 3 and condition(c, "Ready")["status"] == "True",
+        "three brokers serve",
+        deadlines.CLUSTER_READY,
+        PLACE,
+    )
     world.ready("topics", TOPIC, deadlines.TOPIC_READY, PLACE)
 
 
@@ -78,25 +104,48 @@ def test_external_fixed_node_ports(world):
     address = world.bootstrap("external", NAME, PLACE)
     equal("30199", address.rpartition(":")[2], "the bootstrap port")
     for broker, name in advertised(world, address).items():
-        equal(f"{world.broker_pod(NAME, broker, PLACE)['status']['hostIP']}:{30200 + broker}", name, f"the address of broker {broker}")
-        equal("Cluster", world.api.get("services", f"main-external-{broker}", PLACE)["spec"]["externalTrafficPolicy"], "the traffic policy")
+        equal(
+            f"{world.broker_pod(NAME, broker, PLACE)['status']['hostIP']}:{30200 + broker}",
+            name,
+            f"the address of broker {broker}",
+        )
+        equal(
+            "Cluster",
+            world.api.get("services", f"main-external-{broker}", PLACE)["spec"]["externalTrafficPolicy"],
+            "the traffic policy",
+        )
     round_trip(world, address, TOPIC, range(3))
 
 
 def test_external_load_balancers_enforce_source_ranges(world):
-    """kube-proxy enforces the source ranges, and a change of the ranges or the metadata restarts no broker."""
+    """kube-proxy enforces the source ranges, and a change of the ranges or the metadata restarts no
+    broker.
+    """
+
     def connects(source):
-        with contextlib.suppress(OSError), socket.create_connection((balancers["main-public-1"], 9095), 3, (source, 0)):
+        with (
+            contextlib.suppress(OSError),
+            socket.create_connection((balancers["main-public-1"], 9095), 3, (source, 0)),
+        ):
             return True
         return False
-    for suffix, host, label in (("bootstrap", "", "bootstrap"), *((i, f"broker-{i}.", f"broker-{i}") for i in range(3))):
+
+    for suffix, host, label in (
+        ("bootstrap", "", "bootstrap"),
+        *((i, f"broker-{i}.", f"broker-{i}") for i in range(3)),
+    ):
         metadata = world.api.get("services", f"main-public-{suffix}", PLACE)["metadata"]
-        equal((f"{host}kafka.example.com", label), (metadata["annotations"][DNS_NAME], metadata["labels"]["example.com/endpoint"]),
-              f"the metadata of the Service {metadata['name']}")
+        equal(
+            (f"{host}kafka.example.com", label),
+            (metadata["annotations"][DNS_NAME], metadata["labels"]["example.com/endpoint"]),
+            f"the metadata of the Service {metadata['name']}",
+        )
     balancers = give_balancers(world, PLACE, (f"{BALANCERS}.{i}" for i in range(101, 255)))
     allowed_source = "192.0.2.7"
     run(["ip", "address", "replace", allowed_source, "dev", "lo"])
-    eventually(lambda: connects(allowed_source), "a client in the source range connects", deadlines.CHANGE_SEEN)
+    eventually(
+        lambda: connects(allowed_source), "a client in the source range connects", deadlines.CHANGE_SEEN
+    )
     check(not connects(NODES[0]), "a client outside the source range can connect")
 
     before = pod_uids(world, PLACE)
@@ -104,8 +153,15 @@ def test_external_load_balancers_enforce_source_ranges(world):
     del public["loadBalancerSourceRanges"], public["brokerServices"]
     _set_listeners(world, node_ports, public, edge)
     eventually(lambda: connects(NODES[0]), "every client connects", deadlines.CHANGE_SEEN)
-    check(DNS_NAME not in world.api.get("services", "main-public-1", PLACE)["metadata"]["annotations"], "the removed annotation remains")
-    equal({i: f"broker-{i}.kafka.example.com:9095" for i in range(3)}, advertised(world, f"{balancers['main-public-1']}:9095"), "the advertised names")
+    check(
+        DNS_NAME not in world.api.get("services", "main-public-1", PLACE)["metadata"]["annotations"],
+        "the removed annotation remains",
+    )
+    equal(
+        {i: f"broker-{i}.kafka.example.com:9095" for i in range(3)},
+        advertised(world, f"{balancers['main-public-1']}:9095"),
+        "the advertised names",
+    )
     equal(before, pod_uids(world, PLACE), "the Pods")
 
 
@@ -113,21 +169,46 @@ def test_external_gateway_reaches_every_broker(world, cleanup):
     """The running operator notices the new CRDs, and a client reaches every broker through Traefik."""
     with world.outer_network():
         traefik = packages.conda_program("traefik", TRAEFIK_VERSION)
-    for crd in sorted(_crds(world, GATEWAY_API_OF_TRAEFIK).glob("experimental/gateway.networking.k8s.io_*s.yaml")):
+    for crd in sorted(
+        _crds(world, GATEWAY_API_OF_TRAEFIK).glob("experimental/gateway.networking.k8s.io_*s.yaml")
+    ):
         if "_vap_" not in crd.name:  # That admission policy would forbid replacing a CRD later.
             world.kubectl("apply", "--server-side", "-f", crd)
             cleanup.callback(world.kubectl, "delete", "--ignore-not-found", "--wait=false", "-f", crd)
     degraded(world, PLACE, "RoutePending", "Gateway exposed/edge has not accepted")
-    world.apply([{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "traefik"},
-                  "spec": {"controllerName": "traefik.io/gateway-controller"}}])
+    world.apply(
+        [
+            {
+                "apiVersion": "gateway.networking.k8s.io/v1",
+                "kind": "GatewayClass",
+                "metadata": {"name": "traefik"},
+                "spec": {"controllerName": "traefik.io/gateway-controller"},
+            }
+        ]
+    )
     world.apply(example(GUIDE, "Create the Gateway"), PLACE)
-    entry_points = [f"--entrypoints.port{port}.address={NODES[0]}:{port}" for port in (19092, *range(FIRST_PORT, FIRST_PORT + 4))]
-    cleanup.callback(Child([traefik, "--providers.kubernetesgateway.experimentalchannel", "--global.checknewversion=false", *entry_points],
-                           world.directory / "traefik.log").kill)
+    entry_points = [
+        f"--entrypoints.port{port}.address={NODES[0]}:{port}"
+        for port in (19092, *range(FIRST_PORT, FIRST_PORT + 4))
+    ]
+    cleanup.callback(
+        Child(
+            [
+                traefik,
+                "--providers.kubernetesgateway.experimentalchannel",
+                "--global.checknewversion=false",
+                *entry_points,
+            ],
+            world.directory / "traefik.log",
+        ).kill
+    )
     _await_accepted_routes(world)
     address = world.bootstrap("edge", NAME, PLACE)
     equal(f"{NODES[0]}:19092", address, "the bootstrap address")
-    eventually(lambda: advertised(world, address) == {i: f"{NODES[0]}:{FIRST_PORT + i}" for i in range(3)}, "the brokers advertise the Gateway")
+    eventually(
+        lambda: advertised(world, address) == {i: f"{NODES[0]}:{FIRST_PORT + i}" for i in range(3)},
+        "the brokers advertise the Gateway",
+    )
     round_trip(world, address, TOPIC, range(3))
 
 
@@ -135,33 +216,76 @@ def test_external_routes_follow_scaling(world):
     address = f"{NODES[0]}:19092"
     world.patch("cluster", NAME, {"brokers": 4}, PLACE)
     degraded(world, PLACE, "RouteRejected", f"a TCP listener on port {FIRST_PORT + 3}")
-    check("main-broker-3" not in pod_uids(world, PLACE), "the broker has started although clients cannot reach it")
-    world.apply(example(GUIDE, "Create the Gateway") + f"    - {{name: broker-3, protocol: TCP, port: {FIRST_PORT + 3}}}\n", PLACE)
+    check(
+        "main-broker-3" not in pod_uids(world, PLACE),
+        "the broker has started although clients cannot reach it",
+    )
+    world.apply(
+        example(GUIDE, "Create the Gateway")
+        + f"    - {{name: broker-3, protocol: TCP, port: {FIRST_PORT + 3}}}\n",
+        PLACE,
+    )
     world.ready("clusters", NAME, deadlines.SCALED, PLACE)
     round_trip(world, address, TOPIC, range(4))
     check(reachable(f"{NODES[0]}:30203"), "the new broker does not have its fixed node port")
 
     world.patch("cluster", NAME, {"brokers": 3}, PLACE)
     world.kubectl("delete", TCP_ROUTES, "main-edge-0", "-n", PLACE)
-    eventually(lambda: _routes(world) == _route_names(3), "one route is restored, and the other is deleted", deadlines.SCALED, 1)
+    eventually(
+        lambda: _routes(world) == _route_names(3),
+        "one route is restored, and the other is deleted",
+        deadlines.SCALED,
+        1,
+    )
     world.ready("clusters", NAME, deadlines.SCALED, PLACE)
     equal(32, round_trip(world, address, TOPIC, range(3)), "the number of records")
 
 
 def test_external_stable_routes_are_created_and_deleted(world):
-    """The standard channel of newer releases serves TCPRoute only as v1. Removing the listener deletes the routes."""
+    """The standard channel of newer releases serves TCPRoute only as v1.
+
+    Removing the listener deletes the routes.
+    """
     world.kubectl("delete", "customresourcedefinition", TCP_ROUTES)
-    world.kubectl("apply", "--server-side", "-f", _crds(world, GATEWAY_API_WITH_STABLE_TCP_ROUTE) / "standard/gateway.networking.k8s.io_tcproutes.yaml")
+    world.kubectl(
+        "apply",
+        "--server-side",
+        "-f",
+        _crds(world, GATEWAY_API_WITH_STABLE_TCP_ROUTE) / "standard/gateway.networking.k8s.io_tcproutes.yaml",
+    )
 
     def routes():
-        listed = world.kubectl("get", "--raw", f"/apis/gateway.networking.k8s.io/v1/namespaces/{PLACE}/tcproutes")[1]
-        return {r["metadata"]["name"]: r["spec"]["parentRefs"][0]["namespace"] for r in json.loads(listed)["items"]}
-    eventually(lambda: routes() == dict.fromkeys(_route_names(3), PLACE), "the routes exist as v1", deadlines.CHANGE_SEEN, 1)
+        listed = world.kubectl(
+            "get", "--raw", f"/apis/gateway.networking.k8s.io/v1/namespaces/{PLACE}/tcproutes"
+        )[1]
+        return {
+            r["metadata"]["name"]: r["spec"]["parentRefs"][0]["namespace"]
+            for r in json.loads(listed)["items"]
+        }
+
+    eventually(
+        lambda: routes() == dict.fromkeys(_route_names(3), PLACE),
+        "the routes exist as v1",
+        deadlines.CHANGE_SEEN,
+        1,
+    )
     *others, edge = _listeners(world)
     edge["gateway"]["namespace"] = "gateways"
     _set_listeners(world, *others, edge)
-    eventually(lambda: routes() == dict.fromkeys(_route_names(3), "gateways"), "the routes name the other namespace", deadlines.CHANGE_SEEN, 1)
+    eventually(
+        lambda: routes() == dict.fromkeys(_route_names(3), "gateways"),
+        "the routes name the other namespace",
+        deadlines.CHANGE_SEEN,
+        1,
+    )
     _set_listeners(world, *others)
     eventually(lambda: not routes(), "the routes are deleted", deadlines.CHANGE_SEEN, 1)
-    world.until("clusters", NAME, lambda c: not condition(c, "RoutesReady"), "the condition RoutesReady is removed", deadlines.CHANGE_SEEN, PLACE)
+    world.until(
+        "clusters",
+        NAME,
+        lambda c: not condition(c, "RoutesReady"),
+        "the condition RoutesReady is removed",
+        deadlines.CHANGE_SEEN,
+        PLACE,
+    )
     world.leave(PLACE)

@@ -15,7 +15,9 @@ pytestmark = pytest.mark.usefixtures("quickstart")
 
 
 class Producing:
-    """Runs a producer during a fault. check() verifies that every acknowledged value is stored exactly once."""
+    """Runs a producer during a fault. check() verifies that every acknowledged value is stored
+    exactly once.
+    """
 
     def __init__(self, world, name):
         self.world, self.topic = world, name
@@ -25,7 +27,11 @@ class Producing:
 
     def more(self, count):
         there = len(self.child.lines)
-        self.child.wait_for(lambda lines: len(lines) >= there + count, f"{count} more acknowledged records", deadlines.POD_BACK)
+        self.child.wait_for(
+            lambda lines: len(lines) >= there + count,
+            f"{count} more acknowledged records",
+            deadlines.POD_BACK,
+        )
 
     def check(self):
         self.more(100)
@@ -33,7 +39,11 @@ class Producing:
         equal(0, self.child.finish(deadlines.POD_BACK), f"the producer's exit code\n{self.child.log_tail()}")
         # The producer connects to the broker directly. The bootstrap Service regains its endpoint only
         # shortly after the Pod is Ready.
-        eventually(lambda: self.world.partitions(self.topic) > 0, "the bootstrap address responds", deadlines.POD_BACK)
+        eventually(
+            lambda: self.world.partitions(self.topic) > 0,
+            "the bootstrap address responds",
+            deadlines.POD_BACK,
+        )
         read = self.world.consume(self.topic)
         lost = set(self.child.lines) - set(read)
         check(not lost, f"{len(lost)} acknowledged records are lost, for example {sorted(lost)[:3]}")
@@ -52,7 +62,9 @@ def two_operators(world, operator):
 @pytest.fixture
 def leader(world, two_operators):
     """Waits until both replicas of the operator are ready, and returns the leader's Pod."""
-    eventually(lambda: sum(map(pod_ready, world.operator_pods())) == 2, "two replicas are ready", deadlines.POD_BACK)
+    eventually(
+        lambda: sum(map(pod_ready, world.operator_pods())) == 2, "two replicas are ready", deadlines.POD_BACK
+    )
     return eventually(world.leader, "a replica is the leader", deadlines.POD_BACK)
 
 
@@ -74,7 +86,11 @@ def test_fault_pod_deleted_keeps_the_volume(world):
     world.delete("pod", pod["metadata"]["name"], wait=False)
     back = world.broker_ready(unlike=pod)
     check(back["metadata"]["uid"] != pod["metadata"]["uid"], "the Pod was not recreated")
-    equal(claim, world.api.get("persistentvolumeclaims", "data-quickstart-0", NAMESPACE)["spec"]["volumeName"], "the volume")
+    equal(
+        claim,
+        world.api.get("persistentvolumeclaims", "data-quickstart-0", NAMESPACE)["spec"]["volumeName"],
+        "the volume",
+    )
     producing.check()
 
 
@@ -86,11 +102,24 @@ def test_fault_node_drained_waits_for_the_node(world):
     producing = Producing(world, "drained")
     pod = world.broker_pod()
     node = pod["spec"]["nodeName"]
-    world.kubectl("drain", node, "--ignore-daemonsets", "--delete-emptydir-data", "--force",
-                  "--pod-selector=dohle.dev/cluster=quickstart", f"--timeout={deadlines.GONE}s", timeout_s=deadlines.GONE + 10)
+    world.kubectl(
+        "drain",
+        node,
+        "--ignore-daemonsets",
+        "--delete-emptydir-data",
+        "--force",
+        "--pod-selector=dohle.dev/cluster=quickstart",
+        f"--timeout={deadlines.GONE}s",
+        timeout_s=deadlines.GONE + 10,
+    )
     try:
-        world.until("clusters", "quickstart", lambda c: c["status"].get("readyReplicas", 0) == 0 and c["status"]["phase"] != "Ready",
-                    "no broker is ready", deadlines.CHANGE_SEEN)
+        world.until(
+            "clusters",
+            "quickstart",
+            lambda c: c["status"].get("readyReplicas", 0) == 0 and c["status"]["phase"] != "Ready",
+            "no broker is ready",
+            deadlines.CHANGE_SEEN,
+        )
     finally:
         world.kubectl("uncordon", node)
     world.broker_ready(unlike=pod)
@@ -105,8 +134,14 @@ def test_fault_leader_killed_resumes_reconciling(world, leader):
     world.apply([topic("after-the-leader")])
     world.ready("topics", "after-the-leader", deadlines.TAKE_OVER)
     world.note(f"kill -9 of the leader to a new Topic that is Ready: {time.monotonic() - started:.1f} s")
-    world.until("pods", leader["metadata"]["name"], lambda p: pod_ready(p) and incarnation(p) != incarnation(leader), "Ready again",
-                deadlines.POD_BACK, OPERATOR_NAMESPACE)
+    world.until(
+        "pods",
+        leader["metadata"]["name"],
+        lambda p: pod_ready(p) and incarnation(p) != incarnation(leader),
+        "Ready again",
+        deadlines.POD_BACK,
+        OPERATOR_NAMESPACE,
+    )
 
 
 def test_fault_leader_hangs_and_is_replaced(world, leader):
@@ -115,7 +150,11 @@ def test_fault_leader_hangs_and_is_replaced(world, leader):
     started = time.monotonic()
     world.signal(leader, "operator", "SIGSTOP")
     try:
-        eventually(lambda: (world.leader() or leader)["metadata"]["name"] != name, "the other replica leads", deadlines.TAKE_OVER)
+        eventually(
+            lambda: (world.leader() or leader)["metadata"]["name"] != name,
+            "the other replica leads",
+            deadlines.TAKE_OVER,
+        )
         world.note(f"another leader after {time.monotonic() - started:.1f} s")
         world.topic("without-the-hung-one")
     finally:
@@ -136,8 +175,11 @@ def test_fault_api_server_restarts(world, leader):
     world.topic("after-the-api-server")
     producing.check()
     equal(incarnation(broker), incarnation(world.broker_pod()), "the broker's Pod and container")
-    equal(sorted(map(incarnation, operators)), sorted(map(incarnation, world.operator_pods())),
-          "the operator's Pods and containers")
+    equal(
+        sorted(map(incarnation, operators)),
+        sorted(map(incarnation, world.operator_pods())),
+        "the operator's Pods and containers",
+    )
 
 
 def test_fault_operator_away_leaves_clusters_serving(world, leader):
@@ -145,10 +187,23 @@ def test_fault_operator_away_leaves_clusters_serving(world, leader):
     producing = Producing(world, "without-operator")
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=0")
     eventually(world.no_operator_left, "all Pods of the operator are deleted", deadlines.GONE)
-    equal([], [name for lease in world.api.list("leases", OPERATOR_NAMESPACE) if (name := lease["spec"].get("holderIdentity"))],
-          "the holders of the Lease after the operator has stopped")
+    equal(
+        [],
+        [
+            name
+            for lease in world.api.list("leases", OPERATOR_NAMESPACE)
+            if (name := lease["spec"].get("holderIdentity"))
+        ],
+        "the holders of the Lease after the operator has stopped",
+    )
     world.patch("topic", "without-operator", {"partitions": 4})
     producing.more(100)
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=2")
-    world.until("topics", "without-operator", lambda t: t["status"].get("partitions") == 4, "4 partitions", deadlines.POD_BACK)
+    world.until(
+        "topics",
+        "without-operator",
+        lambda t: t["status"].get("partitions") == 4,
+        "4 partitions",
+        deadlines.POD_BACK,
+    )
     producing.check()

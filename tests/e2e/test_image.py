@@ -5,24 +5,54 @@ from e2e.world import VERSION, incarnation, pod_ready
 from harness.scenario import equal
 
 NAME = "bare"  # The name of the namespace and of all objects in it.
-CLAIM = {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": NAME},
-         "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "100Mi"}}}}
+CLAIM = {
+    "apiVersion": "v1",
+    "kind": "PersistentVolumeClaim",
+    "metadata": {"name": NAME},
+    "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "100Mi"}}},
+}
 
 
 def pod():
     probe = {"httpGet": {"path": "/readyz", "port": 9404}, "periodSeconds": 1}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": NAME}, "spec": {
-        "automountServiceAccountToken": False, "terminationGracePeriodSeconds": 10,
-        "securityContext": {"runAsNonRoot": True, "fsGroup": 65532, "seccompProfile": {"type": "RuntimeDefault"}},
-        "containers": [{
-            "name": "broker", "image": f"localhost/dohle-broker:{VERSION}", "imagePullPolicy": "Never",
-            "args": ["/etc/dohle/server.properties", "--override", "log.dirs=/var/lib/dohle/data",
-                     "--override", "advertised.listeners=PLAINTEXT://$(POD_IP):9092"],
-            "env": [{"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}],
-            "readinessProbe": probe, "livenessProbe": {**probe, "httpGet": {"path": "/healthz", "port": 9404}},
-            "securityContext": {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}},
-            "volumeMounts": [{"name": "data", "mountPath": "/var/lib/dohle/data"}]}],
-        "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": NAME}}]}}
+    return {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": NAME},
+        "spec": {
+            "automountServiceAccountToken": False,
+            "terminationGracePeriodSeconds": 10,
+            "securityContext": {
+                "runAsNonRoot": True,
+                "fsGroup": 65532,
+                "seccompProfile": {"type": "RuntimeDefault"},
+            },
+            "containers": [
+                {
+                    "name": "broker",
+                    "image": f"localhost/dohle-broker:{VERSION}",
+                    "imagePullPolicy": "Never",
+                    "args": [
+                        "/etc/dohle/server.properties",
+                        "--override",
+                        "log.dirs=/var/lib/dohle/data",
+                        "--override",
+                        "advertised.listeners=PLAINTEXT://$(POD_IP):9092",
+                    ],
+                    "env": [{"name": "POD_IP", "valueFrom": {"fieldRef": {"fieldPath": "status.podIP"}}}],
+                    "readinessProbe": probe,
+                    "livenessProbe": {**probe, "httpGet": {"path": "/healthz", "port": 9404}},
+                    "securityContext": {
+                        "allowPrivilegeEscalation": False,
+                        "readOnlyRootFilesystem": True,
+                        "capabilities": {"drop": ["ALL"]},
+                    },
+                    "volumeMounts": [{"name": "data", "mountPath": "/var/lib/dohle/data"}],
+                }
+            ],
+            "volumes": [{"name": "data", "persistentVolumeClaim": {"claimName": NAME}}],
+        },
+    }
 
 
 def test_image_of_the_broker(world):
@@ -32,8 +62,14 @@ def test_image_of_the_broker(world):
     address = first["status"]["podIP"] + ":9092"
     world.kcat(address, "-P", "-t", "letters", "-X", "acks=all", stdin="".join(f"{i}\n" for i in range(1000)))
     world.signal(first, "broker")
-    world.until("pods", NAME, lambda p: pod_ready(p) and incarnation(p) != incarnation(first), "the Cluster is Ready after SIGKILL",
-                deadlines.POD_BACK, NAME)
+    world.until(
+        "pods",
+        NAME,
+        lambda p: pod_ready(p) and incarnation(p) != incarnation(first),
+        "the Cluster is Ready after SIGKILL",
+        deadlines.POD_BACK,
+        NAME,
+    )
     out = world.kcat(address, "-C", "-t", "letters", "-o", "beginning", "-e", "-q")
     equal(sorted(map(str, range(1000))), sorted(out.split()), "the records after SIGKILL")
     world.leave(NAME)

@@ -30,15 +30,39 @@ def _controller_ports_serve_plaintext(world):
 
 def test_switch_survives_a_restart_of_the_operator(world, traffic):
     traffic.progress("without internal TLS")
-    equal([True] * 3, _controller_ports_serve_plaintext(world), "the controller ports that serve plaintext at first")
+    equal(
+        [True] * 3,
+        _controller_ports_serve_plaintext(world),
+        "the controller ports that serve plaintext at first",
+    )
     world.patch("cluster", CLUSTER, {"internalTls": True}, PLACE)
-    world.until("clusters", CLUSTER, lambda c: c["status"]["internalTls"] != "Disabled", "the first stage", deadlines.ROLLED, PLACE)
+    world.until(
+        "clusters",
+        CLUSTER,
+        lambda c: c["status"]["internalTls"] != "Disabled",
+        "the first stage",
+        deadlines.ROLLED,
+        PLACE,
+    )
     world.kubectl("delete", "pod", "-n", OPERATOR_NAMESPACE, world.leader()["metadata"]["name"])
-    check(world.api.get("clusters", CLUSTER, PLACE)["status"]["internalTls"] != "Required", "the switch finished before the operator stopped")
-    finished = world.until("clusters", CLUSTER, lambda c: c["status"]["internalTls"] == "Required" and is_ready(c),
-                           "all nodes require TLS", 2 * deadlines.ROLLED, PLACE)
+    check(
+        world.api.get("clusters", CLUSTER, PLACE)["status"]["internalTls"] != "Required",
+        "the switch finished before the operator stopped",
+    )
+    finished = world.until(
+        "clusters",
+        CLUSTER,
+        lambda c: c["status"]["internalTls"] == "Required" and is_ready(c),
+        "all nodes require TLS",
+        2 * deadlines.ROLLED,
+        PLACE,
+    )
     equal(None, condition(finished, "SecurityPending"), "the condition SecurityPending")
-    equal([False] * 3, _controller_ports_serve_plaintext(world), "the controller ports that serve plaintext in the end")
+    equal(
+        [False] * 3,
+        _controller_ports_serve_plaintext(world),
+        "the controller ports that serve plaintext in the end",
+    )
     world.topic("later", CLUSTER, PLACE, partitions=2)
     traffic.progress("with internal TLS")
     traffic.end()

@@ -24,7 +24,8 @@ pytestmark = pytest.mark.usefixtures("all_nodes")
 NAMESPACE, CLUSTER = "lifecycle", "quickstart"
 TOPICS = ("orders", "clicks")
 ACTIVE_GROUP = "shoppers"
-STOPPED_GROUP = "auditors"  # This group reads the first records and then stops, so its lag grows all the time.
+# This group reads the first records and then stops, so its lag grows all the time.
+STOPPED_GROUP = "auditors"
 FIRST_RECORDS = 10
 EVEN_LOAD = {"clicks": [20] * 6}
 TOLERANCE = 0.1  # The default of spec.balance.tolerancePercent.
@@ -61,7 +62,10 @@ class Story:
         return json.loads(self.clients.wait_for(lambda lines: lines[-1:], "the clients report")[0])
 
     def start_clients(self):
-        self.clients = Child([self.world.python, HERE / "clients/shop.py", self.bootstrap(), ACTIVE_GROUP], self.world.directory / "shop.log")
+        self.clients = Child(
+            [self.world.python, HERE / "clients/shop.py", self.bootstrap(), ACTIVE_GROUP],
+            self.world.directory / "shop.log",
+        )
 
     def start_sampling(self):
         self._sampler.start()
@@ -74,7 +78,9 @@ class Story:
             self.clients.kill()
 
     def published_lag(self):
-        """Adds up the lag on the pages of all brokers and operators, as `sum(kafka_consumergroup_lag)` does."""
+        """Adds up the lag on the pages of all brokers and operators, as
+        `sum(kafka_consumergroup_lag)` does.
+        """
         brokers = self.world.api.list("pods", NAMESPACE, f"dohle.dev%2Fcluster%3D{CLUSTER}")
         lag = {}
         for pod in brokers + self.world.operator_pods():
@@ -83,7 +89,9 @@ class Story:
             except (Failure, KeyError):
                 continue  # The Pod is starting or stopping, and Prometheus would not reach it either.
             for key in ((group, topic) for group in (ACTIVE_GROUP, STOPPED_GROUP) for topic in TOPICS):
-                if (value := sum_of(page, "kafka_consumergroup_lag", consumergroup=key[0], topic=key[1])) is not None:
+                if (
+                    value := sum_of(page, "kafka_consumergroup_lag", consumergroup=key[0], topic=key[1])
+                ) is not None:
                     lag[key] = lag.get(key, 0) + value
         return lag
 
@@ -95,14 +103,27 @@ class Story:
 
     def settle(self, brokers):
         def settled(cluster):
-            return (is_ready(cluster) and condition(cluster, "Progressing")["status"] == "False"
-                    and [b["id"] for b in cluster["status"]["brokers"]] == list(range(brokers)))
-        return self.world.until("clusters", CLUSTER, settled, f"the Cluster is stable with {brokers} brokers", deadlines.SCALED, NAMESPACE)
+            return (
+                is_ready(cluster)
+                and condition(cluster, "Progressing")["status"] == "False"
+                and [b["id"] for b in cluster["status"]["brokers"]] == list(range(brokers))
+            )
+
+        return self.world.until(
+            "clusters",
+            CLUSTER,
+            settled,
+            f"the Cluster is stable with {brokers} brokers",
+            deadlines.SCALED,
+            NAMESPACE,
+        )
 
     def scale(self, brokers):
         started = time.monotonic()
         with StatusWatch(self.cluster) as watch:
-            self.world.kubectl("scale", f"clusters.dohle.dev/{CLUSTER}", "-n", NAMESPACE, f"--replicas={brokers}")
+            self.world.kubectl(
+                "scale", f"clusters.dohle.dev/{CLUSTER}", "-n", NAMESPACE, f"--replicas={brokers}"
+            )
             self.settle(brokers)
         watch.check_always_healthy()
         self.world.note(f"scaled to {brokers} brokers in {time.monotonic() - started:.0f} s")
@@ -120,8 +141,12 @@ def start_with_the_quickstart(story):
             world.admin("consume", topic, group, str(FIRST_RECORDS), bootstrap=story.bootstrap())
     story.start_clients()
     story.set_load({**EVEN_LOAD, "orders": 5})
-    eventually(lambda: story.counts()["topics"]["orders"]["read"] > 0, "the consumer reads", deadlines.CHANGE_SEEN)
-    eventually(lambda: len(story.published_lag()) == 2 * len(TOPICS), "the lag is published", deadlines.METRICS_AGREE)
+    eventually(
+        lambda: story.counts()["topics"]["orders"]["read"] > 0, "the consumer reads", deadlines.CHANGE_SEEN
+    )
+    eventually(
+        lambda: len(story.published_lag()) == 2 * len(TOPICS), "the lag is published", deadlines.METRICS_AGREE
+    )
     story.start_sampling()
 
 
@@ -138,8 +163,10 @@ def rebalance_a_skewed_load(story):
 
     One broker leads two of the six partitions, and both get a high rate. Two other partitions get a low rate.
     """
+
     def leaders():
         return [p["leader"] for p in sorted(story.partitions("clicks"), key=lambda p: p["partition"])]
+
     before = leaders()
     equal(set(range(5)), set(before), "the brokers that lead a partition of clicks")
     cool = [index for index, leader in enumerate(before) if before.count(leader) == 1][:2]
@@ -153,6 +180,7 @@ def rebalance_a_skewed_load(story):
             traffic[leader] += rate
         mean = sum(rates) / 5
         return all(abs(traffic[broker] - mean) <= TOLERANCE * mean for broker in range(5))
+
     eventually(balanced, "every broker receives the same traffic", 2 * deadlines.SCALED, interval_s=1)
     story.world.note(f"a load of 2:1:1:0.5:0.5 was balanced after {time.monotonic() - started:.0f} s")
 
@@ -161,9 +189,21 @@ def add_partitions_by_autoscaling(story):
     autoscaling = {"maxPartitions": 8, "targetBytesPerSecondPerPartition": "20k", "keyOrder": "Relaxed"}
     story.world.patch("topic", "orders", {"autoscaling": autoscaling}, NAMESPACE)
     story.set_load({**EVEN_LOAD, "orders": 60})
-    story.world.until("topics", "orders", lambda t: t["status"]["partitions"] == 8, "8 partitions", deadlines.SCALED, NAMESPACE)
-    eventually(lambda: story.world.kcat(story.bootstrap(), "-C", "-t", "orders", "-p", "7", "-o", "beginning", "-c", "1", "-e", "-q"),
-               "the producer writes to the new partitions", deadlines.CHANGE_SEEN)
+    story.world.until(
+        "topics",
+        "orders",
+        lambda t: t["status"]["partitions"] == 8,
+        "8 partitions",
+        deadlines.SCALED,
+        NAMESPACE,
+    )
+    eventually(
+        lambda: story.world.kcat(
+            story.bootstrap(), "-C", "-t", "orders", "-p", "7", "-o", "beginning", "-c", "1", "-e", "-q"
+        ),
+        "the producer writes to the new partitions",
+        deadlines.CHANGE_SEEN,
+    )
 
 
 def stop_a_broker(story):
@@ -173,9 +213,16 @@ def stop_a_broker(story):
         world.dohle("fence", CLUSTER, "0", namespace=NAMESPACE)
         world.gone("pods", f"{CLUSTER}-broker-0", NAMESPACE)
         read = story.counts()["topics"]["clicks"]["read"]
-        eventually(lambda: story.counts()["topics"]["clicks"]["read"] > read + 500, "the consumer continues", deadlines.POD_BACK)
-        equal(1, len(world.admin("consume", "clicks", "newcomers", "1", bootstrap=story.bootstrap())),
-              "the number of records that a new group reads")
+        eventually(
+            lambda: story.counts()["topics"]["clicks"]["read"] > read + 500,
+            "the consumer continues",
+            deadlines.POD_BACK,
+        )
+        equal(
+            1,
+            len(world.admin("consume", "clicks", "newcomers", "1", bootstrap=story.bootstrap())),
+            "the number of records that a new group reads",
+        )
         world.dohle("unfence", CLUSTER, "0", namespace=NAMESPACE)
         story.settle(5)
     watch.check_always_ready()
@@ -191,16 +238,33 @@ def every_record_was_read(story):
         equal([], counts["errors"], "the producer's errors")
         check(counts["time"] > stopped_at + 1, "the clients have not reported since the load stopped")
         for topic, count in counts["topics"].items():
-            equal((count["sent"],) * 2, (count["acknowledged"], count["read"]), f"the acknowledged and the read records of {topic}")
+            equal(
+                (count["sent"],) * 2,
+                (count["acknowledged"], count["read"]),
+                f"the acknowledged and the read records of {topic}",
+            )
         return counts["topics"]
-    counts = eventually(complete, "the consumer has read every record", METADATA_REFRESH_S + deadlines.CHANGE_SEEN)
-    expected = {(group, topic): counts[topic]["sent"] if group == STOPPED_GROUP else 0 for group in (ACTIVE_GROUP, STOPPED_GROUP) for topic in TOPICS}
-    eventually(lambda: equal(expected, story.published_lag(), "the published lag") or True, "the lag is exact", deadlines.METRICS_AGREE)
+
+    counts = eventually(
+        complete, "the consumer has read every record", METADATA_REFRESH_S + deadlines.CHANGE_SEEN
+    )
+    expected = {
+        (group, topic): counts[topic]["sent"] if group == STOPPED_GROUP else 0
+        for group in (ACTIVE_GROUP, STOPPED_GROUP)
+        for topic in TOPICS
+    }
+    eventually(
+        lambda: equal(expected, story.published_lag(), "the published lag") or True,
+        "the lag is exact",
+        deadlines.METRICS_AGREE,
+    )
     story.world.note(f"{sum(count['read'] for count in counts.values())} records were produced and read")
 
 
 def lag_was_right_throughout(story):
-    """Checks that every sample lies between the smallest and the largest true lag of its measurement period."""
+    """Checks that every sample lies between the smallest and the largest true lag of its
+    measurement period.
+    """
     reports = [json.loads(line) for line in story.clients.lines]
     samples = list(story.lag_samples)
     wrong, missing = [], 0
@@ -214,9 +278,15 @@ def lag_was_right_throughout(story):
             if group == STOPPED_GROUP:
                 min_lag, max_lag = early[topic]["acknowledged"], late[topic]["sent"]
             else:
-                min_lag, max_lag = early[topic]["acknowledged"] - late[topic]["read"], late[topic]["sent"] + FIRST_RECORDS - early[topic]["committed"]
+                min_lag, max_lag = (
+                    early[topic]["acknowledged"] - late[topic]["read"],
+                    late[topic]["sent"] + FIRST_RECORDS - early[topic]["committed"],
+                )
             if not min_lag <= published <= max_lag:
-                wrong.append(f"after {started - samples[0][0]:.0f} s, {group} on {topic}: {published:.0f} instead of {min_lag} to {max_lag}")
+                wrong.append(
+                    f"after {started - samples[0][0]:.0f} s, {group} on {topic}: {published:.0f} instead of "
+                    f"{min_lag} to {max_lag}"
+                )
     story.world.note(f"{len(samples)} samples of the lag, of which {missing} lacked a group")
     equal([], wrong[:10], "samples with a wrong lag")
     # No lag is published for a group while its coordinator moves to another broker.
@@ -224,8 +294,11 @@ def lag_was_right_throughout(story):
 
 
 def events_were_few(story):
-    events = [f"{e['reason']}: {e['note']}" for e in story.world.api.list("events", NAMESPACE)
-              if e.get("reportingController", "").startswith("dohle.dev/")]
+    events = [
+        f"{e['reason']}: {e['note']}"
+        for e in story.world.api.list("events", NAMESPACE)
+        if e.get("reportingController", "").startswith("dohle.dev/")
+    ]
     story.world.note(f"the operator emitted {len(events)} events")
     check(len(events) <= MAX_EVENTS, "too many events:\n" + "\n".join(events))
 
@@ -233,7 +306,13 @@ def events_were_few(story):
 def test_lifecycle_quickstart_under_load(world):
     story = Story(world)
     try:
-        for chapter in (start_with_the_quickstart, scale_out, rebalance_a_skewed_load, add_partitions_by_autoscaling, stop_a_broker):
+        for chapter in (
+            start_with_the_quickstart,
+            scale_out,
+            rebalance_a_skewed_load,
+            add_partitions_by_autoscaling,
+            stop_a_broker,
+        ):
             chapter(story)
         story.scale(3)
         for final_check in (every_record_was_read, lag_was_right_throughout, events_were_few):

@@ -20,14 +20,22 @@ def _pods(world):
 
 
 def _await_waiting(world):
-    return world.until("clusters", NAME, lambda c: "restart of 3 Pods" in (condition(c, "MaintenancePending") or {}).get("message", ""),
-                       "three restarts wait", deadlines.CHANGE_SEEN, PLACE)
+    return world.until(
+        "clusters",
+        NAME,
+        lambda c: "restart of 3 Pods" in (condition(c, "MaintenancePending") or {}).get("message", ""),
+        "three restarts wait",
+        deadlines.CHANGE_SEEN,
+        PLACE,
+    )
 
 
 def test_maintenance_window_opened_once(world):
     opens_s = minute_after(time.time() + 24 * HOUR_S)
     world.namespace(PLACE)
-    code, text = world.apply([cluster(NAME, maintenance=weekly_window(opens_s, days="Saturday"))], PLACE, check=False)
+    code, text = world.apply(
+        [cluster(NAME, maintenance=weekly_window(opens_s, days="Saturday"))], PLACE, check=False
+    )
     check(code != 0, "the API server accepted an invalid day")
     contains(text, "such as Sat, Mon-Fri", "the error for an invalid day")
     world.apply([cluster(NAME, brokers=3, maintenance=weekly_window(opens_s))], PLACE)
@@ -38,13 +46,21 @@ def test_maintenance_window_opened_once(world):
         traffic.progress("before the restart")
         before = _pods(world)
         world.dohle("roll", NAME, namespace=PLACE)
-        equal(timestamp(opens_s), _await_waiting(world)["status"]["maintenance"]["restarts"]["opensAt"], "the start of the next window")
+        equal(
+            timestamp(opens_s),
+            _await_waiting(world)["status"]["maintenance"]["restarts"]["opensAt"],
+            "the start of the next window",
+        )
         world.event(NAME, "WaitingForWindow", PLACE)
         world.note(plan := world.dohle("plan", NAME, namespace=PLACE))
         contains(plan, "the next maintenance window opens on", "the plan")
         equal(before, _pods(world), "the Pods while the window is closed")
 
-        contains(world.dohle("open-window", NAME, "30m", namespace=PLACE), "are open until", "the output of open-window")
+        contains(
+            world.dohle("open-window", NAME, "30m", namespace=PLACE),
+            "are open until",
+            "the output of open-window",
+        )
         world.event(NAME, "WindowOpened", PLACE)
         world.ready("clusters", NAME, deadlines.ROLLED, PLACE)
         equal(set(), before & _pods(world), "the Pods that were not restarted")

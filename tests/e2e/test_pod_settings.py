@@ -1,4 +1,6 @@
-"""Tests the Cluster fields that need a real Kubernetes: scheduling, probes, images, metadata and listeners."""
+"""Tests the Cluster fields that need a real Kubernetes: scheduling, probes, images, metadata and
+listeners.
+"""
 
 import json
 
@@ -20,22 +22,50 @@ RESOURCES = {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": {"memory": 
 def _spec(node):
     on_node = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}
     pod = {
-        "affinity": {"nodeAffinity": {"requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [on_node]}}},
+        "affinity": {
+            "nodeAffinity": {
+                "requiredDuringSchedulingIgnoredDuringExecution": {"nodeSelectorTerms": [on_node]}
+            }
+        },
         "tolerations": [{"key": RESERVED, "operator": "Exists"}],
-        "topologySpreadConstraints": [{"maxSkew": 1, "topologyKey": ROW, "whenUnsatisfiable": "DoNotSchedule"}],
-        "priorityClassName": NAME, "terminationGracePeriodSeconds": 2}
+        "topologySpreadConstraints": [
+            {"maxSkew": 1, "topologyKey": ROW, "whenUnsatisfiable": "DoNotSchedule"}
+        ],
+        "priorityClassName": NAME,
+        "terminationGracePeriodSeconds": 2,
+    }
     metadata = {"labels": LABELS, "annotations": ANNOTATIONS}
     return {
-        "resources": RESOURCES, "imagePullPolicy": "Never", "imagePullSecrets": [{"name": "registry"}], "serviceMetadata": metadata,
-        "podTemplate": {"metadata": metadata, "spec": pod,
-                        "readinessProbe": {"periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": 2},
-                        "livenessProbe": {"periodSeconds": 2, "timeoutSeconds": 2, "failureThreshold": 4}},
+        "resources": RESOURCES,
+        "imagePullPolicy": "Never",
+        "imagePullSecrets": [{"name": "registry"}],
+        "serviceMetadata": metadata,
+        "podTemplate": {
+            "metadata": metadata,
+            "spec": pod,
+            "readinessProbe": {"periodSeconds": 1, "timeoutSeconds": 1, "failureThreshold": 2},
+            "livenessProbe": {"periodSeconds": 2, "timeoutSeconds": 2, "failureThreshold": 4},
+        },
         "healing": {"mode": "Report"},  # Only the kubelet may restart the broker here.
-        "listeners": [{"name": "internal", "port": 9092, "type": "Internal"},
-                      {"name": "external", "port": 9094, "type": "NodePort", "nodePort": NODE_PORT,
-                       "advertisedHost": "{nodeIP}", "advertisedPort": "{nodePort}"},
-                      {"name": "proxied", "port": 9095, "type": "NodePort",
-                       "advertisedHost": "b{id}.{pod}.{podIP}.{cluster}.{namespace}.invalid", "advertisedPort": "1944{id}"}]}
+        "listeners": [
+            {"name": "internal", "port": 9092, "type": "Internal"},
+            {
+                "name": "external",
+                "port": 9094,
+                "type": "NodePort",
+                "nodePort": NODE_PORT,
+                "advertisedHost": "{nodeIP}",
+                "advertisedPort": "{nodePort}",
+            },
+            {
+                "name": "proxied",
+                "port": 9095,
+                "type": "NodePort",
+                "advertisedHost": "b{id}.{pod}.{podIP}.{cluster}.{namespace}.invalid",
+                "advertisedPort": "1944{id}",
+            },
+        ],
+    }
 
 
 def _is_scheduled(world, node):
@@ -44,43 +74,96 @@ def _is_scheduled(world, node):
     The Pod stays pending until the nodes have the label of its spread constraint. It then runs on the tainted
     node that its affinity names.
     """
-    world.until("pods", f"{NAME}-broker-0", lambda p: "topology spread" in (condition(p, "PodScheduled") or {}).get("message", ""),
-                "the spread constraint prevents the Pod from being scheduled", deadlines.CHANGE_SEEN, PLACE)
+    world.until(
+        "pods",
+        f"{NAME}-broker-0",
+        lambda p: "topology spread" in (condition(p, "PodScheduled") or {}).get("message", ""),
+        "the spread constraint prevents the Pod from being scheduled",
+        deadlines.CHANGE_SEEN,
+        PLACE,
+    )
     for other in world.lab.nodes:
         world.kubectl("label", "node", other, "--overwrite", f"{ROW}=a")
     world.ready("clusters", NAME, deadlines.CLUSTER_READY, PLACE)
     pod = world.broker_pod(NAME, 0, PLACE)
-    equal((node, 1000), (pod["spec"]["nodeName"], pod["spec"]["priority"]), "the node and the priority of the Pod")
+    equal(
+        (node, 1000),
+        (pod["spec"]["nodeName"], pod["spec"]["priority"]),
+        "the node and the priority of the Pod",
+    )
     container = pod["spec"]["containers"][0]
-    equal(("Never", [{"name": "registry"}]), (container["imagePullPolicy"], pod["spec"]["imagePullSecrets"]), "the pull policy and secrets")
+    equal(
+        ("Never", [{"name": "registry"}]),
+        (container["imagePullPolicy"], pod["spec"]["imagePullSecrets"]),
+        "the pull policy and secrets",
+    )
     equal(RESOURCES, container["resources"], "the resources")
     for probe in ("readinessProbe", "livenessProbe"):
-        check(_spec(node)["podTemplate"][probe].items() <= container[probe].items(), f"the {probe} is {container[probe]}")
+        check(
+            _spec(node)["podTemplate"][probe].items() <= container[probe].items(),
+            f"the {probe} is {container[probe]}",
+        )
     for resource in (pod, *world.api.list("services", PLACE)):
         metadata = resource["metadata"]
-        check(LABELS.items() <= metadata["labels"].items() and ANNOTATIONS.items() <= metadata["annotations"].items(), f"the metadata is {metadata}")
+        check(
+            LABELS.items() <= metadata["labels"].items()
+            and ANNOTATIONS.items() <= metadata["annotations"].items(),
+            f"the metadata is {metadata}",
+        )
     return pod
 
 
 def _advertises(world, pod):
     def advertised(listener):
-        return json.loads(world.kcat(world.bootstrap(listener, NAME, PLACE), "-L", "-J"))["brokers"][0]["name"]
-    equal(str(NODE_PORT), world.bootstrap("external", NAME, PLACE).rpartition(":")[2], "the node port of the bootstrap Service")
+        return json.loads(world.kcat(world.bootstrap(listener, NAME, PLACE), "-L", "-J"))["brokers"][0][
+            "name"
+        ]
+
+    equal(
+        str(NODE_PORT),
+        world.bootstrap("external", NAME, PLACE).rpartition(":")[2],
+        "the node port of the bootstrap Service",
+    )
     own_port = world.api.get("services", f"{NAME}-external-0", PLACE)["spec"]["ports"][0]["nodePort"]
-    equal(f"{pod['status']['hostIP']}:{own_port}", advertised("external"), "the address of the external listener")
-    equal(f"b0.{NAME}-broker-0.{pod['status']['podIP']}.{NAME}.{PLACE}.invalid:19440", advertised("proxied"), "the address of the proxied listener")
+    equal(
+        f"{pod['status']['hostIP']}:{own_port}",
+        advertised("external"),
+        "the address of the external listener",
+    )
+    equal(
+        f"b0.{NAME}-broker-0.{pod['status']['podIP']}.{NAME}.{PLACE}.invalid:19440",
+        advertised("proxied"),
+        "the address of the proxied listener",
+    )
 
 
 def _is_probed(world, pod):
-    """Checks that the configured probes restart a hung broker. With the defaults, that would take 90 seconds."""
+    """Checks that the configured probes restart a hung broker.
+
+    With the defaults, that would take 90 seconds.
+    """
+
     def current():
         return world.broker_pod(NAME, 0, PLACE)
+
     world.signal(pod, "broker", "SIGSTOP")
-    unready = eventually(lambda: not pod_ready(found := current()) and found, "the readiness probe fails", deadlines.CHANGE_SEEN)
+    unready = eventually(
+        lambda: not pod_ready(found := current()) and found,
+        "the readiness probe fails",
+        deadlines.CHANGE_SEEN,
+    )
     equal(incarnation(pod), incarnation(unready), "the container when it became unready")
     back = world.broker_ready(NAME, 0, PLACE, unlike=pod)
-    equal(pod["metadata"]["uid"], back["metadata"]["uid"], "the Pod after the liveness probe has restarted its container")
-    equal(137, back["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"], "the exit code after the grace period")
+    equal(
+        pod["metadata"]["uid"],
+        back["metadata"]["uid"],
+        "the Pod after the liveness probe has restarted its container",
+    )
+    equal(
+        137,
+        back["status"]["containerStatuses"][0]["lastState"]["terminated"]["exitCode"],
+        "the exit code after the grace period",
+    )
 
 
 def test_cluster_pod_settings_reach_the_pod(world):
@@ -88,8 +171,18 @@ def test_cluster_pod_settings_reach_the_pod(world):
     world.namespace(PLACE)
     world.kubectl("taint", "node", node, "--overwrite", f"{RESERVED}=yes:NoSchedule")
     try:
-        world.apply([{"apiVersion": "scheduling.k8s.io/v1", "kind": "PriorityClass", "metadata": {"name": NAME}, "value": 1000},
-                     cluster(NAME, **_spec(node))], PLACE)
+        world.apply(
+            [
+                {
+                    "apiVersion": "scheduling.k8s.io/v1",
+                    "kind": "PriorityClass",
+                    "metadata": {"name": NAME},
+                    "value": 1000,
+                },
+                cluster(NAME, **_spec(node)),
+            ],
+            PLACE,
+        )
         pod = _is_scheduled(world, node)
         _advertises(world, pod)
         _is_probed(world, pod)

@@ -1,4 +1,6 @@
-"""Runs the operator, its hooks, brokers and controllers with arbitrary user ids under the "restricted" standard."""
+"""Runs the operator, its hooks, brokers and controllers with arbitrary user ids under the "restricted"
+standard.
+"""
 
 import json
 
@@ -36,10 +38,25 @@ def _volumes_of_root(world, namespace, count):
     for i in range(count):
         directory = world.lab.state / f"{namespace}-volume-{i}"
         directory.mkdir(mode=0o755)
-        node = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [world.lab.nodes[:2][-(i % 2)]]}]}
-        volumes.append({"apiVersion": "v1", "kind": "PersistentVolume", "metadata": {"name": f"{namespace}-{i}"}, "spec": {
-            "storageClassName": namespace, "accessModes": ["ReadWriteOnce"], "capacity": {"storage": "10Gi"},
-            "local": {"path": str(directory)}, "nodeAffinity": {"required": {"nodeSelectorTerms": [node]}}}})
+        node = {
+            "matchExpressions": [
+                {"key": "kubernetes.io/hostname", "operator": "In", "values": [world.lab.nodes[:2][-(i % 2)]]}
+            ]
+        }
+        volumes.append(
+            {
+                "apiVersion": "v1",
+                "kind": "PersistentVolume",
+                "metadata": {"name": f"{namespace}-{i}"},
+                "spec": {
+                    "storageClassName": namespace,
+                    "accessModes": ["ReadWriteOnce"],
+                    "capacity": {"storage": "10Gi"},
+                    "local": {"path": str(directory)},
+                    "nodeAffinity": {"required": {"nodeSelectorTerms": [node]}},
+                },
+            }
+        )
     world.apply(volumes, namespace)
     return namespace
 
@@ -53,10 +70,19 @@ def test_user_ids_of_the_template(world):
     place = "chosen-ids"
     world.namespace(place)
     storage_class = _volumes_of_root(world, place, 3)
-    main = cluster(NAME, brokers=2, storage={"volumes": [{"name": "data", "size": "1Gi", "storageClassName": storage_class}]},
-                   podTemplate={"trialSeconds": 1})
-    controllers, = world.objects(as_cluster(example(GUIDE, "Give dedicated controllers their own template")))
-    main["spec"]["controllers"] = {**controllers["spec"]["controllers"], "storage": {"storageClassName": storage_class}}
+    main = cluster(
+        NAME,
+        brokers=2,
+        storage={"volumes": [{"name": "data", "size": "1Gi", "storageClassName": storage_class}]},
+        podTemplate={"trialSeconds": 1},
+    )
+    (controllers,) = world.objects(
+        as_cluster(example(GUIDE, "Give dedicated controllers their own template"))
+    )
+    main["spec"]["controllers"] = {
+        **controllers["spec"]["controllers"],
+        "storage": {"storageClassName": storage_class},
+    }
     world.apply([main, topic(TOPIC, NAME, partitions=2)], place)
     world.ready("clusters", NAME, deadlines.CLUSTER_READY, place)
     world.ready("topics", TOPIC, deadlines.TOPIC_READY, place)
@@ -65,7 +91,11 @@ def test_user_ids_of_the_template(world):
 
     merge(world, place, example(GUIDE, "Choose the user id"))
     world.ready("clusters", NAME, deadlines.ROLLED, place)
-    equal({"main-broker-0": 1234, "main-broker-1": 1234, "main-controller-1000": 2000}, _users(world, place), "the users of the nodes")
+    equal(
+        {"main-broker-0": 1234, "main-broker-1": 1234, "main-controller-1000": 2000},
+        _users(world, place),
+        "the users of the nodes",
+    )
     equal(controller, pod_uids(world, place)["main-controller-1000"], "the controller's Pod")
     equal(4, round_trip(world, node_port_address(world, place), TOPIC, range(2)), "the number of records")
     world.leave(place)
@@ -74,10 +104,23 @@ def test_user_ids_of_the_template(world):
 def test_user_ids_in_the_charts(world):
     def rendered(chart, *arguments):
         return world.helm("template", RELEASE, chart, *arguments)
+
     check("--user-ids" not in rendered(CHART), "the chart omits the user ids on plain Kubernetes")
-    contains(rendered(CHART, "--api-versions", "security.openshift.io/v1"), "--user-ids=Platform", "the chart on OpenShift")
-    equal(3, rendered(CHART, "--set", "podSecurityContext.runAsUser=4321").count("runAsUser: 4321"), "the number of Pods with the chosen id")
-    contains(rendered(ROOT / "charts/dohle-cluster", "--set", "test.podSecurityContext.runAsUser=4321"), "runAsUser: 4321", "the test Pod")
+    contains(
+        rendered(CHART, "--api-versions", "security.openshift.io/v1"),
+        "--user-ids=Platform",
+        "the chart on OpenShift",
+    )
+    equal(
+        3,
+        rendered(CHART, "--set", "podSecurityContext.runAsUser=4321").count("runAsUser: 4321"),
+        "the number of Pods with the chosen id",
+    )
+    contains(
+        rendered(ROOT / "charts/dohle-cluster", "--set", "test.podSecurityContext.runAsUser=4321"),
+        "runAsUser: 4321",
+        "the test Pod",
+    )
 
 
 def test_user_ids_of_the_platform(world):
@@ -86,8 +129,17 @@ def test_user_ids_of_the_platform(world):
         world.namespace(namespace)
     storage_class = _volumes_of_root(world, place, 4)
     values = world.directory / "assigned-ids.json"
-    spec = cluster(NAME, brokers=2, storage={"volumes": [{"name": "data", "size": "1Gi", "storageClassName": storage_class}]})["spec"]
-    spec["controllers"] = {"mode": "Dedicated", "replicas": 1, "storage": {"storageClassName": storage_class}, "podTemplate": {"userIds": "Platform"}}
+    spec = cluster(
+        NAME,
+        brokers=2,
+        storage={"volumes": [{"name": "data", "size": "1Gi", "storageClassName": storage_class}]},
+    )["spec"]
+    spec["controllers"] = {
+        "mode": "Dedicated",
+        "replicas": 1,
+        "storage": {"storageClassName": storage_class},
+        "podTemplate": {"userIds": "Platform"},
+    }
     values.write_text(json.dumps({"spec": spec, "topics": {TOPIC: {"partitions": 6}}}))
     with assigned_user_ids(world, [place, OPERATOR_NAMESPACE]) as admitted:
         try:
@@ -97,17 +149,46 @@ def test_user_ids_of_the_platform(world):
             world.ready("clusters", NAME, deadlines.CLUSTER_READY, place)
 
             # With the operator's own default, the Cluster needs no template.
-            world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--set", "brokerUserIds=Platform", *HELM_WAIT)
-            eventually(lambda: (leader := world.leader()) and user_of(world, leader) == USER_ID, "the new operator leads", deadlines.TAKE_OVER)
-            world.patch("cluster", NAME, {"brokers": 3, "podTemplate": {"userIds": None, "trialSeconds": 1}}, place)
+            world.helm(
+                "upgrade",
+                RELEASE,
+                CHART,
+                "-n",
+                OPERATOR_NAMESPACE,
+                "--reuse-values",
+                "--set",
+                "brokerUserIds=Platform",
+                *HELM_WAIT,
+            )
+            eventually(
+                lambda: (leader := world.leader()) and user_of(world, leader) == USER_ID,
+                "the new operator leads",
+                deadlines.TAKE_OVER,
+            )
+            world.patch(
+                "cluster", NAME, {"brokers": 3, "podTemplate": {"userIds": None, "trialSeconds": 1}}, place
+            )
             world.ready("clusters", NAME, deadlines.SCALED, place)
-            equal([USER_ID] * 4, list(_users(world, place).values()), "the users of the brokers and the controller")
+            equal(
+                [USER_ID] * 4,
+                list(_users(world, place).values()),
+                "the users of the brokers and the controller",
+            )
             round_trip(world, node_port_address(world, place), TOPIC, range(3))
 
             for release, namespace in ((RELEASE, OPERATOR_NAMESPACE), (NAME, place)):
-                contains(world.helm("test", release, "-n", namespace, *HELM_WAIT[1:]), "Succeeded", f"the output of `helm test {release}`")
+                contains(
+                    world.helm("test", release, "-n", namespace, *HELM_WAIT[1:]),
+                    "Succeeded",
+                    f"the output of `helm test {release}`",
+                )
             world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, *HELM_WAIT)
-            check({"dohle-operator-test", "main-test", "dohle-operator-uninstall-"} <= set(admitted), f"the webhook admitted only {admitted}")
+            check(
+                {"dohle-operator-test", "main-test", "dohle-operator-uninstall-"} <= set(admitted),
+                f"the webhook admitted only {admitted}",
+            )
         finally:
-            world.helm("upgrade", "--install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reset-values", *HELM_WAIT)
+            world.helm(
+                "upgrade", "--install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reset-values", *HELM_WAIT
+            )
     world.leave(place)

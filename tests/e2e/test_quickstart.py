@@ -8,8 +8,14 @@ from harness.scenario import check, contains, equal
 
 pytestmark = pytest.mark.usefixtures("quickstart")
 
-LABELS = {"app.kubernetes.io/name": "dohle", "app.kubernetes.io/instance": "quickstart", "app.kubernetes.io/component": "broker",
-          "app.kubernetes.io/managed-by": "dohle-operator", "dohle.dev/cluster": "quickstart", "dohle.dev/broker-id": "0"}
+LABELS = {
+    "app.kubernetes.io/name": "dohle",
+    "app.kubernetes.io/instance": "quickstart",
+    "app.kubernetes.io/component": "broker",
+    "app.kubernetes.io/managed-by": "dohle-operator",
+    "dohle.dev/cluster": "quickstart",
+    "dohle.dev/broker-id": "0",
+}
 
 
 def test_quickstart_becomes_ready(world):
@@ -19,17 +25,41 @@ def test_quickstart_becomes_ready(world):
 
 
 def test_quickstart_status_describes_the_cluster(world):
-    cluster = world.until("clusters", "quickstart", lambda c: is_ready(c) and (condition(c, "Progressing") or {}).get("status") == "False",
-                          "the Cluster is Ready and has no pending steps", deadlines.CLUSTER_READY)
+    cluster = world.until(
+        "clusters",
+        "quickstart",
+        lambda c: is_ready(c) and (condition(c, "Progressing") or {}).get("status") == "False",
+        "the Cluster is Ready and has no pending steps",
+        deadlines.CLUSTER_READY,
+    )
     equal("Ready", cluster["status"]["phase"], "the phase")
-    equal({"internal", "external"}, {listener["name"] for listener in cluster["status"]["listeners"]}, "the listeners in the status")
-    equal([(0, VERSION)], [(b["id"], b.get("version")) for b in cluster["status"]["brokers"]], "the brokers in the status")
+    equal(
+        {"internal", "external"},
+        {listener["name"] for listener in cluster["status"]["listeners"]},
+        "the listeners in the status",
+    )
+    equal(
+        [(0, VERSION)],
+        [(b["id"], b.get("version")) for b in cluster["status"]["brokers"]],
+        "the brokers in the status",
+    )
     equal(22, len(cluster["status"]["clusterId"]), "the length of the cluster id")
     equal("False", (condition(cluster, "Degraded") or {}).get("status"), "the Degraded condition")
     clicks = world.ready("topics", "clicks", deadlines.TOPIC_READY)
-    equal((6, 22), (clicks["status"]["partitions"], len(clicks["status"]["topicId"])),
-          "the number of partitions and the length of the topic id")
-    world.kubectl("wait", "-n", NAMESPACE, "--for=condition=Ready", "clusters.dohle.dev/quickstart", "topics.dohle.dev/orders", f"--timeout={deadlines.CHANGE_SEEN}s")
+    equal(
+        (6, 22),
+        (clicks["status"]["partitions"], len(clicks["status"]["topicId"])),
+        "the number of partitions and the length of the topic id",
+    )
+    world.kubectl(
+        "wait",
+        "-n",
+        NAMESPACE,
+        "--for=condition=Ready",
+        "clusters.dohle.dev/quickstart",
+        "topics.dohle.dev/orders",
+        f"--timeout={deadlines.CHANGE_SEEN}s",
+    )
     table = world.kubectl("get", "-n", NAMESPACE, "clusters.dohle.dev,topics.dohle.dev")[1]
     for word in ("quickstart", "orders", "clicks", "Ready".upper()):
         contains(table.upper(), word.upper(), "the output of `kubectl get`")
@@ -40,21 +70,43 @@ def test_quickstart_pod_is_restricted(world):
     pod = world.broker_pod()
     container = next(c for c in pod["spec"]["containers"] if c["name"] == "broker")
     security = container["securityContext"]
-    equal((True, False, ["ALL"]), (security["readOnlyRootFilesystem"], security["allowPrivilegeEscalation"], security["capabilities"]["drop"]),
-          "the security context of the container")
-    check(not container["resources"].get("limits", {}).get("cpu"),
-          "the container has a CPU limit, which would throttle the broker")
+    equal(
+        (True, False, ["ALL"]),
+        (
+            security["readOnlyRootFilesystem"],
+            security["allowPrivilegeEscalation"],
+            security["capabilities"]["drop"],
+        ),
+        "the security context of the container",
+    )
+    check(
+        not container["resources"].get("limits", {}).get("cpu"),
+        "the container has a CPU limit, which would throttle the broker",
+    )
     for key, value in LABELS.items():
         equal(value, pod["metadata"]["labels"].get(key), f"the label {key}")
     owner = pod["metadata"]["ownerReferences"][0]
-    equal(("Cluster", "quickstart", True), (owner["kind"], owner["name"], owner.get("controller")), "the Pod's owner")
-    check({"metrics", "internal", "external"} <= {p["name"] for p in container["ports"]},
-          f"a named port is missing from {container['ports']}")
+    equal(
+        ("Cluster", "quickstart", True),
+        (owner["kind"], owner["name"], owner.get("controller")),
+        "the Pod's owner",
+    )
+    check(
+        {"metrics", "internal", "external"} <= {p["name"] for p in container["ports"]},
+        f"a named port is missing from {container['ports']}",
+    )
     for name in ("livenessProbe", "readinessProbe"):
         check(name in container, f"the container has no {name}")
-    for kind, name in (("services", "quickstart-brokers"), ("services", "quickstart-bootstrap"), ("services", "quickstart-external-bootstrap"),
-                       ("services", "quickstart-external-0"), ("configmaps", "quickstart-config"), ("serviceaccounts", "quickstart-broker"),
-                       ("poddisruptionbudgets", "quickstart"), ("persistentvolumeclaims", "data-quickstart-0")):
+    for kind, name in (
+        ("services", "quickstart-brokers"),
+        ("services", "quickstart-bootstrap"),
+        ("services", "quickstart-external-bootstrap"),
+        ("services", "quickstart-external-0"),
+        ("configmaps", "quickstart-config"),
+        ("serviceaccounts", "quickstart-broker"),
+        ("poddisruptionbudgets", "quickstart"),
+        ("persistentvolumeclaims", "data-quickstart-0"),
+    ):
         check(world.api.get(kind, name, NAMESPACE), f"{kind}/{name} does not exist")
 
 
@@ -71,11 +123,17 @@ class TestClicks:
 
     def test_quickstart_client_outside_reads_the_records(self, world):
         world.produce("clicks", [f"from outside {i}" for i in range(100)])
-        equal(sorted(f"from outside {i}" for i in range(100)), world.consume("clicks"), "the records read from outside")
+        equal(
+            sorted(f"from outside {i}" for i in range(100)),
+            world.consume("clicks"),
+            "the records read from outside",
+        )
         out = world.inside("kcat -b quickstart-bootstrap:9092 -t clicks -C -o beginning -e -q")
         equal(100, len(out.splitlines()), "the number of records read in a Pod")
 
     def test_quickstart_broker_metrics_are_served(self, world):
         scraped = world.scrape(world.broker_pod()["status"]["podIP"])
-        check(sum_of(scraped, "kafka_server_brokertopicmetrics_messagesin_total", topic="clicks"),
-              "the broker's metrics count no messages for the topic")
+        check(
+            sum_of(scraped, "kafka_server_brokertopicmetrics_messagesin_total", topic="clicks"),
+            "the broker's metrics count no messages for the topic",
+        )

@@ -16,10 +16,21 @@ USERS = {"view": "victor", "edit": "alice", "admin": "adam"}
 
 
 def kinds_in_report(world, role):
-    """Runs `kubectl dohle report` with a built-in role. It uses a token, because the plugin does not support --as."""
+    """Runs `kubectl dohle report` with a built-in role.
+
+    It uses a token, because the plugin does not support --as.
+    """
     account = f"report-{role}"
     world.kubectl("create", "-n", PLACE, "serviceaccount", account)
-    world.kubectl("create", "-n", PLACE, "rolebinding", account, f"--clusterrole={role}", f"--serviceaccount={PLACE}:{account}")
+    world.kubectl(
+        "create",
+        "-n",
+        PLACE,
+        "rolebinding",
+        account,
+        f"--clusterrole={role}",
+        f"--serviceaccount={PLACE}:{account}",
+    )
     config = json.loads(world.kubectl("config", "view", "--minify", "--flatten", "-o", "json")[1])
     config["users"][0]["user"] = {"token": world.kubectl("create", "-n", PLACE, "token", account)[1].strip()}
     path = world.directory / f"{account}.kubeconfig"
@@ -36,28 +47,66 @@ def test_roles_are_aggregated(world):
 
     def create(user, thing, **options):
         return allowed(user, "create", "-f", "-", stdin=json.dumps(thing), **options)
+
     world.namespace(PLACE)
     binding = example("grant-access", "Grant a role")
     for role, user in USERS.items():
-        world.apply(binding.replace("name: edit}", f"name: {role}}}").replace("alice", user).replace("editors", role), PLACE)
+        world.apply(
+            binding.replace("name: edit}", f"name: {role}}}").replace("alice", user).replace("editors", role),
+            PLACE,
+        )
     # The Cluster is paused, because the test needs no brokers.
-    eventually(lambda: create("alice", cluster(NAME, paused=True)), "the editor may create a Cluster", deadlines.CHANGE_SEEN)
+    eventually(
+        lambda: create("alice", cluster(NAME, paused=True)),
+        "the editor may create a Cluster",
+        deadlines.CHANGE_SEEN,
+    )
     for role, user in USERS.items():
-        check(allowed(user, "get", "clusters.dohle.dev,topics.dohle.dev,users.dohle.dev"), f"{role} may not read")
-        writes = [create(user, topic(f"of-{role}", NAME)), allowed(user, "scale", f"clusters.dohle.dev/{NAME}", "--replicas=2"),
-                  allowed(user, "annotate", f"clusters.dohle.dev/{NAME}", f"by-{role}=yes"),
-                  allowed(user, "delete", f"clusters.dohle.dev/{NAME}", "--dry-run=server")]
+        check(
+            allowed(user, "get", "clusters.dohle.dev,topics.dohle.dev,users.dohle.dev"),
+            f"{role} may not read",
+        )
+        writes = [
+            create(user, topic(f"of-{role}", NAME)),
+            allowed(user, "scale", f"clusters.dohle.dev/{NAME}", "--replicas=2"),
+            allowed(user, "annotate", f"clusters.dohle.dev/{NAME}", f"by-{role}=yes"),
+            allowed(user, "delete", f"clusters.dohle.dev/{NAME}", "--dry-run=server"),
+        ]
         equal([role != "view"] * 4, writes, f"whether {role} may create, scale, change and delete")
-        check(not allowed(user, "patch", f"clusters.dohle.dev/{NAME}", "--subresource=status", "--type=merge", "-p", "{}"), f"{role} may write a status")
-        check(not allowed(user, "get", "topics.dohle.dev", namespace="default"), f"{role} may read another namespace")
+        check(
+            not allowed(
+                user,
+                "patch",
+                f"clusters.dohle.dev/{NAME}",
+                "--subresource=status",
+                "--type=merge",
+                "-p",
+                "{}",
+            ),
+            f"{role} may write a status",
+        )
+        check(
+            not allowed(user, "get", "topics.dohle.dev", namespace="default"),
+            f"{role} may read another namespace",
+        )
         contains(kinds_in_report(world, role), "Cluster", f"the kinds in the report for the role {role}")
     world.leave(PLACE)
 
 
 def test_roles_are_optional(world):
     def rendered(*values):
-        return world.helm("template", RELEASE, CHART, *[word for value in values for word in ("--set", value)])
+        return world.helm(
+            "template", RELEASE, CHART, *[word for value in values for word in ("--set", value)]
+        )
+
     for value in ("rbac.aggregatedRoles=false", "rbac.create=false", "watch.namespaced=true"):
         check("aggregate-to-" not in rendered(value), f"the chart has aggregated roles with {value}")
-    contains(rendered("watch.namespaced=true", "rbac.aggregatedRoles=true"), "aggregate-to-edit", "a namespaced release that asks for the roles")
-    check("resources: [tcproutes]" not in rendered("rbac.gatewayRoutes=false"), "the operator may manage routes although that is disabled")
+    contains(
+        rendered("watch.namespaced=true", "rbac.aggregatedRoles=true"),
+        "aggregate-to-edit",
+        "a namespaced release that asks for the roles",
+    )
+    check(
+        "resources: [tcproutes]" not in rendered("rbac.gatewayRoutes=false"),
+        "the operator may manage routes although that is disabled",
+    )

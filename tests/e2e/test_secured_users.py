@@ -1,4 +1,7 @@
-"""Tests User resources on Kubernetes with real clients. The scenarios share one secured Cluster of three brokers."""
+"""Tests User resources on Kubernetes with real clients.
+
+The scenarios share one secured Cluster of three brokers.
+"""
 
 import base64
 import concurrent.futures
@@ -33,7 +36,9 @@ class KubernetesSite(Site):
         return self.world.ready("users", name, deadlines.CHANGE_SEEN, PLACE)
 
     def secret(self, name):
-        found = self.world.until("secrets", name, lambda s: s.get("data"), "data", deadlines.CHANGE_SEEN, PLACE)
+        found = self.world.until(
+            "secrets", name, lambda s: s.get("data"), "data", deadlines.CHANGE_SEEN, PLACE
+        )
         return {key: base64.b64decode(value) for key, value in found["data"].items()}
 
     def bootstrap(self, listener):
@@ -44,8 +49,22 @@ def _serve_keys(world, key):
     """Starts a Pod that serves the identity provider's public key, and returns its URL."""
     pod = client_pod()
     pod["spec"]["volumes"] = [{"name": "keys", "configMap": {"name": "keys"}}]
-    pod["spec"]["containers"][0].update(command=["httpd", "-f", "-p", "8080", "-h", "/keys"], volumeMounts=[{"name": "keys", "mountPath": "/keys"}])
-    world.apply([{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "keys"}, "data": {"jwks": json.dumps({"keys": [key.jwk]})}}, pod], PLACE)
+    pod["spec"]["containers"][0].update(
+        command=["httpd", "-f", "-p", "8080", "-h", "/keys"],
+        volumeMounts=[{"name": "keys", "mountPath": "/keys"}],
+    )
+    world.apply(
+        [
+            {
+                "apiVersion": "v1",
+                "kind": "ConfigMap",
+                "metadata": {"name": "keys"},
+                "data": {"jwks": json.dumps({"keys": [key.jwk]})},
+            },
+            pod,
+        ],
+        PLACE,
+    )
     ready = world.until("pods", "client", pod_ready, "Ready", deadlines.POD_BACK, PLACE)
     return f"http://{ready['status']['podIP']}:8080/jwks"
 
@@ -56,7 +75,12 @@ def site(world, operator):
     created = KubernetesSite(world, oauth.Key(world.directory, "users-key"))
     spec = secured_spec((9094, 9095, 9096), "NodePort", _serve_keys(world, created.key))
     spec["listeners"].append({"name": "internal", "port": 9092, "type": "Internal"})
-    created.apply(cluster("main", **spec), topic("public", "main", partitions=PARTITIONS), topic("private", "main"), user("admin", "scram"))
+    created.apply(
+        cluster("main", **spec),
+        topic("public", "main", partitions=PARTITIONS),
+        topic("private", "main"),
+        user("admin", "scram"),
+    )
     world.ready("clusters", "main", deadlines.CLUSTER_READY, PLACE)
     for name in ("public", "private"):
         world.ready("topics", name, deadlines.TOPIC_READY, PLACE)
@@ -66,9 +90,13 @@ def site(world, operator):
 
 
 def test_users_are_validated(site, world):
-    for manifest, message in ((user("a", "scram", acl("t", "Peek")), "only these: All"), (user("a" * 65, "tls"), "at most 64 characters"),
-                              (user("a", "tls", authentication={"username": "b"}), "applies only to"),
-                              (user("admin", "scram", cluster="other"), "cannot be changed"), (user("admin", "scram", secretName="b"), "cannot be changed")):
+    for manifest, message in (
+        (user("a", "scram", acl("t", "Peek")), "only these: All"),
+        (user("a" * 65, "tls"), "at most 64 characters"),
+        (user("a", "tls", authentication={"username": "b"}), "applies only to"),
+        (user("admin", "scram", cluster="other"), "cannot be changed"),
+        (user("admin", "scram", secretName="b"), "cannot be changed"),
+    ):
         contains(world.apply([manifest], PLACE, check=False)[1], message, "the API server's error")
 
 
@@ -89,8 +117,11 @@ def test_users_leave_other_principals_alone(site, world):
         world.kubectl("scale", "deployment/dohle-operator", "-n", OPERATOR_NAMESPACE, "--replicas=0")
         eventually(world.no_operator_left, "the operator has stopped", deadlines.GONE)
         world.delete("user", "goes", PLACE)
-        world.kubectl("scale", "deployment/dohle-operator", "-n", OPERATOR_NAMESPACE, f"--replicas={replicas}")
+        world.kubectl(
+            "scale", "deployment/dohle-operator", "-n", OPERATOR_NAMESPACE, f"--replicas={replicas}"
+        )
         eventually(world.leader, "an operator leads", deadlines.TAKE_OVER)
+
     site.check_undeclared_principal(restart)
     equal("refused", site.client(goes, "produce", "public"), "the login of the deleted User")
     world.gone("secrets", "goes", PLACE)
@@ -105,29 +136,75 @@ def test_a_thousand_users_become_ready_quickly(site, world):
 
     def requests():
         page = world.scrape(address)
-        return [sum_of(page, "dohle_operator_api_requests_total", **labels) or 0
-                for labels in ({"resource": "users"}, {"resource": "secrets"}, {"resource": "secrets", "verb": "get"})]
-    users = [user(f"many-{i}", ("tls", "scram")[i % 2], acl("private", "Write", "Read"), acl(f"many-{i}", "Read", kind="Group"),
-                  quotas={"producerByteRate": "1Mi"}) for i in range(MANY)]
+        return [
+            sum_of(page, "dohle_operator_api_requests_total", **labels) or 0
+            for labels in (
+                {"resource": "users"},
+                {"resource": "secrets"},
+                {"resource": "secrets", "verb": "get"},
+            )
+        ]
+
+    users = [
+        user(
+            f"many-{i}",
+            ("tls", "scram")[i % 2],
+            acl("private", "Write", "Read"),
+            acl(f"many-{i}", "Read", kind="Group"),
+            quotas={"producerByteRate": "1Mi"},
+        )
+        for i in range(MANY)
+    ]
     ready_before, before, began = total("dohle_user_ready"), requests(), time.monotonic()
     with concurrent.futures.ThreadPoolExecutor(4) as pool:
-        list(pool.map(lambda i: world.kubectl("create", "-n", PLACE, "--validate=false", "-f", "-", timeout_s=deadlines.GONE,
-                                              stdin="".join(f"---\n{json.dumps(u)}\n" for u in users[i::4])), range(4)))
+        list(
+            pool.map(
+                lambda i: world.kubectl(
+                    "create",
+                    "-n",
+                    PLACE,
+                    "--validate=false",
+                    "-f",
+                    "-",
+                    timeout_s=deadlines.GONE,
+                    stdin="".join(f"---\n{json.dumps(u)}\n" for u in users[i::4]),
+                ),
+                range(4),
+            )
+        )
     created_s = time.monotonic() - began
-    eventually(lambda: total("dohle_user_ready") == ready_before + MANY, "all Users are Ready", CONVERGED_WITHIN_S, 0.5)
+    eventually(
+        lambda: total("dohle_user_ready") == ready_before + MANY,
+        "all Users are Ready",
+        CONVERGED_WITHIN_S,
+        0.5,
+    )
     took_s = time.monotonic() - began
     world.note(f"Creating {MANY} Users took {created_s:.1f} s, and all were Ready after {took_s:.1f} s.")
     sent = sum(requests()[:2]) - sum(before[:2])
-    check(sent < 4.5 * MANY, f"the operator sent {sent} requests, but each User needs only a mark, a read, a Secret and a status")
-    equal({"True"}, {condition(u, "Ready")["status"] for u in world.api.list("users", PLACE)}, "the conditions")
+    check(
+        sent < 4.5 * MANY,
+        f"the operator sent {sent} requests, but each User needs only a mark, a read, a Secret and a status",
+    )
+    equal(
+        {"True"}, {condition(u, "Ready")["status"] for u in world.api.list("users", PLACE)}, "the conditions"
+    )
     for i in (0, 1, MANY - 2, MANY - 1):
         site.await_result("ok", site.login(("tls", "scram")[i % 2], f"many-{i}"), "produce", "private")
 
     before, began = requests(), time.monotonic()
-    eventually(lambda: time.monotonic() - began > 30 and requests()[2] > before[2], "the operator polls Secrets for 30 s", deadlines.DRIFT_MENDED, 5)
+    eventually(
+        lambda: time.monotonic() - began > 30 and requests()[2] > before[2],
+        "the operator polls Secrets for 30 s",
+        deadlines.DRIFT_MENDED,
+        5,
+    )
     of_users, of_secrets, reads = (after - earlier for after, earlier in zip(requests(), before))
     rate = reads / (time.monotonic() - began)
     world.note(f"Afterwards, the operator read {rate:.1f} Secrets per second.")
-    check(of_users <= 1, f"the operator sent {of_users} requests for unchanged Users, but only its watch may be renewed")
+    check(
+        of_users <= 1,
+        f"the operator sent {of_users} requests for unchanged Users, but only its watch may be renewed",
+    )
     equal(reads, of_secrets, "the requests for Secrets that are reads")
     check(rate < 3, f"the operator reads {rate:.1f} Secrets per second")

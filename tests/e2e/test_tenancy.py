@@ -20,12 +20,16 @@ def _only(app):
 def _expect_ports(world, pod, *expected):
     """Waits until the Pod can connect to exactly these ports of a broker."""
     address = world.broker_pod("main", 1, PLACE)["status"]["podIP"]
-    script = "".join(f"(timeout 2 nc {address} {port} -e true && echo {name}) & " for name, port in PORTS.items()) + "wait"
+    script = (
+        "".join(f"(timeout 2 nc {address} {port} -e true && echo {name}) & " for name, port in PORTS.items())
+        + "wait"
+    )
 
     def matches():
         reached = world.kubectl("exec", "-n", PLACE, pod, "--", "sh", "-c", script)[1].split()
         equal(sorted(expected), sorted(reached), f"the ports that {pod} reaches")
         return True
+
     eventually(matches, f"{pod} reaches {expected}", deadlines.CHANGE_SEEN)
 
 
@@ -36,8 +40,14 @@ def _change(world, spec):
 
 def test_network_policy_lets_the_cluster_work(world):
     world.namespace(PLACE)
-    world.apply([{**client_pod(), "metadata": {"name": app, "labels": {"app": app}}} for app in ("shop", "stranger")], PLACE)
-    listeners = [{"name": "open", "port": PORTS["open"]}, {"name": "shop", "port": PORTS["shop"], "networkPolicyPeers": _only("shop")}]
+    world.apply(
+        [{**client_pod(), "metadata": {"name": app, "labels": {"app": app}}} for app in ("shop", "stranger")],
+        PLACE,
+    )
+    listeners = [
+        {"name": "open", "port": PORTS["open"]},
+        {"name": "shop", "port": PORTS["shop"], "networkPolicyPeers": _only("shop")},
+    ]
     with enforced(world.api):
         world.apply([cluster("main", brokers=3, listeners=listeners)], PLACE)
         world.ready("clusters", "main", deadlines.CLUSTER_READY, PLACE)
@@ -53,28 +63,67 @@ def test_network_policy_lets_the_cluster_work(world):
         _expect_ports(world, "shop", "open", "metrics", "shop")
 
         # The operator's policy must not undo an administrator's policy, and the operator must still get in.
-        world.apply([{"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "deny"},
-                      "spec": {"podSelector": {}, "policyTypes": ["Ingress"]}}], PLACE)
+        world.apply(
+            [
+                {
+                    "apiVersion": "networking.k8s.io/v1",
+                    "kind": "NetworkPolicy",
+                    "metadata": {"name": "deny"},
+                    "spec": {"podSelector": {}, "policyTypes": ["Ingress"]},
+                }
+            ],
+            PLACE,
+        )
         _expect_ports(world, "stranger")
         _expect_ports(world, "shop", "metrics", "shop")
-        world.kubectl("delete", "pod", "-n", OPERATOR_NAMESPACE, "-l", "app.kubernetes.io/name=dohle-operator", timeout_s=deadlines.GONE)
+        world.kubectl(
+            "delete",
+            "pod",
+            "-n",
+            OPERATOR_NAMESPACE,
+            "-l",
+            "app.kubernetes.io/name=dohle-operator",
+            timeout_s=deadlines.GONE,
+        )
         eventually(world.leader, "a new operator leads", deadlines.POD_BACK)
         world.topic("clicks", "main", PLACE, replicas=3)
-        world.kubectl("exec", "-n", PLACE, "shop", "--", "sh", "-c", f"echo x | kcat -b main-bootstrap:{PORTS['shop']} -P -t clicks -X acks=all",
-                      timeout_s=deadlines.KCAT)
+        world.kubectl(
+            "exec",
+            "-n",
+            PLACE,
+            "shop",
+            "--",
+            "sh",
+            "-c",
+            f"echo x | kcat -b main-bootstrap:{PORTS['shop']} -P -t clicks -X acks=all",
+            timeout_s=deadlines.KCAT,
+        )
 
         world.kubectl("delete", "networkpolicy", "deny", "-n", PLACE)
         _expect_ports(world, "stranger", "open")
         _change(world, {"networkPolicy": {"enabled": False}})
         _expect_ports(world, "stranger", *PORTS)
-        equal(brokers, [incarnation(world.broker_pod("main", n, PLACE)) for n in range(3)], "the brokers' Pods and containers")
+        equal(
+            brokers,
+            [incarnation(world.broker_pod("main", n, PLACE)) for n in range(3)],
+            "the brokers' Pods and containers",
+        )
     world.leave(PLACE)
 
 
 def test_bootstrap_servers_need_permission(world):
     world.namespace("intruder")
-    world.apply([{"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic", "metadata": {"name": "theirs"},
-                  "spec": {"bootstrapServers": "kafka.example.com:9092"}}], "intruder")
+    world.apply(
+        [
+            {
+                "apiVersion": "dohle.dev/v1alpha1",
+                "kind": "Topic",
+                "metadata": {"name": "theirs"},
+                "spec": {"bootstrapServers": "kafka.example.com:9092"},
+            }
+        ],
+        "intruder",
+    )
     world.event("theirs", "BootstrapServersNotAllowed", "intruder")
     world.leave("intruder")
 
@@ -82,19 +131,45 @@ def test_bootstrap_servers_need_permission(world):
 def test_no_rights_in_other_namespaces(world):
     for name in ("watched", "home"):
         world.namespace(name)
-    world.helm("install", "one", CHART, "-n", "home", "--set", "watch.namespaced=true,watch.namespace=watched,replicas=0,crds.install=false")
+    world.helm(
+        "install",
+        "one",
+        CHART,
+        "-n",
+        "home",
+        "--set",
+        "watch.namespaced=true,watch.namespace=watched,replicas=0,crds.install=false",
+    )
 
     def rights(account, namespace):
-        listing = world.kubectl("auth", "can-i", "--list", "--no-headers", "-n", namespace, "--as", f"system:serviceaccount:home:{account}")[1]
+        listing = world.kubectl(
+            "auth",
+            "can-i",
+            "--list",
+            "--no-headers",
+            "-n",
+            namespace,
+            "--as",
+            f"system:serviceaccount:home:{account}",
+        )[1]
         return {" ".join(line.split()) for line in listing.splitlines()}
 
     def granted(namespace):
         return rights("one-dohle-operator", namespace) - rights("default", namespace)
+
     eventually(lambda: granted("watched"), "the Role is in effect", deadlines.CHANGE_SEEN)
-    equal(["secrets [] [] [get create update patch delete]"], [r for r in granted("watched") if r.startswith("secrets")], "the rights for Secrets")
+    equal(
+        ["secrets [] [] [get create update patch delete]"],
+        [r for r in granted("watched") if r.startswith("secrets")],
+        "the rights for Secrets",
+    )
     equal(set(), granted(OPERATOR_NAMESPACE), "the rights in another namespace")
-    check(all(r.startswith(("leases", "configmaps [] [dohle-topic-deletions-watched]")) for r in granted("home")),
-          f"the operator has rights in its own namespace: {granted('home')}")
+    check(
+        all(
+            r.startswith(("leases", "configmaps [] [dohle-topic-deletions-watched]")) for r in granted("home")
+        ),
+        f"the operator has rights in its own namespace: {granted('home')}",
+    )
     world.helm("uninstall", "one", "-n", "home", "--no-hooks")
     for name in ("watched", "home"):
         world.leave(name)

@@ -1,7 +1,8 @@
 """Scales, reconfigures, upgrades and damages a Cluster of three brokers while clients produce and consume.
 
-The clients must see no errors, and no acknowledged record may be lost or duplicated. The tests share the Cluster
-(three_brokers.py) and the clients (traffic.py). Every test or story leaves three brokers that are in sync.
+The clients must see no errors, and no acknowledged record may be lost or duplicated. The tests share the
+Cluster (three_brokers.py) and the clients (traffic.py). Every test or story leaves three brokers that are in
+sync.
 """
 
 import contextlib
@@ -54,29 +55,52 @@ def load(world, all_nodes):
 
 @pytest.mark.ci
 def test_three_brokers_run_in_three_racks(world, load):
-    """The brokers run on three nodes in three racks, and clients inside and outside of Kubernetes reach them."""
-    world.until("clusters", CLUSTER, lambda c: [(b["id"], b.get("version")) for b in c["status"]["brokers"]] == [(i, VERSION) for i in range(3)],
-                f"the status lists three brokers of version {VERSION}", deadlines.METRICS_AGREE, PLACE)
+    """The brokers run on three nodes in three racks, and clients inside and outside of Kubernetes
+    reach them.
+    """
+    world.until(
+        "clusters",
+        CLUSTER,
+        lambda c: (
+            [(b["id"], b.get("version")) for b in c["status"]["brokers"]] == [(i, VERSION) for i in range(3)]
+        ),
+        f"the status lists three brokers of version {VERSION}",
+        deadlines.METRICS_AGREE,
+        PLACE,
+    )
     nodes = {str(i): world.broker_pod(CLUSTER, i, PLACE)["spec"]["nodeName"] for i in range(3)}
     equal(3, len(set(nodes.values())), f"the number of different nodes in {nodes}")
-    equal({i: f"zone-{node}" for i, node in nodes.items()}, world.admin("racks", bootstrap=world.bootstrap("external", CLUSTER, PLACE)),
-          "the racks")
-    inside = json.loads(world.inside(f"kcat -b {CLUSTER}-bootstrap.{PLACE}.svc:9092 -L -J -m {deadlines.REQUEST}"))
+    equal(
+        {i: f"zone-{node}" for i, node in nodes.items()},
+        world.admin("racks", bootstrap=world.bootstrap("external", CLUSTER, PLACE)),
+        "the racks",
+    )
+    inside = json.loads(
+        world.inside(f"kcat -b {CLUSTER}-bootstrap.{PLACE}.svc:9092 -L -J -m {deadlines.REQUEST}")
+    )
     equal([0, 1, 2], ids(inside["brokers"]), "the brokers in the metadata of a client in a Pod")
     found = next(t["partitions"] for t in inside["topics"] if t["topic"] == TOPIC)
     equal([[0, 1, 2]] * PARTITIONS, [ids(p["replicas"]) for p in found], "the replicas of each partition")
     # On a loaded machine, a broker may miss its heartbeats and lose its partitions for a moment.
-    eventually(lambda: {p["leader"] for p in partitions(world, load.bootstrap)} == {0, 1, 2}, "every broker leads a partition", deadlines.SCALED)
+    eventually(
+        lambda: {p["leader"] for p in partitions(world, load.bootstrap)} == {0, 1, 2},
+        "every broker leads a partition",
+        deadlines.SCALED,
+    )
 
 
 # --- Scaling
+
 
 def scale(world, brokers):
     world.kubectl("scale", f"clusters.dohle.dev/{CLUSTER}", "-n", PLACE, f"--replicas={brokers}")
 
 
 def removal_taken_back(world):
-    """Cancels the removal of the fourth broker while it is drained. It must keep its Pod and lose no record."""
+    """Cancels the removal of the fourth broker while it is drained.
+
+    It must keep its Pod and lose no record.
+    """
     name, records = "archive", 2400
     world.topic(name, CLUSTER, PLACE, partitions=PARTITIONS, replicas=3, deletionGracePeriodSeconds=0)
     address = world.bootstrap("external", CLUSTER, PLACE)
@@ -85,8 +109,11 @@ def removal_taken_back(world):
     # The throttle leaves enough time to cancel the removal.
     world.patch("cluster", CLUSTER, {"balance": {"throttle": "500k"}}, PLACE)
     scale(world, 3)
-    eventually(lambda: any(len(p["replicas"]) > 3 for p in partitions(world, address, name)),
-               "a reassignment is in progress", deadlines.SCALED)
+    eventually(
+        lambda: any(len(p["replicas"]) > 3 for p in partitions(world, address, name)),
+        "a reassignment is in progress",
+        deadlines.SCALED,
+    )
     scale(world, 4)
     world.patch("cluster", CLUSTER, {"balance": None}, PLACE)
     started = time.monotonic()
@@ -94,31 +121,55 @@ def removal_taken_back(world):
     whole(world, range(4), deadlines.SCALED)
     world.note(f"a removal taken back half-way: whole after {time.monotonic() - started:.1f} s")
     equal(before, world.broker_pod(CLUSTER, 3, PLACE)["metadata"]["uid"], "the UID of broker 3's Pod")
-    equal(records, len(world.kcat(address, "-C", "-t", name, "-o", "beginning", "-e", "-q", "-f", "%o\n").splitlines()),
-          "the number of records")
+    equal(
+        records,
+        len(world.kcat(address, "-C", "-t", name, "-o", "beginning", "-e", "-q", "-f", "%o\n").splitlines()),
+        "the number of records",
+    )
     world.delete("topic", name, PLACE)
 
 
 def scaled_by_pods(world):
-    autoscaler, = world.objects((SAMPLES / "horizontal-pod-autoscaler.yaml").read_text())
+    (autoscaler,) = world.objects((SAMPLES / "horizontal-pod-autoscaler.yaml").read_text())
     # The sample's stabilization window suits production, but it is too long for a test.
-    autoscaler["spec"].update({"maxReplicas": 5, "behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}})
+    autoscaler["spec"].update(
+        {"maxReplicas": 5, "behavior": {"scaleDown": {"stabilizationWindowSeconds": 0}}}
+    )
     with metrics_server.MetricsServer(world) as metrics:
         metrics.cpu_m = 900
         started = time.monotonic()
         world.apply([autoscaler], PLACE)
-        world.until("clusters", CLUSTER, lambda c: c["spec"]["brokers"] == 5, "spec.brokers is 5", deadlines.CHANGE_SEEN, PLACE)
+        world.until(
+            "clusters",
+            CLUSTER,
+            lambda c: c["spec"]["brokers"] == 5,
+            "spec.brokers is 5",
+            deadlines.CHANGE_SEEN,
+            PLACE,
+        )
         whole(world, range(5), deadlines.SCALED)
-        equal([[f"{CLUSTER}-broker-{i}" for i in range(5)]],
-              eventually(lambda: [names for names in metrics.found.values() if len(names) == 5], "the autoscaler sees five Pods", deadlines.CHANGE_SEEN),
-              "the Pods that the autoscaler's selector matches")
+        equal(
+            [[f"{CLUSTER}-broker-{i}" for i in range(5)]],
+            eventually(
+                lambda: [names for names in metrics.found.values() if len(names) == 5],
+                "the autoscaler sees five Pods",
+                deadlines.CHANGE_SEEN,
+            ),
+            "the Pods that the autoscaler's selector matches",
+        )
         world.note(f"a fifth by the HorizontalPodAutoscaler: {time.monotonic() - started:.1f} s")
         metrics.cpu_m = 100
         started = time.monotonic()
         whole(world, range(3), deadlines.SCALED)
         world.note(f"back to three by the same: {time.monotonic() - started:.1f} s")
-        world.until("horizontalpodautoscalers", CLUSTER, lambda h: (h["status"].get("currentReplicas"), h["status"].get("desiredReplicas")) == (3, 3),
-                    "3 of 3", deadlines.CHANGE_SEEN, PLACE)
+        world.until(
+            "horizontalpodautoscalers",
+            CLUSTER,
+            lambda h: (h["status"].get("currentReplicas"), h["status"].get("desiredReplicas")) == (3, 3),
+            "3 of 3",
+            deadlines.CHANGE_SEEN,
+            PLACE,
+        )
         world.kubectl("delete", f"horizontalpodautoscaler/{CLUSTER}", "-n", PLACE)
 
 
@@ -138,20 +189,42 @@ class TestScaling:
     def test_three_brokers_scaled_out(self, world, load):
         """Autoscaling adds a fourth broker, because the clients produce far more than the target."""
         started = time.monotonic()
-        autoscaling = {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": "1k", "scaleOutStabilizationSeconds": 5}
+        autoscaling = {
+            "minBrokers": 3,
+            "maxBrokers": 4,
+            "targetBytesPerSecondPerBroker": "1k",
+            "scaleOutStabilizationSeconds": 5,
+        }
         world.patch("cluster", CLUSTER, {"autoscaling": autoscaling}, PLACE)
-        contains(world.event(CLUSTER, "ScaledOut", PLACE, deadlines.SCALED)["note"], "Scaled from 3 to 4 brokers", "the event")
+        contains(
+            world.event(CLUSTER, "ScaledOut", PLACE, deadlines.SCALED)["note"],
+            "Scaled from 3 to 4 brokers",
+            "the event",
+        )
         decided = time.monotonic() - started
         whole(world, range(4), deadlines.SCALED)
         took = time.monotonic() - started
-        eventually(lambda: any(3 in ids(p["replicas"]) for t in metadata(world, addresses(world)[0])["topics"] for p in t["partitions"]),
-                   "broker 3 gets replicas", deadlines.SCALED)
-        world.note(f"a fourth broker: asked for after {decided:.1f} s, Ready after {took:.1f} s, the first replicas on it after {time.monotonic() - started:.1f} s")
+        eventually(
+            lambda: any(
+                3 in ids(p["replicas"])
+                for t in metadata(world, addresses(world)[0])["topics"]
+                for p in t["partitions"]
+            ),
+            "broker 3 gets replicas",
+            deadlines.SCALED,
+        )
+        world.note(
+            f"a fourth broker: asked for after {decided:.1f} s, Ready after {took:.1f} s, the first "
+            f"replicas on it after {time.monotonic() - started:.1f} s"
+        )
         world.patch("cluster", CLUSTER, {"autoscaling": None}, PLACE)
         load.progress("with four brokers")
 
     def test_three_brokers_scale_to_five_and_back(self, world, load):
-        """A scale-in is cancelled halfway. Then a HorizontalPodAutoscaler scales to five brokers and back to three."""
+        """A scale-in is cancelled halfway.
+
+        Then a HorizontalPodAutoscaler scales to five brokers and back to three.
+        """
         removal_taken_back(world)
         load.progress("through a removal that is taken back")
         scaled_by_pods(world)
@@ -161,28 +234,62 @@ class TestScaling:
 
 # --- Replicas and volumes
 
+
 def test_three_brokers_replicas_changed(world, load):
     """The replication factor of the topic under load changes to two and back to three."""
     for count in (2, 3):
         started = time.monotonic()
         world.patch("topic", TOPIC, {"replicas": count}, PLACE)
-        world.until("topics", TOPIC, lambda t, n=count: is_ready(t) and t["status"].get("replicas") == n, f"{count} replicas", deadlines.SCALED, PLACE)
+        world.until(
+            "topics",
+            TOPIC,
+            lambda t, n=count: is_ready(t) and t["status"].get("replicas") == n,
+            f"{count} replicas",
+            deadlines.SCALED,
+            PLACE,
+        )
         took = time.monotonic() - started
         # The request can go to any broker, and that broker may learn of the change slightly later.
-        eventually(lambda n=count: [n] * PARTITIONS == [len(p["replicas"]) for p in partitions(world, world.bootstrap("external", CLUSTER, PLACE))],
-                   f"each partition has {count} replicas", deadlines.CHANGE_SEEN)
+        eventually(
+            lambda n=count: (
+                [n] * PARTITIONS
+                == [
+                    len(p["replicas"]) for p in partitions(world, world.bootstrap("external", CLUSTER, PLACE))
+                ]
+            ),
+            f"each partition has {count} replicas",
+            deadlines.CHANGE_SEEN,
+        )
         load.progress(f"with {count} replicas, after {took:.1f} s")
     in_sync(world)
 
 
 def grow_volumes(world):
-    """Acts as the storage driver: sets the requested capacity on each volume and in the status of its claim."""
+    """Acts as the storage driver: sets the requested capacity on each volume and in the status of
+    its claim.
+    """
     for i in range(3):
         claim = world.api.get("persistentvolumeclaims", f"data-{CLUSTER}-{i}", PLACE)
         capacity = {"capacity": {"storage": claim["spec"]["resources"]["requests"]["storage"]}}
-        world.kubectl("patch", "persistentvolume", claim["spec"]["volumeName"], "--type=merge", "-p", json.dumps({"spec": capacity}))
-        world.kubectl("patch", "persistentvolumeclaim", claim["metadata"]["name"], "-n", PLACE, "--subresource=status", "--type=merge", "-p",
-                      json.dumps({"status": capacity}))
+        world.kubectl(
+            "patch",
+            "persistentvolume",
+            claim["spec"]["volumeName"],
+            "--type=merge",
+            "-p",
+            json.dumps({"spec": capacity}),
+        )
+        world.kubectl(
+            "patch",
+            "persistentvolumeclaim",
+            claim["metadata"]["name"],
+            "-n",
+            PLACE,
+            "--subresource=status",
+            "--type=merge",
+            "-p",
+            json.dumps({"status": capacity}),
+        )
 
 
 def test_three_brokers_volumes_grown(world, load):
@@ -193,21 +300,50 @@ def test_three_brokers_volumes_grown(world, load):
     before = three_brokers.pods(world)
 
     def allow(value):
-        world.kubectl("patch", "storageclass", STORAGE_CLASS, "-p", json.dumps({"allowVolumeExpansion": value}))
+        world.kubectl(
+            "patch", "storageclass", STORAGE_CLASS, "-p", json.dumps({"allowVolumeExpansion": value})
+        )
+
     allow(False)
     try:
         world.patch("cluster", CLUSTER, {"storage": {"volumes": [{"name": "data", "size": LARGER}]}}, PLACE)
-        world.until("clusters", CLUSTER, lambda c: "has allowVolumeExpansion: true. Set that field" in (condition(c, "Degraded") or {}).get("message", ""),
-                    "the status names the missing setting", deadlines.CHANGE_SEEN, PLACE)
+        world.until(
+            "clusters",
+            CLUSTER,
+            lambda c: (
+                "has allowVolumeExpansion: true. Set that field"
+                in (condition(c, "Degraded") or {}).get("message", "")
+            ),
+            "the status names the missing setting",
+            deadlines.CHANGE_SEEN,
+            PLACE,
+        )
     finally:
         allow(True)
     for i in range(3):
-        world.until("persistentvolumeclaims", f"data-{CLUSTER}-{i}", lambda c: c["spec"]["resources"]["requests"]["storage"] == LARGER,
-                    f"the claim requests {LARGER}", deadlines.POD_BACK, PLACE)  # The operator retries a rejected change within 30 s.
-    eventually(lambda: "the storage driver has not started the resize yet" in world.dohle("plan", CLUSTER, namespace=PLACE),
-               "the plan reports that it waits for the storage driver", deadlines.CHANGE_SEEN)
+        world.until(
+            "persistentvolumeclaims",
+            f"data-{CLUSTER}-{i}",
+            lambda c: c["spec"]["resources"]["requests"]["storage"] == LARGER,
+            # The operator retries a rejected change within 30 s.
+            f"the claim requests {LARGER}",
+            deadlines.POD_BACK,
+            PLACE,
+        )
+    eventually(
+        lambda: (
+            "the storage driver has not started the resize yet"
+            in world.dohle("plan", CLUSTER, namespace=PLACE)
+        ),
+        "the plan reports that it waits for the storage driver",
+        deadlines.CHANGE_SEEN,
+    )
     grow_volumes(world)
-    eventually(lambda: "GrowVolume" not in world.dohle("plan", CLUSTER, namespace=PLACE), "all volumes have grown", deadlines.CHANGE_SEEN)
+    eventually(
+        lambda: "GrowVolume" not in world.dohle("plan", CLUSTER, namespace=PLACE),
+        "all volumes have grown",
+        deadlines.CHANGE_SEEN,
+    )
     whole(world, range(3), deadlines.CHANGE_SEEN)
     equal(before, three_brokers.pods(world), "the UIDs of the Pods")
     load.progress("with larger volumes")
@@ -215,30 +351,66 @@ def test_three_brokers_volumes_grown(world, load):
 
 # --- Rolling restarts and upgrades
 
+
 def upgrade(world):
     return world.api.get("clusters", CLUSTER, PLACE)["status"]["upgrade"]
 
 
 def take_canary_records(world, max_bytes):
     """Sets the maximum record size of the canary topic, and returns True."""
-    return world.admin("configure", "__dohle_canary", "max.message.bytes", str(max_bytes), bootstrap=world.bootstrap("external", CLUSTER, PLACE))
+    return world.admin(
+        "configure",
+        "__dohle_canary",
+        "max.message.bytes",
+        str(max_bytes),
+        bootstrap=world.bootstrap("external", CLUSTER, PLACE),
+    )
 
 
 def halted(world, reason, words, ready=0):
     def is_halted(thing):
         degraded = condition(thing, "Degraded") or {}
-        return degraded.get("reason") == reason and words in degraded["message"] and thing["status"].get("readyReplicas", 0) >= ready
-    world.until("clusters", CLUSTER, is_halted, f"the Cluster is Degraded with the reason {reason}", deadlines.ROLLED, PLACE)
+        return (
+            degraded.get("reason") == reason
+            and words in degraded["message"]
+            and thing["status"].get("readyReplicas", 0) >= ready
+        )
+
+    world.until(
+        "clusters",
+        CLUSTER,
+        is_halted,
+        f"the Cluster is Degraded with the reason {reason}",
+        deadlines.ROLLED,
+        PLACE,
+    )
 
 
 def levels_approved(world):
     pods = three_brokers.pods(world)
-    status = eventually(lambda: (found := upgrade(world)).get("plan") and found, "a raise of the feature levels is pending", deadlines.CHANGE_SEEN)
+    status = eventually(
+        lambda: (found := upgrade(world)).get("plan") and found,
+        "a raise of the feature levels is pending",
+        deadlines.CHANGE_SEEN,
+    )
     highest_level = status["images"][-1]["levels"]["metadata.version"]
-    check(status["levels"]["metadata.version"] != highest_level, "the feature levels were raised before the approval")
-    contains(world.dohle("approve", CLUSTER, status["plan"], namespace=PLACE), f"approved plan {status['plan']}",
-             "the output of `kubectl dohle approve`")
-    world.until("clusters", CLUSTER, lambda c: c["status"]["upgrade"]["levels"]["metadata.version"] == highest_level, f"metadata.version {highest_level}", deadlines.CHANGE_SEEN, PLACE)
+    check(
+        status["levels"]["metadata.version"] != highest_level,
+        "the feature levels were raised before the approval",
+    )
+    contains(
+        world.dohle("approve", CLUSTER, status["plan"], namespace=PLACE),
+        f"approved plan {status['plan']}",
+        "the output of `kubectl dohle approve`",
+    )
+    world.until(
+        "clusters",
+        CLUSTER,
+        lambda c: c["status"]["upgrade"]["levels"]["metadata.version"] == highest_level,
+        f"metadata.version {highest_level}",
+        deadlines.CHANGE_SEEN,
+        PLACE,
+    )
     equal(pods, three_brokers.pods(world), "the UIDs of the Pods")
 
 
@@ -254,13 +426,29 @@ class TestUpgrade:
         for node in world.lab.nodes:
             world.lab.ctr(node, "images", "tag", "--force", image, OTHER_IMAGE)
         started = time.monotonic()
-        world.patch("cluster", CLUSTER, {"image": OTHER_IMAGE, "config": {"queued.max.requests": "400"}, "resources": {"requests": {"memory": "48Mi"}}}, PLACE)
+        world.patch(
+            "cluster",
+            CLUSTER,
+            {
+                "image": OTHER_IMAGE,
+                "config": {"queued.max.requests": "400"},
+                "resources": {"requests": {"memory": "48Mi"}},
+            },
+            PLACE,
+        )
         whole(world, range(3), deadlines.ROLLED)
         world.note(f"all restarted, in sync: {time.monotonic() - started:.1f} s")
         after = three_brokers.pods(world)
-        check(not set(before) & set(after), f"not all Pods were recreated: the UIDs were {before} and are now {after}")
+        check(
+            not set(before) & set(after),
+            f"not all Pods were recreated: the UIDs were {before} and are now {after}",
+        )
         equal(OTHER_IMAGE, upgrade(world)["image"], "the image that all brokers run")
-        eventually(lambda: "the soak period lasts until" in world.dohle("plan", CLUSTER, namespace=PLACE), "the plan shows the soak period", deadlines.CHANGE_SEEN)
+        eventually(
+            lambda: "the soak period lasts until" in world.dohle("plan", CLUSTER, namespace=PLACE),
+            "the plan shows the soak period",
+            deadlines.CHANGE_SEEN,
+        )
         load.progress("through a restart of all")
 
     def test_three_brokers_image_back(self, world, load):
@@ -273,30 +461,56 @@ class TestUpgrade:
         eventually(lambda: take_canary_records(world, 1), "the canary topic exists", deadlines.CHANGE_SEEN)
         halted(world, "ImageUnavailable", "cannot be pulled")
         load.progress("while the image is missing")
-        equal(2, len(set(before) & set(three_brokers.pods(world))), "the number of brokers that were not restarted")
+        equal(
+            2,
+            len(set(before) & set(three_brokers.pods(world))),
+            "the number of brokers that were not restarted",
+        )
         logs = world.dohle("logs", CLUSTER, namespace=PLACE)
-        equal(2, len({line.split("]")[0] for line in logs.splitlines() if line.startswith("[pod/")}),
-              "the number of brokers that have logs")
+        equal(
+            2,
+            len({line.split("]")[0] for line in logs.splitlines() if line.startswith("[pod/")}),
+            "the number of brokers that have logs",
+        )
 
         world.patch("cluster", CLUSTER, {"image": first}, PLACE)
-        halted(world, "RollHalted", "the canary (a test write and read) has failed", ready=3)  # The last restarted broker may still be starting.
-        check(set(before) & set(three_brokers.pods(world)), "all brokers were restarted although the canary was failing")
+        # The last restarted broker may still be starting.
+        halted(world, "RollHalted", "the canary (a test write and read) has failed", ready=3)
+        check(
+            set(before) & set(three_brokers.pods(world)),
+            "all brokers were restarted although the canary was failing",
+        )
         load.progress("while the canary is silent")
         started = time.monotonic()
         take_canary_records(world, 1 << 20)
-        world.until("clusters", CLUSTER, lambda c: c["status"]["upgrade"]["image"] == first, "all brokers run the first image", deadlines.ROLLED, PLACE)
+        world.until(
+            "clusters",
+            CLUSTER,
+            lambda c: c["status"]["upgrade"]["image"] == first,
+            "all brokers run the first image",
+            deadlines.ROLLED,
+            PLACE,
+        )
         whole(world, range(3), deadlines.ROLLED)
-        world.note(f"from the canary's first note to all in sync with the first image: {time.monotonic() - started:.1f} s")
+        world.note(
+            "from the canary's first note to all in sync with the first image: "
+            f"{time.monotonic() - started:.1f} s"
+        )
         load.progress("through the way back")
         levels_approved(world)
 
 
 # --- Fencing and hibernation
 
+
 def test_three_brokers_keep_a_fenced_one_stopped(world, load):
     """A fenced broker stays stopped until it is unfenced."""
     world.dohle("fence", CLUSTER, "1", namespace=PLACE)
-    eventually(lambda: world.api.get("pods", f"{CLUSTER}-broker-1", PLACE) is None, "broker 1 is stopped", deadlines.POD_BACK)
+    eventually(
+        lambda: world.api.get("pods", f"{CLUSTER}-broker-1", PLACE) is None,
+        "broker 1 is stopped",
+        deadlines.POD_BACK,
+    )
     load.progress("with a broker that is fenced")
     equal(None, world.api.get("pods", f"{CLUSTER}-broker-1", PLACE), "the Pod of the fenced broker")
     world.dohle("unfence", CLUSTER, "1", namespace=PLACE)
@@ -305,16 +519,32 @@ def test_three_brokers_keep_a_fenced_one_stopped(world, load):
 
 
 def test_three_brokers_hibernate_and_wake(world, load):
-    """Hibernation stops all brokers and keeps their volumes. The clients continue once the Cluster wakes up."""
+    """Hibernation stops all brokers and keeps their volumes.
+
+    The clients continue once the Cluster wakes up.
+    """
 
     def kept():
-        claims = [world.api.get("persistentvolumeclaims", f"data-{CLUSTER}-{i}", PLACE)["metadata"]["uid"] for i in range(3)]
+        claims = [
+            world.api.get("persistentvolumeclaims", f"data-{CLUSTER}-{i}", PLACE)["metadata"]["uid"]
+            for i in range(3)
+        ]
         return claims, world.api.get("clusters", CLUSTER, PLACE)["status"]["clusterId"]
+
     before, started = kept(), time.monotonic()
     world.dohle("hibernate", CLUSTER, namespace=PLACE)
-    world.until("clusters", CLUSTER, lambda c: c["status"]["phase"] == "Hibernated", "Hibernated", deadlines.ROLLED, PLACE)
+    world.until(
+        "clusters",
+        CLUSTER,
+        lambda c: c["status"]["phase"] == "Hibernated",
+        "Hibernated",
+        deadlines.ROLLED,
+        PLACE,
+    )
     asleep = time.monotonic()
-    equal([], world.api.list("pods", PLACE, f"dohle.dev%2Fcluster%3D{CLUSTER}"), "the Pods during hibernation")
+    equal(
+        [], world.api.list("pods", PLACE, f"dohle.dev%2Fcluster%3D{CLUSTER}"), "the Pods during hibernation"
+    )
     world.dohle("wake", CLUSTER, namespace=PLACE)
     whole(world, range(3), deadlines.CLUSTER_READY)
     world.note(f"asleep after {asleep - started:.1f} s, awake after {time.monotonic() - asleep:.1f} s")
@@ -326,23 +556,34 @@ def test_three_brokers_hibernate_and_wake(world, load):
 
 # --- Faults
 
+
 def test_three_brokers_survive_a_kill(world, load):
     """The clients keep working when a broker's process is killed with SIGKILL."""
     pod, survivors = world.broker_pod(CLUSTER, 0, PLACE), addresses(world, without=0)
     began = time.monotonic()
     world.signal(pod, "broker")
-    world.note(f"a broker killed with -9: all partitions led after {led_again(world, began, survivors):.2f} s")
+    world.note(
+        f"a broker killed with -9: all partitions led after {led_again(world, began, survivors):.2f} s"
+    )
     world.broker_ready(CLUSTER, 0, PLACE, unlike=pod)
     in_sync(world)
     load.progress("through kill -9")
 
 
 def test_three_brokers_deleted_by_force(world, load):
-    """A Pod is deleted by force while its process still runs. Its replacement has the same name and volume."""
+    """A Pod is deleted by force while its process still runs.
+
+    Its replacement has the same name and volume.
+    """
     pod, survivors = world.broker_pod(CLUSTER, 1, PLACE), addresses(world, without=1)
     began = time.monotonic()
-    world.kubectl("delete", "pod", pod["metadata"]["name"], "-n", PLACE, "--force", "--grace-period=0", "--wait=false")
-    world.note(f"a Pod deleted by force: all partitions led after {led_again(world, began, survivors):.2f} s, of kubectl")
+    world.kubectl(
+        "delete", "pod", pod["metadata"]["name"], "-n", PLACE, "--force", "--grace-period=0", "--wait=false"
+    )
+    world.note(
+        f"a Pod deleted by force: all partitions led after {led_again(world, began, survivors):.2f} s, of "
+        "kubectl"
+    )
     back = world.broker_ready(CLUSTER, 1, PLACE, unlike=pod)
     check(back["metadata"]["uid"] != pod["metadata"]["uid"], "the Pod was not recreated")
     in_sync(world)
@@ -357,7 +598,10 @@ def test_three_brokers_node_lost(world, load):
     # The brokers run on three different nodes, so the last of them is a spare node without shared Pods.
     node, broker = max((world.broker_pod(CLUSTER, i, PLACE)["spec"]["nodeName"], i) for i in range(3))
     claim = f"data-{CLUSTER}-{broker}"
-    lost = world.broker_pod(CLUSTER, broker, PLACE), world.api.get("persistentvolumeclaims", claim, PLACE)["metadata"]["uid"]
+    lost = (
+        world.broker_pod(CLUSTER, broker, PLACE),
+        world.api.get("persistentvolumeclaims", claim, PLACE)["metadata"]["uid"],
+    )
     survivors = addresses(world, without=broker)
     began = time.monotonic()
     world.lab.cut_off(node)
@@ -369,12 +613,21 @@ def test_three_brokers_node_lost(world, load):
         world.lab.stop_pods(node)
         world.kubectl("taint", "node", node, TAINT)
         started = time.monotonic()
-        world.until("persistentvolumeclaims", claim, lambda c: c["metadata"]["uid"] != lost[1], "another volume", deadlines.NODE_LOST, PLACE)
+        world.until(
+            "persistentvolumeclaims",
+            claim,
+            lambda c: c["metadata"]["uid"] != lost[1],
+            "another volume",
+            deadlines.NODE_LOST,
+            PLACE,
+        )
         back = world.broker_ready(CLUSTER, broker, PLACE, unlike=lost[0], timeout_s=deadlines.NODE_LOST)
         check(back["spec"]["nodeName"] != node, f"the broker is still on the lost node {node}")
         contains(world.event(CLUSTER, "ReplaceClaim", PLACE)["note"], claim, "the event")
         in_sync(world)
-        world.note(f"its broker on another node, from the taint to in sync: {time.monotonic() - started:.1f} s")
+        world.note(
+            f"its broker on another node, from the taint to in sync: {time.monotonic() - started:.1f} s"
+        )
     finally:
         world.lab.power_on(node)
         world.kubectl("taint", "node", node, TAINT + "-", check=False)

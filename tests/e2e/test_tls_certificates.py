@@ -34,14 +34,22 @@ class KubernetesRotation(Rotation):
         return self.world.bootstrap("secure", NAME, PLACE)
 
     def edit(self, annotations, **certificates):
-        patch = {"metadata": {"annotations": annotations} if annotations else {}, "spec": {"certificates": certificates}}
-        self.world.kubectl("patch", "clusters.dohle.dev", NAME, "-n", PLACE, "--type=merge", "-p", json.dumps(patch))
+        patch = {
+            "metadata": {"annotations": annotations} if annotations else {},
+            "spec": {"certificates": certificates},
+        }
+        self.world.kubectl(
+            "patch", "clusters.dohle.dev", NAME, "-n", PLACE, "--type=merge", "-p", json.dumps(patch)
+        )
 
 
 @pytest.fixture(scope="module")
 def rotation(world, operator, tmp_path_factory):
     world.namespace(PLACE)
-    world.apply([cluster(NAME, brokers=3, listeners=[{"name": "internal"}, secure_listener(9094, "NodePort")]), USER], PLACE)
+    world.apply(
+        [cluster(NAME, brokers=3, listeners=[{"name": "internal"}, secure_listener(9094, "NodePort")]), USER],
+        PLACE,
+    )
     world.ready("clusters", NAME, deadlines.CLUSTER_READY, PLACE)
     world.topic(TOPIC, NAME, PLACE, partitions=PARTITIONS, replicas=3)
     world.ready("users", "shop", deadlines.TOPIC_READY, PLACE)
@@ -57,7 +65,11 @@ def test_certificates_are_restored_without_a_restart(rotation):
     world, before, processes = rotation.world, rotation.secret("main-authorities"), rotation.processes()
     world.kubectl("delete", "secret", "main-authorities", "main-node-certs", "main-ca-bundle", "-n", PLACE)
     world.event(NAME, "AuthoritiesRestored", PLACE)
-    eventually(lambda: rotation.secret("main-ca-bundle"), "the operator has written all Secrets again", deadlines.CHANGE_SEEN)
+    eventually(
+        lambda: rotation.secret("main-ca-bundle"),
+        "the operator has written all Secrets again",
+        deadlines.CHANGE_SEEN,
+    )
     check(before == rotation.secret("main-authorities"), "the authorities have changed")
     equal(processes, rotation.processes(), "the processes of the brokers")
 
@@ -72,4 +84,8 @@ def test_certificates_of_a_new_broker(rotation):
     finally:
         world.cordon_spare_nodes()
     client = rotation.credentials()
-    equal([True] * 4, list(map(bool, rotation.presented(client, rotation.brokers(client)))), "the brokers that a client can verify")
+    equal(
+        [True] * 4,
+        list(map(bool, rotation.presented(client, rotation.brokers(client)))),
+        "the brokers that a client can verify",
+    )

@@ -13,8 +13,19 @@ from harness.scenario import check, equal, eventually
 
 pytestmark = [pytest.mark.story, pytest.mark.usefixtures("quickstart")]
 
-EVERYTHING = ("deployments", "services", "configmaps", "serviceaccounts", "roles", "rolebindings", "clusterroles", "clusterrolebindings",
-              "poddisruptionbudgets", "pods", "leases")
+EVERYTHING = (
+    "deployments",
+    "services",
+    "configmaps",
+    "serviceaccounts",
+    "roles",
+    "rolebindings",
+    "clusterroles",
+    "clusterrolebindings",
+    "poddisruptionbudgets",
+    "pods",
+    "leases",
+)
 
 
 def test_chart_upgraded_over_a_lease(world):
@@ -27,17 +38,42 @@ def test_chart_upgraded_over_a_lease(world):
 
     def own():
         lease = world.api.get("leases", "dohle-operator", OPERATOR_NAMESPACE)
-        return lease is not None and "annotations" not in lease["metadata"] and lease["spec"].get("holderIdentity")
+        return (
+            lease is not None
+            and "annotations" not in lease["metadata"]
+            and lease["spec"].get("holderIdentity")
+        )
+
     eventually(own, "the operator has created its own Lease", deadlines.TAKE_OVER)
     for turn in ("first", "second"):
-        world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--wait", "--timeout", f"{deadlines.HELM}s")
+        world.helm(
+            "upgrade",
+            RELEASE,
+            CHART,
+            "-n",
+            OPERATOR_NAMESPACE,
+            "--reuse-values",
+            "--wait",
+            "--timeout",
+            f"{deadlines.HELM}s",
+        )
         eventually(own, f"the operator still owns the Lease after the {turn} upgrade", deadlines.TAKE_OVER)
     world.topic("after-the-lease")
     # Let Helm create the Lease again, so that uninstalling the release removes it.
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=0")
     eventually(world.no_operator_left, "all Pods of the operator are deleted", deadlines.GONE)
     world.kubectl("delete", "lease", "dohle-operator", "-n", OPERATOR_NAMESPACE)
-    world.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--wait", "--timeout", f"{deadlines.HELM}s")
+    world.helm(
+        "upgrade",
+        RELEASE,
+        CHART,
+        "-n",
+        OPERATOR_NAMESPACE,
+        "--reuse-values",
+        "--wait",
+        "--timeout",
+        f"{deadlines.HELM}s",
+    )
     check(not own(), "Helm did not create the Lease")
     eventually(world.leader, "a replica is the leader", deadlines.POD_BACK)
 
@@ -47,17 +83,41 @@ def test_chart_upgrade_restarts_no_broker(world):
     later = world.directory / "later-chart"
     shutil.copytree(CHART, later)
     for crd in (later / "files/crds").iterdir():
-        crd.write_text(crd.read_text().replace("app.kubernetes.io/part-of: dohle", "app.kubernetes.io/part-of: dohle\n    later: \"true\""))
+        crd.write_text(
+            crd.read_text().replace(
+                "app.kubernetes.io/part-of: dohle", 'app.kubernetes.io/part-of: dohle\n    later: "true"'
+            )
+        )
     metadata = later / "Chart.yaml"
     metadata.write_text(re.sub(r"\nversion: .*", "\nversion: 99.0.0", metadata.read_text()))
     broker, operators = world.broker_pod(), world.operator_pods()
-    world.helm("upgrade", RELEASE, later, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--set", "podAnnotations.later=yes", "--wait",
-               "--timeout", f"{deadlines.HELM}s")
+    world.helm(
+        "upgrade",
+        RELEASE,
+        later,
+        "-n",
+        OPERATOR_NAMESPACE,
+        "--reuse-values",
+        "--set",
+        "podAnnotations.later=yes",
+        "--wait",
+        "--timeout",
+        f"{deadlines.HELM}s",
+    )
     for crd in ("clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev"):
-        equal("true", world.api.get("customresourcedefinitions", crd)["metadata"]["labels"].get("later"),
-              f"the label that the upgrade adds to {crd}")
-    eventually(lambda: not {p["metadata"]["uid"] for p in operators} & {p["metadata"]["uid"] for p in world.operator_pods()},
-               "the operator's Pods are replaced", deadlines.POD_BACK)
+        equal(
+            "true",
+            world.api.get("customresourcedefinitions", crd)["metadata"]["labels"].get("later"),
+            f"the label that the upgrade adds to {crd}",
+        )
+    eventually(
+        lambda: (
+            not {p["metadata"]["uid"] for p in operators}
+            & {p["metadata"]["uid"] for p in world.operator_pods()}
+        ),
+        "the operator's Pods are replaced",
+        deadlines.POD_BACK,
+    )
     world.topic("after-the-upgrade")
     equal(incarnation(broker), incarnation(world.broker_pod()), "the broker's Pod and container")
 
@@ -69,11 +129,37 @@ def _finalized_topics(world):
 def _create_tenant(world, name):
     """Creates a namespace with a Topic of the same name, whose records are in the quickstart's cluster."""
     world.namespace(name)
-    world.kubectl("patch", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--type=json", "-p", json.dumps(
-        [{"op": "add", "path": "/spec/template/spec/containers/0/args/-", "value": f"--bootstrap-servers-namespaces={name}"}]))
-    world.kubectl("rollout", "status", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", timeout_s=deadlines.POD_BACK)
-    world.apply([{"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic", "metadata": {"name": name},
-                  "spec": {"bootstrapServers": f"quickstart-bootstrap.{NAMESPACE}.svc:9092"}}], name)
+    world.kubectl(
+        "patch",
+        "-n",
+        OPERATOR_NAMESPACE,
+        "deploy/dohle-operator",
+        "--type=json",
+        "-p",
+        json.dumps(
+            [
+                {
+                    "op": "add",
+                    "path": "/spec/template/spec/containers/0/args/-",
+                    "value": f"--bootstrap-servers-namespaces={name}",
+                }
+            ]
+        ),
+    )
+    world.kubectl(
+        "rollout", "status", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", timeout_s=deadlines.POD_BACK
+    )
+    world.apply(
+        [
+            {
+                "apiVersion": "dohle.dev/v1alpha1",
+                "kind": "Topic",
+                "metadata": {"name": name},
+                "spec": {"bootstrapServers": f"quickstart-bootstrap.{NAMESPACE}.svc:9092"},
+            }
+        ],
+        name,
+    )
     world.ready("topics", name, deadlines.TOPIC_READY, name)
     check(name in _finalized_topics(world), "the Topic has no finalizer")
     world.produce(name, ["kept"])
@@ -93,18 +179,43 @@ def test_chart_uninstalled_leaves_clusters_serving(world):
     _delete_tenant(world, "helm-tenant")
     world.produce("orders", ["still served"])
     check(world.api.get("clusters", "quickstart", NAMESPACE), "the Cluster was deleted with the chart")
-    ours = [f"{kind}/{o['metadata']['name']}" for kind in EVERYTHING if kind != "leases" for o in world.api.list(kind)
-            if o["metadata"].get("annotations", {}).get("meta.helm.sh/release-name") == RELEASE]
+    ours = [
+        f"{kind}/{o['metadata']['name']}"
+        for kind in EVERYTHING
+        if kind != "leases"
+        for o in world.api.list(kind)
+        if o["metadata"].get("annotations", {}).get("meta.helm.sh/release-name") == RELEASE
+    ]
     equal([], ours, "the objects that remain of the release")
 
 
 def test_chart_uninstalled_in_one_namespace(world):
     """A release that may only access one namespace also removes its finalizers."""
-    world.helm("install", "one", CHART, "-n", OPERATOR_NAMESPACE, "--set", f"watch.namespaced=true,watch.namespace={NAMESPACE}", "--wait",
-               "--timeout", f"{deadlines.HELM}s")
-    eventually(lambda: "orders" in _finalized_topics(world), "the new operator adds the finalizer again", deadlines.TOPIC_READY)
-    code, _, err = run(["helm", "upgrade", "one", CHART, "-n", OPERATOR_NAMESPACE, "--set", "watch.namespaced=false"], check=False)
-    check(code != 0 and "--replicas=0" in err, f"Helm did not refuse to change the Lease of a running operator: {err}")
+    world.helm(
+        "install",
+        "one",
+        CHART,
+        "-n",
+        OPERATOR_NAMESPACE,
+        "--set",
+        f"watch.namespaced=true,watch.namespace={NAMESPACE}",
+        "--wait",
+        "--timeout",
+        f"{deadlines.HELM}s",
+    )
+    eventually(
+        lambda: "orders" in _finalized_topics(world),
+        "the new operator adds the finalizer again",
+        deadlines.TOPIC_READY,
+    )
+    code, _, err = run(
+        ["helm", "upgrade", "one", CHART, "-n", OPERATOR_NAMESPACE, "--set", "watch.namespaced=false"],
+        check=False,
+    )
+    check(
+        code != 0 and "--replicas=0" in err,
+        f"Helm did not refuse to change the Lease of a running operator: {err}",
+    )
     world.helm("uninstall", "one", "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
     equal([], _finalized_topics(world), "Topics with a finalizer")
     check("still served" in world.consume("orders"), "the records were deleted")
@@ -114,12 +225,23 @@ def test_chart_uninstalled_and_manifests_too(world):
     """The commands of docs/how-to/uninstall.md remove an operator that was installed without Helm."""
     operator, uninstall = ROOT / "manifests/operator", ROOT / "manifests/uninstall.yaml"
     world.kubectl("apply", "--server-side", "-k", operator)
-    eventually(lambda: "orders" in _finalized_topics(world), "the new operator adds the finalizer again", deadlines.POD_BACK)
+    eventually(
+        lambda: "orders" in _finalized_topics(world),
+        "the new operator adds the finalizer again",
+        deadlines.POD_BACK,
+    )
     _create_tenant(world, "manifests-tenant")
     world.kubectl("delete", "-k", operator, timeout_s=deadlines.GONE)
     world.kubectl("apply", "-f", uninstall)
-    world.kubectl("wait", "-n", OPERATOR_NAMESPACE, "--for=condition=Complete", "job/dohle-operator-uninstall",
-                  f"--timeout={deadlines.HELM}s", timeout_s=deadlines.HELM + 10)
+    world.kubectl(
+        "wait",
+        "-n",
+        OPERATOR_NAMESPACE,
+        "--for=condition=Complete",
+        "job/dohle-operator-uninstall",
+        f"--timeout={deadlines.HELM}s",
+        timeout_s=deadlines.HELM + 10,
+    )
     world.kubectl("delete", "-f", uninstall, timeout_s=deadlines.GONE)
     _delete_tenant(world, "manifests-tenant")
 
@@ -130,17 +252,52 @@ def test_chart_installed_again_adopts_the_cluster(world):
     After everything is deleted, only the claim remains.
     """
     before = world.broker_pod()
-    world.helm("install", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--create-namespace", "--wait", "--timeout", f"{deadlines.HELM}s")
+    world.helm(
+        "install",
+        RELEASE,
+        CHART,
+        "-n",
+        OPERATOR_NAMESPACE,
+        "--create-namespace",
+        "--wait",
+        "--timeout",
+        f"{deadlines.HELM}s",
+    )
     world.topic("after-the-return")
     equal(incarnation(before), incarnation(world.broker_pod()), "the broker's Pod and container")
     for kind in ("topics", "clusters"):
-        world.kubectl("delete", f"{kind}.dohle.dev", "--all", "-A", f"--timeout={deadlines.GONE}s", timeout_s=deadlines.GONE + 10)
+        world.kubectl(
+            "delete",
+            f"{kind}.dohle.dev",
+            "--all",
+            "-A",
+            f"--timeout={deadlines.GONE}s",
+            timeout_s=deadlines.GONE + 10,
+        )
     world.helm("uninstall", RELEASE, "-n", OPERATOR_NAMESPACE, "--wait", "--timeout", f"{deadlines.HELM}s")
-    world.kubectl("delete", "customresourcedefinition", "clusters.dohle.dev", "topics.dohle.dev", "users.dohle.dev", timeout_s=deadlines.GONE)
+    world.kubectl(
+        "delete",
+        "customresourcedefinition",
+        "clusters.dohle.dev",
+        "topics.dohle.dev",
+        "users.dohle.dev",
+        timeout_s=deadlines.GONE,
+    )
 
     def left():
-        return [f"{kind}/{o['metadata']['name']}" for kind in EVERYTHING for o in world.api.list(kind)
-                if o["metadata"].get("labels", {}).get("app.kubernetes.io/part-of") == "dohle" or o["metadata"]["name"].startswith("dohle-operator")]
+        return [
+            f"{kind}/{o['metadata']['name']}"
+            for kind in EVERYTHING
+            for o in world.api.list(kind)
+            if o["metadata"].get("labels", {}).get("app.kubernetes.io/part-of") == "dohle"
+            or o["metadata"]["name"].startswith("dohle-operator")
+        ]
+
     eventually(lambda: not left(), "all objects of Dohle are deleted", deadlines.GONE)
-    eventually(lambda: [c["metadata"]["name"] for c in world.api.list("persistentvolumeclaims")] == ["data-quickstart-0"],
-               "only the quickstart's claim remains", deadlines.GONE)
+    eventually(
+        lambda: (
+            [c["metadata"]["name"] for c in world.api.list("persistentvolumeclaims")] == ["data-quickstart-0"]
+        ),
+        "only the quickstart's claim remains",
+        deadlines.GONE,
+    )

@@ -20,6 +20,7 @@ KEEPS_S = 10  # The time in seconds after which the operator replaces a lost vol
 
 # --- Observing the brokers
 
+
 def metadata(world, address):
     return json.loads(world.kcat(address, "-L", "-J", "-m", "2"))
 
@@ -44,8 +45,15 @@ def led_again(world, began, survivors):
 
     `survivors` maps broker ids to addresses. Returns the seconds since `began`.
     """
+
     def led():
-        return all(p["leader"] in survivors for address in survivors.values() for t in metadata(world, address)["topics"] for p in t["partitions"])
+        return all(
+            p["leader"] in survivors
+            for address in survivors.values()
+            for t in metadata(world, address)["topics"]
+            for p in t["partitions"]
+        )
+
     eventually(led, "all partitions have a leader", deadlines.LED_AGAIN, interval_s=0.02)
     return time.monotonic() - began
 
@@ -53,26 +61,51 @@ def led_again(world, began, survivors):
 def whole(world, brokers, timeout_s):
     """Waits until the Cluster is Ready with exactly these brokers, and all replicas are in sync."""
     wanted = list(brokers)
-    world.until("clusters", CLUSTER, lambda c: is_ready(c) and [b["id"] for b in c["status"]["brokers"]] == wanted
-                and not c["status"].get("underReplicatedPartitions") and not c["status"].get("offlinePartitions"),
-                f"the Cluster is Ready with brokers {wanted}, and all replicas are in sync", timeout_s, PLACE)
+    world.until(
+        "clusters",
+        CLUSTER,
+        lambda c: (
+            is_ready(c)
+            and [b["id"] for b in c["status"]["brokers"]] == wanted
+            and not c["status"].get("underReplicatedPartitions")
+            and not c["status"].get("offlinePartitions")
+        ),
+        f"the Cluster is Ready with brokers {wanted}, and all replicas are in sync",
+        timeout_s,
+        PLACE,
+    )
 
 
 def in_sync(world):
     """Waits until both a client and the status show three brokers whose replicas are all in sync."""
-    eventually(lambda: [ids(p["isrs"]) for p in partitions(world, next(iter(addresses(world).values())))] == [[0, 1, 2]] * PARTITIONS,
-               "each partition has three in-sync replicas", deadlines.POD_BACK, interval_s=0.2)
+    eventually(
+        lambda: (
+            [ids(p["isrs"]) for p in partitions(world, next(iter(addresses(world).values())))]
+            == [[0, 1, 2]] * PARTITIONS
+        ),
+        "each partition has three in-sync replicas",
+        deadlines.POD_BACK,
+        interval_s=0.2,
+    )
     whole(world, range(3), deadlines.POD_BACK)
 
 
 # --- The Cluster
 
+
 def form(world):
     """Creates the Cluster and its Topic, and waits until all replicas are in sync."""
     cluster, topic = world.objects((SAMPLES / "three-brokers.yaml").read_text())
     cluster["spec"]["listeners"].append({"name": "external", "port": 9094, "type": "NodePort"})
-    cluster["spec"].update({"rack": {"topologyKey": ZONE}, "healing": {"replaceAfterSeconds": KEEPS_S}, "upgrade": {"soakSeconds": 3600},
-                            "config": {"dohle.release.version": "4.2"}})  # An older release leaves feature levels to raise.
+    cluster["spec"].update(
+        {
+            "rack": {"topologyKey": ZONE},
+            "healing": {"replaceAfterSeconds": KEEPS_S},
+            "upgrade": {"soakSeconds": 3600},
+            # An older release leaves feature levels to raise.
+            "config": {"dohle.release.version": "4.2"},
+        }
+    )
     started = time.monotonic()
     world.apply([cluster], PLACE)
     world.ready("clusters", CLUSTER, deadlines.CLUSTER_READY, PLACE)

@@ -13,8 +13,18 @@ RATE = 100  # The records per second of each producer.
 NAMES = ("blue", "green")
 # The commit errors that are acceptable because a retry succeeds. They are Kafka's retriable errors and
 # librdkafka's own.
-RETRIABLE = {"NOT_COORDINATOR", "COORDINATOR_NOT_AVAILABLE", "COORDINATOR_LOAD_IN_PROGRESS", "REQUEST_TIMED_OUT", "NETWORK_EXCEPTION",
-             "REBALANCE_IN_PROGRESS", "_TRANSPORT", "_TIMED_OUT", "_WAIT_COORD", "_TIMED_OUT_QUEUE"}
+RETRIABLE = {
+    "NOT_COORDINATOR",
+    "COORDINATOR_NOT_AVAILABLE",
+    "COORDINATOR_LOAD_IN_PROGRESS",
+    "REQUEST_TIMED_OUT",
+    "NETWORK_EXCEPTION",
+    "REBALANCE_IN_PROGRESS",
+    "_TRANSPORT",
+    "_TIMED_OUT",
+    "_WAIT_COORD",
+    "_TIMED_OUT_QUEUE",
+}
 # A short session would expire whenever a loaded machine delays the move of a group coordinator.
 SESSION_TIMEOUT_MS = 30000
 
@@ -29,8 +39,20 @@ class Traffic:
         self.world, self.bootstrap, self.topic, self.partitions = world, bootstrap, topic, partitions
         self.ended = False
         command = ["env", f"SESSION_TIMEOUT_MS={SESSION_TIMEOUT_MS}", world.python, STREAM]
-        self.streams = [history.Stream(command, bootstrap, topic, partitions, name, world.directory / f"stream-{name}.log", rate=RATE,
-                                       group=f"readers.{name}", hasty=True) for name in NAMES]
+        self.streams = [
+            history.Stream(
+                command,
+                bootstrap,
+                topic,
+                partitions,
+                name,
+                world.directory / f"stream-{name}.log",
+                rate=RATE,
+                group=f"readers.{name}",
+                hasty=True,
+            )
+            for name in NAMES
+        ]
         self._since_us = _now_us()
         # The number of each stream's errors that have already been checked.
         self._known = {stream.name: 0 for stream in self.streams}
@@ -51,13 +73,30 @@ class Traffic:
         errors = []
         for stream in self.streams:
             reported = stream.errors()
-            errors += [line for line in reported[self._known[stream.name]:] if not (line.startswith("uncommitted ") and _code(line) in passing)]
+            errors += [
+                line
+                for line in reported[self._known[stream.name] :]
+                if not (line.startswith("uncommitted ") and _code(line) in passing)
+            ]
             self._known[stream.name] = len(reported)
         check(not errors, f"the clients received errors: {errors[:5]}")
 
     def _read_partition(self, partition):
         """Returns the (offset, value) of every record in the partition."""
-        out = self.world.kcat(self.bootstrap, "-C", "-t", self.topic, "-p", str(partition), "-o", "beginning", "-e", "-q", "-f", "%o %s\n")
+        out = self.world.kcat(
+            self.bootstrap,
+            "-C",
+            "-t",
+            self.topic,
+            "-p",
+            str(partition),
+            "-o",
+            "beginning",
+            "-e",
+            "-q",
+            "-f",
+            "%o %s\n",
+        )
         return [(int(offset), value) for offset, value in (line.split(" ") for line in out.splitlines())]
 
     def end(self):
@@ -71,12 +110,20 @@ class Traffic:
         logs = {partition: self._read_partition(partition) for partition in range(self.partitions)}
         places = {(p, o) for p, found in logs.items() for o, _ in found}
         for stream in self.streams:
-            eventually(lambda s=stream: places <= s.positions_read(), f"group {stream.group} reads to the end", deadlines.POD_BACK, 0.5)
+            eventually(
+                lambda s=stream: places <= s.positions_read(),
+                f"group {stream.group} reads to the end",
+                deadlines.POD_BACK,
+                0.5,
+            )
             stream.end()
         history.check_history(self.streams, logs)
         self._judge(RETRIABLE)
         passing = sum(len(stream.errors()) for stream in self.streams)
-        self.world.note(f"{sum(len(s.acks()) for s in self.streams)} acknowledged, {len(places)} in the logs, {passing} commits done again")
+        self.world.note(
+            f"{sum(len(s.acks()) for s in self.streams)} acknowledged, {len(places)} in the logs, {passing} "
+            "commits done again"
+        )
 
     def kill(self):
         for stream in self.streams:

@@ -1,7 +1,8 @@
 """Imitates the part of OpenShift's "restricted-v2" SecurityContextConstraint that concerns user ids.
 
-An admission webhook rejects every Pod that asks for another id than that of its namespace, and assigns that id to
-all other Pods. As on OpenShift, the processes run with the group 0, and their user is not in /etc/passwd.
+An admission webhook rejects every Pod that asks for another id than that of its namespace, and assigns that
+id to all other Pods. As on OpenShift, the processes run with the group 0, and their user is not in
+/etc/passwd.
 """
 
 import base64
@@ -19,13 +20,32 @@ NAME = "assign-user-ids.example.com"
 
 def _review(pod):
     spec = pod["spec"]
-    contexts = [owner.get("securityContext", {}) for owner in (spec, *spec["containers"], *spec.get("initContainers", []))]
+    contexts = [
+        owner.get("securityContext", {})
+        for owner in (spec, *spec["containers"], *spec.get("initContainers", []))
+    ]
     for context in contexts:
         for key in ("runAsUser", "fsGroup"):
             if context.get(key, USER_ID) != USER_ID:
-                return {"allowed": False, "status": {"code": 403, "message": f"{key} {context[key]} is not in the range of the namespace"}}
-    patch = [{"op": "add", "path": "/spec/securityContext", "value": {**contexts[0], "runAsUser": USER_ID, "fsGroup": USER_ID}}]
-    return {"allowed": True, "patchType": "JSONPatch", "patch": base64.b64encode(json.dumps(patch).encode()).decode()}
+                return {
+                    "allowed": False,
+                    "status": {
+                        "code": 403,
+                        "message": f"{key} {context[key]} is not in the range of the namespace",
+                    },
+                }
+    patch = [
+        {
+            "op": "add",
+            "path": "/spec/securityContext",
+            "value": {**contexts[0], "runAsUser": USER_ID, "fsGroup": USER_ID},
+        }
+    ]
+    return {
+        "allowed": True,
+        "patchType": "JSONPatch",
+        "patch": base64.b64encode(json.dumps(patch).encode()).decode(),
+    }
 
 
 class _Handler(http.server.BaseHTTPRequestHandler):
@@ -34,7 +54,9 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         request = review.pop("request")
         response = _review(request["object"])
         if response["allowed"]:
-            self.server.admitted.append(request["object"]["metadata"].get("name") or request["object"]["metadata"]["generateName"])
+            self.server.admitted.append(
+                request["object"]["metadata"].get("name") or request["object"]["metadata"]["generateName"]
+            )
         body = json.dumps({**review, "response": {"uid": request["uid"], **response}}).encode()
         self.send_response(200)
         self.send_header("Content-Type", "application/json")
@@ -48,20 +70,74 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
 @contextlib.contextmanager
 def assigned_user_ids(world, namespaces):
-    """Applies the webhook to new Pods in `namespaces`. Yields a list that receives the names of the admitted Pods."""
+    """Applies the webhook to new Pods in `namespaces`.
+
+    Yields a list that receives the names of the admitted Pods.
+    """
     key, certificate = world.directory / "webhook.key", world.directory / "webhook.crt"
-    run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-subj", "/CN=webhook",
-         "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate])
+    run(
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "ec",
+            "-pkeyopt",
+            "ec_paramgen_curve:P-256",
+            "-nodes",
+            "-subj",
+            "/CN=webhook",
+            "-addext",
+            "subjectAltName=IP:127.0.0.1",
+            "-keyout",
+            key,
+            "-out",
+            certificate,
+        ]
+    )
     tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     tls.load_cert_chain(certificate, key)
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), _Handler) as server:
         server.socket, server.admitted = tls.wrap_socket(server.socket, server_side=True), []
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        world.apply([{"apiVersion": "admissionregistration.k8s.io/v1", "kind": "MutatingWebhookConfiguration", "metadata": {"name": NAME}, "webhooks": [{
-            "name": NAME, "admissionReviewVersions": ["v1"], "sideEffects": "None", "timeoutSeconds": 30,
-            "clientConfig": {"url": f"https://127.0.0.1:{server.server_port}", "caBundle": base64.b64encode(certificate.read_bytes()).decode()},
-            "namespaceSelector": {"matchExpressions": [{"key": "kubernetes.io/metadata.name", "operator": "In", "values": namespaces}]},
-            "rules": [{"operations": ["CREATE"], "apiGroups": [""], "apiVersions": ["v1"], "resources": ["pods"]}]}]}])
+        world.apply(
+            [
+                {
+                    "apiVersion": "admissionregistration.k8s.io/v1",
+                    "kind": "MutatingWebhookConfiguration",
+                    "metadata": {"name": NAME},
+                    "webhooks": [
+                        {
+                            "name": NAME,
+                            "admissionReviewVersions": ["v1"],
+                            "sideEffects": "None",
+                            "timeoutSeconds": 30,
+                            "clientConfig": {
+                                "url": f"https://127.0.0.1:{server.server_port}",
+                                "caBundle": base64.b64encode(certificate.read_bytes()).decode(),
+                            },
+                            "namespaceSelector": {
+                                "matchExpressions": [
+                                    {
+                                        "key": "kubernetes.io/metadata.name",
+                                        "operator": "In",
+                                        "values": namespaces,
+                                    }
+                                ]
+                            },
+                            "rules": [
+                                {
+                                    "operations": ["CREATE"],
+                                    "apiGroups": [""],
+                                    "apiVersions": ["v1"],
+                                    "resources": ["pods"],
+                                }
+                            ],
+                        }
+                    ],
+                }
+            ]
+        )
         try:
             yield server.admitted
         finally:

@@ -1,4 +1,6 @@
-"""Gives the tests access to a lab: its API, kubectl, helm, and Kafka clients inside and outside of Kubernetes."""
+"""Gives the tests access to a lab: its API, kubectl, helm, and Kafka clients inside and outside of
+Kubernetes.
+"""
 
 import contextlib
 import ctypes
@@ -40,9 +42,13 @@ def _in_network(path):
 
     Yields a path of the previous namespace, which is valid within the context.
     """
+
     def enter(namespace):
         if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), _CLONE_NEWNET) != 0:
-            raise Failure(f"Cannot enter the network namespace {namespace.name}: {os.strerror(ctypes.get_errno())}")
+            raise Failure(
+                f"Cannot enter the network namespace {namespace.name}: {os.strerror(ctypes.get_errno())}"
+            )
+
     with open("/proc/thread-self/ns/net") as original, open(path) as other:
         enter(other)
         try:
@@ -70,8 +76,18 @@ class World:
         """Returns the objects and the operator's latest log lines, for the report of a failed test."""
         text = f"The logs of the clients and of Kubernetes are kept in {self.directory}.\n"
         if self.api is not None and self.api.is_up():
-            for arguments in (["get", "clusters.dohle.dev,topics.dohle.dev,pods,pvc", "-A", "-o", "wide"],
-                              ["logs", "-n", OPERATOR_NAMESPACE, "-l", "app.kubernetes.io/name=dohle-operator", "--tail=20", "--prefix"]):
+            for arguments in (
+                ["get", "clusters.dohle.dev,topics.dohle.dev,pods,pvc", "-A", "-o", "wide"],
+                [
+                    "logs",
+                    "-n",
+                    OPERATOR_NAMESPACE,
+                    "-l",
+                    "app.kubernetes.io/name=dohle-operator",
+                    "--tail=20",
+                    "--prefix",
+                ],
+            ):
                 text += "".join(self.kubectl(*arguments, check=False)[1:])
         return text
 
@@ -81,8 +97,9 @@ class World:
     def started(self, nodes, archives):
         """Starts the lab unless it is running, and imports the image archives.
 
-        Within the context, the calling thread and everything that it starts are in the lab's network. They can reach
-        the addresses of nodes and Pods, but no package registry."""
+        Within the context, the calling thread and everything that it starts are in the lab's network. They
+        can reach the addresses of nodes and Pods, but no package registry.
+        """
         self.python = packages.python_venv(ROOT / "tests/interop/clients/python/requirements.txt")
         images = [*archives, client_image()]
         if self.lab.is_up():
@@ -90,7 +107,10 @@ class World:
                 self.lab.import_image(archive)
         else:
             self.lab.up(nodes, images=images)
-        with pytest.MonkeyPatch.context() as environment, _in_network(f"/proc/{self.lab.first_pid()}/ns/net") as self._outer_network:
+        with (
+            pytest.MonkeyPatch.context() as environment,
+            _in_network(f"/proc/{self.lab.first_pid()}/ns/net") as self._outer_network,
+        ):
             environment.setenv("KUBECONFIG", str(self.lab.kubeconfig))
             # kubectl finds its plugins on the PATH.
             environment.setenv("PATH", f"{labs.programs()}:{PLUGIN.parent}", prepend=":")
@@ -113,9 +133,16 @@ class World:
             self.kubectl("cordon", *spare)
 
     def uncordon_all_nodes(self):
-        """Returns once every node accepts Pods. Kubernetes removes the taint of a cordoned node asynchronously."""
+        """Returns once every node accepts Pods.
+
+        Kubernetes removes the taint of a cordoned node asynchronously.
+        """
         self.kubectl("uncordon", *self.lab.nodes)
-        eventually(lambda: not any(node["spec"].get("taints") for node in self.api.list("nodes")), "no node has a taint", deadlines.CHANGE_SEEN)
+        eventually(
+            lambda: not any(node["spec"].get("taints") for node in self.api.list("nodes")),
+            "no node has a taint",
+            deadlines.CHANGE_SEEN,
+        )
 
     # --- kubectl and Helm
 
@@ -131,16 +158,30 @@ class World:
 
     def apply(self, objects, namespace=NAMESPACE, check=True):
         """Applies a list of dictionaries or a YAML text, and returns (exit code, output of kubectl)."""
-        # The objects are separate documents, because kubectl validates a List on the client. For that it requests the whole
-        # OpenAPI document, which a loaded API server may not produce within kubectl's timeout.
-        text = objects if isinstance(objects, str) else "".join(f"---\n{json.dumps(item)}\n" for item in objects)
-        code, out, err = self.kubectl("apply", "--server-side", "--field-manager=e2e", "-n", namespace, "-f", "-",
-                                      stdin=text, check=check)
+        # The objects are separate documents, because kubectl validates a List on the client. For that it
+        # requests the whole OpenAPI document, which a loaded API server may not produce within kubectl's
+        # timeout.
+        text = (
+            objects if isinstance(objects, str) else "".join(f"---\n{json.dumps(item)}\n" for item in objects)
+        )
+        code, out, err = self.kubectl(
+            "apply",
+            "--server-side",
+            "--field-manager=e2e",
+            "-n",
+            namespace,
+            "-f",
+            "-",
+            stdin=text,
+            check=check,
+        )
         return code, out + err
 
     def objects(self, yaml):
         """Parses a YAML text and returns its objects as dictionaries, with their namespaces removed."""
-        _, text, _ = self.kubectl("create", "--dry-run=client", "--validate=false", "-o", "json", "-f", "-", stdin=yaml)
+        _, text, _ = self.kubectl(
+            "create", "--dry-run=client", "--validate=false", "-o", "json", "-f", "-", stdin=yaml
+        )
         decoder, at, found = json.JSONDecoder(), 0, []
         while at < len(text.rstrip()):
             value, at = decoder.raw_decode(text, at)
@@ -153,22 +194,55 @@ class World:
 
     def patch(self, kind, name, spec, namespace=NAMESPACE, check=True):
         """Merges `spec` into the spec of a Cluster or Topic, and returns (exit code, output of kubectl)."""
-        code, out, err = self.kubectl("patch", f"{kind}.dohle.dev", name, "-n", namespace, "--type=merge", "-p",
-                                      json.dumps({"spec": spec}), check=check)
+        code, out, err = self.kubectl(
+            "patch",
+            f"{kind}.dohle.dev",
+            name,
+            "-n",
+            namespace,
+            "--type=merge",
+            "-p",
+            json.dumps({"spec": spec}),
+            check=check,
+        )
         return code, out + err
 
     def delete(self, kind, name, namespace=NAMESPACE, wait=True):
-        self.kubectl("delete", kind if "." in kind or kind in ("pod", "pvc", "service", "namespace") else f"{kind}.dohle.dev", name,
-                     "-n", namespace, f"--wait={str(wait).lower()}", f"--timeout={deadlines.GONE}s",
-                     timeout_s=deadlines.GONE + 10)
+        self.kubectl(
+            "delete",
+            kind if "." in kind or kind in ("pod", "pvc", "service", "namespace") else f"{kind}.dohle.dev",
+            name,
+            "-n",
+            namespace,
+            f"--wait={str(wait).lower()}",
+            f"--timeout={deadlines.GONE}s",
+            timeout_s=deadlines.GONE + 10,
+        )
 
     def namespace(self, name):
         """Creates a namespace unless it exists, and returns once Pods can be created in it."""
-        eventually(lambda: not (self.api.get("namespaces", name) or {}).get("metadata", {}).get("deletionTimestamp"),
-                   f"the earlier namespace {name} is deleted", deadlines.GONE)
-        self.apply([{"apiVersion": "v1", "kind": "Namespace",
-                     "metadata": {"name": name, "labels": {"pod-security.kubernetes.io/enforce": "restricted"}}}])
-        eventually(lambda: self.api.get("serviceaccounts", "default", name), f"the namespace {name} has a service account", deadlines.CHANGE_SEEN)
+        eventually(
+            lambda: not (self.api.get("namespaces", name) or {}).get("metadata", {}).get("deletionTimestamp"),
+            f"the earlier namespace {name} is deleted",
+            deadlines.GONE,
+        )
+        self.apply(
+            [
+                {
+                    "apiVersion": "v1",
+                    "kind": "Namespace",
+                    "metadata": {
+                        "name": name,
+                        "labels": {"pod-security.kubernetes.io/enforce": "restricted"},
+                    },
+                }
+            ]
+        )
+        eventually(
+            lambda: self.api.get("serviceaccounts", "default", name),
+            f"the namespace {name} has a service account",
+            deadlines.CHANGE_SEEN,
+        )
 
     def leave(self, namespace):
         """Deletes a namespace that no scenario needs any more, without waiting for it."""
@@ -184,6 +258,7 @@ class World:
             nonlocal last
             last = self.api.get(kind, name, namespace)
             return last if last is not None and predicate(last) else None
+
         try:
             return eventually(matching_object, f"{kind}/{name}: {what}", timeout_s)
         except Failure as failure:
@@ -195,16 +270,25 @@ class World:
         return self.until(kind, name, is_ready, "Ready", timeout_s, namespace)
 
     def gone(self, kind, name, namespace=NAMESPACE, timeout_s=deadlines.GONE):
-        eventually(lambda: self.api.get(kind, name, namespace) is None, f"{kind}/{name} is deleted", timeout_s)
+        eventually(
+            lambda: self.api.get(kind, name, namespace) is None, f"{kind}/{name} is deleted", timeout_s
+        )
 
     def event(self, about, reason_part, namespace=NAMESPACE, timeout_s=deadlines.CHANGE_SEEN):
         """Waits for an operator event about an object, and returns it.
 
         `about` is the object's name. The event's reason must contain `reason_part`.
         """
+
         def matching_events():
-            return [e for e in self.api.list("events", namespace) if e["regarding"].get("name") == about
-                    and reason_part.lower() in e["reason"].lower() and e.get("reportingController", "").startswith("dohle.dev/")]
+            return [
+                e
+                for e in self.api.list("events", namespace)
+                if e["regarding"].get("name") == about
+                and reason_part.lower() in e["reason"].lower()
+                and e.get("reportingController", "").startswith("dohle.dev/")
+            ]
+
         return eventually(matching_events, f"an event {reason_part} is recorded for {about}", timeout_s)[0]
 
     # --- The broker
@@ -214,22 +298,28 @@ class World:
         check(pod, f"broker {broker} of {cluster} has no Pod")
         return pod
 
-    def broker_ready(self, cluster="quickstart", broker=0, namespace=NAMESPACE, unlike=None, timeout_s=deadlines.POD_BACK):
+    def broker_ready(
+        self, cluster="quickstart", broker=0, namespace=NAMESPACE, unlike=None, timeout_s=deadlines.POD_BACK
+    ):
         """Waits until the broker's Pod is Ready, and returns it.
 
         If `unlike` is an earlier state of the Pod, then the Pod or its container must have been replaced
         since.
         """
+
         def other(pod):
             if not pod_ready(pod):
                 return False
             return unlike is None or incarnation(pod) != incarnation(unlike)
+
         return self.until("pods", f"{cluster}-broker-{broker}", other, "Ready", timeout_s, namespace)
 
     def signal(self, pod, name, signal_name="SIGKILL"):
         """Sends a signal to the main process of the Pod's container `name`, through the node's containerd."""
         container = next(c for c in pod["status"]["containerStatuses"] if c["name"] == name)
-        self.lab.signal_container(pod["spec"]["nodeName"], container["containerID"].removeprefix("containerd://"), signal_name)
+        self.lab.signal_container(
+            pod["spec"]["nodeName"], container["containerID"].removeprefix("containerd://"), signal_name
+        )
 
     def scrape(self, address, port=9404):
         """Returns the samples of /metrics as {name: {frozenset of label pairs: value}}."""
@@ -249,14 +339,31 @@ class World:
 
     def scale_operator(self, replicas):
         """Upgrades the release to this number of replicas, and waits until exactly these are ready."""
-        self.helm("upgrade", RELEASE, CHART, "-n", OPERATOR_NAMESPACE, "--reuse-values", "--set", f"replicas={replicas}", "--wait",
-                  "--timeout", f"{deadlines.HELM}s")
-        eventually(lambda: [pod_ready(pod) for pod in self.operator_pods()] == [True] * replicas,
-                   f"{replicas} replicas of the operator are ready", deadlines.POD_BACK)
+        self.helm(
+            "upgrade",
+            RELEASE,
+            CHART,
+            "-n",
+            OPERATOR_NAMESPACE,
+            "--reuse-values",
+            "--set",
+            f"replicas={replicas}",
+            "--wait",
+            "--timeout",
+            f"{deadlines.HELM}s",
+        )
+        eventually(
+            lambda: [pod_ready(pod) for pod in self.operator_pods()] == [True] * replicas,
+            f"{replicas} replicas of the operator are ready",
+            deadlines.POD_BACK,
+        )
 
     def operator_pods(self):
-        return [p for p in self.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR)
-                if not p["metadata"].get("deletionTimestamp")]
+        return [
+            p
+            for p in self.api.list("pods", OPERATOR_NAMESPACE, OPERATOR_SELECTOR)
+            if not p["metadata"].get("deletionTimestamp")
+        ]
 
     def no_operator_left(self):
         """Returns whether the operator has no Pods.
@@ -267,8 +374,12 @@ class World:
 
     def leader(self):
         """Returns the Pod that holds the operator's Lease, or None."""
-        holders = [lease["spec"].get("holderIdentity") or "" for lease in self.api.list("leases", OPERATOR_NAMESPACE)]
-        return next((p for p in self.operator_pods() if any(p["metadata"]["name"] in h for h in holders)), None)
+        holders = [
+            lease["spec"].get("holderIdentity") or "" for lease in self.api.list("leases", OPERATOR_NAMESPACE)
+        ]
+        return next(
+            (p for p in self.operator_pods() if any(p["metadata"]["name"] in h for h in holders)), None
+        )
 
     # --- Kafka clients
 
@@ -279,8 +390,19 @@ class World:
             self.apply([client_pod()])
             self.until("pods", "client", pod_ready, "Ready", deadlines.POD_BACK)
             self._client_pod_made = True
-        return self.kubectl("exec", "-i", "-n", NAMESPACE, "client", "--", "sh", "-c", script, stdin=stdin or "",
-                            timeout_s=deadlines.KCAT)[1]
+        return self.kubectl(
+            "exec",
+            "-i",
+            "-n",
+            NAMESPACE,
+            "client",
+            "--",
+            "sh",
+            "-c",
+            script,
+            stdin=stdin or "",
+            timeout_s=deadlines.KCAT,
+        )[1]
 
     def bootstrap(self, listener, cluster="quickstart", namespace=NAMESPACE):
         """Returns the listener's host:port from the Cluster's status, once that address accepts connections.
@@ -291,8 +413,11 @@ class World:
             if status["name"] == listener and status.get("bootstrap"):
                 # kube-proxy learns slightly later that a Pod is Ready, and kcat gives up after one refused
                 # connection.
-                eventually(lambda: reachable(status["bootstrap"]),
-                           f"{status['bootstrap']} accepts connections", deadlines.CHANGE_SEEN)
+                eventually(
+                    lambda: reachable(status["bootstrap"]),
+                    f"{status['bootstrap']} accepts connections",
+                    deadlines.CHANGE_SEEN,
+                )
                 return status["bootstrap"]
         raise Failure(f"the status of Cluster {cluster} has no address for the listener {listener}")
 
@@ -303,7 +428,11 @@ class World:
         started.
         """
         patient = ["-E"] if "-C" in arguments else []
-        return run([packages.command("kcat", "kcat"), "-b", address, *patient, *arguments], stdin=stdin, timeout_s=deadlines.KCAT)[1]
+        return run(
+            [packages.command("kcat", "kcat"), "-b", address, *patient, *arguments],
+            stdin=stdin,
+            timeout_s=deadlines.KCAT,
+        )[1]
 
     def outside(self, *arguments, stdin=None):
         """Runs kcat against the node port of the quickstart, and returns its output."""
@@ -323,16 +452,22 @@ class World:
 
     def admin(self, *arguments, bootstrap=None):
         """Runs clients/admin.py and returns its parsed result. The default address is the quickstart's."""
-        return json.loads(run([self.python, HERE / "clients/admin.py", bootstrap or self.bootstrap("external"), *arguments],
-                              timeout_s=deadlines.KCAT)[1])
+        return json.loads(
+            run(
+                [self.python, HERE / "clients/admin.py", bootstrap or self.bootstrap("external"), *arguments],
+                timeout_s=deadlines.KCAT,
+            )[1]
+        )
 
     def producer(self, topic):
         """Starts a producer and returns its Child.
 
         It prints each acknowledged value until it receives a line.
         """
-        return Child([self.python, HERE / "clients/admin.py", self.bootstrap("external"), "keep-producing", topic],
-                     self.directory / f"producer-{topic}.log")
+        return Child(
+            [self.python, HERE / "clients/admin.py", self.bootstrap("external"), "keep-producing", topic],
+            self.directory / f"producer-{topic}.log",
+        )
 
     def topic(self, name, cluster="quickstart", namespace=NAMESPACE, **spec):
         """Applies a Topic and waits until it is Ready."""
@@ -342,26 +477,63 @@ class World:
 
 # --- Objects
 
+
 def topic(name, cluster="quickstart", **spec):
-    return {"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic", "metadata": {"name": name},
-            "spec": {"cluster": cluster, **spec}}
+    return {
+        "apiVersion": "dohle.dev/v1alpha1",
+        "kind": "Topic",
+        "metadata": {"name": name},
+        "spec": {"cluster": cluster, **spec},
+    }
 
 
 def cluster(name, **spec):
-    return {"apiVersion": "dohle.dev/v1alpha1", "kind": "Cluster", "metadata": {"name": name}, "spec": {
-        "brokers": 1, "storage": {"volumes": [{"name": "data", "size": "1Gi"}]},
-        "listeners": [{"name": "internal", "port": 9092, "type": "Internal"},
-                      {"name": "external", "port": 9094, "type": "NodePort"}], **spec}}
+    return {
+        "apiVersion": "dohle.dev/v1alpha1",
+        "kind": "Cluster",
+        "metadata": {"name": name},
+        "spec": {
+            "brokers": 1,
+            "storage": {"volumes": [{"name": "data", "size": "1Gi"}]},
+            "listeners": [
+                {"name": "internal", "port": 9092, "type": "Internal"},
+                {"name": "external", "port": 9094, "type": "NodePort"},
+            ],
+            **spec,
+        },
+    }
 
 
 def client_pod():
-    restricted = {"allowPrivilegeEscalation": False, "readOnlyRootFilesystem": True, "capabilities": {"drop": ["ALL"]}}
-    return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "client"}, "spec": {
-        "terminationGracePeriodSeconds": 0, "automountServiceAccountToken": False, "nodeSelector": {"kubernetes.io/hostname": "n1"},
-        "securityContext": {"runAsNonRoot": True, "runAsUser": 65534, "seccompProfile": {"type": "RuntimeDefault"}},
-        "containers": [{"name": "client", "image": CLIENT_IMAGE, "imagePullPolicy": "Never",
-                        "command": ["sh", "-c", "trap exit TERM; while :; do wait; tail -f /dev/null; done"],
-                        "securityContext": restricted}]}}
+    restricted = {
+        "allowPrivilegeEscalation": False,
+        "readOnlyRootFilesystem": True,
+        "capabilities": {"drop": ["ALL"]},
+    }
+    return {
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {"name": "client"},
+        "spec": {
+            "terminationGracePeriodSeconds": 0,
+            "automountServiceAccountToken": False,
+            "nodeSelector": {"kubernetes.io/hostname": "n1"},
+            "securityContext": {
+                "runAsNonRoot": True,
+                "runAsUser": 65534,
+                "seccompProfile": {"type": "RuntimeDefault"},
+            },
+            "containers": [
+                {
+                    "name": "client",
+                    "image": CLIENT_IMAGE,
+                    "imagePullPolicy": "Never",
+                    "command": ["sh", "-c", "trap exit TERM; while :; do wait; tail -f /dev/null; done"],
+                    "securityContext": restricted,
+                }
+            ],
+        },
+    }
 
 
 def client_image():
@@ -379,6 +551,7 @@ def reachable(address):
 
 
 # --- Reading conditions and metrics
+
 
 def condition(thing, kind):
     return next((c for c in thing.get("status", {}).get("conditions", []) if c["type"] == kind), None)
@@ -401,7 +574,9 @@ _LABEL = re.compile(r'([a-zA-Z_][a-zA-Z0-9_]*)="((?:[^"\\]|\\.)*)"')
 def samples(text):
     found = {}
     for match in filter(None, map(_SAMPLE.match, text.splitlines())):
-        found.setdefault(match.group(1), {})[frozenset(_LABEL.findall(match.group(2) or ""))] = float(match.group(3))
+        found.setdefault(match.group(1), {})[frozenset(_LABEL.findall(match.group(2) or ""))] = float(
+            match.group(3)
+        )
     return found
 
 

@@ -1,4 +1,6 @@
-"""Uses the host's kcat to reach a broker in a minimal system, so that the system needs no packages for a client."""
+"""Uses the host's kcat to reach a broker in a minimal system, so that the system needs no packages for a
+client.
+"""
 
 import json
 
@@ -16,14 +18,22 @@ class Client:
         self._server = server
 
     def _kcat(self, *arguments, stdin=None):
-        return run(["nsenter", "--net", f"--target={self._server.pid}", "kcat", "-b", ADDRESS, *arguments],
-                   stdin=stdin, timeout_s=600)[1]
+        return run(
+            ["nsenter", "--net", f"--target={self._server.pid}", "kcat", "-b", ADDRESS, *arguments],
+            stdin=stdin,
+            timeout_s=600,
+        )[1]
 
     def wait_until_ready(self, topics=(), timeout_s=600):
         """Waits until a broker responds and all partitions of `topics` have a leader."""
+
         def ready():
             metadata = json.loads(self._kcat("-L", "-J"))
-            led = {t["topic"] for t in metadata["topics"] if t["partitions"] and all(p["leader"] >= 0 for p in t["partitions"])}
+            led = {
+                t["topic"]
+                for t in metadata["topics"]
+                if t["partitions"] and all(p["leader"] >= 0 for p in t["partitions"])
+            }
             return metadata["brokers"] and led >= set(topics)
 
         eventually(ready, f"the broker at {ADDRESS} is ready", timeout_s, interval_s=1)

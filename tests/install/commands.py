@@ -17,9 +17,18 @@ PROGRAMS = [*IMAGES, "kubectl-dohle"]
 
 def make(*arguments, check=True, environment=None, timeout_s=TIMEOUT_S):
     """Runs make on the programs that are already built. Returns the exit code, the output and the errors."""
-    inherited = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL", "REGISTRY", "ENGINE", "ARCHS")}
-    return run(["make", "--old-file=shipped-programs", "PRESET=release", *arguments], cwd=packages.ROOT, env={**inherited, **(environment or {})},
-               timeout_s=timeout_s, check=check)
+    inherited = {
+        name: value
+        for name, value in os.environ.items()
+        if name not in ("MAKEFLAGS", "MAKELEVEL", "REGISTRY", "ENGINE", "ARCHS")
+    }
+    return run(
+        ["make", "--old-file=shipped-programs", "PRESET=release", *arguments],
+        cwd=packages.ROOT,
+        env={**inherited, **(environment or {})},
+        timeout_s=timeout_s,
+        check=check,
+    )
 
 
 def registry_responds(address):
@@ -34,23 +43,45 @@ def registry_responds(address):
 
 
 class Image:
-    """Copies an image from `source` with skopeo. `config` holds its settings, and `root` its unpacked files."""
+    """Copies an image from `source` with skopeo.
+
+    `config` holds its settings, and `root` its unpacked files.
+    """
 
     def __init__(self, source, directory, architecture=None):
         self.root = directory / "root"
         self.root.mkdir(parents=True)
         blobs = directory / "blobs"
         platform = [f"--override-arch={architecture}"] if architecture else []
-        run(["skopeo", *platform, "copy", "--src-tls-verify=false", source, f"dir:{blobs}"], timeout_s=TIMEOUT_S)
+        run(
+            ["skopeo", *platform, "copy", "--src-tls-verify=false", source, f"dir:{blobs}"],
+            timeout_s=TIMEOUT_S,
+        )
         manifest = json.loads((blobs / "manifest.json").read_text())
-        config, *layers = (blobs / blob["digest"].removeprefix("sha256:") for blob in [manifest["config"], *manifest["layers"]])
+        config, *layers = (
+            blobs / blob["digest"].removeprefix("sha256:")
+            for blob in [manifest["config"], *manifest["layers"]]
+        )
         self.config = json.loads(config.read_text())["config"]
         self.files = {}  # Maps each path to its mode, owner and group.
         for layer in layers:
-            run(["tar", "--extract", "--numeric-owner", "--file", layer, "--directory", self.root], timeout_s=TIMEOUT_S)
+            run(
+                ["tar", "--extract", "--numeric-owner", "--file", layer, "--directory", self.root],
+                timeout_s=TIMEOUT_S,
+            )
             with tarfile.open(layer) as tar:
-                self.files.update({os.path.normpath(f"/{m.name}"): (oct(m.mode & 0o7777), m.uid, m.gid) for m in tar})
+                self.files.update(
+                    {os.path.normpath(f"/{m.name}"): (oct(m.mode & 0o7777), m.uid, m.gid) for m in tar}
+                )
 
     def version(self):
         """Runs the entry point with --version as the image's user."""
-        return run(["chroot", f"--userspec={self.config['User']}", self.root, *self.config["Entrypoint"], "--version"])[1].strip()
+        return run(
+            [
+                "chroot",
+                f"--userspec={self.config['User']}",
+                self.root,
+                *self.config["Entrypoint"],
+                "--version",
+            ]
+        )[1].strip()

@@ -18,12 +18,16 @@ from install.system import TIMEOUT_S, System
 @pytest.fixture(scope="session", autouse=True)
 def root_privileges():
     if os.geteuid() != 0:
-        pytest.fail("The installation tests need root, because they create and enter minimal systems.", pytrace=False)
+        pytest.fail(
+            "The installation tests need root, because they create and enter minimal systems.", pytrace=False
+        )
 
 
 @pytest.fixture(scope="class")
 def new_system(tmp_path_factory):
-    """Provides new_system(release, name), which returns a System that is deleted after the class or the test."""
+    """Provides new_system(release, name), which returns a System that is deleted after the class or
+    the test.
+    """
     directory = tmp_path_factory.mktemp("systems")
     yield lambda release, name: System(release, directory / name, name)
     shutil.rmtree(directory)
@@ -45,7 +49,9 @@ def archive(package_directory):
 @pytest.fixture(scope="session")
 def helm():
     return shutil.which("helm") or pathlib.Path(
-        run([packages.ROOT / "tests/e2e/kube/lab", "programs"], timeout_s=4 * TIMEOUT_S)[1].splitlines()[-1], "helm")
+        run([packages.ROOT / "tests/e2e/kube/lab", "programs"], timeout_s=4 * TIMEOUT_S)[1].splitlines()[-1],
+        "helm",
+    )
 
 
 @pytest.fixture(scope="class")
@@ -54,9 +60,14 @@ def registry(tmp_path_factory):
     directory = tmp_path_factory.mktemp("registry")
     address = f"127.0.0.1:{free_port()}"
     config = directory / "config.yml"
-    config.write_text(f"version: 0.1\nstorage: {{filesystem: {{rootdirectory: {directory}}}}}\nhttp: {{addr: '{address}'}}\n")
+    config.write_text(
+        f"version: 0.1\nstorage: {{filesystem: {{rootdirectory: {directory}}}}}\n"
+        f"http: {{addr: '{address}'}}\n"
+    )
     with open(directory / "log", "w") as log:
-        server = subprocess.Popen(["docker-registry", "serve", config], stdout=log, stderr=log, preexec_fn=die_with_parent)
+        server = subprocess.Popen(
+            ["docker-registry", "serve", config], stdout=log, stderr=log, preexec_fn=die_with_parent
+        )
     try:
         eventually(lambda: registry_responds(address), f"the registry responds (see {directory}/log)", 300)
         yield address

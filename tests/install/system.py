@@ -19,17 +19,37 @@ LOGS = packages.ROOT / "build/install-logs"
 TIMEOUT_S = 3600
 BUILD_TIMEOUT_S = 6 * 3600
 
-_APT_SETTING = re.compile(r"Acquire::(https?::(?!Proxy-?Auto-?Detect)|Check-Valid-Until |Check-Date |Retries |Languages)", re.IGNORECASE)
-_HOST_FILES = ["/etc/hosts", "/etc/resolv.conf", "/etc/apt/auth.conf", "/etc/apt/auth.conf.d",
-               "/usr/local/share/ca-certificates", "/etc/pip.conf", "~/.config/pip", "~/.pip", "~/.m2/settings.xml"]
-_HOST_VARIABLE = re.compile(r"(?i:(https?|no)_proxy)|PIP_\w+|MAVEN_(OPTS|ARGS)|JOBS|DOHLE_(PATIENCE|FIRST_SEED)")
+_APT_SETTING = re.compile(
+    r"Acquire::(https?::(?!Proxy-?Auto-?Detect)|Check-Valid-Until |Check-Date |Retries |Languages)",
+    re.IGNORECASE,
+)
+_HOST_FILES = [
+    "/etc/hosts",
+    "/etc/resolv.conf",
+    "/etc/apt/auth.conf",
+    "/etc/apt/auth.conf.d",
+    "/usr/local/share/ca-certificates",
+    "/etc/pip.conf",
+    "~/.config/pip",
+    "~/.pip",
+    "~/.m2/settings.xml",
+]
+_HOST_VARIABLE = re.compile(
+    r"(?i:(https?|no)_proxy)|PIP_\w+|MAVEN_(OPTS|ARGS)|JOBS|DOHLE_(PATIENCE|FIRST_SEED)"
+)
 _PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 def host_release():
-    """Returns the Debian release whose libraries the programs in build/bin use, or None on another distribution."""
+    """Returns the Debian release whose libraries the programs in build/bin use, or None on another
+    distribution.
+    """
     system = platform.freedesktop_os_release()
-    return system.get("VERSION_ID") if system["ID"] == "debian" and system.get("VERSION_ID") in RELEASES else None
+    return (
+        system.get("VERSION_ID")
+        if system["ID"] == "debian" and system.get("VERSION_ID") in RELEASES
+        else None
+    )
 
 
 def host_ccache():
@@ -40,25 +60,46 @@ def host_ccache():
 
 
 def _mirror():
-    """Returns a list with the host's Debian mirror. It is empty if the host has none, and debootstrap then chooses."""
+    """Returns a list with the host's Debian mirror.
+
+    It is empty if the host has none, and debootstrap then chooses.
+    """
     return run(["apt-get", "indextargets", "--format", "$(REPO_URI)", "Label: Debian"])[1].split()[:1]
 
 
 def _apt_settings():
-    return "".join(f"{line}\n" for line in run(["apt-config", "dump"])[1].splitlines() if _APT_SETTING.match(line))
+    return "".join(
+        f"{line}\n" for line in run(["apt-config", "dump"])[1].splitlines() if _APT_SETTING.match(line)
+    )
 
 
 def _bootstrap(release):
-    """Returns the cached root directory of a system that holds only the essential packages, apt, git and make."""
+    """Returns the cached root directory of a system that holds only the essential packages, apt, git and
+    make.
+    """
     arguments = ["--variant=minbase", "--include=git,make", RELEASES[release]]
     mirror = _mirror()
 
     def create(directory):
-        proxies = re.findall(r'^Acquire::(https?)::Proxy "(http[^"]+)";', _apt_settings(), re.MULTILINE | re.IGNORECASE)
+        proxies = re.findall(
+            r'^Acquire::(https?)::Proxy "(http[^"]+)";', _apt_settings(), re.MULTILINE | re.IGNORECASE
+        )
         environment = {**os.environ, **{f"{scheme.lower()}_proxy": url for scheme, url in proxies}}
         # The mounts of debootstrap disappear with the namespace, even if the test is interrupted.
-        run(["unshare", "--mount", "--pid", "--kill-child", "debootstrap", *arguments, directory / "root", *mirror],
-            timeout_s=TIMEOUT_S, env=environment)
+        run(
+            [
+                "unshare",
+                "--mount",
+                "--pid",
+                "--kill-child",
+                "debootstrap",
+                *arguments,
+                directory / "root",
+                *mirror,
+            ],
+            timeout_s=TIMEOUT_S,
+            env=environment,
+        )
         for archive in directory.glob("root/var/cache/apt/archives/*.deb"):
             archive.unlink()
 
@@ -82,6 +123,7 @@ class Process:
     @property
     def pid(self):
         """Returns the process id of the command, which is the child of bubblewrap's init process."""
+
         def first_child(pid):
             self.check_running()
             return pathlib.Path(f"/proc/{pid}/task/{pid}/children").read_text().partition(" ")[0]
@@ -95,7 +137,9 @@ class Process:
 
     def check_running(self):
         # This is an assertion and not a Failure, so that eventually() stops waiting.
-        assert self._sandbox.poll() is None, f"The command exited with code {self._sandbox.returncode}:\n{self.output()}"
+        assert self._sandbox.poll() is None, (
+            f"The command exited with code {self._sandbox.returncode}:\n{self.output()}"
+        )
 
     def wait(self, timeout_s=TIMEOUT_S):
         """Waits until the command exits and returns its exit code."""
@@ -155,10 +199,33 @@ class System:
 
     def _command(self, argv, cwd="/", private_network=False):
         return [
-            "bwrap", "--bind", self.root, "/", "--proc", "/proc", "--dev", "/dev", "--perms", "1777", "--tmpfs", "/dev/shm",
-            "--ro-bind", "/sys", "/sys", "--cap-add", "ALL", "--unshare-pid", "--die-with-parent", "--new-session",
-            *["--unshare-net"] * private_network, "--chdir", cwd,
-            *(word for target, source in self.mounts.items() for word in ("--bind", source, target)), "--", *argv]
+            "bwrap",
+            "--bind",
+            self.root,
+            "/",
+            "--proc",
+            "/proc",
+            "--dev",
+            "/dev",
+            "--perms",
+            "1777",
+            "--tmpfs",
+            "/dev/shm",
+            "--ro-bind",
+            "/sys",
+            "/sys",
+            "--cap-add",
+            "ALL",
+            "--unshare-pid",
+            "--die-with-parent",
+            "--new-session",
+            *["--unshare-net"] * private_network,
+            "--chdir",
+            cwd,
+            *(word for target, source in self.mounts.items() for word in ("--bind", source, target)),
+            "--",
+            *argv,
+        ]
 
     def run(self, *argv, check=True):
         """Runs a short command and returns its standard output."""
@@ -169,8 +236,14 @@ class System:
         """Starts a command and yields its Process. Leaving the block kills all processes of the command."""
         with open(self.log, "a") as log:
             print("$", *argv, file=log, flush=True)
-            sandbox = subprocess.Popen(self._command(argv, **options), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                       env=self.environment, preexec_fn=die_with_parent)
+            sandbox = subprocess.Popen(
+                self._command(argv, **options),
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                env=self.environment,
+                preexec_fn=die_with_parent,
+            )
         try:
             yield Process(sandbox, self.log)
         finally:
@@ -181,10 +254,15 @@ class System:
         """Runs a long command, which must succeed."""
         with self.start(*argv, **options) as process:
             if code := process.wait(timeout_s):
-                raise Failure(f"`{' '.join(argv)}` failed with exit code {code}. {self.log} ends with:\n{process.output()}")
+                raise Failure(
+                    f"`{' '.join(argv)}` failed with exit code {code}. {self.log} ends with:\n"
+                    f"{process.output()}"
+                )
 
     def apt(self, *arguments):
-        self.call("env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "--yes", "--no-install-recommends", *arguments)
+        self.call(
+            "env", "DEBIAN_FRONTEND=noninteractive", "apt-get", "--yes", "--no-install-recommends", *arguments
+        )
 
     def installed_packages(self):
         lines = self.run("dpkg-query", "--show", "--showformat=${Package} ${db:Status-Status}\n").splitlines()

@@ -13,7 +13,10 @@ from install.system import host_release
 
 def unpack(archive, directory):
     directory.mkdir(exist_ok=True)
-    run(["tar", "--extract", "--strip-components=1", "--file", archive, "--directory", directory], timeout_s=600)
+    run(
+        ["tar", "--extract", "--strip-components=1", "--file", archive, "--directory", directory],
+        timeout_s=600,
+    )
     return directory
 
 
@@ -27,7 +30,11 @@ def test_runs_a_cluster_after_it_was_moved(archive, new_system, release):
     if release == "12" and host_release() != "12":
         pytest.skip("The archive needs a glibc that is at least as new as the host's.")
     system = new_system(release, f"archive-debian{release}")
-    assert not [name for name in system.installed_packages() if re.match("lib(fmt|spdlog|isal|cpprest|snappy|yaml-cpp)", name)]
+    assert not [
+        name
+        for name in system.installed_packages()
+        if re.match("lib(fmt|spdlog|isal|cpprest|snappy|yaml-cpp)", name)
+    ]
     home = "/opt/another place"
     unpack(archive, system.path("/tmp/unpacked")).rename(system.path(home))
     for program in PROGRAMS:
@@ -35,7 +42,10 @@ def test_runs_a_cluster_after_it_was_moved(archive, new_system, release):
         assert system.run(program, "--version") == f"{program} {VERSION}\n"
         from_system = re.findall(r"(\S+)\.so\S* => (?!/opt/)", system.run("ldd", f"{home}/bin/{program}"))
         assert set(from_system) <= {"libc", "libm", "libdl", "librt", "libpthread", "libresolv"}
-    system.write("/srv/cluster/quickstart.yaml", system.path(f"{home}/share/doc/dohle/examples/quickstart.yaml").read_text())
+    system.write(
+        "/srv/cluster/quickstart.yaml",
+        system.path(f"{home}/share/doc/dohle/examples/quickstart.yaml").read_text(),
+    )
     with system.start("dohle-operator", "--local", "/srv/cluster", private_network=True) as operator:
         client = Client(operator).wait_until_ready(["orders"])
         client.produce("orders", "hello")
@@ -44,15 +54,22 @@ def test_runs_a_cluster_after_it_was_moved(archive, new_system, release):
 
 
 def test_contains_the_service_and_the_licenses(tree):
-    for path in ["lib/systemd/system/dohle-broker.service", "lib/sysusers.d/dohle.conf", "etc/dohle/server.properties",
-                 "share/doc/dohle/LICENSE", "share/doc/dohle/licenses/libstdc++6"]:
+    for path in [
+        "lib/systemd/system/dohle-broker.service",
+        "lib/sysusers.d/dohle.conf",
+        "etc/dohle/server.properties",
+        "share/doc/dohle/LICENSE",
+        "share/doc/dohle/licenses/libstdc++6",
+    ]:
         assert (tree / path).is_file()
 
 
 @pytest.mark.parametrize("program", PROGRAMS)
 def test_man_page_has_every_word_of_the_help(tree, program):
-    _, page, warnings = run(["man", "--warnings", "--local-file", tree / f"share/man/man1/{program}.1"],
-                            env={**os.environ, "LC_ALL": "C"})
+    _, page, warnings = run(
+        ["man", "--warnings", "--local-file", tree / f"share/man/man1/{program}.1"],
+        env={**os.environ, "LC_ALL": "C"},
+    )
     assert warnings == ""
     words = re.compile(r"[\w-]+").findall
     assert set(words(run([tree / "bin" / program, "--help"])[1])) - set(words(page)) <= {"Flags"}
@@ -62,10 +79,19 @@ def complete(tree, shell, line):
     """Returns the commands and options that the shell offers at the end of `line`."""
     program, *_, current = words = line.split(" ")
     if shell == "fish":
-        command = ["fish", "--no-config", "-c", "source $argv[1]; complete --do-complete $argv[2]",
-                   tree / f"share/fish/vendor_completions.d/{program}.fish", line]
+        command = [
+            "fish",
+            "--no-config",
+            "-c",
+            "source $argv[1]; complete --do-complete $argv[2]",
+            tree / f"share/fish/vendor_completions.d/{program}.fish",
+            line,
+        ]
     elif shell == "bash":
-        script = '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); "_${1//-/_}"; printf "%s\\n" "${COMPREPLY[@]}"'
+        script = (
+            '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); "_${1//-/_}"; printf "%s\\n" '
+            '"${COMPREPLY[@]}"'
+        )
         command = ["bash", "-c", script, tree / f"share/bash-completion/completions/{program}", *words]
     else:
         # The real compadd works only in an interactive shell.
@@ -103,6 +129,8 @@ def test_completion_offers_every_option_of_the_help(tree, program):
 
 def test_kubectl_completion_follows_the_protocol(tree):
     *commands, directive = run([tree / "bin/kubectl_complete-dohle", ""])[1].splitlines()
-    assert set(commands) == set(re.findall(r"^  kubectl dohle (\S+)", run([tree / "bin/kubectl-dohle", "--help"])[1], re.MULTILINE))
+    assert set(commands) == set(
+        re.findall(r"^  kubectl dohle (\S+)", run([tree / "bin/kubectl-dohle", "--help"])[1], re.MULTILINE)
+    )
     assert directive == ":4"
     assert run([tree / "bin/kubectl_complete-dohle", "--kubeconfig", ""])[1] == ":0\n"

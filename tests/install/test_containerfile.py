@@ -1,4 +1,6 @@
-"""Builds the Containerfile with Buildah, publishes the images, and compares them with those of `make image`."""
+"""Builds the Containerfile with Buildah, publishes the images, and compares them with those of
+`make image`.
+"""
 
 import os
 import shutil
@@ -14,7 +16,12 @@ from install.system import BUILD_TIMEOUT_S, host_ccache, host_release
 
 def context_with_prebuilt_programs(directory):
     """Returns a build context in which make copies the programs of build/bin instead of compiling them."""
-    shutil.copytree(packages.ROOT, directory, symlinks=True, ignore=shutil.ignore_patterns(".git", "build", "build-*", "dohle-data", "dohle-local"))
+    shutil.copytree(
+        packages.ROOT,
+        directory,
+        symlinks=True,
+        ignore=shutil.ignore_patterns(".git", "build", "build-*", "dohle-data", "dohle-local"),
+    )
     (directory / "prebuilt").mkdir()
     run(["cp", *(packages.ROOT / "build/bin" / program for program in IMAGES), directory / "prebuilt"])
     # make prefers GNUmakefile to Makefile.
@@ -27,8 +34,10 @@ def storage(tmp_path_factory):
     """Returns the environment variables that give Buildah its own image storage."""
     directory = tmp_path_factory.mktemp("buildah")
     config = directory / "storage.conf"
-    config.write_text(f'[storage]\ndriver = "overlay"\ngraphroot = "{directory}/graph"\nrunroot = "{directory}/run"\n'
-                      '[storage.options.overlay]\nskip_mount_home = "true"\n')
+    config.write_text(
+        f'[storage]\ndriver = "overlay"\ngraphroot = "{directory}/graph"\nrunroot = "{directory}/run"\n'
+        '[storage.options.overlay]\nskip_mount_home = "true"\n'
+    )
     yield {"CONTAINERS_STORAGE_CONF": str(config), "TMPDIR": str(directory), "BUILDAH_ISOLATION": "chroot"}
     shutil.rmtree(directory)
 
@@ -44,31 +53,62 @@ class TestContainerfile:
         def buildah(*arguments):
             # The mounts of Buildah disappear with the namespace, even if the test is interrupted.
             with open(base.log, "a") as log:
-                result = subprocess.run(["unshare", "--mount", "--pid", "--mount-proc", "--kill-child", "buildah", *arguments],
-                                        stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={**os.environ, **storage},
-                                        timeout=BUILD_TIMEOUT_S, preexec_fn=die_with_parent, check=False)
-            assert result.returncode == 0, f"{base.log} ends with:\n{base.log.read_text(errors='replace')[-6000:]}"
+                result = subprocess.run(
+                    ["unshare", "--mount", "--pid", "--mount-proc", "--kill-child", "buildah", *arguments],
+                    stdin=subprocess.DEVNULL,
+                    stdout=log,
+                    stderr=log,
+                    env={**os.environ, **storage},
+                    timeout=BUILD_TIMEOUT_S,
+                    preexec_fn=die_with_parent,
+                    check=False,
+                )
+            assert result.returncode == 0, (
+                f"{base.log} ends with:\n{base.log.read_text(errors='replace')[-6000:]}"
+            )
 
         buildah("from", "--name=base", "scratch")
         buildah("add", "base", base.root, "/")
         buildah("config", "--env=CCACHE_DIR=/ccache", f"--env=PATH={base.environment['PATH']}", "base")
         buildah("commit", "--rm", "base", "localhost/base")
         for program in IMAGES:
-            buildah("build", "--layers", "--network=host", f"--volume={host_ccache()}:/ccache", "--build-arg=BASE_IMAGE=localhost/base",
-                    f"--build-arg=JOBS={os.environ.get('JOBS', '')}", f"--target={program}", f"--tag=localhost/{program}:{VERSION}",
-                    "--build-arg=PRESET=release", context)
+            buildah(
+                "build",
+                "--layers",
+                "--network=host",
+                f"--volume={host_ccache()}:/ccache",
+                "--build-arg=BASE_IMAGE=localhost/base",
+                f"--build-arg=JOBS={os.environ.get('JOBS', '')}",
+                f"--target={program}",
+                f"--tag=localhost/{program}:{VERSION}",
+                "--build-arg=PRESET=release",
+                context,
+            )
 
     def test_push_publishes_them(self, registry, storage, helm):
-        output = make("push", f"REGISTRY={registry}", "ENGINE=buildah", "PLAIN_HTTP=1", environment=storage)[1]
+        output = make("push", f"REGISTRY={registry}", "ENGINE=buildah", "PLAIN_HTTP=1", environment=storage)[
+            1
+        ]
         assert output.splitlines()[-1].startswith(f"helm install dohle oci://{registry}/charts/dohle ")
 
     def test_they_match_the_images_of_make_image(self, registry, tmp_path):
         make("image")
         for program in IMAGES:
             actual = Image(f"docker://{registry}/{program}:{VERSION}", tmp_path / program / "actual")
-            expected = Image(f"oci-archive:{packages.ROOT}/build/image/{program}.tar", tmp_path / program / "expected")
+            expected = Image(
+                f"oci-archive:{packages.ROOT}/build/image/{program}.tar", tmp_path / program / "expected"
+            )
             assert actual.version() == f"{program} {VERSION}"
-            for setting in ["User", "Entrypoint", "Cmd", "WorkingDir", "Env", "ExposedPorts", "Volumes", "StopSignal"]:
+            for setting in [
+                "User",
+                "Entrypoint",
+                "Cmd",
+                "WorkingDir",
+                "Env",
+                "ExposedPorts",
+                "Volumes",
+                "StopSignal",
+            ]:
                 assert (actual.config.get(setting) or None) == (expected.config.get(setting) or None), setting
             # Another distribution has other versions of the shared libraries.
             if host_release():

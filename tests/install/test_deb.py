@@ -35,9 +35,17 @@ def start_service(system):
     unit = configparser.ConfigParser(interpolation=None)
     unit.read(system.path(UNIT))
     service = unit["Service"]
-    return system.start("setpriv", f"--reuid={service['User']}", f"--regid={service['Group']}", "--init-groups",
-                        "--inh-caps=-all", "--ambient-caps=-all", *shlex.split(service["ExecStart"]),
-                        cwd=service["WorkingDirectory"], private_network=True)
+    return system.start(
+        "setpriv",
+        f"--reuid={service['User']}",
+        f"--regid={service['Group']}",
+        "--init-groups",
+        "--inh-caps=-all",
+        "--ambient-caps=-all",
+        *shlex.split(service["ExecStart"]),
+        cwd=service["WorkingDirectory"],
+        private_network=True,
+    )
 
 
 @pytest.mark.story
@@ -46,7 +54,9 @@ class TestLifeCycle:
     @classmethod
     def system(cls, new_system, deb):
         if not host_release():
-            pytest.skip("The package depends on the libraries of the host, which is neither Debian 12 nor Debian 13.")
+            pytest.skip(
+                "The package depends on the libraries of the host, which is neither Debian 12 nor Debian 13."
+            )
         system = new_system(host_release(), "deb")
         system.mounts["/packages"] = deb.parent
         return system
@@ -61,10 +71,18 @@ class TestLifeCycle:
         assert system.run("dpkg-query", "--show", "--showformat=${Conffiles}", "dohle").split()[0] == CONFIG
 
     def test_contains_manuals_and_completions(self, system):
-        expected = {"/usr/bin/kubectl_complete-dohle", "/usr/share/doc/dohle/copyright", "/usr/share/doc/dohle/CHANGELOG.md.gz"}
+        expected = {
+            "/usr/bin/kubectl_complete-dohle",
+            "/usr/share/doc/dohle/copyright",
+            "/usr/share/doc/dohle/CHANGELOG.md.gz",
+        }
         for program in PROGRAMS:
-            expected |= {f"/usr/share/man/man1/{program}.1.gz", f"/usr/share/bash-completion/completions/{program}",
-                         f"/usr/share/zsh/vendor-completions/_{program}", f"/usr/share/fish/vendor_completions.d/{program}.fish"}
+            expected |= {
+                f"/usr/share/man/man1/{program}.1.gz",
+                f"/usr/share/bash-completion/completions/{program}",
+                f"/usr/share/zsh/vendor-completions/_{program}",
+                f"/usr/share/fish/vendor_completions.d/{program}.fish",
+            }
         assert expected - set(system.run("dpkg-query", "--listfiles", "dohle").splitlines()) == set()
 
     def test_unit_is_valid_and_enabled(self, system):

@@ -12,11 +12,15 @@ from harness.process import run
 from install.commands import IMAGES, VERSION, Image, make
 
 
-@pytest.mark.parametrize("arguments, message", [
-    ([], "REGISTRY is not set"),
-    (["REGISTRY=https://registry.example.com", "ENGINE=docker"], "is not HOST[:PORT][/PATH]"),
-    (["REGISTRY=team", "ENGINE=docker"], "is not HOST[:PORT][/PATH]"),
-], ids=["missing", "url", "no_host"])
+@pytest.mark.parametrize(
+    "arguments, message",
+    [
+        ([], "REGISTRY is not set"),
+        (["REGISTRY=https://registry.example.com", "ENGINE=docker"], "is not HOST[:PORT][/PATH]"),
+        (["REGISTRY=team", "ENGINE=docker"], "is not HOST[:PORT][/PATH]"),
+    ],
+    ids=["missing", "url", "no_host"],
+)
 def test_rejects_an_invalid_registry(arguments, message):
     code, output, errors = make("push", *arguments, check=False)
     assert (code, output) == (2, "")
@@ -28,8 +32,14 @@ def test_uses_the_helm_on_the_path_and_reports_its_failure(tmp_path):
         (tmp_path / name).write_text(f'#!/bin/sh\necho "called {name} $*"\nexit {code}\n')
         (tmp_path / name).chmod(0o755)
     address = f"localhost:{free_port()}"
-    code, output, errors = make("push", f"REGISTRY={address}", "ENGINE=docker", "PLAIN_HTTP=1", check=False,
-                                environment={"PATH": f"{tmp_path}:{os.environ['PATH']}"})
+    code, output, errors = make(
+        "push",
+        f"REGISTRY={address}",
+        "ENGINE=docker",
+        "PLAIN_HTTP=1",
+        check=False,
+        environment={"PATH": f"{tmp_path}:{os.environ['PATH']}"},
+    )
     assert f"called docker push {address}/dohle-broker:{VERSION}\n" in errors
     assert "called helm package" in errors
     assert code != 0 and "helm install" not in output
@@ -52,9 +62,22 @@ class TestPublished:
     def test_printed_command_uses_the_published_images(self, command, registry, helm):
         assert command[:2] == ["helm", "install"]
         manifests = run([helm, "template", *command[2:], "--kube-version=1.30.0"], timeout_s=600)[1]
-        assert set(re.findall(r"image(?:: |=)(\S+/\S+)", manifests)) == {f"{registry}/team/{name}:{VERSION}" for name in IMAGES}
+        assert set(re.findall(r"image(?:: |=)(\S+/\S+)", manifests)) == {
+            f"{registry}/team/{name}:{VERSION}" for name in IMAGES
+        }
 
     def test_cluster_chart_uses_the_published_image(self, command, registry, helm):
-        manifests = run([helm, "template", "example", f"oci://{registry}/team/charts/dohle-cluster", "--version", VERSION,
-                         "--plain-http", "--kube-version=1.30.0"], timeout_s=600)[1]
+        manifests = run(
+            [
+                helm,
+                "template",
+                "example",
+                f"oci://{registry}/team/charts/dohle-cluster",
+                "--version",
+                VERSION,
+                "--plain-http",
+                "--kube-version=1.30.0",
+            ],
+            timeout_s=600,
+        )[1]
         assert set(re.findall(r"image: (\S+)", manifests)) == {f"{registry}/team/dohle-operator:{VERSION}"}

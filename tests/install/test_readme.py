@@ -14,14 +14,26 @@ from install.client import ADDRESS, Client
 from install.system import BUILD_TIMEOUT_S, host_ccache
 
 CLONE = "/src/dohle"
-NOT_NEEDED_TO_RUN = {"libasio-dev", "libjemalloc-dev", "libjemalloc2", "libgtest-dev", "libgmock-dev", "libbenchmark-dev",
-                     "librapidcheck-dev", "default-jdk-headless", "maven", "kcat"}
+NOT_NEEDED_TO_RUN = {
+    "libasio-dev",
+    "libjemalloc-dev",
+    "libjemalloc2",
+    "libgtest-dev",
+    "libgmock-dev",
+    "libbenchmark-dev",
+    "librapidcheck-dev",
+    "default-jdk-headless",
+    "maven",
+    "kcat",
+}
 
 
 def check_address_is_free():
     host, port = ADDRESS.split(":")
     with socket.socket() as probe:
-        assert probe.connect_ex((host, int(port))) != 0, f"Stop the program that listens on {ADDRESS}. `make run` needs that address."
+        assert probe.connect_ex((host, int(port))) != 0, (
+            f"Stop the program that listens on {ADDRESS}. `make run` needs that address."
+        )
 
 
 @pytest.mark.story
@@ -39,7 +51,10 @@ class ReadmeCommands:
         system = new_system(cls.release, f"readme-debian{cls.release}")
         system.mounts["/ccache"] = host_ccache()
         system.environment["CCACHE_DIR"] = "/ccache"
-        run(["git", "clone", "--no-local", "--single-branch", packages.ROOT, system.path(CLONE)], timeout_s=600)
+        run(
+            ["git", "clone", "--no-local", "--single-branch", packages.ROOT, system.path(CLONE)],
+            timeout_s=600,
+        )
         return system
 
     def test_make_run_serves_a_real_client(self, system):
@@ -47,6 +62,7 @@ class ReadmeCommands:
         check_address_is_free()
         # The system shares the host's network, because make installs packages.
         with system.start("make", "run", cwd=CLONE) as make:
+
             def started():
                 make.check_running()
                 return system.path(f"{CLONE}/dohle-local").exists()
@@ -56,7 +72,10 @@ class ReadmeCommands:
             client.produce("orders", "hello")
             assert client.consume("orders") == ["hello"]
             # The data directory proves that the client did not reach another broker on the host.
-            assert any(b"hello" in log.read_bytes() for log in system.path(f"{CLONE}/dohle-local").rglob("orders-*/*.log"))
+            assert any(
+                b"hello" in log.read_bytes()
+                for log in system.path(f"{CLONE}/dohle-local").rglob("orders-*/*.log")
+            )
             make.stop()
 
     def test_make_run_installed_no_test_dependencies(self, system):

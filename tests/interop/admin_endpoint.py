@@ -38,12 +38,19 @@ class Admin:
     def scrape(self):
         status, headers, text = self.ask("/metrics")
         equal(200, status, "the HTTP status of /metrics")
-        equal("text/plain; version=0.0.4; charset=utf-8", headers["Content-Type"], "the content type of /metrics")
+        equal(
+            "text/plain; version=0.0.4; charset=utf-8",
+            headers["Content-Type"],
+            "the content type of /metrics",
+        )
         return Scrape(text)
 
 
 class Scrape:
-    """Parses a metrics page. Raises Failure for a malformed line, a duplicate family or a duplicate series."""
+    """Parses a metrics page.
+
+    Raises Failure for a malformed line, a duplicate family or a duplicate series.
+    """
 
     def __init__(self, text):
         self.text = text
@@ -58,7 +65,10 @@ class Scrape:
                 match = SAMPLE.match(line)
                 check(match, f"the line is not a valid sample: {line!r}")
                 labels = match.group(2) or ""
-                check("".join(m.group(0) for m in LABEL.finditer(labels)) == labels, f"the labels are malformed in {line!r}")
+                check(
+                    "".join(m.group(0) for m in LABEL.finditer(labels)) == labels,
+                    f"the labels are malformed in {line!r}",
+                )
                 key = (match.group(1), frozenset(LABEL.findall(labels)))
                 check(key not in self.samples, f"the series appears twice: {line!r}")
                 self.samples[key] = float(match.group(3))

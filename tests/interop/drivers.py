@@ -47,7 +47,8 @@ KCAT = Client("kcat", _kcat, reports_offsets=False, makes_topics=False)
 LIBRDKAFKA = Client("librdkafka_c", lambda: [packages.c_program(CLIENTS / "c/driver.c", ["rdkafka"])])
 CONFLUENT = Client("confluent_kafka", lambda: python_command("confluent"))
 JAVA = Client("java_driver_43", lambda: jvm.command("Driver"), alone=False)
-SARAMA = Client("sarama", lambda: [packages.go_program(CLIENTS / "sarama")], makes_topics=False)  # It is not part of ALL.
+# It is not part of ALL.
+SARAMA = Client("sarama", lambda: [packages.go_program(CLIENTS / "sarama")], makes_topics=False)
 ALL = [
     KCAT,
     LIBRDKAFKA,
@@ -93,7 +94,9 @@ class Work:
 
     def topic(self, partitions):
         topic = self.name("topic")
-        self.drive("create", topic, str(partitions), client=self.client if self.client.makes_topics else CONFLUENT)
+        self.drive(
+            "create", topic, str(partitions), client=self.client if self.client.makes_topics else CONFLUENT
+        )
         return topic
 
     def produce(self, topic, codec, first, end, client=None):
@@ -108,7 +111,11 @@ class Work:
 
     def member(self, topic, group, client=None):
         client = client or self.client
-        member = Child(client.command("member", topic, group), self._directory / f"{client.name}.log", env=self.environment)
+        member = Child(
+            client.command("member", topic, group),
+            self._directory / f"{client.name}.log",
+            env=self.environment,
+        )
         self._members.append(member)
         return member
 
@@ -136,7 +143,10 @@ def records(lines):
 
 
 def await_records(member, count, timeout_s=120):
-    """Waits for at least `count` records. To detect surplus records, check the member's lines after it has left."""
+    """Waits for at least `count` records.
+
+    To detect surplus records, check the member's lines after it has left.
+    """
     member.wait_for(lambda lines: len(records(lines)) >= count, f"{count} records", timeout_s)
     return records(member.lines)
 
@@ -150,7 +160,9 @@ def assignment(member):
 
 
 def check_order(got, keys=True):
-    """Checks that offsets are consecutive and, with `keys`, that the values of each key are in the order of sending."""
+    """Checks that offsets are consecutive and, with `keys`, that the values of each key are in the order of
+    sending.
+    """
     next_offset, last_of_key = {}, {}
     for partition, offset, k, v in got:
         equal(next_offset.get(partition, offset), offset, f"the next offset in partition {partition}")

@@ -16,7 +16,9 @@ class _SmallApache(brokers.Apache):
 
 def stream_argv(client):
     """Returns the command of the load generator for "java" or "librdkafka"."""
-    return jvm.command("Stream", options=["-Xmx128m"]) if client == "java" else drivers.python_command("stream")
+    return (
+        jvm.command("Stream", options=["-Xmx128m"]) if client == "java" else drivers.python_command("stream")
+    )
 
 
 class Ground:
@@ -33,11 +35,19 @@ class Ground:
         Ground._made += 1
         self.directory = testbed.directory / f"{name}-{Ground._made}"
         self.directory.mkdir()
-        self.cluster = Cluster(self.directory, nodes, voters or testbed.voters, overrides, {**brokers.KINDS, APACHE: _SmallApache}, network)
+        self.cluster = Cluster(
+            self.directory,
+            nodes,
+            voters or testbed.voters,
+            overrides,
+            {**brokers.KINDS, APACHE: _SmallApache},
+            network,
+        )
         self.state = self.cluster.state
         self.tools = tools.Tools(self.cluster)
         self.streams = []
-        self.identity = None  # The certificates.Identity with which the clients connect, if the cluster uses TLS.
+        # The certificates.Identity with which the clients connect, if the cluster uses TLS.
+        self.identity = None
         self._count = 0
 
     def __enter__(self):
@@ -69,7 +79,12 @@ class Ground:
     def topic(self, hint, partitions=3, replication_factor=RF, **configs):
         self._count += 1
         topic = f"{hint}.{self._count}"
-        self.state.create_topic(topic, partitions, replication_factor, configs={"min.insync.replicas": min(2, replication_factor), **configs})
+        self.state.create_topic(
+            topic,
+            partitions,
+            replication_factor,
+            configs={"min.insync.replicas": min(2, replication_factor), **configs},
+        )
         self.cluster.await_whole(topic)
         return topic
 
@@ -83,8 +98,15 @@ class Ground:
     def stream(self, client, topic, partitions=3, **options):
         self._count += 1
         name = f"{client}.{self._count}"
-        stream = history.Stream([*self._security(client), *stream_argv(client)], self.cluster.bootstrap, topic, partitions, name, self.directory / f"{name}.log",
-                                **{"group": f"readers.{name}", **options})
+        stream = history.Stream(
+            [*self._security(client), *stream_argv(client)],
+            self.cluster.bootstrap,
+            topic,
+            partitions,
+            name,
+            self.directory / f"{name}.log",
+            **{"group": f"readers.{name}", **options},
+        )
         self.streams.append(stream)
         return stream
 
@@ -101,12 +123,37 @@ class Ground:
     def read_all(self, topic, partitions=3):
         """Reads the whole topic with kcat, and returns {partition: [(offset, value)]}."""
         kcat = packages.command("kcat", "kcat")
-        security = [word for item in self.identity.librdkafka().items() for word in ("-X", "=".join(item))] if self.identity else []
+        security = (
+            [word for item in self.identity.librdkafka().items() for word in ("-X", "=".join(item))]
+            if self.identity
+            else []
+        )
         logs = {}
         for p in range(partitions):
-            out = run_process([kcat, *security, "-b", self.cluster.bootstrap, "-C", "-t", topic, "-p", p, "-o", "beginning", "-e", "-q", "-X", "check.crcs=true",
-                               "-f", "%o %s\n"])[1]
-            logs[p] = [(int(offset), value) for offset, value in (line.split(" ") for line in out.splitlines())]
+            out = run_process(
+                [
+                    kcat,
+                    *security,
+                    "-b",
+                    self.cluster.bootstrap,
+                    "-C",
+                    "-t",
+                    topic,
+                    "-p",
+                    p,
+                    "-o",
+                    "beginning",
+                    "-e",
+                    "-q",
+                    "-X",
+                    "check.crcs=true",
+                    "-f",
+                    "%o %s\n",
+                ]
+            )[1]
+            logs[p] = [
+                (int(offset), value) for offset, value in (line.split(" ") for line in out.splitlines())
+            ]
         return logs
 
     def settle(self, topic, partitions=3):
@@ -122,13 +169,19 @@ class Ground:
         places = {(p, o) for p, found in logs.items() for o, _ in found}
         for stream in self.streams:
             if stream.group:
-                eventually(lambda s=stream: places <= s.positions_read(), f"{stream.name} reads to the end", 60, 0.5)
+                eventually(
+                    lambda s=stream: places <= s.positions_read(), f"{stream.name} reads to the end", 60, 0.5
+                )
             stream.end()
         streams, self.streams = self.streams, []
         history.check_history(streams, logs, self._repeating(streams))
         size = sum(self.check_replicas(topic, p) for p in range(partitions))
         refused = [line for stream in streams for line in stream.refused()]
-        print(f"{sum(len(s.acks()) for s in streams)} acknowledged, {len(refused)} refused, {size} bytes the same on all replicas", flush=True)
+        print(
+            f"{sum(len(s.acks()) for s in streams)} acknowledged, {len(refused)} refused, {size} bytes the "
+            "same on all replicas",
+            flush=True,
+        )
         return refused
 
     def _repeating(self, streams):
@@ -138,7 +191,9 @@ class Ground:
         starts a new producer epoch in all partitions, and resends the unacknowledged records
         (confluentinc/librdkafka#4953).
         """
-        if not any(b"OutOfOrderSequenceException" in log.read_bytes() for log in self.directory.glob("*/apache.log")):
+        if not any(
+            b"OutOfOrderSequenceException" in log.read_bytes() for log in self.directory.glob("*/apache.log")
+        ):
             return set()
         return {stream.name for stream in streams if stream.name.startswith("librdkafka")}
 
@@ -146,8 +201,14 @@ class Ground:
         """Checks that all replicas are identical below the high watermark, and returns the bytes compared."""
         high_watermark = self.state.high_watermark(topic, partition)
         replicas = self.state.partitions(topic)[partition].replicas
-        return log_files.check_equal_below({f"node {i} ({self.nodes[i].kind})": self.nodes[i].partition_directory(topic, partition) for i in replicas},
-                                           high_watermark, f"{topic}-{partition}")
+        return log_files.check_equal_below(
+            {
+                f"node {i} ({self.nodes[i].kind})": self.nodes[i].partition_directory(topic, partition)
+                for i in replicas
+            },
+            high_watermark,
+            f"{topic}-{partition}",
+        )
 
     def check_internal_replicas(self, topic="__consumer_offsets"):
         """Checks that the replicas of an internal topic are identical below the high watermark."""
@@ -157,11 +218,21 @@ class Ground:
     def check_metadata_logs(self):
         """Checks that the metadata logs of all nodes are identical below the quorum's high watermark."""
         quorum = self.state.quorum()
-        directories = {f"node {node.node_id} ({node.kind})": node.data / "__cluster_metadata-0" for node in self.nodes.values()}
-        eventually(lambda: self._metadata_at(quorum.high_watermark), "all nodes have replicated the metadata log")
-        check(log_files.check_equal_below(directories, quorum.high_watermark, "__cluster_metadata") > 0,
-              "the nodes have no metadata batches in common")
+        directories = {
+            f"node {node.node_id} ({node.kind})": node.data / "__cluster_metadata-0"
+            for node in self.nodes.values()
+        }
+        eventually(
+            lambda: self._metadata_at(quorum.high_watermark), "all nodes have replicated the metadata log"
+        )
+        check(
+            log_files.check_equal_below(directories, quorum.high_watermark, "__cluster_metadata") > 0,
+            "the nodes have no metadata batches in common",
+        )
 
     def _metadata_at(self, high_watermark):
-        found = {node.node_id: log_files.batches(node.data / "__cluster_metadata-0") for node in self.nodes.values()}
+        found = {
+            node.node_id: log_files.batches(node.data / "__cluster_metadata-0")
+            for node in self.nodes.values()
+        }
         return all(batches and batches[-1][1] + 1 >= high_watermark for batches in found.values())

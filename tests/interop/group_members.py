@@ -57,7 +57,9 @@ class Member:
 
     def _expel(self):
         self.active = False
-        self._expulsions.append(group_history.Event(time.time_ns() // 1000, self.name, group_history.EXPELLED))
+        self._expulsions.append(
+            group_history.Event(time.time_ns() // 1000, self.name, group_history.EXPELLED)
+        )
 
 
 class Group:
@@ -81,19 +83,33 @@ class Group:
         """Creates a topic that the group must read, starts a producer for it, and returns its name."""
         topic = self.ground.topic(hint, partitions)
         self._partitions += [(topic, index) for index in range(partitions)]
-        self._producers.append(self.ground.stream("librdkafka", topic, partitions, group=None, rate=RECORDS_PER_S))
+        self._producers.append(
+            self.ground.stream("librdkafka", topic, partitions, group=None, rate=RECORDS_PER_S)
+        )
         self.ground.streams.remove(self._producers[-1])  # Ground.settle() must not wait for this producer.
         return topic
 
     def join(self, client, protocol="consumer", pattern=None, instance_id=None):
-        """Starts a member and returns it without waiting. `protocol` is "consumer", "eager" or "cooperative"."""
+        """Starts a member and returns it without waiting.
+
+        `protocol` is "consumer", "eager" or "cooperative".
+        """
         name = f"{self.id}.{client}.{len(self.members)}"
-        words = [self.ground.cluster.bootstrap, self.id, protocol, pattern or self.topic, *filter(None, [instance_id])]
-        self.members.append(Member(name, client, Child([*CLIENTS[client](), *words], self.ground.directory / f"{name}.log")))
+        words = [
+            self.ground.cluster.bootstrap,
+            self.id,
+            protocol,
+            pattern or self.topic,
+            *filter(None, [instance_id]),
+        ]
+        self.members.append(
+            Member(name, client, Child([*CLIENTS[client](), *words], self.ground.directory / f"{name}.log"))
+        )
         return self.members[-1]
 
     def events(self):
-        # Only the events before this time are used, because the members keep printing while their lines are collected.
+        # Only the events before this time are used, because the members keep printing while their lines are
+        # collected.
         now_us = time.time_ns() // 1000
         return [event for member in self.members for event in member.events() if event.time_us <= now_us]
 
@@ -103,14 +119,19 @@ class Group:
 
     def coordinator(self):
         """Returns the Node that coordinates the group."""
-        return eventually(lambda: self.ground.state.group_coordinator(self.id), f"{self.id} has a coordinator")
+        return eventually(
+            lambda: self.ground.state.group_coordinator(self.id), f"{self.id} has a coordinator"
+        )
 
     def describe(self):
         """Returns the group's entry in a ConsumerGroupDescribe response, or None if it is a classic group."""
 
         def attempt():
-            group = self.ground.state.ask(self.coordinator(), "ConsumerGroupDescribe", 1, {"groupIds": [self.id]})["groups"][0]
-            check(group["errorCode"] in (0, 69), f"ConsumerGroupDescribe: error {group['errorCode']}")  # 69 is GROUP_ID_NOT_FOUND.
+            group = self.ground.state.ask(
+                self.coordinator(), "ConsumerGroupDescribe", 1, {"groupIds": [self.id]}
+            )["groups"][0]
+            # 69 is GROUP_ID_NOT_FOUND.
+            check(group["errorCode"] in (0, 69), f"ConsumerGroupDescribe: error {group['errorCode']}")
             return group
 
         group = eventually(attempt, f"the coordinator describes {self.id}")
@@ -120,35 +141,61 @@ class Group:
         owners = self.owners()
         shares = collections.Counter({member.name: 0 for member in self.members if member.active})
         shares.update(owners.values())
-        check(set(owners) == set(self._partitions) and 0 < min(shares.values()) >= max(shares.values()) - 1,
-              f"the members own {dict(shares)} of {len(self._partitions)} partitions")
+        check(
+            set(owners) == set(self._partitions) and 0 < min(shares.values()) >= max(shares.values()) - 1,
+            f"the members own {dict(shares)} of {len(self._partitions)} partitions",
+        )
         return True
 
     def await_balance(self, what, timeout_s=30):
-        """Waits until the active members share all partitions evenly, and then until each partition makes progress."""
+        """Waits until the active members share all partitions evenly, and then until each partition makes
+        progress.
+        """
         eventually(self._is_balanced, f"the group is balanced {what}", timeout_s, 0.25)
         self._await_commits(self._ends(), 1, what)
 
     def await_load(self, seconds):
         """Waits until the first producer has written the records of this many seconds."""
         wanted = self._producers[0].count("acked") + seconds * RECORDS_PER_S
-        eventually(lambda: self._producers[0].count("acked") >= wanted, "the producer continues", 2 * seconds + 30)
+        eventually(
+            lambda: self._producers[0].count("acked") >= wanted, "the producer continues", 2 * seconds + 30
+        )
 
     def _ends(self):
-        return eventually(lambda: {place: self.ground.state.high_watermark(*place) for place in self._partitions}, "all leaders respond")
+        return eventually(
+            lambda: {place: self.ground.state.high_watermark(*place) for place in self._partitions},
+            "all leaders respond",
+        )
 
     def _await_commits(self, ends, beyond, what):
         for place, end in ends.items():
-            eventually(lambda p=place, e=end: self.ground.state.committed_offset(self.id, *p) >= e + beyond,
-                       f"the group commits the offset {end + beyond} of {place} {what}")
+            eventually(
+                lambda p=place, e=end: self.ground.state.committed_offset(self.id, *p) >= e + beyond,
+                f"the group commits the offset {end + beyond} of {place} {what}",
+            )
 
     def _stored_commits(self):
-        """Returns the group's commits in the coordinator's log. Apache's tool must be able to decode all records."""
+        """Returns the group's commits in the coordinator's log.
+
+        Apache's tool must be able to decode all records.
+        """
         directory = self.coordinator().partition_directory(_OFFSETS_TOPIC, self._offsets_partition())
-        text = self.ground.tools.call(tools.DUMP, "--offsets-decoder", "--files", ",".join(map(str, sorted(directory.glob("*.log")))))
-        check(not re.search("Error at offset|Unknown record", text), f"DumpLogSegments cannot decode a record in {directory}")
-        records = ((json.loads(key)["data"], json.loads(value)["data"]) for key, value in _DUMPED_COMMIT.findall(text))
-        return [((key["topic"], key["partition"]), value["offset"]) for key, value in records if key["group"] == self.id]
+        text = self.ground.tools.call(
+            tools.DUMP, "--offsets-decoder", "--files", ",".join(map(str, sorted(directory.glob("*.log"))))
+        )
+        check(
+            not re.search("Error at offset|Unknown record", text),
+            f"DumpLogSegments cannot decode a record in {directory}",
+        )
+        records = (
+            (json.loads(key)["data"], json.loads(value)["data"])
+            for key, value in _DUMPED_COMMIT.findall(text)
+        )
+        return [
+            ((key["topic"], key["partition"]), value["offset"])
+            for key, value in records
+            if key["group"] == self.id
+        ]
 
     def _offsets_partition(self):
         code = 0
@@ -159,7 +206,8 @@ class Group:
     def finish(self, allow_repeats=False):
         """Stops the producers and the members, and checks the whole history.
 
-        Without `allow_repeats`, the group must have read each record exactly once, and no member may have lost a partition.
+        Without `allow_repeats`, the group must have read each record exactly once, and no member may have
+        lost a partition.
         """
         for producer in self._producers:
             producer.drain()
@@ -174,4 +222,8 @@ class Group:
         group_history.check_reads(events, ends, allow_repeats)
         group_history.check_commits(self._stored_commits(), ends)
         if not allow_repeats:
-            equal([], [event for event in events if event.kind == "lost"], "the partitions that were lost instead of revoked")
+            equal(
+                [],
+                [event for event in events if event.kind == "lost"],
+                "the partitions that were lost instead of revoked",
+            )

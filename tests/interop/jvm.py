@@ -5,7 +5,12 @@ import pathlib
 from harness import packages
 
 SOURCES = pathlib.Path(__file__).resolve().parent / "java"
-OPTIONS = ["-Xmx400m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error"]
+OPTIONS = [
+    "-Xmx400m",
+    "-XX:+UseSerialGC",
+    "-XX:TieredStopAtLevel=1",
+    "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+]
 
 
 def sources(version):
@@ -14,9 +19,16 @@ def sources(version):
 
 
 def command(main_class, version=packages.KAFKA_VERSION, options=()):
-    """Returns the command that runs a class with the given version of kafka-clients. Compiles it on first use."""
+    """Returns the command that runs a class with the given version of kafka-clients.
+
+    Compiles it on first use.
+    """
     jars = f"{packages.java_clients(version)}/*"
     classes = packages.javac(f"interop-v{version[0]}", jars, sources(version))
     # The OAuth login needs these optional dependencies of the client.
-    optional = [str(jar) for pattern in ("jose4j-*", "jackson-*") for jar in sorted(pathlib.Path(packages.kafka_jars()).glob(pattern))]
+    optional = [
+        str(jar)
+        for pattern in ("jose4j-*", "jackson-*")
+        for jar in sorted(pathlib.Path(packages.kafka_jars()).glob(pattern))
+    ]
     return ["java", *OPTIONS, *options, "-cp", ":".join([str(classes), jars, *optional]), main_class]

@@ -1,4 +1,6 @@
-"""Runs `dohle-broker migrate check` and the commands that it or the guide prints, and creates foreign groups."""
+"""Runs `dohle-broker migrate check` and the commands that it or the guide prints, and creates
+foreign groups.
+"""
 
 import collections
 import os
@@ -14,9 +16,17 @@ SHARE_GROUP = "org.apache.kafka.tools.consumer.group.ShareGroupCommand"
 STREAMS_GROUP = "org.apache.kafka.tools.streams.StreamsGroupCommand"
 CLIENT_METRICS = "org.apache.kafka.tools.ClientMetricsCommand"
 _SHARE_CONSUMER = "org.apache.kafka.tools.consumer.ConsoleShareConsumer"
-_SCRIPTS = {"kafka-cluster.sh": tools.CLUSTER, "kafka-configs.sh": tools.CONFIG, "kafka-delete-records.sh": tools.DELETE_RECORDS,
-            "kafka-features.sh": tools.FEATURES, "kafka-leader-election.sh": tools.LEADERS, "kafka-metadata-quorum.sh": tools.QUORUM,
-            "kafka-share-groups.sh": SHARE_GROUP, "kafka-streams-groups.sh": STREAMS_GROUP, "kafka-topics.sh": tools.TOPIC}
+_SCRIPTS = {
+    "kafka-cluster.sh": tools.CLUSTER,
+    "kafka-configs.sh": tools.CONFIG,
+    "kafka-delete-records.sh": tools.DELETE_RECORDS,
+    "kafka-features.sh": tools.FEATURES,
+    "kafka-leader-election.sh": tools.LEADERS,
+    "kafka-metadata-quorum.sh": tools.QUORUM,
+    "kafka-share-groups.sh": SHARE_GROUP,
+    "kafka-streams-groups.sh": STREAMS_GROUP,
+    "kafka-topics.sh": tools.TOPIC,
+}
 
 Report = collections.namedtuple("Report", "code text problems")
 Problem = collections.namedtuple("Problem", "text commands")
@@ -24,10 +34,19 @@ Problem = collections.namedtuple("Problem", "text commands")
 
 def migrate_check(bootstrap, *words, environment=None):
     """Runs the check. The text of the report includes the standard error."""
-    code, out, err = run([brokers.dohle_executable(), "migrate", "check", "--bootstrap-server", bootstrap, *words],
-                         env={**os.environ, **(environment or {})}, check=False)
-    problems = [Problem(" ".join(paragraph.split()), [line.strip() for line in paragraph.splitlines() if line.startswith("    ")])
-                for paragraph in out.split("\n\n") if paragraph.startswith("Problem: ")]
+    code, out, err = run(
+        [brokers.dohle_executable(), "migrate", "check", "--bootstrap-server", bootstrap, *words],
+        env={**os.environ, **(environment or {})},
+        check=False,
+    )
+    problems = [
+        Problem(
+            " ".join(paragraph.split()),
+            [line.strip() for line in paragraph.splitlines() if line.startswith("    ")],
+        )
+        for paragraph in out.split("\n\n")
+        if paragraph.startswith("Problem: ")
+    ]
     return Report(code, out + err, problems)
 
 
@@ -36,69 +55,129 @@ def await_no_problem(bootstrap, *words, environment=None):
         report = migrate_check(bootstrap, *words, environment=environment)
         check(report.code == 0, report.text)
         return report
+
     return eventually(passes, "the check finds no problem", interval_s=0.5)
 
 
 def shell(kafka_tools, command):
     """Runs one command with bash in the directory of the broker or cluster, and returns its output.
 
-    Bash only splits the arguments of Apache's scripts. Their tools then run in the shared JVM of `kafka_tools`.
+    Bash only splits the arguments of Apache's scripts. Their tools then run in the shared JVM of
+    `kafka_tools`.
     """
     directory = kafka_tools.broker.directory
     functions = "".join(f"{name}() {{ printf '%s\\0' {name} \"$@\"; }}\n" for name in _SCRIPTS)
-    out = run([packages.command("bash", "bash"), "-euc", f'{functions}dohle-broker() {{ "$0" "$@"; }}\n{command}', brokers.dohle_executable()],
-              cwd=directory)[1]
+    out = run(
+        [
+            packages.command("bash", "bash"),
+            "-euc",
+            f'{functions}dohle-broker() {{ "$0" "$@"; }}\n{command}',
+            brokers.dohle_executable(),
+        ],
+        cwd=directory,
+    )[1]
     if "\0" not in out:
         return out
     script, *words = out.split("\0")[:-1]
-    return kafka_tools.call(_SCRIPTS[script], *(directory / word if word.endswith(".json") else word for word in words))
+    return kafka_tools.call(
+        _SCRIPTS[script], *(directory / word if word.endswith(".json") else word for word in words)
+    )
 
 
 def ask(broker, api, version, body):
     """Sends one request to a single broker, and returns the response."""
     state = ClusterState(None)
     try:
-        return state.ask(collections.namedtuple("Address", "node_id host port")(1, "localhost", broker.port), api, version, body)
+        return state.ask(
+            collections.namedtuple("Address", "node_id host port")(1, "localhost", broker.port),
+            api,
+            version,
+            body,
+        )
     finally:
         state.close()
 
 
 def share_consume(kafka_tools, group, topic, count):
     """Reads and acknowledges `count` records as a member of a share group, and returns their values."""
-    kafka_tools.ask(tools.CONFIG, "--alter", "--entity-type", "groups", "--entity-name", group, "--add-config", "share.auto.offset.reset=earliest")
-    return kafka_tools.apart(_SHARE_CONSUMER, "--bootstrap-server", kafka_tools.broker.bootstrap, "--group", group, "--topic", topic,
-                             "--max-messages", count, "--timeout-ms", round(60000 * PATIENCE)).split()
+    kafka_tools.ask(
+        tools.CONFIG,
+        "--alter",
+        "--entity-type",
+        "groups",
+        "--entity-name",
+        group,
+        "--add-config",
+        "share.auto.offset.reset=earliest",
+    )
+    return kafka_tools.apart(
+        _SHARE_CONSUMER,
+        "--bootstrap-server",
+        kafka_tools.broker.bootstrap,
+        "--group",
+        group,
+        "--topic",
+        topic,
+        "--max-messages",
+        count,
+        "--timeout-ms",
+        round(60000 * PATIENCE),
+    ).split()
 
 
 def commit_offset(broker, group, topic, offset):
     """Commits an offset for partition 0 in a group that has no members."""
-    body = {"groupId": group, "topics": [{"name": topic, "partitions": [{"partitionIndex": 0, "committedOffset": offset}]}]}
-    eventually(lambda: ask(broker, "OffsetCommit", 9, body)["topics"][0]["partitions"][0]["errorCode"] == 0, f"{group} commits an offset")
+    body = {
+        "groupId": group,
+        "topics": [{"name": topic, "partitions": [{"partitionIndex": 0, "committedOffset": offset}]}],
+    }
+    eventually(
+        lambda: ask(broker, "OffsetCommit", 9, body)["topics"][0]["partitions"][0]["errorCode"] == 0,
+        f"{group} commits an offset",
+    )
 
 
 def committed_offset(broker, group, topic):
     def fetch():
-        answer = ask(broker, "OffsetFetch", 7, {"groupId": group, "topics": [{"name": topic, "partitionIndexes": [0]}]})
+        answer = ask(
+            broker, "OffsetFetch", 7, {"groupId": group, "topics": [{"name": topic, "partitionIndexes": [0]}]}
+        )
         equal(0, answer["errorCode"], "the error of OffsetFetch")
         return answer["topics"][0]["partitions"]
+
     return eventually(fetch, f"the coordinator of {group} responds")[0]["committedOffset"]
 
 
 def create_streams_group(broker, group, topic, offset):
-    """Leaves a streams group on Apache Kafka as a stopped application would, with an offset for partition 0."""
+    """Leaves a streams group on Apache Kafka as a stopped application would, with an offset for
+    partition 0.
+    """
     ask(broker, "FindCoordinator", 3, {"key": group})
     member = {"groupId": group, "memberId": "member"}
-    join = {**member, "memberEpoch": 0, "rebalanceTimeoutMs": 60000, "processId": "process", "activeTasks": [], "standbyTasks": [],
-            "warmupTasks": [], "topology": {"epoch": 0, "subtopologies": [{"subtopologyId": "0", "sourceTopics": [topic]}]}}
+    join = {
+        **member,
+        "memberEpoch": 0,
+        "rebalanceTimeoutMs": 60000,
+        "processId": "process",
+        "activeTasks": [],
+        "standbyTasks": [],
+        "warmupTasks": [],
+        "topology": {"epoch": 0, "subtopologies": [{"subtopologyId": "0", "sourceTopics": [topic]}]},
+    }
     for body in (join, {**member, "memberEpoch": -1}):
-        eventually(lambda b=body: ask(broker, "StreamsGroupHeartbeat", 0, b)["errorCode"] == 0, f"{group} accepts a heartbeat")
+        eventually(
+            lambda b=body: ask(broker, "StreamsGroupHeartbeat", 0, b)["errorCode"] == 0,
+            f"{group} accepts a heartbeat",
+        )
     commit_offset(broker, group, topic, offset)
 
 
 def group_types(broker):
     """Returns the type of each group of a single broker."""
+
     def listed():
         answer = ask(broker, "ListGroups", 5, {})
         equal(0, answer["errorCode"], "the error of ListGroups")
         return {group["groupId"]: group["groupType"].lower() for group in answer["groups"]}
+
     return eventually(listed, "the broker lists its groups")

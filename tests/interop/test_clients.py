@@ -14,8 +14,13 @@ WITH_ALL_CODECS = [client for client in drivers.ALL if client.codecs == drivers.
 
 def _for_each(clients, quick=()):
     """Runs a test once for each client, and marks the runs for the clients in `quick`."""
-    return pytest.mark.parametrize("client", [
-        pytest.param(client, id=client.name, marks=[pytest.mark.quick] if client in quick else []) for client in clients])
+    return pytest.mark.parametrize(
+        "client",
+        [
+            pytest.param(client, id=client.name, marks=[pytest.mark.quick] if client in quick else [])
+            for client in clients
+        ],
+    )
 
 
 @pytest.fixture
@@ -30,7 +35,18 @@ def _await_leaders(work, topic):
     Until the leader has opened a partition, it could reject a producer's first batch and append the second
     one.
     """
-    argv = [packages.command("kcat", "kcat"), "-b", work.environment["BOOTSTRAP"], "-C", "-t", topic, "-o", "beginning", "-e", "-q"]
+    argv = [
+        packages.command("kcat", "kcat"),
+        "-b",
+        work.environment["BOOTSTRAP"],
+        "-C",
+        "-t",
+        topic,
+        "-o",
+        "beginning",
+        "-e",
+        "-q",
+    ]
     eventually(lambda: run_process(argv), f"all partitions of {topic} can be read")
 
 
@@ -45,19 +61,29 @@ def test_produce_consume_resume(work):
         end += 200
     member = work.member(topic, group)
     got = await_records(member, end)
-    equal(sorted((key(i), value(i)) for i in range(end)), sorted((k, v) for _, _, k, v in got), "the keys and values")
+    equal(
+        sorted((key(i), value(i)) for i in range(end)),
+        sorted((k, v) for _, _, k, v in got),
+        "the keys and values",
+    )
     check_order(got)
     if work.client.reports_offsets:
-        equal(sorted((p, o, key(i), value(i)) for i, (p, o, _) in enumerate(sent)), sorted(got),
-              "the partition and offset of each record")
+        equal(
+            sorted((p, o, key(i), value(i)) for i, (p, o, _) in enumerate(sent)),
+            sorted(got),
+            "the partition and offset of each record",
+        )
     work.leave(member)
     equal(end, len(records(member.lines)), "the number of records that the member read before it left")
     work.produce(topic, "none", end, end + 30)
     member = work.member(topic, group)
     got = await_records(member, 30)
     work.leave(member)
-    equal(sorted(value(i) for i in range(end, end + 30)), sorted(r[3] for r in records(member.lines)),
-          "the values that the group read after resuming")
+    equal(
+        sorted(value(i) for i in range(end, end + 30)),
+        sorted(r[3] for r in records(member.lines)),
+        "the values that the group read after resuming",
+    )
 
 
 @_for_each(ALONE)
@@ -66,16 +92,25 @@ def test_two_members_one_killed(work):
     one = work.member(topic, group)
     one.wait_for(lambda _: assignment(one) == [0, 1, 2, 3], "all partitions for the only member")
     two = work.member(topic, group)
-    two.wait_for(lambda _: assignment(two) and len(assignment(two)) == 2, "two partitions for the second member")
+    two.wait_for(
+        lambda _: assignment(two) and len(assignment(two)) == 2, "two partitions for the second member"
+    )
     one.wait_for(lambda _: len(assignment(one)) == 2, "two partitions for the first member")
     equal([0, 1, 2, 3], sorted(assignment(one) + assignment(two)), "the partitions of both members")
     work.produce(topic, "none", 0, 100)
-    eventually(lambda: len(records(one.lines)) + len(records(two.lines)) >= 100, "the members read 100 records together")
+    eventually(
+        lambda: len(records(one.lines)) + len(records(two.lines)) >= 100,
+        "the members read 100 records together",
+    )
     got = records(one.lines) + records(two.lines)
-    equal(sorted(value(i) for i in range(100)), sorted(r[3] for r in got), "the values that both members read")
+    equal(
+        sorted(value(i) for i in range(100)), sorted(r[3] for r in got), "the values that both members read"
+    )
     for member in (one, two):
-        check({r[0] for r in records(member.lines)} <= set(assignment(member)),
-              "a member read a record from a partition that is not assigned to it")
+        check(
+            {r[0] for r in records(member.lines)} <= set(assignment(member)),
+            "a member read a record from a partition that is not assigned to it",
+        )
     # Wait for the victim's last commit, because the survivor would otherwise read its records again.
     eventually(lambda: _committed_all(work, topic, group), "all records are committed")
     two.kill()
@@ -84,8 +119,11 @@ def test_two_members_one_killed(work):
     work.produce(topic, "none", 100, 200)
     eventually(lambda: len(records(one.lines)) >= before + 100, "the surviving member reads 100 more records")
     work.leave(one)
-    equal(sorted(value(i) for i in range(100, 200)), sorted(r[3] for r in records(one.lines)[before:]),
-          "the values that the surviving member read")
+    equal(
+        sorted(value(i) for i in range(100, 200)),
+        sorted(r[3] for r in records(one.lines)[before:]),
+        "the values that the surviving member read",
+    )
 
 
 def _committed_all(work, topic, group):
@@ -117,7 +155,9 @@ class SharedTopic:
                     self.count += 40
 
     def check_read_by(self, work):
-        """Checks that a client reads all values, at the same offsets as the first client that read the topic."""
+        """Checks that a client reads all values, at the same offsets as the first client that read
+        the topic.
+        """
         member = work.member(self.name, work.name("group"))
         await_records(member, self.count)
         work.leave(member)

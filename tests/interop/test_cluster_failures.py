@@ -1,7 +1,7 @@
 """Kills, pauses and restarts the nodes of a three-node cluster under load.
 
-No acknowledged record may be lost, no record of an idempotent producer may appear twice, the order must be preserved,
-and consumers must resume at their positions.
+No acknowledged record may be lost, no record of an idempotent producer may appear twice, the order must be
+preserved, and consumers must resume at their positions.
 """
 
 import pytest
@@ -28,17 +28,47 @@ def test_replicated_records_are_identical(ground):
     topic = ground.topic("replicated", 3)
     kcat = packages.command("kcat", "kcat")
     lines = [f"k{i}:value {i}" for i in range(300)]
-    run_process([kcat, "-b", ground.cluster.bootstrap, "-P", "-t", topic, "-K", ":", "-X", "acks=all"], stdin="".join(line + "\n" for line in lines))
+    run_process(
+        [kcat, "-b", ground.cluster.bootstrap, "-P", "-t", topic, "-K", ":", "-X", "acks=all"],
+        stdin="".join(line + "\n" for line in lines),
+    )
     ground.tools.produce(topic, [f"j{i}:value {i}" for i in range(100)])
-    equal(sorted(lines + [f"j{i}:value {i}" for i in range(100)]), sorted(ground.tools.consume(topic, 400, "--from-beginning", "--group", topic)),
-          "the records that the Java consumer read")
-    out = run_process([kcat, "-b", ground.cluster.bootstrap, "-G", topic + ".kcat", "-o", "beginning", "-c", "400", "-X", "auto.offset.reset=earliest",
-                       "-K", ":", topic])[1]
+    equal(
+        sorted(lines + [f"j{i}:value {i}" for i in range(100)]),
+        sorted(ground.tools.consume(topic, 400, "--from-beginning", "--group", topic)),
+        "the records that the Java consumer read",
+    )
+    out = run_process(
+        [
+            kcat,
+            "-b",
+            ground.cluster.bootstrap,
+            "-G",
+            topic + ".kcat",
+            "-o",
+            "beginning",
+            "-c",
+            "400",
+            "-X",
+            "auto.offset.reset=earliest",
+            "-K",
+            ":",
+            topic,
+        ]
+    )[1]
     equal(400, len(out.splitlines()), "the number of records that kcat's group read")
-    equal({1, 2, 3}, {p.leader for p in ground.state.partitions(topic).values()}, "the brokers that lead a partition")
+    equal(
+        {1, 2, 3},
+        {p.leader for p in ground.state.partitions(topic).values()},
+        "the brokers that lead a partition",
+    )
     for partition in range(3):
-        check(ground.check_replicas(topic, partition) > 1000, "a partition has at most 1,000 replicated bytes")
-    eventually(lambda: ground.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical")
+        check(
+            ground.check_replicas(topic, partition) > 1000, "a partition has at most 1,000 replicated bytes"
+        )
+    eventually(
+        lambda: ground.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical"
+    )
     ground.check_metadata_logs()
 
 
@@ -88,7 +118,10 @@ def test_kill_follower_loses_no_record(ground):
     ground.load(topic, 1)
     victim = _neither(ground, ground.state.leader(topic), ground.state.active_controller())
     victim.kill()
-    eventually(lambda: victim.node_id not in ground.state.partitions(topic)[0].isr, "the dead follower leaves the ISR")
+    eventually(
+        lambda: victim.node_id not in ground.state.partitions(topic)[0].isr,
+        "the dead follower leaves the ISR",
+    )
     ground.progress("without the follower")
     victim.launch()
     ground.progress("with the follower", 90)
@@ -96,7 +129,9 @@ def test_kill_follower_loses_no_record(ground):
 
 
 def _each_in_turn(ground, stop, start):
-    """Stops and starts each node under load, and waits until it is in sync before continuing with the next."""
+    """Stops and starts each node under load, and waits until it is in sync before continuing with
+    the next.
+    """
     topic = ground.topic("each", 3)
     ground.load(topic)
     for node in ground.nodes.values():
@@ -118,8 +153,16 @@ def test_kill_all_loses_no_record(ground):
 
 
 def test_kill_two_loses_no_record(ground):
-    """Kills two nodes, so that there is no quorum until they return. Every acknowledged record must survive."""
-    _kill(ground, lambda topic: [node for node in ground.nodes.values() if node is not ground.state.active_controller()])
+    """Kills two nodes, so that there is no quorum until they return.
+
+    Every acknowledged record must survive.
+    """
+    _kill(
+        ground,
+        lambda topic: [
+            node for node in ground.nodes.values() if node is not ground.state.active_controller()
+        ],
+    )
 
 
 def _pause(ground, choose):
@@ -145,14 +188,19 @@ def test_rolling_restart_causes_no_client_error(ground):
 
 
 def test_stop_without_controller_is_quick_and_clean(ground):
-    """A node stops quickly and cleanly on SIGTERM while the other two are paused, and also while they are dead."""
+    """A node stops quickly and cleanly on SIGTERM while the other two are paused, and also while they are
+    dead.
+    """
     if DOHLE not in ground.testbed.nodes:
         pytest.skip("Apache Kafka waits five minutes for a controller")
     topic = ground.topic("alone", 3)
     ground.load(topic, hasty=True)
     for leave, come_back in ((Node.pause, Node.resume), (Node.kill, Node.launch)):
         controller = ground.state.active_controller()  # Prefer a node that is not the active controller.
-        last = min((node for node in ground.nodes.values() if node.kind == DOHLE), key=lambda node, it=controller: node is it)
+        last = min(
+            (node for node in ground.nodes.values() if node.kind == DOHLE),
+            key=lambda node, it=controller: node is it,
+        )
         others = [node for node in ground.nodes.values() if node is not last]
         for node in others:
             leave(node)
@@ -179,11 +227,16 @@ def test_plain_producers_lose_no_record(ground):
 
 
 def test_under_min_insync_refuses_acks_all(ground):
-    """With fewer in-sync replicas than min.insync.replicas, the leader rejects acks=all and accepts acks=1."""
+    """With fewer in-sync replicas than min.insync.replicas, the leader rejects acks=all and accepts
+    acks=1.
+    """
     topic = ground.topic("insync", 1, **{"min.insync.replicas": 3})
     victim = _neither(ground, ground.state.leader(topic), ground.state.active_controller())
     victim.kill()
-    eventually(lambda: victim.node_id not in ground.state.partitions(topic)[0].isr, "the dead follower leaves the ISR")
+    eventually(
+        lambda: victim.node_id not in ground.state.partitions(topic)[0].isr,
+        "the dead follower leaves the ISR",
+    )
     kcat = packages.command("kcat", "kcat")
     produce = [kcat, "-b", ground.cluster.bootstrap, "-P", "-t", topic, "-X", "message.timeout.ms=4000"]
     code, _, err = run_process([*produce, "-X", "acks=all"], stdin="a\n", check=False)

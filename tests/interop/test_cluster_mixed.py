@@ -1,7 +1,7 @@
 """Tests clusters that mix Apache Kafka and Dohle nodes.
 
-Brokers run under controllers of the other kind, and quorums have voters of both kinds. The replicas must contain the
-same bytes, whichever kind leads and whichever node is killed.
+Brokers run under controllers of the other kind, and quorums have voters of both kinds. The replicas must
+contain the same bytes, whichever kind leads and whichever node is killed.
 """
 
 import shutil
@@ -34,13 +34,17 @@ def _through_kills(ground, topic, victims):
         eventually(ground.state.quorum, "the brokers reach an active controller", 90)
         ground.cluster.await_brokers()
         ground.cluster.await_whole()
-        eventually(lambda: _led_as_preferred(ground, topic), "all partitions have their preferred leaders", 30, 0.5)
+        eventually(
+            lambda: _led_as_preferred(ground, topic), "all partitions have their preferred leaders", 30, 0.5
+        )
         ground.progress(f"with node {node.node_id} ({node.kind}) again", 90)
 
 
 def _check_everything(ground, topic):
     equal([], ground.settle(topic), "the records whose sending failed")
-    eventually(lambda: ground.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical")
+    eventually(
+        lambda: ground.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical"
+    )
     ground.check_metadata_logs()
 
 
@@ -51,12 +55,16 @@ def test_replication_and_leader_change(testbed):
     with Ground(testbed, "short", nodes) as ground:
         topic = "both.ways"
         # With two replicas, the Apache node is the only possible successor of node 2.
-        ground.state.create_topic(topic, 0, assignment={0: [1, 2], 1: [2, 1], 2: [3, 1]}, configs={"min.insync.replicas": 1})
+        ground.state.create_topic(
+            topic, 0, assignment={0: [1, 2], 1: [2, 1], 2: [3, 1]}, configs={"min.insync.replicas": 1}
+        )
         ground.cluster.await_whole(topic)
         ground.load(topic)
         ground.cluster.await_whole()
         ground.nodes[2].stop()
-        eventually(lambda: ground.state.partitions(topic)[1].leader == 1, "the Apache node leads partition 1", 90)
+        eventually(
+            lambda: ground.state.partitions(topic)[1].leader == 1, "the Apache node leads partition 1", 90
+        )
         ground.progress("without node 2", 90)
         ground.nodes[2].start()
         ground.cluster.await_brokers(90)
@@ -70,11 +78,16 @@ def _brokers_beside(testbed, controller, kinds):
     nodes = {1: (controller, CONTROLLER), **{i + 2: (kind, BROKER) for i, kind in enumerate(kinds)}}
     with Ground(testbed, f"beside-{controller}-{'-'.join(kinds)}", nodes) as ground:
         topic = ground.topic("beside", 3)
-        equal({2, 3, 4}, {p.leader for p in ground.state.partitions(topic).values()}, "the brokers that lead a partition")
+        equal(
+            {2, 3, 4},
+            {p.leader for p in ground.state.partitions(topic).values()},
+            "the brokers that lead a partition",
+        )
         ground.load(topic)
         # This includes the controller, whose absence must not stop the brokers.
         _through_kills(ground, topic, list(ground.nodes.values()))
-        for node in ground.cluster.brokers():  # This tests controlled shutdown with a controller of the other kind.
+        # This tests controlled shutdown with a controller of the other kind.
+        for node in ground.cluster.brokers():
             ground.cluster.restart(node)
             ground.cluster.await_whole()
         ground.progress("after restarts", 90)
@@ -100,11 +113,17 @@ def _make_lead(ground, node):
     behind, dead = others
     behind.pause()
     for i in range(3):  # The first records may still reach the suspended voter through its socket buffers.
-        ground.state.create_topic(f"ahead.{behind.node_id}.{i}", 0, assignment={0: [node.node_id, dead.node_id]})
+        ground.state.create_topic(
+            f"ahead.{behind.node_id}.{i}", 0, assignment={0: [node.node_id, dead.node_id]}
+        )
         ground.state.delete_topic(f"ahead.{behind.node_id}.{i}")
     dead.kill()
     behind.resume()
-    eventually(lambda: ground.state.quorum().leader == node.node_id, f"node {node.node_id} ({node.kind}) leads the quorum", 60)
+    eventually(
+        lambda: ground.state.quorum().leader == node.node_id,
+        f"node {node.node_id} ({node.kind}) leads the quorum",
+        60,
+    )
     ground.state.create_topic(f"under.{node.node_id}", 0, assignment={0: [node.node_id, behind.node_id]})
     dead.launch()
     ground.cluster.await_brokers()
@@ -127,7 +146,9 @@ def _voters_of_both(testbed, kinds):
             _make_lead(ground, node)
             ground.progress(f"under node {node.node_id} ({node.kind})", 90)
         for node in ground.nodes.values():
-            eventually(lambda n=node: _has_snapshot(n), f"node {node.node_id} ({node.kind}) has a snapshot", 60)
+            eventually(
+                lambda n=node: _has_snapshot(n), f"node {node.node_id} ({node.kind}) has a snapshot", 60
+            )
         _check_everything(ground, topic)
 
 
@@ -140,9 +161,16 @@ def test_quorum_works_with_a_majority_of_dohle(testbed):
 
 
 def _lost_disk(testbed, victim_kind, other_kind):
-    """Checks that a node with an empty disk fetches a snapshot from the other kind and restores its replicas."""
-    snapshots = {"metadata.log.max.record.bytes.between.snapshots": "4000", "metadata.log.segment.bytes": "8388608",
-                 "metadata.max.retention.bytes": "8000", "metadata.log.segment.ms": "2000", "metadata.max.retention.ms": "1000"}
+    """Checks that a node with an empty disk fetches a snapshot from the other kind and restores its
+    replicas.
+    """
+    snapshots = {
+        "metadata.log.max.record.bytes.between.snapshots": "4000",
+        "metadata.log.segment.bytes": "8388608",
+        "metadata.max.retention.bytes": "8000",
+        "metadata.log.segment.ms": "2000",
+        "metadata.max.retention.ms": "1000",
+    }
     nodes = {1: (victim_kind, BROKER), 2: (other_kind, BOTH), 3: (other_kind, BROKER)}
     with Ground(testbed, f"disk-{victim_kind}-{other_kind}", nodes, **snapshots) as ground:
         topic = ground.topic("disk", 3)
@@ -155,7 +183,11 @@ def _lost_disk(testbed, victim_kind, other_kind):
         log = ground.nodes[2].data / "__cluster_metadata-0"
         for i in range(30):
             ground.state.create_topic(f"filler-{i}", 0, assignment={0: [2, 3], 1: [3, 2]})
-        eventually(lambda: not (log / f"{0:020}.log").exists(), "the oldest segment of the metadata log is deleted", 120)
+        eventually(
+            lambda: not (log / f"{0:020}.log").exists(),
+            "the oldest segment of the metadata log is deleted",
+            120,
+        )
         victim.start()
         ground.cluster.await_brokers()
         ground.cluster.await_whole()

@@ -11,24 +11,45 @@ THEIRS = "apache"
 def _fill(ground):
     """Creates a topic with several segments and a group that has read part of it, and returns the topic."""
     old = ground.topic("old", 3, **{"segment.bytes": 1048576})
-    ground.tools.call(tools.PRODUCER_PERFORMANCE, "--topic", old, "--num-records", 10000, "--record-size", 500, "--throughput", -1,
-                      "--command-property", f"bootstrap.servers={ground.cluster.bootstrap}", "acks=all")
-    equal(4000, len(ground.tools.consume(old, 4000, "--from-beginning", "--group", "half")),
-          "the number of records that the group read")
+    ground.tools.call(
+        tools.PRODUCER_PERFORMANCE,
+        "--topic",
+        old,
+        "--num-records",
+        10000,
+        "--record-size",
+        500,
+        "--throughput",
+        -1,
+        "--command-property",
+        f"bootstrap.servers={ground.cluster.bootstrap}",
+        "acks=all",
+    )
+    equal(
+        4000,
+        len(ground.tools.consume(old, 4000, "--from-beginning", "--group", "half")),
+        "the number of records that the group read",
+    )
     return old
 
 
 def _check_old(ground, old):
     """Checks that the records and the committed offsets from before the takeover are intact."""
-    equal(10000, sum(ground.state.high_watermark(old, p) for p in range(3)), "the number of records from before the takeover")
-    rows = tools.rows(ground.tools.ask(tools.GROUP, "--describe", "--group", "half", "--timeout", 60000), "PARTITION")
+    equal(
+        10000,
+        sum(ground.state.high_watermark(old, p) for p in range(3)),
+        "the number of records from before the takeover",
+    )
+    rows = tools.rows(
+        ground.tools.ask(tools.GROUP, "--describe", "--group", "half", "--timeout", 60000), "PARTITION"
+    )
     equal(4000, sum(int(row["CURRENT-OFFSET"]) for row in rows), "the sum of the group's committed offsets")
     for partition in range(3):
         ground.check_replicas(old, partition)
 
 
 def _replaced_nodes(ground):
-    return list(ground.nodes.values())[:ground.testbed.replacements]
+    return list(ground.nodes.values())[: ground.testbed.replacements]
 
 
 def _replace_node(ground, node, kind, kill):
@@ -55,7 +76,10 @@ def _take_over(testbed, name, kill):
         _replace(ground, THEIRS, kill)
         _check_old(ground, old)
         equal([], ground.settle(topic), "the records whose sending failed")
-        eventually(lambda: ground.check_internal_replicas() is None, "the replicas of __consumer_offsets are identical")
+        eventually(
+            lambda: ground.check_internal_replicas() is None,
+            "the replicas of __consumer_offsets are identical",
+        )
         ground.check_metadata_logs()
 
 
@@ -68,16 +92,21 @@ def test_one_by_one_and_back_killed(testbed):
 
 
 def test_transactions_one_by_one_and_back(testbed):
-    """Producers of both protocol versions keep working, and one transaction stays open during each replacement.
+    """Producers of both protocol versions keep working, and one transaction stays open during each
+    replacement.
 
-    Nodes are stopped and killed in turn. The preferred leaders are elected after each replacement, so that the
-    coordinators move in both directions.
+    Nodes are stopped and killed in turn. The preferred leaders are elected after each replacement, so that
+    the coordinators move in both directions.
     """
     with Ground(testbed, "takeover-transactions", {i: (THEIRS, BOTH) for i in (1, 2, 3)}) as ground:
         topic, held = ground.topic("live", 3), ground.topic("held", 3)
         steps = [(node, kind) for kind in (testbed.kind, THEIRS) for node in _replaced_nodes(ground)]
-        with (transactions.Load(ground, [drivers.JAVA, drivers.CONFLUENT], [(topic, p) for p in range(3)]) as load,
-              transactions.Producer(ground, drivers.JAVA, "held", held) as producer):
+        with (
+            transactions.Load(
+                ground, [drivers.JAVA, drivers.CONFLUENT], [(topic, p) for p in range(3)]
+            ) as load,
+            transactions.Producer(ground, drivers.JAVA, "held", held) as producer,
+        ):
             for number, (node, kind) in enumerate(steps):
                 producer.write(f"held.{number}", [(held, p) for p in range(3)], offset=number + 1)
                 _replace_node(ground, node, kind, kill=number % 2 == 1)
@@ -87,8 +116,14 @@ def test_transactions_one_by_one_and_back(testbed):
             load.finish()
         committed = [number for number in range(len(steps)) if number % 3 != 2]
         for partition in range(3):
-            equal([f"held.{number}" for number in committed], transactions.read_committed(ground, held, partition),
-                  f"the transactions in partition {partition} that were open during a replacement")
+            equal(
+                [f"held.{number}" for number in committed],
+                transactions.read_committed(ground, held, partition),
+                f"the transactions in partition {partition} that were open during a replacement",
+            )
         transactions.await_offset(ground, producer.group, held, committed[-1] + 1)
         for name in ("__consumer_offsets", "__transaction_state"):
-            eventually(lambda n=name: ground.check_internal_replicas(n) is None, f"the replicas of {name} are identical")
+            eventually(
+                lambda n=name: ground.check_internal_replicas(n) is None,
+                f"the replicas of {name} are identical",
+            )

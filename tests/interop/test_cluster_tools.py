@@ -14,12 +14,17 @@ SHELL = "org.apache.kafka.shell.MetadataShell"
 
 def new_ground(testbed):
     # Write metadata snapshots and checkpoints often, so that the tests can inspect them.
-    soon = {"log.flush.offset.checkpoint.interval.ms": "2000", "replica.high.watermark.checkpoint.interval.ms": "2000"}
+    soon = {
+        "log.flush.offset.checkpoint.interval.ms": "2000",
+        "replica.high.watermark.checkpoint.interval.ms": "2000",
+    }
     return Ground(testbed, "tools", **{"metadata.log.max.record.bytes.between.snapshots": "8000", **soon})
 
 
 def _on_controller(ground, name, *args, **options):
-    return ground.tools.call(name, "--bootstrap-controller", ground.cluster.bootstrap_controllers, *args, **options)
+    return ground.tools.call(
+        name, "--bootstrap-controller", ground.cluster.bootstrap_controllers, *args, **options
+    )
 
 
 def test_quorum_tool_describes_all_nodes(ground):
@@ -29,26 +34,42 @@ def test_quorum_tool_describes_all_nodes(ground):
     equal(str(quorum.epoch), re.search(r"LeaderEpoch:\s+(\d+)", status).group(1), "LeaderEpoch")
     check(int(re.search(r"HighWatermark:\s+(\d+)", status).group(1)) > 0, status)
     voters = re.search(r"CurrentVoters:\s+(.*)", status).group(1)
-    equal({1, 2, 3}, {int(x) for x in re.findall(r'"id":\s*(\d+)', voters)} or set(json.loads(voters)), "CurrentVoters")
+    equal(
+        {1, 2, 3},
+        {int(x) for x in re.findall(r'"id":\s*(\d+)', voters)} or set(json.loads(voters)),
+        "CurrentVoters",
+    )
     rows = tools.rows(ground.tools.ask(tools.QUORUM, "describe", "--replication"), "NodeId")
     equal({"1", "2", "3"}, {row["NodeId"] for row in rows}, "the node ids")
     equal(["Follower", "Follower", "Leader"], sorted(row["Status"] for row in rows), "the roles of the nodes")
     check(all(int(row["Lag"]) < 100 for row in rows), f"a node lags far behind: {rows}")
-    contains(_on_controller(ground, tools.QUORUM, "describe", "--status"), "LeaderEpoch",
-             "the status from --bootstrap-controller")
+    contains(
+        _on_controller(ground, tools.QUORUM, "describe", "--status"),
+        "LeaderEpoch",
+        "the status from --bootstrap-controller",
+    )
 
 
 def test_cluster_tool_prints_the_id_and_the_nodes(ground):
-    contains(ground.tools.call(tools.CLUSTER, "cluster-id", "--bootstrap-server", ground.cluster.bootstrap), "4L6g3nShT-eMCtK--X86sw",
-             "the output of cluster-id")
+    contains(
+        ground.tools.call(tools.CLUSTER, "cluster-id", "--bootstrap-server", ground.cluster.bootstrap),
+        "4L6g3nShT-eMCtK--X86sw",
+        "the output of cluster-id",
+    )
     text = ground.tools.call(tools.CLUSTER, "list-endpoints", "--bootstrap-server", ground.cluster.bootstrap)
     for node in ground.nodes.values():
-        check(re.search(rf"^{node.node_id}\s+{re.escape(node.host)}\s+{node.port}\b", text, re.M),
-              f"node {node.node_id} is missing from\n{text}")
-    text = ground.tools.call(tools.CLUSTER, "list-endpoints", "--bootstrap-controller", ground.cluster.bootstrap_controllers)
+        check(
+            re.search(rf"^{node.node_id}\s+{re.escape(node.host)}\s+{node.port}\b", text, re.M),
+            f"node {node.node_id} is missing from\n{text}",
+        )
+    text = ground.tools.call(
+        tools.CLUSTER, "list-endpoints", "--bootstrap-controller", ground.cluster.bootstrap_controllers
+    )
     for node in ground.nodes.values():
-        check(re.search(rf"^{node.node_id}\s+{re.escape(node.host)}\s+{node.controller_port}\b", text, re.M),
-              f"controller {node.node_id} is missing from\n{text}")
+        check(
+            re.search(rf"^{node.node_id}\s+{re.escape(node.host)}\s+{node.controller_port}\b", text, re.M),
+            f"controller {node.node_id} is missing from\n{text}",
+        )
 
 
 def test_features_can_be_disabled_and_enabled(ground):
@@ -56,23 +77,58 @@ def test_features_can_be_disabled_and_enabled(ground):
         return dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", text))
 
     before = levels(ground.tools.ask(tools.FEATURES, "describe"))
-    equal(("4.3-IV0", "1", "2"), (before["metadata.version"], before.get("group.version", "0"), before.get("transaction.version", "0")),
-          "the finalized feature levels")
-    equal("1" if ground.cluster.voters == "dynamic" else "0", before.get("kraft.version", "0"), "kraft.version")
-    contains(ground.tools.ask(tools.FEATURES, "upgrade", "--feature", "group.version=99", ok=False), "group.version",
-             "the error for an unsupported level")
+    equal(
+        ("4.3-IV0", "1", "2"),
+        (
+            before["metadata.version"],
+            before.get("group.version", "0"),
+            before.get("transaction.version", "0"),
+        ),
+        "the finalized feature levels",
+    )
+    equal(
+        "1" if ground.cluster.voters == "dynamic" else "0", before.get("kraft.version", "0"), "kraft.version"
+    )
+    contains(
+        ground.tools.ask(tools.FEATURES, "upgrade", "--feature", "group.version=99", ok=False),
+        "group.version",
+        "the error for an unsupported level",
+    )
     elr = "eligible.leader.replicas.version"
     ground.tools.ask(tools.FEATURES, "downgrade", "--feature", f"{elr}=0")
-    eventually(lambda: levels(ground.tools.ask(tools.FEATURES, "describe")).get(elr, "0") == "0", "the feature is disabled")
+    eventually(
+        lambda: levels(ground.tools.ask(tools.FEATURES, "describe")).get(elr, "0") == "0",
+        "the feature is disabled",
+    )
     ground.tools.ask(tools.FEATURES, "upgrade", "--feature", f"{elr}=1")
-    eventually(lambda: levels(ground.tools.ask(tools.FEATURES, "describe")).get(elr) == "1", "the feature is enabled")
-    contains(_on_controller(ground, tools.FEATURES, "describe"), "metadata.version", "the features from --bootstrap-controller")
+    eventually(
+        lambda: levels(ground.tools.ask(tools.FEATURES, "describe")).get(elr) == "1", "the feature is enabled"
+    )
+    contains(
+        _on_controller(ground, tools.FEATURES, "describe"),
+        "metadata.version",
+        "the features from --bootstrap-controller",
+    )
 
 
 def _plan(ground, topic, moves, log_dirs=False):
     path = ground.directory / f"{topic}.plan.json"
-    path.write_text(json.dumps({"version": 1, "partitions": [
-        {"topic": topic, "partition": p, "replicas": ids, **({"log_dirs": ["any"] * len(ids)} if log_dirs else {})} for p, ids in moves.items()]}))
+    path.write_text(
+        json.dumps(
+            {
+                "version": 1,
+                "partitions": [
+                    {
+                        "topic": topic,
+                        "partition": p,
+                        "replicas": ids,
+                        **({"log_dirs": ["any"] * len(ids)} if log_dirs else {}),
+                    }
+                    for p, ids in moves.items()
+                ],
+            }
+        )
+    )
     return path
 
 
@@ -81,26 +137,59 @@ def _filled(ground, hint, assignment, megabytes=0, **configs):
     ground.state.create_topic(topic, 0, assignment=assignment, configs=configs)
     ground.cluster.await_whole(topic)
     if megabytes:
-        ground.tools.call(tools.PRODUCER_PERFORMANCE, "--topic", topic, "--num-records", megabytes * 1000, "--record-size", 1000, "--throughput", -1,
-                          "--command-property", f"bootstrap.servers={ground.cluster.bootstrap}", "acks=all")
+        ground.tools.call(
+            tools.PRODUCER_PERFORMANCE,
+            "--topic",
+            topic,
+            "--num-records",
+            megabytes * 1000,
+            "--record-size",
+            1000,
+            "--throughput",
+            -1,
+            "--command-property",
+            f"bootstrap.servers={ground.cluster.bootstrap}",
+            "acks=all",
+        )
     return topic
 
 
 def test_reassignment_changes_the_number_of_replicas(ground):
     """Reassigns partitions with two replicas to two, three and one replicas."""
     topic = _filled(ground, "moved", {0: [1, 2], 1: [3, 1], 2: [3, 2]}, 3)
-    text = ground.tools.ask(tools.REASSIGN, "--topics-to-move-json-file", _topics(ground, topic), "--broker-list", "1,2,3", "--generate")
+    text = ground.tools.ask(
+        tools.REASSIGN,
+        "--topics-to-move-json-file",
+        _topics(ground, topic),
+        "--broker-list",
+        "1,2,3",
+        "--generate",
+    )
     contains(text, "Proposed partition reassignment configuration", "the output of --generate")
     moves = {0: [3, 2], 1: [3, 1, 2], 2: [2]}
     plan = _plan(ground, topic, moves, log_dirs=True)
-    contains(ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute"), "Successfully started partition reassignments",
-             "the output of --execute")
+    contains(
+        ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute"),
+        "Successfully started partition reassignments",
+        "the output of --execute",
+    )
     done = [f"Reassignment of partition {topic}-{p} is completed." for p in moves]
-    eventually(lambda: all(line in ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--verify") for line in done),
-               "all reassignments are complete", 60, 1)
-    contains(ground.tools.ask(tools.REASSIGN, "--list"), "No partition reassignments found", "the output of --list")
-    eventually(lambda: moves == {i: p.replicas for i, p in ground.state.partitions(topic).items()},
-               "the partitions have the planned replicas")
+    eventually(
+        lambda: all(
+            line in ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--verify")
+            for line in done
+        ),
+        "all reassignments are complete",
+        60,
+        1,
+    )
+    contains(
+        ground.tools.ask(tools.REASSIGN, "--list"), "No partition reassignments found", "the output of --list"
+    )
+    eventually(
+        lambda: moves == {i: p.replicas for i, p in ground.state.partitions(topic).items()},
+        "the partitions have the planned replicas",
+    )
     ground.cluster.await_whole(topic)
     for partition in moves:
         ground.check_replicas(topic, partition)
@@ -124,24 +213,44 @@ def test_throttled_and_cancelled_reassignment_is_undone(ground):
 
     def describe_configs(kind, name):
         return ground.tools.ask(tools.CONFIG, "--entity-type", kind, "--entity-name", name, "--describe")
-    eventually(lambda: "leader.replication.throttled.rate=1000" in describe_configs("brokers", "1"), "the leader has the throttle rate")
-    eventually(lambda: "follower.replication.throttled.replicas=" in describe_configs("topics", topic),
-               "the topic lists the throttled followers")
+
+    eventually(
+        lambda: "leader.replication.throttled.rate=1000" in describe_configs("brokers", "1"),
+        "the leader has the throttle rate",
+    )
+    eventually(
+        lambda: "follower.replication.throttled.replicas=" in describe_configs("topics", topic),
+        "the topic lists the throttled followers",
+    )
     text = ground.tools.ask(tools.REASSIGN, "--list")
     check(re.search(rf"{topic}-0: replicas: [\d,]+\. adding: 2,3\. removing: 1\.", text), text)
-    contains(ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--verify"), "is still in progress",
-             "the output of --verify")
-    contains(ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--cancel"), "Successfully cancelled partition reassignment",
-             "the output of --cancel")
-    eventually(lambda: ground.state.partitions(topic)[0].replicas == [1], "the partition has its original replicas")
-    contains(ground.tools.ask(tools.REASSIGN, "--list"), "No partition reassignments found", "the output of --list")
+    contains(
+        ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--verify"),
+        "is still in progress",
+        "the output of --verify",
+    )
+    contains(
+        ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--cancel"),
+        "Successfully cancelled partition reassignment",
+        "the output of --cancel",
+    )
+    eventually(
+        lambda: ground.state.partitions(topic)[0].replicas == [1], "the partition has its original replicas"
+    )
+    contains(
+        ground.tools.ask(tools.REASSIGN, "--list"), "No partition reassignments found", "the output of --list"
+    )
     eventually(lambda: "throttled.rate" not in describe_configs("brokers", "1"), "the throttle is removed")
     for node_id in (2, 3):
         path = ground.nodes[node_id].data / f"{topic}-0"
         eventually(lambda p=path: not p.exists(), f"{path.name} is deleted from node {node_id}", 30)
     plan = _plan(ground, topic, {0: [2, 3]})
     ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute")
-    eventually(lambda: ground.state.partitions(topic)[0].replicas == [2, 3], "the unthrottled reassignment is complete", 30)
+    eventually(
+        lambda: ground.state.partitions(topic)[0].replicas == [2, 3],
+        "the unthrottled reassignment is complete",
+        30,
+    )
     ground.cluster.await_whole(topic)
     ground.check_replicas(topic, 0)
 
@@ -149,20 +258,57 @@ def test_throttled_and_cancelled_reassignment_is_undone(ground):
 def test_throttled_leader_delays_the_copy(ground):
     """A throttle on the leader alone delays everything after the first fetch responses."""
     topic = _filled(ground, "slow", {0: [1]}, 6)
-    ground.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-name", "1", "--alter", "--add-config", "leader.replication.throttled.rate=1000")
-    ground.tools.ask(tools.CONFIG, "--entity-type", "topics", "--entity-name", topic, "--alter", "--add-config", "leader.replication.throttled.replicas=*")
+    ground.tools.ask(
+        tools.CONFIG,
+        "--entity-type",
+        "brokers",
+        "--entity-name",
+        "1",
+        "--alter",
+        "--add-config",
+        "leader.replication.throttled.rate=1000",
+    )
+    ground.tools.ask(
+        tools.CONFIG,
+        "--entity-type",
+        "topics",
+        "--entity-name",
+        topic,
+        "--alter",
+        "--add-config",
+        "leader.replication.throttled.replicas=*",
+    )
     plan = _plan(ground, topic, {0: [2, 3]})
     ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute")
 
     def copied():
-        return [sum(path.stat().st_size for path in (ground.nodes[i].data / f"{topic}-0").glob("*.log")) for i in (2, 3)]
+        return [
+            sum(path.stat().st_size for path in (ground.nodes[i].data / f"{topic}-0").glob("*.log"))
+            for i in (2, 3)
+        ]
+
     eventually(lambda: sum(copied()) > 0, "the new replicas receive their first records", 30)
     ground.tools.produce(topic, ["k:more"])  # New records must not bypass the throttle either.
     text = ground.tools.ask(tools.REASSIGN, "--list")
     check(re.search(rf"{topic}-0: replicas: [\d,]+\. adding: 2,3\. removing: 1\.", text), text)
-    check(all(size < 5_000_000 for size in copied()), f"the throttle did not limit the bytes copied: {copied()}")
-    ground.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-name", "1", "--alter", "--delete-config", "leader.replication.throttled.rate")
-    eventually(lambda: ground.state.partitions(topic)[0].replicas == [2, 3], "the unthrottled reassignment is complete", 30)
+    check(
+        all(size < 5_000_000 for size in copied()), f"the throttle did not limit the bytes copied: {copied()}"
+    )
+    ground.tools.ask(
+        tools.CONFIG,
+        "--entity-type",
+        "brokers",
+        "--entity-name",
+        "1",
+        "--alter",
+        "--delete-config",
+        "leader.replication.throttled.rate",
+    )
+    eventually(
+        lambda: ground.state.partitions(topic)[0].replicas == [2, 3],
+        "the unthrottled reassignment is complete",
+        30,
+    )
     ground.cluster.await_whole(topic)
     ground.check_replicas(topic, 0)
 
@@ -173,22 +319,33 @@ def test_elections_restore_the_preferred_leaders(ground):
     ground.cluster.await_whole(topic)
     check(ground.state.partitions(topic)[1].leader != 2, "node 2 regained the leadership without an election")
     text = ground.tools.ask(tools.LEADERS, "--election-type", "preferred", "--topic", topic, "--partition", 1)
-    contains(text, f"Successfully completed leader election (PREFERRED) for partitions {topic}-1", "the output of the election")
+    contains(
+        text,
+        f"Successfully completed leader election (PREFERRED) for partitions {topic}-1",
+        "the output of the election",
+    )
     eventually(lambda: ground.state.partitions(topic)[1].leader == 2, "node 2 leads")
     ground.tools.ask(tools.LEADERS, "--election-type", "preferred", "--all-topic-partitions")
-    eventually(lambda: {i: p.leader for i, p in ground.state.partitions(topic).items()} == {0: 1, 1: 2, 2: 3},
-               "all partitions have their preferred leaders")
+    eventually(
+        lambda: {i: p.leader for i, p in ground.state.partitions(topic).items()} == {0: 1, 1: 2, 2: 3},
+        "all partitions have their preferred leaders",
+    )
 
 
 def test_unclean_election_happens_only_on_request(ground):
-    """When the last in-sync replica dies, the partition has no leader until an unclean election is requested."""
+    """When the last in-sync replica dies, the partition has no leader until an unclean election is
+    requested.
+    """
     topic = _filled(ground, "unclean", {0: [2, 3]}, **{"min.insync.replicas": 1})
     controller = ground.state.active_controller().node_id
     if controller in (2, 3):
         plan = _plan(ground, topic, {0: [i for i in (1, 2, 3) if i != controller]})
         ground.tools.ask(tools.REASSIGN, "--reassignment-json-file", plan, "--execute")
-        eventually(lambda: controller not in ground.state.partitions(topic)[0].replicas,
-                   "the active controller has no replica", 30)
+        eventually(
+            lambda: controller not in ground.state.partitions(topic)[0].replicas,
+            "the active controller has no replica",
+            30,
+        )
         ground.cluster.await_whole(topic)
     first, last = (ground.nodes[i] for i in ground.state.partitions(topic)[0].replicas)
     ground.tools.produce(topic, ["k:kept"])
@@ -199,43 +356,67 @@ def test_unclean_election_happens_only_on_request(ground):
     first.start()
     eventually(lambda: ground.state.partitions(topic)[0].leader == -1, "the partition has no leader")
     ground.tools.ask(tools.LEADERS, "--election-type", "unclean", "--topic", topic, "--partition", 0)
-    eventually(lambda: ground.state.partitions(topic)[0].leader == first.node_id, "the out-of-sync replica leads")
+    eventually(
+        lambda: ground.state.partitions(topic)[0].leader == first.node_id, "the out-of-sync replica leads"
+    )
     ground.tools.produce(topic, ["k:after"])
     last.start()
     ground.cluster.await_whole(topic)
-    equal(["k:kept", "k:after"], ground.tools.consume(topic, 2, "--from-beginning"), "the records after the unclean election")
+    equal(
+        ["k:kept", "k:after"],
+        ground.tools.consume(topic, 2, "--from-beginning"),
+        "the records after the unclean election",
+    )
     ground.check_replicas(topic, 0)
 
 
 def test_log_dirs_and_topics(ground):
     topic = _filled(ground, "described", {0: [3, 1, 2], 1: [1, 2, 3]}, 1)
     text = ground.tools.ask(tools.TOPIC, "--describe", "--topic", topic)
-    check(re.search(r"Partition: 0\tLeader: 3\tReplicas: 3,1,2\tIsr: 3,1,2\tElr: \tLastKnownElr: ", text), text)
+    check(
+        re.search(r"Partition: 0\tLeader: 3\tReplicas: 3,1,2\tIsr: 3,1,2\tElr: \tLastKnownElr: ", text), text
+    )
     ground.tools.ask(tools.TOPIC, "--alter", "--topic", topic, "--partitions", 4)
     ground.cluster.await_whole(topic)
 
     def replicas():
         text = ground.tools.ask(tools.LOG_DIRS, "--describe", "--topic-list", topic)
         description = json.loads(next(line for line in text.splitlines() if line.startswith("{")))
-        found = {(broker["broker"], int(p["partition"].rpartition("-")[2])): p["size"]
-                 for broker in description["brokers"] for d in broker["logDirs"] for p in d["partitions"]}
+        found = {
+            (broker["broker"], int(p["partition"].rpartition("-")[2])): p["size"]
+            for broker in description["brokers"]
+            for d in broker["logDirs"]
+            for p in d["partitions"]
+        }
         return len(found) == 12 and found
+
     sizes = eventually(replicas, "the tool lists 12 replicas")
     for partition in range(4):
-        equal(1, len({sizes[node, partition] for node in (1, 2, 3)}),
-              f"the number of different replica sizes of partition {partition}")
-    check(topic not in ground.tools.ask(tools.TOPIC, "--describe", "--under-replicated-partitions"),
-          "the topic is listed as under-replicated")
+        equal(
+            1,
+            len({sizes[node, partition] for node in (1, 2, 3)}),
+            f"the number of different replica sizes of partition {partition}",
+        )
+    check(
+        topic not in ground.tools.ask(tools.TOPIC, "--describe", "--under-replicated-partitions"),
+        "the topic is listed as under-replicated",
+    )
     ground.tools.ask(tools.TOPIC, "--delete", "--topic", topic)
     for node in ground.nodes.values():
-        eventually(lambda n=node: not list(n.data.glob(f"{topic}-*")),
-                   f"the topic's directories are deleted from node {node.node_id}", 30)
+        eventually(
+            lambda n=node: not list(n.data.glob(f"{topic}-*")),
+            f"the topic's directories are deleted from node {node.node_id}",
+            30,
+        )
 
 
 def _dump(ground, node, what, *args):
     text = ground.tools.call(tools.DUMP, *args, timeout_s=120)
     for fault in ("isvalid: false", "Could not", "Exception", "Mismatch", "out of order"):
-        check(fault not in text, f"the dump of {what} on node {node.node_id} ({node.kind}) contains '{fault}'\n{text[-1500:]}")
+        check(
+            fault not in text,
+            f"the dump of {what} on node {node.node_id} ({node.kind}) contains '{fault}'\n{text[-1500:]}",
+        )
     return text
 
 
@@ -247,17 +428,38 @@ def test_dump_tool_reads_the_files_of_running_nodes(ground):
     ground.tools.consume(group, 1, "--from-beginning", "--group", group)
     for node in ground.nodes.values():
         copied = ground.directory / f"copy-{node.node_id}"
-        shutil.copytree(node.data, copied, ignore=lambda _, names: [name for name in names if name.endswith((".lock", ".deleted", ".tmp", "-delete"))])
+        shutil.copytree(
+            node.data,
+            copied,
+            ignore=lambda _, names: [
+                name for name in names if name.endswith((".lock", ".deleted", ".tmp", "-delete"))
+            ],
+        )
         logs = sorted(copied.glob(f"{topic}-0/*.log"))
         check(len(logs) >= 2, f"node {node.node_id} has fewer than two segments: {logs}")
         text = _dump(ground, node, "segments", "--deep-iteration", "--files", ",".join(map(str, logs)))
-        equal(list(range(3000)), [int(x) for x in re.findall(r"^\| offset: (\d+)", text, re.M)],
-              f"the offsets on node {node.node_id}")
-        _dump(ground, node, "indexes", "--index-sanity-check", "--files", ",".join(str(p.with_suffix(".index")) for p in logs))
-        _dump(ground, node, "time indexes", "--files", ",".join(str(p.with_suffix(".timeindex")) for p in logs))
+        equal(
+            list(range(3000)),
+            [int(x) for x in re.findall(r"^\| offset: (\d+)", text, re.M)],
+            f"the offsets on node {node.node_id}",
+        )
+        _dump(
+            ground,
+            node,
+            "indexes",
+            "--index-sanity-check",
+            "--files",
+            ",".join(str(p.with_suffix(".index")) for p in logs),
+        )
+        _dump(
+            ground, node, "time indexes", "--files", ",".join(str(p.with_suffix(".timeindex")) for p in logs)
+        )
         offsets = ",".join(map(str, sorted(copied.glob("__consumer_offsets-*/*.log"))))
-        contains(_dump(ground, node, "offsets", "--offsets-decoder", "--files", offsets), f'"group":"{group}"',
-                 "the dump of __consumer_offsets")
+        contains(
+            _dump(ground, node, "offsets", "--offsets-decoder", "--files", offsets),
+            f'"group":"{group}"',
+            "the dump of __consumer_offsets",
+        )
         _check_metadata_dump(ground, node, copied / "__cluster_metadata-0", topic)
         for name in ("recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
             eventually((node.data / name).exists, f"node {node.node_id} writes {name}", 30)
@@ -280,7 +482,13 @@ def _check_metadata_dump(ground, node, directory, topic):
             contains(part, "SnapshotHeader", path.name)
             contains(part, "SnapshotFooter", path.name)
         text += part
-    for record in ("FEATURE_LEVEL_RECORD", "REGISTER_CONTROLLER_RECORD", "REGISTER_BROKER_RECORD", "PARTITION_RECORD", f'"name":"{topic}"'):
+    for record in (
+        "FEATURE_LEVEL_RECORD",
+        "REGISTER_CONTROLLER_RECORD",
+        "REGISTER_BROKER_RECORD",
+        "PARTITION_RECORD",
+        f'"name":"{topic}"',
+    ):
         contains(text, record, f"the metadata dump of node {node.node_id}")
 
 
@@ -291,17 +499,29 @@ def test_metadata_shell_reads_the_snapshots(ground):
     for i in range(60):
         ground.state.create_topic(f"filler-{i}", 2)
     for node in ground.nodes.values():
+
         def snapshots(node=node):
-            return [p for p in sorted((node.data / "__cluster_metadata-0").glob("*.checkpoint")) if int(p.name[:20]) >= known]
+            return [
+                p
+                for p in sorted((node.data / "__cluster_metadata-0").glob("*.checkpoint"))
+                if int(p.name[:20]) >= known
+            ]
+
         path = eventually(snapshots, f"node {node.node_id} writes a snapshot", 30)[-1]
         copied = ground.directory / f"shell-{node.node_id}" / "__cluster_metadata-0" / path.name
         copied.parent.mkdir(parents=True)
         shutil.copy(path, copied)
         # Apache's shell sometimes runs its command before it has loaded the whole snapshot.
-        eventually(lambda c=copied: topic in _shell(ground, c, "ls", "/image/topics/byName"),
-                   f"the shell finds the topic in {path.name} of node {node.node_id}", 90)
-        eventually(lambda c=copied: _shell(ground, c, "ls", "/image/cluster/brokers") == ["1", "2", "3"],
-                   f"the shell finds the brokers in {path.name} of node {node.node_id}", 90)
+        eventually(
+            lambda c=copied: topic in _shell(ground, c, "ls", "/image/topics/byName"),
+            f"the shell finds the topic in {path.name} of node {node.node_id}",
+            90,
+        )
+        eventually(
+            lambda c=copied: _shell(ground, c, "ls", "/image/cluster/brokers") == ["1", "2", "3"],
+            f"the shell finds the brokers in {path.name} of node {node.node_id}",
+            90,
+        )
 
 
 def _shell(ground, snapshot, *command):
@@ -319,8 +539,22 @@ def test_unregister_removes_a_stopped_broker(ground):
     ground.tools.call(tools.CLUSTER, "unregister", "--bootstrap-server", ground.cluster.bootstrap, "--id", 4)
     del ground.nodes[4]
     node.close()
-    eventually(lambda: not re.search(r"^4\s", ground.tools.call(tools.CLUSTER, "list-endpoints", "--bootstrap-server", ground.cluster.bootstrap,
-                                                                "--include-fenced-brokers"), re.M), "broker 4 is unregistered")
+    eventually(
+        lambda: (
+            not re.search(
+                r"^4\s",
+                ground.tools.call(
+                    tools.CLUSTER,
+                    "list-endpoints",
+                    "--bootstrap-server",
+                    ground.cluster.bootstrap,
+                    "--include-fenced-brokers",
+                ),
+                re.M,
+            )
+        ),
+        "broker 4 is unregistered",
+    )
 
 
 def test_voters_change_under_load(testbed):
@@ -331,14 +565,33 @@ def test_voters_change_under_load(testbed):
         node = ground.cluster.add(4, testbed.nodes[0], BOTH).start()
         ground.cluster.await_brokers()
         eventually(lambda: 4 in ground.state.quorum().observers, "the new node is an observer")
-        ground.tools.call(tools.QUORUM, "--bootstrap-server", ground.cluster.bootstrap, "--command-config", node.directory / "server.properties",
-                          "add-controller", timeout_s=90)
-        eventually(lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4}, "the quorum has four voters", 30)
+        ground.tools.call(
+            tools.QUORUM,
+            "--bootstrap-server",
+            ground.cluster.bootstrap,
+            "--command-config",
+            node.directory / "server.properties",
+            "add-controller",
+            timeout_s=90,
+        )
+        eventually(
+            lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4}, "the quorum has four voters", 30
+        )
         leader = ground.state.active_controller()
-        ground.tools.ask(tools.QUORUM, "remove-controller", "--controller-id", leader.node_id, "--controller-directory-id",
-                         _directory_id(leader), timeout_s=90)
-        eventually(lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4} - {leader.node_id},
-                   "the removed controller leaves the voters", 30)
+        ground.tools.ask(
+            tools.QUORUM,
+            "remove-controller",
+            "--controller-id",
+            leader.node_id,
+            "--controller-directory-id",
+            _directory_id(leader),
+            timeout_s=90,
+        )
+        eventually(
+            lambda: set(ground.state.quorum().voters) == {1, 2, 3, 4} - {leader.node_id},
+            "the removed controller leaves the voters",
+            30,
+        )
         check(ground.state.quorum().leader != leader.node_id, "the removed controller is still the leader")
         ground.progress("with other voters")
         ground.state.active_controller().kill()

@@ -1,7 +1,7 @@
 """Tests the consumer group protocol (KIP-848) with Java, librdkafka and franz-go on three brokers under load.
 
-The groups have Kafka's default settings. At the end of each test, Group.finish() checks that no partition had two
-owners, that no record was skipped, and that no committed offset moved backwards.
+The groups have Kafka's default settings. At the end of each test, Group.finish() checks that no partition had
+two owners, that no record was skipped, and that no committed offset moved backwards.
 """
 
 import re
@@ -17,9 +17,17 @@ from interop.ground import Ground
 from interop.group_members import CLIENTS, Group
 
 # These are the settings that the harness changes for other tests. None restores the default.
-DEFAULTS = dict.fromkeys(("group.consumer.min.session.timeout.ms", "group.consumer.session.timeout.ms",
-                          "group.consumer.min.heartbeat.interval.ms", "group.consumer.heartbeat.interval.ms",
-                          "group.coordinator.rebalance.protocols", "group.initial.rebalance.delay.ms", "offsets.topic.num.partitions"))
+DEFAULTS = dict.fromkeys(
+    (
+        "group.consumer.min.session.timeout.ms",
+        "group.consumer.session.timeout.ms",
+        "group.consumer.min.heartbeat.interval.ms",
+        "group.consumer.heartbeat.interval.ms",
+        "group.coordinator.rebalance.protocols",
+        "group.initial.rebalance.delay.ms",
+        "offsets.topic.num.partitions",
+    )
+)
 SESSION_TIMEOUT_S, HEARTBEAT_INTERVAL_S = 45, 5
 
 
@@ -39,12 +47,17 @@ def _changes(members):
 
 def _stable(group):
     """Waits until all members use the target assignment, and returns the group's description."""
-    return eventually(lambda: (found := group.describe()) and found["groupState"] == "Stable" and found, "the group is Stable")
+    return eventually(
+        lambda: (found := group.describe()) and found["groupState"] == "Stable" and found,
+        "the group is Stable",
+    )
 
 
 @pytest.mark.parametrize("client", CLIENTS)
 def test_partition_moves_in_300_ms(ground, client):
-    """Measures from the revocation, which follows the old owner's heartbeat, to the assignment at the new owner."""
+    """Measures from the revocation, which follows the old owner's heartbeat, to the assignment at the new
+    owner.
+    """
     if "apache" in ground.testbed.nodes:
         pytest.skip("Apache Kafka does not shorten the heartbeat interval")
     with Group(ground, f"moves.{client}") as group:
@@ -53,10 +66,15 @@ def test_partition_moves_in_300_ms(ground, client):
             group.await_balance(f"with {count} members")
         moves = group_history.moves(group.events())
         equal(6 + 4 + 3, len(moves), "the number of partitions that have moved")
-        slowest = {move[:2]: round(move.duration_ms) for move in sorted(moves, key=lambda move: move.duration_ms)}
+        slowest = {
+            move[:2]: round(move.duration_ms) for move in sorted(moves, key=lambda move: move.duration_ms)
+        }
         print(f"{client}: the moves between two members took {sorted(slowest.values())} ms")
         # The median tolerates a process that a busy machine has delayed.
-        check(statistics.median(slowest.values()) < 300 * PATIENCE, f"the moves took too many milliseconds: {slowest}")
+        check(
+            statistics.median(slowest.values()) < 300 * PATIENCE,
+            f"the moves took too many milliseconds: {slowest}",
+        )
         group.finish()
 
 
@@ -68,7 +86,11 @@ def test_joins_and_leaves_cause_no_error(ground):
             member.leave()
             group.await_balance(f"after {member.name} has left")
         group.finish()
-        equal(0, sum(member.count("error") for member in group.members), "the number of errors that the members reported")
+        equal(
+            0,
+            sum(member.count("error") for member in group.members),
+            "the number of errors that the members reported",
+        )
 
 
 def test_group_survives_kills_and_pauses(ground):
@@ -90,9 +112,14 @@ def test_group_survives_kills_and_pauses(ground):
             member.pause(until_expelled=True)
         group.await_balance("after the sessions have expired", SESSION_TIMEOUT_S + 30)
         for member in paused:
-            member.resume()  # The member still has records, and its attempt to commit their old offsets must fail.
+            # The member still has records, and its attempt to commit their old offsets must fail.
+            member.resume()
         group.await_balance("after the expelled members have rejoined", 60)
-        equal([0] * len(survivors), [member.count("lost") for member in survivors], "the partitions that the healthy members lost")
+        equal(
+            [0] * len(survivors),
+            [member.count("lost") for member in survivors],
+            "the partitions that the healthy members lost",
+        )
         group.finish(allow_repeats=True)
 
 
@@ -102,11 +129,18 @@ def test_coordinator_is_killed_during_rebalances(ground):
         for client in CLIENTS:
             epoch, coordinator = _stable(group)["groupEpoch"], group.coordinator()
             group.join(client)
-            eventually(lambda e=epoch: group.describe()["groupEpoch"] > e, "the new member has started a rebalance", interval_s=0.01)
+            eventually(
+                lambda e=epoch: group.describe()["groupEpoch"] > e,
+                "the new member has started a rebalance",
+                interval_s=0.01,
+            )
             coordinator.kill()
-            eventually(lambda old=coordinator: group.coordinator() is not old, "another node coordinates the group")
-            # franz-go 1.22.4 does not look up the coordinator again when a heartbeat cannot connect. A member without
-            # partitions sends no commit that would do so, and therefore waits until the old coordinator is back.
+            eventually(
+                lambda old=coordinator: group.coordinator() is not old, "another node coordinates the group"
+            )
+            # franz-go 1.22.4 does not look up the coordinator again when a heartbeat cannot connect. A member
+            # without partitions sends no commit that would do so, and therefore waits until the old
+            # coordinator is back.
             if client != "franz_go":
                 group.await_balance(f"while the old coordinator {coordinator.node_id} is down", 60)
             coordinator.start()
@@ -131,15 +165,22 @@ def test_rolling_restart_causes_no_rebalance(ground):
 
 
 def _member_types(group):
-    """Returns the sorted types of the members, where 0 is classic and 1 is consumer, or None for a classic group."""
+    """Returns the sorted types of the members, where 0 is classic and 1 is consumer, or None for a classic
+    group.
+    """
     description = group.describe()
     return description and sorted(member["memberType"] for member in description["members"])
 
 
-@pytest.mark.parametrize("client, classic", [("java", "eager"), ("java", "cooperative"), ("librdkafka", "eager"), ("franz_go", "cooperative")])
+@pytest.mark.parametrize(
+    "client, classic",
+    [("java", "eager"), ("java", "cooperative"), ("librdkafka", "eager"), ("franz_go", "cooperative")],
+)
 def test_conversion_in_both_directions(ground, client, classic):
     def await_types(expected, what):
-        eventually(lambda: _member_types(group) == expected, f"the types of the members are {expected} {what}")
+        eventually(
+            lambda: _member_types(group) == expected, f"the types of the members are {expected} {what}"
+        )
         group.await_balance(what, 60)
 
     with Group(ground, f"conversion.{client}.{classic}") as group:
@@ -164,8 +205,13 @@ def test_regular_expression_finds_new_topics(ground):
         for hint in ("old.orders.eu", "orders"):
             ground.topic(hint, 1)  # The group is not balanced if it receives one of these partitions.
         _join_all_clients(group, pattern=r"^orders\.[a-z]+\.[0-9]+$")
-        check(all(member["subscribedTopicRegex"] and not member["subscribedTopicNames"] for member in _stable(group)["members"]),
-              "a client has resolved the regular expression itself")
+        check(
+            all(
+                member["subscribedTopicRegex"] and not member["subscribedTopicNames"]
+                for member in _stable(group)["members"]
+            ),
+            "a client has resolved the regular expression itself",
+        )
         group.add_topic("orders.us", 6)
         group.await_balance("after a matching topic was created", 60)
         group.finish()
@@ -200,30 +246,73 @@ def test_tools_of_the_guide_work(ground):
 
     with Group(ground, "tools", partitions=4) as group:
         settings = ("--entity-type", "groups", "--entity-name", group.id)
-        ground.tools.ask(tools.CONFIG, *settings, "--alter", "--add-config", "consumer.session.timeout.ms=60000")
-        eventually(lambda: "consumer.session.timeout.ms=60000" in ground.tools.ask(tools.CONFIG, *settings, "--describe"),
-                   "kafka-configs.sh shows the group's setting")
+        ground.tools.ask(
+            tools.CONFIG, *settings, "--alter", "--add-config", "consumer.session.timeout.ms=60000"
+        )
+        eventually(
+            lambda: (
+                "consumer.session.timeout.ms=60000" in ground.tools.ask(tools.CONFIG, *settings, "--describe")
+            ),
+            "kafka-configs.sh shows the group's setting",
+        )
         group.join("librdkafka", "eager")
         group.join("franz_go")
         group.await_balance("with members of both protocols", 60)
         _stable(group)
         listed = ground.tools.ask(tools.GROUPS, "--list")
-        check(re.search(rf"^{group.id}\s+Consumer\s+consumer\s*$", listed, re.M), f"the group is missing from\n{listed}")
-        contains(ground.tools.ask(tools.GROUP, "--list", "--type", "consumer", "--state", "stable"), group.id, "the filtered list")
-        check(group.id not in ground.tools.ask(tools.GROUP, "--list", "--type", "classic"), "the group is listed as a classic group")
+        check(
+            re.search(rf"^{group.id}\s+Consumer\s+consumer\s*$", listed, re.M),
+            f"the group is missing from\n{listed}",
+        )
+        contains(
+            ground.tools.ask(tools.GROUP, "--list", "--type", "consumer", "--state", "stable"),
+            group.id,
+            "the filtered list",
+        )
+        check(
+            group.id not in ground.tools.ask(tools.GROUP, "--list", "--type", "classic"),
+            "the group is listed as a classic group",
+        )
         state = consumer_groups("--describe", "--state", "--verbose")
-        check(re.search(r"uniform\s+Stable\s+(\d+)\s+\1\s+2\s*$", state, re.M), f"the state is unexpected:\n{state}")
+        check(
+            re.search(r"uniform\s+Stable\s+(\d+)\s+\1\s+2\s*$", state, re.M),
+            f"the state is unexpected:\n{state}",
+        )
         members = tools.rows(consumer_groups("--describe", "--members", "--verbose"), "UPGRADED")
-        equal([("2", "false"), ("2", "true")], sorted((row["#PARTITIONS"], row["UPGRADED"]) for row in members), "the members")
+        equal(
+            [("2", "false"), ("2", "true")],
+            sorted((row["#PARTITIONS"], row["UPGRADED"]) for row in members),
+            "the members",
+        )
         offsets = tools.rows(consumer_groups("--describe"), "LAG")
-        equal({row["CONSUMER-ID"] for row in members}, {row["CONSUMER-ID"] for row in offsets}, "the owners of the partitions")
-        contains(consumer_groups("--delete"), "GroupNotEmptyException", "the attempt to delete a group with members")
+        equal(
+            {row["CONSUMER-ID"] for row in members},
+            {row["CONSUMER-ID"] for row in offsets},
+            "the owners of the partitions",
+        )
+        contains(
+            consumer_groups("--delete"),
+            "GroupNotEmptyException",
+            "the attempt to delete a group with members",
+        )
         group.finish(allow_repeats=True)
-        reset = tools.rows(consumer_groups("--reset-offsets", "--topic", group.topic, "--to-earliest", "--execute"), "NEW-OFFSET")
+        reset = tools.rows(
+            consumer_groups("--reset-offsets", "--topic", group.topic, "--to-earliest", "--execute"),
+            "NEW-OFFSET",
+        )
         equal(["0"] * 4, [row["NEW-OFFSET"] for row in reset], "the offsets after the reset")
         contains(consumer_groups("--delete"), "was successful", "the output of --delete")
         check(group.id not in ground.tools.ask(tools.GROUPS, "--list"), "the deleted group is still listed")
 
 
 def test_librdkafka_subscribes_again_during_rebalances(ground):
-    run([*drivers.python_command("resubscribe"), ground.cluster.bootstrap, ground.topic("resubscribe", 6), 6, ground.testbed.seed], timeout_s=300)
+    run(
+        [
+            *drivers.python_command("resubscribe"),
+            ground.cluster.bootstrap,
+            ground.topic("resubscribe", 6),
+            6,
+            ground.testbed.seed,
+        ],
+        timeout_s=300,
+    )

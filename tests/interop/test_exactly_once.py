@@ -1,4 +1,5 @@
-"""Kills or restarts brokers and instances of exactly-once applications, and checks that their output is exact.
+"""Kills or restarts brokers and instances of exactly-once applications, and checks that their output is
+exact.
 
 The options --kills and --rolling-restarts shorten the tests.
 """
@@ -19,11 +20,18 @@ from interop.test_consumer_protocol import DEFAULTS
 
 _TIMEOUT_S = 300
 _LOGGER = "org.slf4j:slf4j-simple:1.7.36"
-_JAVA = ["java", *jvm.OPTIONS, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.showDateTime=true"]
+_JAVA = [
+    "java",
+    *jvm.OPTIONS,
+    "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+    "-Dorg.slf4j.simpleLogger.showDateTime=true",
+]
 
 
 class Instances:
-    """Runs two instances of an application, as a context manager. command(i) returns the command of instance i."""
+    """Runs two instances of an application, as a context manager. command(i) returns the command of instance
+    i.
+    """
 
     def __init__(self, ground, command):
         self._directory, self._command = ground.directory, command
@@ -49,8 +57,10 @@ class Instances:
 
     def wait_until(self, condition, what, interval_s=0.1, timeout_s=_TIMEOUT_S):
         """Waits like eventually(), but fails at once if an instance has exited by itself."""
+
         def exited():
             return [child.log_tail() for child in self._children if child.process.poll() is not None]
+
         eventually(lambda: exited() or condition(), what, timeout_s, interval_s)
         check(not exited(), "An instance has exited.\n" + "\n".join(exited()))
 
@@ -73,7 +83,10 @@ def _kill_in_turn(ground, instances, await_output, choose_instance):
 
 
 def _await_commits(ground, instances, topic, what, feed=lambda: None):
-    """Waits until the last stable offset of the topic's first partition has advanced. Calls feed() meanwhile."""
+    """Waits until the last stable offset of the topic's first partition has advanced.
+
+    Calls feed() meanwhile.
+    """
     goal = eventually(lambda: ground.state.high_watermark(topic, 0) + 20, f"{topic} has a leader")
 
     def advanced():
@@ -84,15 +97,24 @@ def _await_commits(ground, instances, topic, what, feed=lambda: None):
 
 
 def _check_output(ground, instances, topic, expected):
-    """Checks that the committed lines "KEY VALUE" of the topic are `expected`, in any order, and returns them."""
+    """Checks that the committed lines "KEY VALUE" of the topic are `expected`, in any order, and returns
+    them.
+    """
+
     def read():
         return transactions.read(ground, topic, line_format="%k %s")
 
-    instances.wait_until(lambda: set(expected) <= set(read()), f"{topic} has all expected records", interval_s=2)
+    instances.wait_until(
+        lambda: set(expected) <= set(read()), f"{topic} has all expected records", interval_s=2
+    )
     for partition in ground.state.partitions(topic):
         transactions.await_stable(ground, topic, partition)
     lines = read()
-    equal([], list((collections.Counter(lines) - collections.Counter(expected)).items()), f"the surplus records in {topic}")
+    equal(
+        [],
+        list((collections.Counter(lines) - collections.Counter(expected)).items()),
+        f"the surplus records in {topic}",
+    )
     return lines
 
 
@@ -102,46 +124,84 @@ def test_kafka_streams_processes_each_record_once(testbed):
     jars = f"{packages.maven_jars('kafka-streams', artifacts)}/*"
     classes = packages.javac("interop-streams", jars, (jvm.SOURCES / "streams").glob("*.java"))
     with Ground(testbed, "streams") as ground:
-        left, right, counts, joined = (ground.topic(name, 2) for name in ("left", "right", "counts", "joined"))
+        left, right, counts, joined = (
+            ground.topic(name, 2) for name in ("left", "right", "counts", "joined")
+        )
 
         def command(i):
             # RocksDB unpacks its library into the temporary directory, and a killed process leaves it there.
-            return [*_JAVA, f"-Djava.io.tmpdir={ground.directory}", "-cp", f"{classes}:{jars}", "WordCountAndJoin", ground.cluster.bootstrap,
-                    ground.directory / f"state-{i}", left, right, counts, joined]
+            return [
+                *_JAVA,
+                f"-Djava.io.tmpdir={ground.directory}",
+                "-cp",
+                f"{classes}:{jars}",
+                "WordCountAndJoin",
+                ground.cluster.bootstrap,
+                ground.directory / f"state-{i}",
+                left,
+                right,
+                counts,
+                joined,
+            ]
 
         with Instances(ground, command) as instances:
             with transactions.Load(ground, [drivers.CONFLUENT], [(left, 0), (left, 1), (right, 1)]) as load:
-                _kill_in_turn(ground, instances, lambda what: _await_commits(ground, instances, joined, what), lambda choices: choices.randrange(2))
+                _kill_in_turn(
+                    ground,
+                    instances,
+                    lambda what: _await_commits(ground, instances, joined, what),
+                    lambda choices: choices.randrange(2),
+                )
                 values = load.finish() * 2  # Each value is in both partitions of the left topic.
             words = collections.Counter(word for value in values for word in value.split("."))
-            _check_output(ground, instances, counts, [f"{word} {count + 1}" for word, total in words.items() for count in range(total)])
+            _check_output(
+                ground,
+                instances,
+                counts,
+                [f"{word} {count + 1}" for word, total in words.items() for count in range(total)],
+            )
             _check_output(ground, instances, joined, [f"{value} {value}+{value}" for value in values])
 
 
 def test_librdkafka_survives_rolling_restarts(testbed, pytestconfig):
     """Two applications copy a topic, one with each group protocol. Neither may hang or exit."""
-    defaults = {**DEFAULTS, **dict.fromkeys(("transaction.state.log.num.partitions", "auto.leader.rebalance.enable"))}
+    defaults = {
+        **DEFAULTS,
+        **dict.fromkeys(("transaction.state.log.num.partitions", "auto.leader.rebalance.enable")),
+    }
     with Ground(testbed, "rolling", **defaults) as ground:
         protocols = ("classic", "consumer")
         source, targets = ground.topic("source"), [ground.topic(protocol) for protocol in protocols]
         feeder = ground.stream("librdkafka", source, 3, group=None, rate=20)
 
         def command(i):
-            return [*drivers.python_command("copy_exactly_once"), ground.cluster.bootstrap, source, targets[i], protocols[i]]
+            return [
+                *drivers.python_command("copy_exactly_once"),
+                ground.cluster.bootstrap,
+                source,
+                targets[i],
+                protocols[i],
+            ]
 
         def commits():
             return [count for partition in range(3) for count in instances.counts(f"committed {partition}")]
 
         def await_commits(what):
-            # Each node leads one partition, so this also waits until the producers have reconnected to a restarted node.
-            # If librdkafka loses its connections to all nodes, it forgets them and can hang with any broker.
+            # Each node leads one partition, so this also waits until the producers have reconnected to a
+            # restarted node. If librdkafka loses its connections to all nodes, it forgets them and can hang
+            # with any broker.
             before = commits()
-            instances.wait_until(lambda: all(now >= then + 3 for now, then in zip(commits(), before)),
-                                 f"both applications commit to all partitions {what}", timeout_s=40)
+            instances.wait_until(
+                lambda: all(now >= then + 3 for now, then in zip(commits(), before)),
+                f"both applications commit to all partitions {what}",
+                timeout_s=40,
+            )
 
         with Instances(ground, command) as instances:
             await_commits("at first")
-            for roll, node in itertools.product(range(pytestconfig.getoption("rolling_restarts")), ground.nodes.values()):
+            for roll, node in itertools.product(
+                range(pytestconfig.getoption("rolling_restarts")), ground.nodes.values()
+            ):
                 node.stop()
                 if roll % 2 == 0:  # In the other rolls, the node returns before the clients have reacted.
                     await_commits(f"without node {node.node_id} in roll {roll}")
@@ -159,10 +219,16 @@ def test_librdkafka_survives_rolling_restarts(testbed, pytestconfig):
 
 def _rest(port, path, body=None):
     """Sends a GET request, or a PUT request with `body`, to a worker of Kafka Connect."""
-    request = urllib.request.Request(f"http://127.0.0.1:{port}/{path}", body and json.dumps(body).encode(), {"Content-Type": "application/json"},
-                                     method="PUT" if body else "GET")
+    request = urllib.request.Request(
+        f"http://127.0.0.1:{port}/{path}",
+        body and json.dumps(body).encode(),
+        {"Content-Type": "application/json"},
+        method="PUT" if body else "GET",
+    )
     try:
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(
+            request, timeout=60
+        ) as response:
             return json.load(response)
     except OSError as error:
         raise Failure(f"{request.full_url}: {error}") from None
@@ -171,11 +237,16 @@ def _rest(port, path, body=None):
 def _worker_properties(ground, port):
     converter = "org.apache.kafka.connect.storage.StringConverter"
     properties = {
-        "bootstrap.servers": ground.cluster.bootstrap, "group.id": "connect", "listeners": f"http://127.0.0.1:{port}",
-        "exactly.once.source.support": "enabled", "key.converter": converter, "value.converter": converter,
+        "bootstrap.servers": ground.cluster.bootstrap,
+        "group.id": "connect",
+        "listeners": f"http://127.0.0.1:{port}",
+        "exactly.once.source.support": "enabled",
+        "key.converter": converter,
+        "value.converter": converter,
         **{f"{name}.storage.topic": f"connect-{name}" for name in ("config", "offset", "status")},
         # These settings only shorten the start of a worker and the wait for a killed one.
-        "plugin.discovery": "service_load", "scheduled.rebalance.max.delay.ms": 0,
+        "plugin.discovery": "service_load",
+        "scheduled.rebalance.max.delay.ms": 0,
     }
     path = ground.directory / f"worker-{port}.properties"
     path.write_text("".join(f"{key}={value}\n" for key, value in properties.items()))
@@ -183,8 +254,13 @@ def _worker_properties(ground, port):
 
 
 def test_kafka_connect_copies_each_line_once(testbed):
-    """An exactly-once source copies a growing file. The worker that runs its task is the one that is killed."""
-    artifacts = [f"org.apache.kafka:{name}:{packages.KAFKA_VERSION}" for name in ("connect-runtime", "connect-file")]
+    """An exactly-once source copies a growing file.
+
+    The worker that runs its task is the one that is killed.
+    """
+    artifacts = [
+        f"org.apache.kafka:{name}:{packages.KAFKA_VERSION}" for name in ("connect-runtime", "connect-file")
+    ]
     jars = packages.maven_jars("connect-file", [*artifacts, _LOGGER])
     with Ground(testbed, "connect") as ground:
         topic, ports = ground.topic("lines", 1), [free_port(), free_port()]
@@ -196,24 +272,47 @@ def test_kafka_connect_copies_each_line_once(testbed):
                 file.writelines(f"{number}\n" for number in itertools.islice(numbers, 20))
 
         def command(i):
-            return [*_JAVA, "-cp", f"{jars}/*", "org.apache.kafka.connect.cli.ConnectDistributed", _worker_properties(ground, ports[i])]
+            return [
+                *_JAVA,
+                "-cp",
+                f"{jars}/*",
+                "org.apache.kafka.connect.cli.ConnectDistributed",
+                _worker_properties(ground, ports[i]),
+            ]
 
         def worker_of_the_task(_):
             for port in ports:
                 try:
-                    return ports.index(int(_rest(port, "connectors/lines/tasks/0/status")["worker_id"].rpartition(":")[2]))
+                    return ports.index(
+                        int(_rest(port, "connectors/lines/tasks/0/status")["worker_id"].rpartition(":")[2])
+                    )
                 except Failure:
                     feed()  # This worker is still starting after an earlier kill.
             raise Failure("No worker reports the status of the task.")
 
-        connector = {"connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector", "file": str(path), "topic": topic,
-                     "exactly.once.support": "required", "batch.size": 5}
+        connector = {
+            "connector.class": "org.apache.kafka.connect.file.FileStreamSourceConnector",
+            "file": str(path),
+            "topic": topic,
+            "exactly.once.support": "required",
+            "batch.size": 5,
+        }
         with Instances(ground, command) as instances:
-            instances.wait_until(lambda: _rest(ports[0], "connectors/lines/config", connector), "the connector is created", interval_s=1)
-            _kill_in_turn(ground, instances, lambda what: _await_commits(ground, instances, topic, what, feed), worker_of_the_task)
+            instances.wait_until(
+                lambda: _rest(ports[0], "connectors/lines/config", connector),
+                "the connector is created",
+                interval_s=1,
+            )
+            _kill_in_turn(
+                ground,
+                instances,
+                lambda what: _await_commits(ground, instances, topic, what, feed),
+                worker_of_the_task,
+            )
             _await_commits(ground, instances, topic, "after the last kill", feed)
             expected = [f" {line}" for line in path.read_text().splitlines()]
-            # The connector returns the lines in its buffer only while the file has unread bytes. It never returns this incomplete line.
+            # The connector returns the lines in its buffer only while the file has unread bytes. It never
+            # returns this incomplete line.
             with path.open("a") as file:
                 file.write("x" * 10_000)
             equal(expected, _check_output(ground, instances, topic, expected), "the lines in their order")

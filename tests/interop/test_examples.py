@@ -1,4 +1,6 @@
-"""Runs every program in examples/ against a broker, and checks its output, its records and its committed offsets."""
+"""Runs every program in examples/ against a broker, and checks its output, its records and its committed
+offsets.
+"""
 
 import contextlib
 import re
@@ -16,11 +18,22 @@ VALUES = ["order 1", "order 2", "order 3"]
 
 
 def _examples(role):
-    """Returns a pytest parameter for each producer or consumer. A Java program also runs with the older client."""
+    """Returns a pytest parameter for each producer or consumer.
+
+    A Java program also runs with the older client.
+    """
     programs = [path for path in PROGRAMS if path.stem.lower().endswith(role)]
-    return [*(pytest.param(path, packages.KAFKA_VERSION, id=path.name, marks=pytest.mark.quick) for path in programs),
-            *(pytest.param(path, packages.OLD_CLIENTS_VERSION, id=f"{path.name}-old-client")
-              for path in programs if path.suffix == ".java")]
+    return [
+        *(
+            pytest.param(path, packages.KAFKA_VERSION, id=path.name, marks=pytest.mark.quick)
+            for path in programs
+        ),
+        *(
+            pytest.param(path, packages.OLD_CLIENTS_VERSION, id=f"{path.name}-old-client")
+            for path in programs
+            if path.suffix == ".java"
+        ),
+    ]
 
 
 def _command(program, java_version, broker, topic):
@@ -32,7 +45,9 @@ def _command(program, java_version, broker, topic):
 
 
 def _kcat(broker, topic, *arguments, stdin=None):
-    return run([packages.command("kcat", "kcat"), "-b", broker.bootstrap, "-t", topic, *arguments], stdin=stdin)[1]
+    return run(
+        [packages.command("kcat", "kcat"), "-b", broker.bootstrap, "-t", topic, *arguments], stdin=stdin
+    )[1]
 
 
 def _request(broker, api, version, body):
@@ -46,15 +61,20 @@ def _request(broker, api, version, body):
 
 
 def _committed_offset(broker, group, topic):
-    response = _request(broker, "OffsetFetch", 5, {"groupId": group, "topics": [{"name": topic, "partitionIndexes": [0]}]})
-    return next((partition["committedOffset"] for entry in response["topics"] for partition in entry["partitions"]), None)
+    response = _request(
+        broker, "OffsetFetch", 5, {"groupId": group, "topics": [{"name": topic, "partitionIndexes": [0]}]}
+    )
+    return next(
+        (partition["committedOffset"] for entry in response["topics"] for partition in entry["partitions"]),
+        None,
+    )
 
 
 def _create_topic(broker, topic):
     """Makes the broker create the topic automatically, and waits until its leader serves it.
 
-    Metadata names the leader shortly before it has opened the partition. A producer with several batches in flight
-    could have its first batch rejected and its second one appended.
+    Metadata names the leader shortly before it has opened the partition. A producer with several batches in
+    flight could have its first batch rejected and its second one appended.
     """
     _request(broker, "Metadata", 4, {"topics": [{"name": topic}], "allowAutoTopicCreation": True})
     eventually(lambda: _kcat(broker, topic, "-C", "-e", "-q") == "", f"the leader of {topic} responds")
@@ -73,7 +93,11 @@ def test_examples_are_complete():
     for program in PROGRAMS:
         check(program.stem.lower().endswith(("producer", "consumer")), f"no test runs {program}")
         contains(readme, f"({program.relative_to(EXAMPLES)})", "examples/README.md")
-    contains((EXAMPLES / "java/pom.xml").read_text(), f"<version>{packages.KAFKA_VERSION}</version>", "the client in pom.xml")
+    contains(
+        (EXAMPLES / "java/pom.xml").read_text(),
+        f"<version>{packages.KAFKA_VERSION}</version>",
+        "the client in pom.xml",
+    )
 
 
 @pytest.mark.parametrize("program, java_version", _examples("producer"))
@@ -85,12 +109,17 @@ def test_producer_writes_its_records(broker, topic, program, java_version):
     reports = [f"Sent {value} to partition 0 at offset {offset}" for offset, value in enumerate(VALUES)]
     equal([] if "forget" in program.stem.lower() else reports, output.splitlines(), "the output")
     stored = _kcat(broker, topic, "-C", "-e", "-q", "-f", r"%o %k %s\n")
-    equal([f"{offset} alice {value}" for offset, value in enumerate(VALUES)], stored.splitlines(), "the records")
+    equal(
+        [f"{offset} alice {value}" for offset, value in enumerate(VALUES)], stored.splitlines(), "the records"
+    )
 
 
 @pytest.mark.parametrize("program, java_version", _examples("consumer"))
 def test_consumer_commits_and_resumes(broker, topic, program, java_version, tmp_path):
-    """The consumer commits while it runs, and not only when it stops. A second run continues after the first."""
+    """The consumer commits while it runs, and not only when it stops.
+
+    A second run continues after the first.
+    """
     group = re.search(r'"group\.id"[,:] "([\w-]+)"', program.read_text())[1]
     _create_topic(broker, topic)
     for first in (0, len(VALUES)):
@@ -99,10 +128,15 @@ def test_consumer_commits_and_resumes(broker, topic, program, java_version, tmp_
             consumer = Child(_command(program, java_version, broker, topic), tmp_path / "consumer.log")
             cleanup.callback(consumer.kill)
             consumer.wait_for(lambda lines: len(lines) >= len(VALUES), "the consumer prints the records", 60)
-            eventually(lambda: _committed_offset(broker, group, topic) == first + len(VALUES), "the consumer commits")
+            eventually(
+                lambda: _committed_offset(broker, group, topic) == first + len(VALUES), "the consumer commits"
+            )
             code = consumer.terminate()
         # The JVM exits with 128 plus the number of the signal, even after a clean shutdown.
         equal(143 if program.suffix == ".java" else 0, code, f"the exit code\n{consumer.log_tail()}")
         check("Exception" not in consumer.log_tail(), consumer.log_tail())
-        expected = [f"Received {value} from partition 0 at offset {offset}" for offset, value in enumerate(VALUES, first)]
+        expected = [
+            f"Received {value} from partition 0 at offset {offset}"
+            for offset, value in enumerate(VALUES, first)
+        ]
         equal(expected, consumer.lines, "the output")

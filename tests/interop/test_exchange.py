@@ -24,14 +24,32 @@ class History:
         self.work.environment["BOOTSTRAP"] = broker.bootstrap
 
     def begin(self):
-        self.tools.ask(tools.TOPIC, "--create", "--topic", self.topic, "--partitions", 3, "--config", "retention.ms=86400001", "--config",
-                       "segment.bytes=1048576")
+        self.tools.ask(
+            tools.TOPIC,
+            "--create",
+            "--topic",
+            self.topic,
+            "--partitions",
+            3,
+            "--config",
+            "retention.ms=86400001",
+            "--config",
+            "segment.bytes=1048576",
+        )
         gone = self.topic + ".gone"
         self.tools.ask(tools.TOPIC, "--create", "--topic", gone)
         # Apache Kafka responds to CreateTopics before its broker knows the topic.
         eventually(lambda: self.tools.offsets(gone) == [0], "the topic that will be deleted has a leader")
         self.tools.ask(tools.TOPIC, "--delete", "--topic", gone)
-        self.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-default", "--alter", "--add-config", "log.cleaner.threads=2")
+        self.tools.ask(
+            tools.CONFIG,
+            "--entity-type",
+            "brokers",
+            "--entity-default",
+            "--alter",
+            "--add-config",
+            "log.cleaner.threads=2",
+        )
         eventually(lambda: len(self.tools.offsets(self.topic)) == 3, "all partitions have a leader")
 
     def go_on(self):
@@ -43,8 +61,11 @@ class History:
         member = self.work.member(self.topic, "reader")
         drivers.await_records(member, 250)
         self.work.leave(member)
-        equal(sorted(drivers.value(i) for i in range(self.end - 250, self.end)), sorted(r[3] for r in drivers.records(member.lines)),
-              f"the records that the group read from owner {self.owners}")
+        equal(
+            sorted(drivers.value(i) for i in range(self.end - 250, self.end)),
+            sorted(r[3] for r in drivers.records(member.lines)),
+            f"the records that the group read from owner {self.owners}",
+        )
         mine = f"{self.topic}.owner{self.owners}"
         self.tools.ask(tools.TOPIC, "--create", "--topic", mine)
         eventually(lambda: self.tools.offsets(mine) == [0], "the new topic has a leader")
@@ -56,22 +77,37 @@ class History:
         text = self.tools.ask(tools.TOPIC, "--describe", "--topic", self.topic)
         contains(text, "retention.ms=86400001", "the topic's config")
         # An Apache broker that has just started may be fenced for a moment.
-        eventually(lambda: self.tools.ask(tools.TOPIC, "--describe", "--topic", self.topic).count("Leader: 1") == 3,
-                   "all partitions have a leader")
-        contains(self.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-default", "--describe"), "log.cleaner.threads=2",
-                 "the brokers' default config")
-        contains(self.tools.call(tools.CLUSTER, "cluster-id", "--bootstrap-server", self.broker.bootstrap), "4L6g3nShT-eMCtK--X86sw",
-                 "the output of cluster-id")
+        eventually(
+            lambda: self.tools.ask(tools.TOPIC, "--describe", "--topic", self.topic).count("Leader: 1") == 3,
+            "all partitions have a leader",
+        )
+        contains(
+            self.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-default", "--describe"),
+            "log.cleaner.threads=2",
+            "the brokers' default config",
+        )
+        contains(
+            self.tools.call(tools.CLUSTER, "cluster-id", "--bootstrap-server", self.broker.bootstrap),
+            "4L6g3nShT-eMCtK--X86sw",
+            "the output of cluster-id",
+        )
         for owner in range(1, self.owners + 1):
-            equal([f"k:{owner}"], self.tools.consume(f"{self.topic}.owner{owner}", 1, "--from-beginning"),
-                  f"the topic of owner {owner}")
+            equal(
+                [f"k:{owner}"],
+                self.tools.consume(f"{self.topic}.owner{owner}", 1, "--from-beginning"),
+                f"the topic of owner {owner}",
+            )
         member = self.work.member(self.topic, self.work.name("checker"))
         got = drivers.await_records(member, self.end)
         self.work.leave(member)
         expected = sorted((p, o, drivers.key(i), drivers.value(i)) for i, (p, o, _) in enumerate(self.placed))
         equal(expected, sorted(got), "the records and their offsets")
-        rows = tools.rows(self.tools.ask(tools.GROUP, "--describe", "--group", "reader", "--timeout", 60000), "PARTITION")
-        equal(self.tools.offsets(self.topic), [int(r["CURRENT-OFFSET"]) for r in rows], "the committed offsets")
+        rows = tools.rows(
+            self.tools.ask(tools.GROUP, "--describe", "--group", "reader", "--timeout", 60000), "PARTITION"
+        )
+        equal(
+            self.tools.offsets(self.topic), [int(r["CURRENT-OFFSET"]) for r in rows], "the committed offsets"
+        )
 
 
 @pytest.mark.parametrize("ending", ["stopped", "killed"])
@@ -82,7 +118,9 @@ def test_dohle_continues_on_the_files_of_apache_kafka(testbed, ending):
 @pytest.mark.parametrize("ending", ["stopped", "killed"])
 def test_apache_kafka_continues_on_the_files_of_dohle(testbed, ending):
     if testbed.kind == "apache":
-        pytest.skip("with --broker apache, this test is the same as test_dohle_continues_on_the_files_of_apache_kafka")
+        pytest.skip(
+            "with --broker apache, this test is the same as test_dohle_continues_on_the_files_of_apache_kafka"
+        )
     _pass_around(testbed, testbed.kind, "apache", ending)
 
 
@@ -103,7 +141,9 @@ def _pass_around(testbed, first, second, ending):
                 previous.kill() if kill else previous.stop()
                 owner.take_over(previous).start()
                 history.bind(owner)
-                eventually(lambda: len(history.tools.offsets(history.topic)) == 3, "all partitions have a leader")
+                eventually(
+                    lambda: len(history.tools.offsets(history.topic)) == 3, "all partitions have a leader"
+                )
                 history.check()
                 history.go_on()
                 history.check()
@@ -130,9 +170,16 @@ def test_transaction_left_open_is_loaded_and_aborted(testbed):
         apache.broker = two.take_over(one)
         two.start()
         eventually(lambda: apache.offsets(topic) == [5], "the partition has a leader")
-        contains(apache.ask(tools.TRANSACTIONS, "describe", "--transactional-id", "left open"), "Ongoing", "the state of the transaction")
+        contains(
+            apache.ask(tools.TRANSACTIONS, "describe", "--transactional-id", "left open"),
+            "Ongoing",
+            "the state of the transaction",
+        )
         apache.ask(tools.TRANSACTIONS, "forceTerminateTransaction", "--transactionalId", "left open")
-        equal(["k:before", "k:behind"], apache.consume(topic, 2, "--from-beginning", "--isolation-level", "read_committed"),
-              "the records with read_committed")
+        equal(
+            ["k:before", "k:behind"],
+            apache.consume(topic, 2, "--from-beginning", "--isolation-level", "read_committed"),
+            "the records with read_committed",
+        )
     finally:
         apache.close()

@@ -17,8 +17,21 @@ class Files:
         self._tools = tools
         self.topic = tools.topic("files", 1, "segment.bytes=1048576", "index.interval.bytes=2000")
         self.group = self.topic + ".group"
-        tools.call(PRODUCER_PERFORMANCE, "--topic", self.topic, "--num-records", 6000, "--record-size", 500, "--throughput", -1,
-                   "--command-property", f"bootstrap.servers={broker.bootstrap}", "acks=all", "batch.size=4000")
+        tools.call(
+            PRODUCER_PERFORMANCE,
+            "--topic",
+            self.topic,
+            "--num-records",
+            6000,
+            "--record-size",
+            500,
+            "--throughput",
+            -1,
+            "--command-property",
+            f"bootstrap.servers={broker.bootstrap}",
+            "acks=all",
+            "batch.size=4000",
+        )
         tools.consume(self.topic, 100, "--from-beginning", "--group", self.group)
         broker.stop()
         self.data = broker.data
@@ -56,17 +69,32 @@ def test_indexes_pass_the_sanity_check(files):
         verified = files.dump("--verify-index-only", "--files", ",".join(map(str, paths)))
         for fault in ("Mismatch", "not found", "Non-consecutive", "out of order", "Exception"):
             check(fault not in text, f"the dump of the .{suffix} files reports a problem: {text[-1500:]}")
-            check(fault not in verified, f"the verification of the .{suffix} files reports a problem: {verified[-1500:]}")
+            check(
+                fault not in verified,
+                f"the verification of the .{suffix} files reports a problem: {verified[-1500:]}",
+            )
         entries = re.findall(r"^(offset|timestamp): \d+", text, re.M)
-        check(len(entries) >= (100 if suffix == "index" else 10), f"the .{suffix} files have only {len(entries)} entries")
+        check(
+            len(entries) >= (100 if suffix == "index" else 10),
+            f"the .{suffix} files have only {len(entries)} entries",
+        )
 
 
 def test_snapshots_hold_the_producer_state(files):
     paths = sorted(files.partition.glob("*.snapshot"))
-    check(paths and paths[-1].stem == f"{6000:020d}", f"no producer snapshot is at the log end offset: {[p.name for p in paths]}")
+    check(
+        paths and paths[-1].stem == f"{6000:020d}",
+        f"no producer snapshot is at the log end offset: {[p.name for p in paths]}",
+    )
     text = files.dump("--files", paths[-1])
-    check(re.search(r"producerId: \d+ producerEpoch: 0 coordinatorEpoch: -1 currentTxnFirstOffset: OptionalLong.empty lastTimestamp: \d+ "
-                    r"firstSequence: \d+ lastSequence: 5999 lastOffset: 5999", text), text)
+    check(
+        re.search(
+            r"producerId: \d+ producerEpoch: 0 coordinatorEpoch: -1 currentTxnFirstOffset: "
+            r"OptionalLong.empty lastTimestamp: \d+ firstSequence: \d+ lastSequence: 5999 lastOffset: 5999",
+            text,
+        ),
+        text,
+    )
 
 
 def test_consumer_offsets_can_be_dumped(files):
@@ -83,10 +111,21 @@ def test_consumer_offsets_can_be_dumped(files):
 def test_metadata_log_can_be_dumped(files):
     log = next(iter(sorted((files.data / "__cluster_metadata-0").glob("*.log"))))
     text = files.dump("--cluster-metadata-decoder", "--files", log)
-    for record in ("LeaderChange", "FEATURE_LEVEL_RECORD", "REGISTER_CONTROLLER_RECORD", "REGISTER_BROKER_RECORD", "TOPIC_RECORD",
-                   "PARTITION_RECORD", "CONFIG_RECORD", "PRODUCER_IDS_RECORD", "BROKER_REGISTRATION_CHANGE_RECORD"):
+    for record in (
+        "LeaderChange",
+        "FEATURE_LEVEL_RECORD",
+        "REGISTER_CONTROLLER_RECORD",
+        "REGISTER_BROKER_RECORD",
+        "TOPIC_RECORD",
+        "PARTITION_RECORD",
+        "CONFIG_RECORD",
+        "PRODUCER_IDS_RECORD",
+        "BROKER_REGISTRATION_CHANGE_RECORD",
+    ):
         contains(text, record, "the dump of the metadata log")
-    contains(text, f'"TOPIC_RECORD","version":0,"data":{{"name":"{files.topic}"', "the dump of the metadata log")
+    contains(
+        text, f'"TOPIC_RECORD","version":0,"data":{{"name":"{files.topic}"', "the dump of the metadata log"
+    )
     for fault in ("isvalid: false", "Could not", "Exception"):
         check(fault not in text, f"the dump of the metadata log contains '{fault}'")
     for checkpoint in (files.data / "__cluster_metadata-0").glob("*.checkpoint"):
@@ -96,18 +135,27 @@ def test_metadata_log_can_be_dumped(files):
 
 
 def test_small_files_have_the_format_of_apache_kafka(files):
-    meta = dict(line.split("=") for line in (files.data / "meta.properties").read_text().splitlines() if "=" in line)
+    meta = dict(
+        line.split("=") for line in (files.data / "meta.properties").read_text().splitlines() if "=" in line
+    )
     equal({"version", "cluster.id", "node.id", "directory.id"}, set(meta), "the keys of meta.properties")
     equal(("1", "1"), (meta["version"], meta["node.id"]), "the version and the node id in meta.properties")
     shutdown = json.loads((files.data / ".kafka_cleanshutdown").read_text())
     equal({"version", "brokerEpoch"}, set(shutdown), "the keys of .kafka_cleanshutdown")
     state = json.loads((files.data / "__cluster_metadata-0/quorum-state").read_text())
-    equal((1, 1), (state["leaderId"], state["data_version"]), "the leader and the data version in quorum-state")
+    equal(
+        (1, 1), (state["leaderId"], state["data_version"]), "the leader and the data version in quorum-state"
+    )
     for name in ("recovery-point-offset-checkpoint", "replication-offset-checkpoint"):
         lines = (files.data / name).read_text().splitlines()
         equal(("0", len(lines) - 2), (lines[0], int(lines[1])), name)
         check(f"{files.topic} 0 6000" in lines, f"{name} lacks the partition's end offset: {lines}")
     lines = (files.partition / "leader-epoch-checkpoint").read_text().splitlines()
     equal(["0", "1", "0 0"], lines, "leader-epoch-checkpoint")
-    check(re.fullmatch(r"version: 0\ntopic_id: [A-Za-z0-9_-]{22}", (files.partition / "partition.metadata").read_text().strip()),
-          "partition.metadata does not have Kafka's format")
+    check(
+        re.fullmatch(
+            r"version: 0\ntopic_id: [A-Za-z0-9_-]{22}",
+            (files.partition / "partition.metadata").read_text().strip(),
+        ),
+        "partition.metadata does not have Kafka's format",
+    )

@@ -21,10 +21,17 @@ def _scenarios(version, quick_prefix=None):
     """
     text = "".join(path.read_text() for path in jvm.sources(version))
     found = re.findall(r'interop\.add(Alone)?\((?:"([^"]+)",)?', text)
-    check(all(name for _, name in found), "the first argument of interop.add() and interop.addAlone() must be a string literal")
+    check(
+        all(name for _, name in found),
+        "the first argument of interop.add() and interop.addAlone() must be a string literal",
+    )
     # The JVM runs the scenarios that were registered with addAlone() last.
-    return [pytest.param(name, marks=[pytest.mark.quick] if quick_prefix and name.startswith(quick_prefix) else [])
-            for _, name in sorted(found, key=lambda match: match[0])]
+    return [
+        pytest.param(
+            name, marks=[pytest.mark.quick] if quick_prefix and name.startswith(quick_prefix) else []
+        )
+        for _, name in sorted(found, key=lambda match: match[0])
+    ]
 
 
 class ScenarioRunner:
@@ -32,7 +39,10 @@ class ScenarioRunner:
 
     def __init__(self, broker, version, names):
         self._broker = broker
-        self._child = Child([*jvm.command("Interop", version), broker.bootstrap, version, *names], broker.directory / "scenarios.log")
+        self._child = Child(
+            [*jvm.command("Interop", version), broker.bootstrap, version, *names],
+            broker.directory / "scenarios.log",
+        )
         self._names = set(names)  # The scenarios that have not passed yet.
         self._results = {}
 
@@ -53,12 +63,19 @@ class ScenarioRunner:
         self._names.discard(name)
         if not self._names:
             code = self._child.finish(240)
-            check(code == 0, f"the JVM exited with code {code} after its last scenario\n{self._child.log_tail()}")
+            check(
+                code == 0,
+                f"the JVM exited with code {code} after its last scenario\n{self._child.log_tail()}",
+            )
 
     def _check_broker(self):
-        """Fails the current test if the broker has crashed, and restarts the broker for the remaining tests."""
+        """Fails the current test if the broker has crashed, and restarts the broker for the
+        remaining tests.
+        """
         if not self._broker.alive():
-            message = f"the broker exited with code {self._broker.process.returncode}\n{self._broker.log_tail()}"
+            message = (
+                f"the broker exited with code {self._broker.process.returncode}\n{self._broker.log_tail()}"
+            )
             self._broker.start()
             raise Failure(message)
 

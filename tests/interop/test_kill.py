@@ -1,6 +1,7 @@
 """Kills a broker repeatedly under load.
 
-Every acknowledged record must be in the log once and in order, and committed offsets must never move backwards.
+Every acknowledged record must be in the log once and in order, and committed offsets must never move
+backwards.
 """
 
 import random
@@ -37,8 +38,26 @@ def _read_all(broker, topic):
     kcat = packages.command("kcat", "kcat")
     records = {}
     for p in range(PARTITIONS):
-        out = run_process([kcat, "-b", broker.bootstrap, "-C", "-t", topic, "-p", p, "-o", "beginning", "-e", "-q", "-X", "check.crcs=true",
-                           "-f", "%o %s\n"])[1]
+        out = run_process(
+            [
+                kcat,
+                "-b",
+                broker.bootstrap,
+                "-C",
+                "-t",
+                topic,
+                "-p",
+                p,
+                "-o",
+                "beginning",
+                "-e",
+                "-q",
+                "-X",
+                "check.crcs=true",
+                "-f",
+                "%o %s\n",
+            ]
+        )[1]
         records[p] = [tuple(int(x) for x in line.split()) for line in out.splitlines()]
     return records
 
@@ -50,25 +69,40 @@ def test_kill_under_load_loses_no_acknowledged_record(testbed):
     with drivers.Work(broker, drivers.LIBRDKAFKA) as work:
         topic, group = "numbers", "readers"
         work.drive("create", topic, str(PARTITIONS))
-        load = Child([*jvm.command("Load"), broker.bootstrap, topic, str(PARTITIONS), group], testbed.directory / "load.log")
+        load = Child(
+            [*jvm.command("Load"), broker.bootstrap, topic, str(PARTITIONS), group],
+            testbed.directory / "load.log",
+        )
         try:
             floor = {}
             for kill in range(KILLS):
                 acked = len(_parsed(load.lines, "acked"))
                 committed = len(_parsed(load.lines, "committed"))
-                load.wait_for(lambda lines: len(_parsed(lines, "acked")) > acked + 300 and len(_parsed(lines, "committed")) > committed + 3,
-                              f"progress before kill {kill + 1}", 60)
+                load.wait_for(
+                    lambda lines: (
+                        len(_parsed(lines, "acked")) > acked + 300
+                        and len(_parsed(lines, "committed")) > committed + 3
+                    ),
+                    f"progress before kill {kill + 1}",
+                    60,
+                )
                 time.sleep(chance.random() * 0.5)
                 broker.kill()
                 # Some lines that were printed before the kill may still be in the pipe. Their commits must
                 # also have survived.
                 broker.start()
                 floor = {p: max(o, floor.get(p, 0)) for p, o in _promised(list(load.lines)).items()}
-                now = eventually(lambda: _committed(work.environment, topic, group),
-                                 "the committed offsets can be read after the kill", 30)
+                now = eventually(
+                    lambda: _committed(work.environment, topic, group),
+                    "the committed offsets can be read after the kill",
+                    30,
+                )
                 for p, o in floor.items():
-                    check(now.get(p, -1) >= o,
-                          f"after kill {kill + 1}, the committed offset of partition {p} fell from {o} to {now.get(p)}")
+                    check(
+                        now.get(p, -1) >= o,
+                        f"after kill {kill + 1}, the committed offset of partition {p} fell from {o} to "
+                        f"{now.get(p)}",
+                    )
             load.process.stdin.close()
             load.wait_for(lambda lines: "ended" in lines, "the load's end", 90)
         finally:
@@ -83,12 +117,20 @@ def test_kill_under_load_loses_no_acknowledged_record(testbed):
     for p, found in records.items():
         equal(list(range(len(found))), [o for o, _ in found], f"the offsets of partition {p}")
         numbers = [n for _, n in found]
-        equal(sorted(set(numbers)), numbers, f"the values of partition {p}, which must be unique and in order")
+        equal(
+            sorted(set(numbers)), numbers, f"the values of partition {p}, which must be unique and in order"
+        )
         at = dict(found)
         for q, offset, number in acked:
             if q == p:
-                equal(number, at.get(offset), f"the record that was acknowledged at offset {offset} of partition {p}")
+                equal(
+                    number,
+                    at.get(offset),
+                    f"the record that was acknowledged at offset {offset} of partition {p}",
+                )
     everything = {n for found in records.values() for _, n in found}
     sent = {n for _, _, n in acked} | refused
-    check(everything <= sent, f"the log contains records that were never sent: {sorted(everything - sent)[:10]}")
+    check(
+        everything <= sent, f"the log contains records that were never sent: {sorted(everything - sent)[:10]}"
+    )
     print(f"{len(acked)} acknowledged, {len(refused)} refused, {KILLS} kills", flush=True)

@@ -1,4 +1,7 @@
-"""Tests `dohle-broker migrate check`. Every kind of command that it prints is run, and must resolve its problem."""
+"""Tests `dohle-broker migrate check`.
+
+Every kind of command that it prints is run, and must resolve its problem.
+"""
 
 import contextlib
 import struct
@@ -15,7 +18,7 @@ from interop.ground import Ground
 from interop.migration import await_no_problem, migrate_check
 from interop.test_secure_clients import CERTIFICATE, GSSAPI, LOGINS, OAUTHBEARER, PASSWORD, SecureGround
 
-HOSTILE_GROUP = "it's a $(group) \\ \"x\""
+HOSTILE_GROUP = 'it\'s a $(group) \\ "x"'
 
 
 def _with_plugins(apache):
@@ -52,33 +55,76 @@ def _take_over(testbed, apache):
 def _expect(report, *subjects):
     equal(1, report.code, f"the exit code after\n{report.text}")
     for subject in subjects:
-        equal(1, sum(subject in problem.text for problem in report.problems), f"the number of problems with {subject} in\n{report.text}")
+        equal(
+            1,
+            sum(subject in problem.text for problem in report.problems),
+            f"the number of problems with {subject} in\n{report.text}",
+        )
     equal(len(subjects), len(report.problems), f"the number of problems in\n{report.text}")
 
 
 def test_commands_resolve_plugins_groups_and_tiered_storage(testbed):
-    plugins = {"authorizer.class.name": "Plugins$Authorizer", "create.topic.policy.class.name": "\\\n  Plugins$Policy",
-               "replica.selector.class": "Plugins$Selector", "group.consumer.assignors": "Plugins$Assignor",
-               "principal.builder.class": "Plugins$Principals", "remote.log.storage.system.enable": "true"}
-    apache = _with_plugins(testbed.new_broker("apache", "apache", **plugins, **{
-        "super.users": "User:ANONYMOUS", "remote.log.storage.manager.class.name": "Plugins$Storage",
-        "remote.log.metadata.manager.listener.name": "PLAINTEXT", "rlmm.config.remote.log.metadata.topic.replication.factor": "1",
-        "rlmm.config.remote.log.metadata.topic.min.isr": "1", "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
-        "share.coordinator.state.topic.num.partitions": "1"})).start()
+    plugins = {
+        "authorizer.class.name": "Plugins$Authorizer",
+        "create.topic.policy.class.name": "\\\n  Plugins$Policy",
+        "replica.selector.class": "Plugins$Selector",
+        "group.consumer.assignors": "Plugins$Assignor",
+        "principal.builder.class": "Plugins$Principals",
+        "remote.log.storage.system.enable": "true",
+    }
+    apache = _with_plugins(
+        testbed.new_broker(
+            "apache",
+            "apache",
+            **plugins,
+            **{
+                "super.users": "User:ANONYMOUS",
+                "remote.log.storage.manager.class.name": "Plugins$Storage",
+                "remote.log.metadata.manager.listener.name": "PLAINTEXT",
+                "rlmm.config.remote.log.metadata.topic.replication.factor": "1",
+                "rlmm.config.remote.log.metadata.topic.min.isr": "1",
+                "rlmm.config.remote.log.metadata.topic.num.partitions": "1",
+                "share.coordinator.state.topic.num.partitions": "1",
+            },
+        )
+    ).start()
     with contextlib.closing(tools.Tools(apache)) as kafka_tools:
-        topic, tiered = kafka_tools.topic("plain"), kafka_tools.topic("tiered", 1, "remote.storage.enable=true")
+        topic, tiered = (
+            kafka_tools.topic("plain"),
+            kafka_tools.topic("tiered", 1, "remote.storage.enable=true"),
+        )
         kafka_tools.produce(topic, ["a:1", "b:2"])
         migration.share_consume(kafka_tools, HOSTILE_GROUP, topic, 2)
         for group in ("kept", "abandoned"):
             migration.create_streams_group(apache, group, topic, 1)
-        kafka_tools.ask(tools.CONFIG, "--alter", "--broker", 1, "--add-config", "listener.name.plaintext.principal.builder.class=Plugins$Principals")
+        kafka_tools.ask(
+            tools.CONFIG,
+            "--alter",
+            "--broker",
+            1,
+            "--add-config",
+            "listener.name.plaintext.principal.builder.class=Plugins$Principals",
+        )
 
         report = migrate_check(apache.bootstrap)
-        _expect(report, *(f"support {key}=" for key in plugins), "is a share group", "kept is a streams", "abandoned is a streams",
-                f"{tiered} uses tiered", "dynamic setting listener.name.plaintext.principal.builder.class")
+        _expect(
+            report,
+            *(f"support {key}=" for key in plugins),
+            "is a share group",
+            "kept is a streams",
+            "abandoned is a streams",
+            f"{tiered} uses tiered",
+            "dynamic setting listener.name.plaintext.principal.builder.class",
+        )
         # As the report advises, this application continues with the classic protocol.
-        equal(["b:2"], kafka_tools.consume(topic, 1, "--group", "kept", "--command-property", "group.protocol=classic"), "the next record of the group")
-        _resolve(kafka_tools, [problem for problem in report.problems if "kept is a streams" not in problem.text])
+        equal(
+            ["b:2"],
+            kafka_tools.consume(topic, 1, "--group", "kept", "--command-property", "group.protocol=classic"),
+            "the next record of the group",
+        )
+        _resolve(
+            kafka_tools, [problem for problem in report.problems if "kept is a streams" not in problem.text]
+        )
         apache.stop()
         _launch(apache, apache.directory / "server.properties")
         await_no_problem(apache.bootstrap)
@@ -112,11 +158,18 @@ def test_commands_resolve_feature_levels_and_old_records(testbed):
         kafka_tools.produce(topic, ["key:new"])
 
         report = migrate_check(apache.bootstrap, "--config", properties)
-        _expect(report, "metadata.version has level 31", "records below offset 2", "unstable.feature.versions.enable")
+        _expect(
+            report,
+            "metadata.version has level 31",
+            "records below offset 2",
+            "unstable.feature.versions.enable",
+        )
         _resolve(kafka_tools, report.problems)
         await_no_problem(apache.bootstrap, "--config", properties)
         _take_over(testbed, apache)
-        equal(["key:new"], kafka_tools.consume(topic, 1, "--from-beginning"), "the remaining record under Dohle")
+        equal(
+            ["key:new"], kafka_tools.consume(topic, 1, "--from-beginning"), "the remaining record under Dohle"
+        )
 
 
 def test_an_offline_broker_is_a_problem(testbed):
@@ -124,7 +177,10 @@ def test_an_offline_broker_is_a_problem(testbed):
         await_no_problem(ground.cluster.bootstrap)
         ground.nodes[3].stop()
         ground.cluster.await_brokers()
-        report = eventually(lambda: (found := migrate_check(ground.cluster.bootstrap)).problems and found, "the check reports a problem")
+        report = eventually(
+            lambda: (found := migrate_check(ground.cluster.bootstrap)).problems and found,
+            "the check reports a problem",
+        )
         _expect(report, "Broker 3 is offline")
         _resolve(ground.tools, report.problems)
         await_no_problem(ground.cluster.bootstrap)
@@ -144,28 +200,55 @@ def test_secured_apache_kafka_is_checked_with_credentials(testbed):
     apache = _with_plugins(testbed.new_broker("apache", "apache"))
     apache.port, apache.controller_port = brokers.free_port(), brokers.free_port()
     listeners = f"PLAINTEXT://localhost:{apache.port},CLIENT://localhost:{port}"
-    apache.overrides.update({
-        **acls.AUTHORIZER, **authority.issue("node").stores(), **sasl.listener_properties("CLIENT", {"admin": "secret", "guest": "secret"}),
-        "listener.name.client.plain.sasl.server.callback.handler.class": "Plugins$Passwords", "super.users": "User:ANONYMOUS;User:admin",
-        "listeners": f"{listeners},CONTROLLER://localhost:{apache.controller_port}", "advertised.listeners": listeners,
-        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CLIENT:SASL_SSL,CONTROLLER:PLAINTEXT"})
+    apache.overrides.update(
+        {
+            **acls.AUTHORIZER,
+            **authority.issue("node").stores(),
+            **sasl.listener_properties("CLIENT", {"admin": "secret", "guest": "secret"}),
+            "listener.name.client.plain.sasl.server.callback.handler.class": "Plugins$Passwords",
+            "super.users": "User:ANONYMOUS;User:admin",
+            "listeners": f"{listeners},CONTROLLER://localhost:{apache.controller_port}",
+            "advertised.listeners": listeners,
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CLIENT:SASL_SSL,CONTROLLER:PLAINTEXT",
+        }
+    )
     apache.start()
 
     def check_as(user, password):
-        path = _client_file(apache.directory, {
-            "security.protocol": "SASL_SSL", "ssl.truststore.type": "PEM", "ssl.truststore.location": authority.issue(user).trust,
-            "sasl.mechanism": "PLAIN", "sasl.jaas.config": sasl.jaas(sasl.PLAIN, username=user, password=password)})
+        path = _client_file(
+            apache.directory,
+            {
+                "security.protocol": "SASL_SSL",
+                "ssl.truststore.type": "PEM",
+                "ssl.truststore.location": authority.issue(user).trust,
+                "sasl.mechanism": "PLAIN",
+                "sasl.jaas.config": sasl.jaas(sasl.PLAIN, username=user, password=password),
+            },
+        )
         return migrate_check(f"localhost:{port}", "--command-config", path)
 
     with contextlib.closing(tools.Tools(apache)) as kafka_tools:
         migration.create_streams_group(apache, "app", kafka_tools.topic("input"), 0)
-        contains(check_as("guest", "secret").text, "Use a principal that has Describe", "the error without permissions")
-        contains(check_as("admin", "wrong").text, "--command-config has the TLS and SASL settings", "the error for a wrong password")
+        contains(
+            check_as("guest", "secret").text,
+            "Use a principal that has Describe",
+            "the error without permissions",
+        )
+        contains(
+            check_as("admin", "wrong").text,
+            "--command-config has the TLS and SASL settings",
+            "the error for a wrong password",
+        )
         report = check_as("admin", "secret")
         _expect(report, "app is a streams group", "Plugins$Passwords")
         _resolve(kafka_tools, report.problems)
-        await_no_problem(f"localhost:{port}", "--command-config", apache.directory / "client.properties",
-                         "--config", apache.directory / "server.properties")
+        await_no_problem(
+            f"localhost:{port}",
+            "--command-config",
+            apache.directory / "client.properties",
+            "--config",
+            apache.directory / "server.properties",
+        )
 
 
 def new_ground(testbed):
@@ -175,21 +258,48 @@ def new_ground(testbed):
 @pytest.mark.parametrize("login", LOGINS)
 def test_every_way_to_log_in(ground, login):
     """The user has only the permissions that the guide names."""
-    grants = [acls.acl(kind, name, operation, principal=f"User:{login}") for operation in ("DESCRIBE", "DESCRIBE_CONFIGS")
-              for kind, name in ((acls.CLUSTER, acls.CLUSTER_NAME), (acls.TOPIC, "*"))]
+    grants = [
+        acls.acl(kind, name, operation, principal=f"User:{login}")
+        for operation in ("DESCRIBE", "DESCRIBE_CONFIGS")
+        for kind, name in ((acls.CLUSTER, acls.CLUSTER_NAME), (acls.TOPIC, "*"))
+    ]
     ground.state.ask(ground.nodes[1], "CreateAcls", 3, {"creations": grants})
     ground.topic("visible", 1)
     given = ground.driver_environment(login)
-    properties = {"ssl.truststore.type": "PEM", "ssl.truststore.location": given["DRIVER_CA"], "security.protocol": "SASL_SSL", "sasl.mechanism": login}
+    properties = {
+        "ssl.truststore.type": "PEM",
+        "ssl.truststore.location": given["DRIVER_CA"],
+        "security.protocol": "SASL_SSL",
+        "sasl.mechanism": login,
+    }
     if login == CERTIFICATE:
-        properties.update({"security.protocol": "SSL", "ssl.keystore.type": "PEM", "ssl.keystore.location": given["DRIVER_KEY_AND_CERTIFICATE"]})
+        properties.update(
+            {
+                "security.protocol": "SSL",
+                "ssl.keystore.type": "PEM",
+                "ssl.keystore.location": given["DRIVER_KEY_AND_CERTIFICATE"],
+            }
+        )
     elif login == OAUTHBEARER:
-        properties.update({"sasl.jaas.config": oauth.jaas(clientId=login, clientSecret=PASSWORD),
-                           "sasl.oauthbearer.token.endpoint.url": given["DRIVER_TOKEN_URL"]})
+        properties.update(
+            {
+                "sasl.jaas.config": oauth.jaas(clientId=login, clientSecret=PASSWORD),
+                "sasl.oauthbearer.token.endpoint.url": given["DRIVER_TOKEN_URL"],
+            }
+        )
     elif login == GSSAPI:
-        properties.update({"sasl.jaas.config": kerberos.jaas(given["DRIVER_KEYTAB"], login), "sasl.kerberos.service.name": "kafka"})
+        properties.update(
+            {
+                "sasl.jaas.config": kerberos.jaas(given["DRIVER_KEYTAB"], login),
+                "sasl.kerberos.service.name": "kafka",
+            }
+        )
     else:
         properties["sasl.jaas.config"] = sasl.jaas(login, username=login, password=PASSWORD)
-    report = await_no_problem(given["BOOTSTRAP"], "--command-config", _client_file(ground.directory, properties),
-                              environment={name: value for name, value in given.items() if name == "KRB5_CONFIG"})
+    report = await_no_problem(
+        given["BOOTSTRAP"],
+        "--command-config",
+        _client_file(ground.directory, properties),
+        environment={name: value for name, value in given.items() if name == "KRB5_CONFIG"},
+    )
     contains(report.text, "brokers: 3", "the report")

@@ -17,17 +17,32 @@ from interop.ground import Ground, stream_argv
 GUIDE = (packages.ROOT / "docs/how-to/migrate-from-kafka.md").read_text()
 PROPERTIES = "/etc/kafka/server.properties"
 # These keys undo the harness's tuning.
-DEFAULTS = dict.fromkeys([
-    "auto.create.topics.enable", "auto.leader.rebalance.enable",
-    "group.consumer.heartbeat.interval.ms", "group.consumer.min.heartbeat.interval.ms", "group.consumer.min.session.timeout.ms",
-    "group.consumer.session.timeout.ms", "group.initial.rebalance.delay.ms", "group.min.session.timeout.ms", "log.retention.check.interval.ms",
-    "log.segment.delete.delay.ms", "min.insync.replicas", "offsets.topic.num.partitions", "transaction.state.log.num.partitions"])
+DEFAULTS = dict.fromkeys(
+    [
+        "auto.create.topics.enable",
+        "auto.leader.rebalance.enable",
+        "group.consumer.heartbeat.interval.ms",
+        "group.consumer.min.heartbeat.interval.ms",
+        "group.consumer.min.session.timeout.ms",
+        "group.consumer.session.timeout.ms",
+        "group.initial.rebalance.delay.ms",
+        "group.min.session.timeout.ms",
+        "log.retention.check.interval.ms",
+        "log.segment.delete.delay.ms",
+        "min.insync.replicas",
+        "offsets.topic.num.partitions",
+        "transaction.state.log.num.partitions",
+    ]
+)
 TEAM = "team"  # The group with several members.
 
 
 def _blocks(heading, language="sh"):
     section = GUIDE.split(f"\n## {heading}\n")[1].split("\n## ")[0]
-    return [textwrap.dedent(block).strip() for block in re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL)]
+    return [
+        textwrap.dedent(block).strip()
+        for block in re.findall(rf"```{language}\n(.*?)```", section, re.DOTALL)
+    ]
 
 
 def _run(ground, command, node=None):
@@ -42,9 +57,13 @@ def _run(ground, command, node=None):
 
 def _replace(ground, node, kind):
     """Follows the numbered steps of the guide for one node."""
-    check_node, list_lagging, start, probe, describe_quorum, elect = "\n".join(_blocks("Replace the nodes")).splitlines()
+    check_node, list_lagging, start, probe, describe_quorum, elect = "\n".join(
+        _blocks("Replace the nodes")
+    ).splitlines()
     if kind == DOHLE:
-        contains(_run(ground, check_node, node), "The check found no problem.", f"the check of node {node.node_id}")
+        contains(
+            _run(ground, check_node, node), "The check found no problem.", f"the check of node {node.node_id}"
+        )
     eventually(lambda: "Partition:" not in _run(ground, list_lagging), "no partition is under-replicated")
     node.stop()
     equal(f"dohle-broker {PROPERTIES}", start, "the guide's command, which the harness runs in the same form")
@@ -53,54 +72,99 @@ def _replace(ground, node, kind):
         eventually(lambda: [_run(ground, probe, node)], f"node {node.node_id} is ready")
     ground.cluster.await_brokers()
     ground.cluster.await_whole(timeout_s=120)
-    eventually(lambda: [row["Lag"] for row in tools.rows(_run(ground, describe_quorum), "NodeId")] == ["0"] * 3, "the quorum has caught up")
+    eventually(
+        lambda: [row["Lag"] for row in tools.rows(_run(ground, describe_quorum), "NodeId")] == ["0"] * 3,
+        "the quorum has caught up",
+    )
     eventually(lambda: [_run(ground, elect)], "the preferred leaders are elected")
 
 
 def _coordinator(ground, key):
-    found = ground.state.ask(next(node for node in ground.nodes.values() if node.serves()), "FindCoordinator", 3, {"key": key})
+    found = ground.state.ask(
+        next(node for node in ground.nodes.values() if node.serves()), "FindCoordinator", 3, {"key": key}
+    )
     equal(0, found["errorCode"], f"the error of FindCoordinator for {key}")
     return ground.nodes[found["nodeId"]]
 
 
 def _stable_group(ground, group, size):
-    """Waits until a consumer group is stable. Returns the kind of its coordinator, and its epoch and assignment."""
+    """Waits until a consumer group is stable.
+
+    Returns the kind of its coordinator, and its epoch and assignment.
+    """
+
     def describe():
         node = _coordinator(ground, group)
         found = ground.state.ask(node, "ConsumerGroupDescribe", 1, {"groupIds": [group]})["groups"][0]
-        equal((0, "Stable", size), (found["errorCode"], found["groupState"], len(found["members"])), f"the state of {group}")
-        owned = {m["memberId"]: sorted(p for topic in m["assignment"]["topicPartitions"] for p in topic["partitions"]) for m in found["members"]}
+        equal(
+            (0, "Stable", size),
+            (found["errorCode"], found["groupState"], len(found["members"])),
+            f"the state of {group}",
+        )
+        owned = {
+            m["memberId"]: sorted(
+                p for topic in m["assignment"]["topicPartitions"] for p in topic["partitions"]
+            )
+            for m in found["members"]
+        }
         equal([0, 1, 2], sorted(sum(owned.values(), [])), f"the assigned partitions of {group}")
         return node.kind, (found["groupEpoch"], owned)
+
     return eventually(describe, f"{group} is stable with {size} members", 90)
 
 
 def _consumer(ground, client, topic, name, group):
-    return history.Stream(["env", "CLIENT_PROPERTIES=group.protocol=consumer", *stream_argv(client)], ground.cluster.bootstrap, topic, 3, name,
-                          ground.directory / f"{name}.log", rate=10, group=group)
+    return history.Stream(
+        ["env", "CLIENT_PROPERTIES=group.protocol=consumer", *stream_argv(client)],
+        ground.cluster.bootstrap,
+        topic,
+        3,
+        name,
+        ground.directory / f"{name}.log",
+        rate=10,
+        group=group,
+    )
 
 
 def _check_cluster(ground):
     """Runs the first command of the guide, whose output must be the one that the guide shows."""
+
     def without_details(text):
         """Removes the first line, the addresses and the list of ignored settings."""
-        return re.sub(r"--bootstrap-server \S+|buffers: .*?\. ", "", " ".join(text.strip().split("\n", 1)[1].split()))
+        return re.sub(
+            r"--bootstrap-server \S+|buffers: .*?\. ", "", " ".join(text.strip().split("\n", 1)[1].split())
+        )
 
     command, expected = _blocks("Check the cluster")[0], _blocks("Check the cluster", "text")[0]
     equal(without_details(expected), without_details(_run(ground, command)), "the output of the check")
 
 
 def _feature_levels(ground):
-    return dict(re.findall(r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", ground.tools.ask(tools.FEATURES, "describe")))
+    return dict(
+        re.findall(
+            r"Feature: (\S+).*FinalizedVersionLevel: (\S+)", ground.tools.ask(tools.FEATURES, "describe")
+        )
+    )
 
 
 def test_guide_migrates_a_cluster_and_back(testbed):
-    with Ground(testbed, "guide", {i: (APACHE, BOTH) for i in (1, 2, 3)}, **DEFAULTS) as ground, contextlib.ExitStack() as stack:
+    with (
+        Ground(testbed, "guide", {i: (APACHE, BOTH) for i in (1, 2, 3)}, **DEFAULTS) as ground,
+        contextlib.ExitStack() as stack,
+    ):
         live, shared, written = (ground.topic(name) for name in ("live", "shared", "written"))
         levels = _feature_levels(ground)
-        equal(["1", "1", "1", "1", "2"], [levels[f"{name}.version"] for name in ("eligible.leader.replicas", "group", "share", "streams", "transaction")],
-              "the default feature levels")
-        ground.streams += [_consumer(ground, client, live, client, f"readers.{client}") for client in testbed.streams]
+        equal(
+            ["1", "1", "1", "1", "2"],
+            [
+                levels[f"{name}.version"]
+                for name in ("eligible.leader.replicas", "group", "share", "streams", "transaction")
+            ],
+            "the default feature levels",
+        )
+        ground.streams += [
+            _consumer(ground, client, live, client, f"readers.{client}") for client in testbed.streams
+        ]
         team = []
 
         def join():
@@ -109,20 +173,26 @@ def test_guide_migrates_a_cluster_and_back(testbed):
 
         join()
         join()
-        load = stack.enter_context(transactions.Load(ground, [drivers.JAVA, drivers.CONFLUENT], [(written, p) for p in range(3)]))
+        load = stack.enter_context(
+            transactions.Load(ground, [drivers.JAVA, drivers.CONFLUENT], [(written, p) for p in range(3)])
+        )
         ground.progress("at first", 120)
         _check_cluster(ground)
 
         # The coordinator of the team is replaced first, so that it also changes its kind in a shortened run.
         first = eventually(lambda: _coordinator(ground, TEAM), "the team has a coordinator")
-        nodes = sorted(ground.nodes.values(), key=lambda node: node is not first)[:testbed.replacements]
+        nodes = sorted(ground.nodes.values(), key=lambda node: node is not first)[: testbed.replacements]
         for kind in (DOHLE, APACHE):
             before = _stable_group(ground, TEAM, len(team))[1]
             for node in nodes:
                 _replace(ground, node, kind)
                 ground.progress(f"with node {node.node_id} as {kind}", 120)
                 load.await_progress(f"with node {node.node_id} as {kind}")
-                equal((kind, before), _stable_group(ground, TEAM, len(team)), "the team, which no move of its coordinator may rebalance")
+                equal(
+                    (kind, before),
+                    _stable_group(ground, TEAM, len(team)),
+                    "the team, which no move of its coordinator may rebalance",
+                )
             # Each program also writes a rebalance, and Apache Kafka must load the one that Dohle has written.
             join() if kind == DOHLE else team.pop().end()
             check(_stable_group(ground, TEAM, len(team))[1] != before, "the team has not rebalanced")
@@ -131,5 +201,8 @@ def test_guide_migrates_a_cluster_and_back(testbed):
         load.finish()
         equal([], ground.settle(live), "the records whose sending failed")
         for name in ("__consumer_offsets", "__transaction_state"):
-            eventually(lambda n=name: ground.check_internal_replicas(n) is None, f"the replicas of {name} are identical")
+            eventually(
+                lambda n=name: ground.check_internal_replicas(n) is None,
+                f"the replicas of {name} are identical",
+            )
         ground.check_metadata_logs()

@@ -1,6 +1,7 @@
 """Tests disks that fail, fill up or become read-only, and corrupt files.
 
-The tests check the error that a client receives, the log line and the metric, and that other partitions stay available.
+The tests check the error that a client receives, the log line and the metric, and that other partitions stay
+available.
 """
 
 import contextlib
@@ -19,37 +20,78 @@ from interop.disk import Disk
 
 DISK_ERROR = "Disk error"  # This is librdkafka's text for KAFKA_STORAGE_ERROR.
 CORRUPT_MESSAGE, STORAGE_ERROR, NOT_LEADER = 2, 56, 6
-APACHE_STOPS = "Apache Kafka shuts down when its only log directory refuses a write, and doesn't start with one that is read-only"
+APACHE_STOPS = (
+    "Apache Kafka shuts down when its only log directory refuses a write, and doesn't start with one that "
+    "is read-only"
+)
 
 _protocol = functools.cache(wire.Protocol)
 
 
 def kcat(broker, *args, stdin=None, must=True):
-    code, out, err = run_program([packages.command("kcat", "kcat"), "-b", broker.bootstrap, *args], stdin=stdin, check=must)
+    code, out, err = run_program(
+        [packages.command("kcat", "kcat"), "-b", broker.bootstrap, *args], stdin=stdin, check=must
+    )
     return code, out, err
 
 
 def create(broker, topic, partitions, *configs):
     """Creates a topic and waits until all its partitions have a leader."""
     settings = [dict(zip(("name", "value"), config.split("="))) for config in configs]
-    body = {"topics": [{"name": topic, "numPartitions": partitions, "replicationFactor": 1, "configs": settings}], "timeoutMs": 60000}
+    body = {
+        "topics": [{"name": topic, "numPartitions": partitions, "replicationFactor": 1, "configs": settings}],
+        "timeoutMs": 60000,
+    }
     with contextlib.closing(wire.Connection(broker.port, timeout_s=90)) as connection:
         connection.send(_protocol().request("CreateTopics", 7, body))
         result = _protocol().response("CreateTopics", 7, connection.receive())[1]["topics"][0]
     equal(0, result["errorCode"], f"the error code of CreateTopics ({result['errorMessage']})")
-    eventually(lambda: all(fetch_error(broker, topic, p, 0) == 0 for p in range(partitions)),
-               f"all partitions of {topic} have a leader")
+    eventually(
+        lambda: all(fetch_error(broker, topic, p, 0) == 0 for p in range(partitions)),
+        f"all partitions of {topic} have a leader",
+    )
 
 
 def produce(broker, topic, partition, values, must=True):
     """Produces each value in its own batch without retries, and returns kcat's error output."""
     lines = "".join(f"{value}\n" for value in values)
-    return kcat(broker, "-P", "-t", topic, "-p", partition, "-X", "acks=all", "-X", "retries=0", "-X", "message.timeout.ms=8000",
-                "-X", "batch.num.messages=1", stdin=lines, must=must)[2]
+    return kcat(
+        broker,
+        "-P",
+        "-t",
+        topic,
+        "-p",
+        partition,
+        "-X",
+        "acks=all",
+        "-X",
+        "retries=0",
+        "-X",
+        "message.timeout.ms=8000",
+        "-X",
+        "batch.num.messages=1",
+        stdin=lines,
+        must=must,
+    )[2]
 
 
 def consume(broker, topic, partition, offset="beginning"):
-    out = kcat(broker, "-C", "-t", topic, "-p", partition, "-o", offset, "-e", "-q", "-X", "check.crcs=true", "-f", "%s\n")[1]
+    out = kcat(
+        broker,
+        "-C",
+        "-t",
+        topic,
+        "-p",
+        partition,
+        "-o",
+        offset,
+        "-e",
+        "-q",
+        "-X",
+        "check.crcs=true",
+        "-f",
+        "%s\n",
+    )[1]
     return out.splitlines()
 
 
@@ -65,7 +107,7 @@ def fetch_error(broker, topic, partition, offset):
         answer = connection.recv(size, socket.MSG_WAITALL)
     # Skip the correlation id, throttle time, topic count, topic name, partition count and partition index.
     at = 4 + 4 + 4 + 2 + len(name) + 4 + 4
-    return struct.unpack(">h", answer[at:at + 2])[0]
+    return struct.unpack(">h", answer[at : at + 2])[0]
 
 
 def values(first, end):
@@ -89,10 +131,15 @@ def new_broker(testbed, name, directories=1, **overrides):
 
 
 def lines_with(broker, *parts):
-    return [line for line in broker.log_path.read_text(errors="replace").splitlines() if all(part in line for part in parts)]
+    return [
+        line
+        for line in broker.log_path.read_text(errors="replace").splitlines()
+        if all(part in line for part in parts)
+    ]
 
 
 # ---- A log directory that rejects writes temporarily
+
 
 def test_full_disk_gets_room(testbed):
     _check_refused_for_a_while(testbed, "ENOSPC", "free space")
@@ -112,14 +159,27 @@ def _check_refused_for_a_while(testbed, how, advice):
     produce(broker, "t", 0, values(0, 20))
     disk.fails(how, broker.data)
     for _ in range(3):
-        contains(produce(broker, "t", 0, values(900, 930), must=False), DISK_ERROR, f"the producer's output during {how}")
+        contains(
+            produce(broker, "t", 0, values(900, 930), must=False),
+            DISK_ERROR,
+            f"the producer's output during {how}",
+        )
     equal(values(0, 20), consume(broker, "t", 0), "the records that are readable during the fault")
     logged = lines_with(broker, "t-0", advice)
-    check(1 <= len(logged) <= 3,
-          f"expected 1 to 3 log lines with {advice!r} for 90 rejected writes, found {len(logged)}\n{broker.log_tail()}")
-    check(Admin(broker).scrape().get("dohle_storage_errors_total") >= 3, "dohle_storage_errors_total did not count the errors")
+    check(
+        1 <= len(logged) <= 3,
+        f"expected 1 to 3 log lines with {advice!r} for 90 rejected writes, found {len(logged)}\n"
+        f"{broker.log_tail()}",
+    )
+    check(
+        Admin(broker).scrape().get("dohle_storage_errors_total") >= 3,
+        "dohle_storage_errors_total did not count the errors",
+    )
     disk.is_well()
-    eventually(lambda: not produce(broker, "t", 0, values(20, 21), must=False), "writes succeed again without a restart")
+    eventually(
+        lambda: not produce(broker, "t", 0, values(20, 21), must=False),
+        "writes succeed again without a restart",
+    )
     eventually(lambda: _created(broker, "again"), "topics can be created again")
     produce(broker, "again", 0, values(0, 5))
     produce(broker, "t", 0, values(21, 40))
@@ -137,6 +197,7 @@ def _created(broker, topic):
 
 # ---- The directory of the metadata log
 
+
 def test_metadata_log_fails_and_the_broker_exits(testbed):
     """A broker exits when its metadata log fails, because it could no longer learn of new leaders."""
     broker = new_broker(testbed, "metadata-log")
@@ -148,8 +209,11 @@ def test_metadata_log_fails_and_the_broker_exits(testbed):
     eventually(lambda: not broker.alive(), "the broker exits", 60)
     if testbed.kind == "dohle":
         equal(4, broker.process.returncode, "the exit code")
-        contains(broker.log_path.read_text(errors="replace").splitlines()[-1], "its metadata log has failed",
-                 "the last line of the log")
+        contains(
+            broker.log_path.read_text(errors="replace").splitlines()[-1],
+            "its metadata log has failed",
+            "the last line of the log",
+        )
     else:
         equal(1, broker.process.returncode, "the exit code")
     disk.is_well()
@@ -159,6 +223,7 @@ def test_metadata_log_fails_and_the_broker_exits(testbed):
 
 
 # ---- One of two log directories
+
 
 def spread_over_two(testbed, name):
     """Starts a broker with two log directories, each with two partitions of ten records.
@@ -183,24 +248,41 @@ def check_offline(testbed, broker, good, bad):
     failed = str(broker.all_data[1])
     for p in good:
         produce(broker, "t", p, values(10, 15))
-        equal(values(0, 15), consume(broker, "t", p), f"the records of partition {p} in the healthy directory")
+        equal(
+            values(0, 15), consume(broker, "t", p), f"the records of partition {p} in the healthy directory"
+        )
     for p in bad:
-        check(fetch_error(broker, "t", p, 0) in (STORAGE_ERROR, NOT_LEADER),
-              f"a fetch from the offline partition {p} returned the code {fetch_error(broker, 't', p, 0)}")
+        check(
+            fetch_error(broker, "t", p, 0) in (STORAGE_ERROR, NOT_LEADER),
+            f"a fetch from the offline partition {p} returned the code {fetch_error(broker, 't', p, 0)}",
+        )
     # The broker reports the failure to the controller, which leaves these partitions without a leader.
-    eventually(lambda: all(re.search(rf"partition {p}, leader -1,", kcat(broker, "-L", "-t", "t")[1]) for p in bad),
-               "the offline partitions have no leader")
-    check(all(re.search(rf"partition {p}, leader 1,", kcat(broker, "-L", "-t", "t")[1]) for p in good),
-          "a partition in the healthy directory lost its leader")
+    eventually(
+        lambda: all(re.search(rf"partition {p}, leader -1,", kcat(broker, "-L", "-t", "t")[1]) for p in bad),
+        "the offline partitions have no leader",
+    )
+    check(
+        all(re.search(rf"partition {p}, leader 1,", kcat(broker, "-L", "-t", "t")[1]) for p in good),
+        "a partition in the healthy directory lost its leader",
+    )
     if testbed.kind == "dohle":
         scrape = Admin(broker).scrape()
         equal(1.0, scrape.get("kafka_log_logmanager_offlinelogdirectorycount"), "offlinelogdirectorycount")
-        equal(1.0, scrape.get("kafka_log_logmanager_logdirectoryoffline", logDirectory=failed),
-              "logdirectoryoffline of the failed directory")
-        equal(0.0, scrape.get("kafka_log_logmanager_logdirectoryoffline", logDirectory=str(broker.all_data[0])),
-              "logdirectoryoffline of the healthy directory")
-        contains("\n".join(lines_with(broker, failed, "offline")), "restart the broker",
-                 "the log lines about the offline directory")
+        equal(
+            1.0,
+            scrape.get("kafka_log_logmanager_logdirectoryoffline", logDirectory=failed),
+            "logdirectoryoffline of the failed directory",
+        )
+        equal(
+            0.0,
+            scrape.get("kafka_log_logmanager_logdirectoryoffline", logDirectory=str(broker.all_data[0])),
+            "logdirectoryoffline of the healthy directory",
+        )
+        contains(
+            "\n".join(lines_with(broker, failed, "offline")),
+            "restart the broker",
+            "the log lines about the offline directory",
+        )
 
 
 def check_all_back(broker, good, bad):
@@ -216,8 +298,11 @@ def check_all_back(broker, good, bad):
 def test_one_of_two_directories_fails(testbed):
     broker, disk, good, bad = spread_over_two(testbed, "fails")
     disk.fails("EIO", broker.all_data[1])
-    contains(produce(broker, "t", bad[0], values(900, 901), must=False), "Broker:",
-             "the output of a producer to the failed directory")
+    contains(
+        produce(broker, "t", bad[0], values(900, 901), must=False),
+        "Broker:",
+        "the output of a producer to the failed directory",
+    )
     check_offline(testbed, broker, good, bad)
     broker.kill()
     disk.is_well()
@@ -241,8 +326,10 @@ def _check_one_of_two_unusable_at_start(testbed, how):
     disk.fails(how, broker.all_data[1])
     broker.start()
     check_offline(testbed, broker, good, bad)
-    check(not any((broker.all_data[0] / f"t-{p}").exists() for p in bad),
-          "the broker created an empty log for a partition of the unusable directory")
+    check(
+        not any((broker.all_data[0] / f"t-{p}").exists() for p in bad),
+        "the broker created an empty log for a partition of the unusable directory",
+    )
     broker.stop()
     disk.is_well()
     broker.start()
@@ -272,6 +359,7 @@ def test_read_only_at_start(testbed):
 
 # ---- Corrupt and missing files
 
+
 def with_segments(testbed, name):
     """Returns a running broker whose partition t-0 has several segments."""
     broker = new_broker(testbed, name)
@@ -298,17 +386,28 @@ def test_corrupt_closed_segment_spares_the_other_records(testbed):
     flip(first, 8)  # This corrupts the length of the first batch.
     broker.start()
     next_offset = int(second.stem)
-    error = eventually(lambda: (fetch_error(broker, "t", 0, 0),) if fetch_error(broker, "t", 0, 0) != NOT_LEADER else None,
-                       "the partition has a leader")[0]
+    error = eventually(
+        lambda: (fetch_error(broker, "t", 0, 0),) if fetch_error(broker, "t", 0, 0) != NOT_LEADER else None,
+        "the partition has a leader",
+    )[0]
     equal(CORRUPT_MESSAGE, error, "the error code of a fetch from the corrupt segment")
-    equal(large(next_offset, 200), consume(broker, "t", 0, next_offset), "the records after the corrupt segment")
+    equal(
+        large(next_offset, 200), consume(broker, "t", 0, next_offset), "the records after the corrupt segment"
+    )
     equal(large(0, 10), consume(broker, "t", 1), "the records of another partition")
     produce(broker, "t", 0, large(200, 210))
     equal(large(next_offset, 210), consume(broker, "t", 0, next_offset), "the records after new writes")
     if testbed.kind == "dohle":
-        contains("\n".join(lines_with(broker, "t-0", "fetch failed")), first.name[:20], "the log lines about the failed fetch")
-        equal(0.0, Admin(broker).scrape().get("kafka_log_logmanager_offlinelogdirectorycount"),
-              "the number of offline directories")
+        contains(
+            "\n".join(lines_with(broker, "t-0", "fetch failed")),
+            first.name[:20],
+            "the log lines about the failed fetch",
+        )
+        equal(
+            0.0,
+            Admin(broker).scrape().get("kafka_log_logmanager_offlinelogdirectorycount"),
+            "the number of offline directories",
+        )
     broker.stop()
 
 
@@ -327,7 +426,10 @@ def test_corrupt_unflushed_tail_is_truncated(testbed):
     broker.restart()
     equal(large(0, base + 12), consume(broker, "t", 0), "the records after a restart")
     if testbed.kind == "dohle":
-        check(lines_with(broker, active.name, "has an incomplete or corrupt batch", "Truncating"), "the broker did not log the truncation")
+        check(
+            lines_with(broker, active.name, "has an incomplete or corrupt batch", "Truncating"),
+            "the broker did not log the truncation",
+        )
     broker.stop()
 
 

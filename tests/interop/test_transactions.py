@@ -42,18 +42,38 @@ def test_commit_abort_and_offsets(ground, client):
     source = ground.topic("source", 1)
     with drivers.Work(ground.cluster, client) as work, Producer(ground, client, topic, source) as producer:
         work.produce(source, "none", 0, 3, client=drivers.KCAT)
-        for offset, value, end, committed_offset in ((1, "first", "commit", 1), (2, "aborted", "abort", 1), (3, "last", "commit", 3)):
+        for offset, value, end, committed_offset in (
+            (1, "first", "commit", 1),
+            (2, "aborted", "abort", 1),
+            (3, "last", "commit", 3),
+        ):
             stable = ground.state.high_watermark(topic, 0)
             producer.write(value, partitions, offset)
-            equal(stable, ground.state.last_stable_offset(topic, 0), "the last stable offset during a transaction")
+            equal(
+                stable,
+                ground.state.last_stable_offset(topic, 0),
+                "the last stable offset during a transaction",
+            )
             producer.do(end)
             transactions.await_offset(ground, producer.group, source, committed_offset)
             transactions.await_stable(ground, topic, 0)
         work.environment["DRIVER_ISOLATION_LEVEL"] = "read_committed"
         member = work.member(topic, f"{topic}.readers")
-        expected = [(partition, offset, "k", value) for partition in range(3) for offset, value in ((0, "first"), (4, "last"))]
-        member.wait_for(lambda lines: set(expected) <= set(drivers.records(lines)), "the consumer has read the committed records", 120)
-        equal(expected, sorted(drivers.records(member.lines)), "the records that the client reads with read_committed")
+        expected = [
+            (partition, offset, "k", value)
+            for partition in range(3)
+            for offset, value in ((0, "first"), (4, "last"))
+        ]
+        member.wait_for(
+            lambda lines: set(expected) <= set(drivers.records(lines)),
+            "the consumer has read the committed records",
+            120,
+        )
+        equal(
+            expected,
+            sorted(drivers.records(member.lines)),
+            "the records that the client reads with read_committed",
+        )
 
 
 @_each_client
@@ -63,8 +83,8 @@ def test_successor_fences_the_producer(ground, client):
         zombie.write("zombie", partitions)
         with Producer(ground, client, topic, topic, group=f"{topic}.successor") as successor:
             successor.write("successor", partitions)
-            # The successor commits first, because kafka-python reacts to the error with InitProducerId. As in Apache
-            # Kafka, that request aborts the open transaction even if it has an old epoch.
+            # The successor commits first, because kafka-python reacts to the error with InitProducerId. As in
+            # Apache Kafka, that request aborts the open transaction even if it has an old epoch.
             successor.do("commit")
         _check_is_fenced(zombie, topic)
     _check_values(ground, partitions, ["successor"])
@@ -77,7 +97,9 @@ def test_transaction_times_out(ground, client):
         producer.write("expired", partitions[:1])
         _check_values(ground, partitions[:1], [])
         _check_is_fenced(producer, topic)
-    equal(2, ground.state.high_watermark(topic, 0), "the number of offsets for the record and the abort marker")
+    equal(
+        2, ground.state.high_watermark(topic, 0), "the number of offsets for the record and the abort marker"
+    )
 
 
 def _tool(ground, *words):
@@ -96,45 +118,100 @@ def test_tool_shows_and_terminates_a_transaction(ground):
         producer.write("open", partitions)
         _, coordinator, producer_id, state = _row(_tool(ground, "list"), "payments")
         equal("Ongoing", state, "the state in the list")
-        contains(_tool(ground, "list", "--transactional-id-pattern", "pay.*", "--duration-filter", 0), "payments", "the filtered list")
+        contains(
+            _tool(ground, "list", "--transactional-id-pattern", "pay.*", "--duration-filter", 0),
+            "payments",
+            "the filtered list",
+        )
         for words in (("--transactional-id-pattern", "pay"), ("--duration-filter", 3_600_000)):
-            check("payments" not in _tool(ground, "list", *words), f"{words} does not remove the transaction from the list")
+            check(
+                "payments" not in _tool(ground, "list", *words),
+                f"{words} does not remove the transaction from the list",
+            )
         row = _row(_tool(ground, "describe", "--transactional-id", "payments"), coordinator)
         equal(["payments", producer_id, "0", "Ongoing", "900000"], row[1:6], "the description")
-        equal({f"{topic}-{partition}" for partition in range(3)}, set(row[-1].split(",")), "the partitions of the transaction")
+        equal(
+            {f"{topic}-{partition}" for partition in range(3)},
+            set(row[-1].split(",")),
+            "the partitions of the transaction",
+        )
         for broker in ((), *(("--broker-id", node_id) for node_id in ground.nodes)):
-            row = _row(_tool(ground, "describe-producers", "--topic", topic, "--partition", 0, *broker), producer_id)
+            row = _row(
+                _tool(ground, "describe-producers", "--topic", topic, "--partition", 0, *broker), producer_id
+            )
             equal("0", row[-1], "the first offset of the transaction")
-        check(topic not in _tool(ground, "find-hanging", "--topic", topic, "--max-transaction-timeout", 0),
-              "a transaction that the coordinator knows is reported as hanging")
+        check(
+            topic not in _tool(ground, "find-hanging", "--topic", topic, "--max-transaction-timeout", 0),
+            "a transaction that the coordinator knows is reported as hanging",
+        )
         _tool(ground, "forceTerminateTransaction", "--transactionalId", "payments")
         _check_is_fenced(producer, topic)
     _check_values(ground, partitions, [])
 
 
 def _set_verification(ground, value):
-    ground.tools.ask(tools.CONFIG, "--entity-type", "brokers", "--entity-default", "--alter", "--add-config",
-                     f"transaction.partition.verification.enable={value}")
+    ground.tools.ask(
+        tools.CONFIG,
+        "--entity-type",
+        "brokers",
+        "--entity-default",
+        "--alter",
+        "--add-config",
+        f"transaction.partition.verification.enable={value}",
+    )
 
 
 def test_tool_aborts_a_hanging_transaction(ground):
     """Without verification, a record that no coordinator knows about starts a transaction that never ends."""
     topic = ground.topic("hanging", 1)
-    batch = wire.batch([wire.record(0, b"k", b"hanging")], 1_700_000_000_000, 0x10, producer_id=1 << 40, producer_epoch=0, base_sequence=0)
-    body = {"transactionalId": "unknown", "acks": -1, "timeoutMs": 30000, "topicData": [{"name": topic, "partitionData": [{"records": batch}]}]}
+    batch = wire.batch(
+        [wire.record(0, b"k", b"hanging")],
+        1_700_000_000_000,
+        0x10,
+        producer_id=1 << 40,
+        producer_epoch=0,
+        base_sequence=0,
+    )
+    body = {
+        "transactionalId": "unknown",
+        "acks": -1,
+        "timeoutMs": 30000,
+        "topicData": [{"name": topic, "partitionData": [{"records": batch}]}],
+    }
 
     def accepted():
-        return ground.state.ask(ground.state.leader(topic), "Produce", 9, body)["responses"][0]["partitionResponses"][0]["errorCode"] == 0
+        return (
+            ground.state.ask(ground.state.leader(topic), "Produce", 9, body)["responses"][0][
+                "partitionResponses"
+            ][0]["errorCode"]
+            == 0
+        )
 
-    ground.tools.ask(tools.CONFIG, "--entity-type", "topics", "--entity-name", topic, "--alter", "--add-config", "retention.ms=-1")
+    ground.tools.ask(
+        tools.CONFIG,
+        "--entity-type",
+        "topics",
+        "--entity-name",
+        topic,
+        "--alter",
+        "--add-config",
+        "retention.ms=-1",
+    )
     check(not accepted(), "the leader accepted a record that belongs to no transaction")
     _set_verification(ground, "false")
     eventually(accepted, "the leader accepts the record without verification")
     _set_verification(ground, "true")
-    equal("0", _row(_tool(ground, "find-hanging", "--topic", topic), topic)[5], "the first offset of the hanging transaction")
+    equal(
+        "0",
+        _row(_tool(ground, "find-hanging", "--topic", topic), topic)[5],
+        "the first offset of the hanging transaction",
+    )
     _tool(ground, "abort", "--topic", topic, "--partition", 0, "--start-offset", 0)
     _check_values(ground, [(topic, 0)], [])
-    check(topic not in _tool(ground, "find-hanging", "--topic", topic), "the transaction is still hanging after the abort")
+    check(
+        topic not in _tool(ground, "find-hanging", "--topic", topic),
+        "the transaction is still hanging after the abort",
+    )
 
 
 def test_feature_changes_under_load(ground):

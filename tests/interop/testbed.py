@@ -4,7 +4,9 @@ from harness import broker as brokers
 
 
 class Testbed:
-    """Gives a test the command-line options, the seed and a directory. close() kills the brokers that it created."""
+    """Gives a test the command-line options, the seed and a directory. close() kills the brokers that it
+    created.
+    """
 
     __test__ = False  # The name would otherwise make pytest collect this class.
 
@@ -27,7 +29,12 @@ class Testbed:
 
     def describe_failure(self):
         """Returns the text that the pytest plugin adds to the report of a failed test."""
-        return "\n".join([f"The files of this test are in {self.directory}.", *(broker.describe_failure() for broker in self._brokers)])
+        return "\n".join(
+            [
+                f"The files of this test are in {self.directory}.",
+                *(broker.describe_failure() for broker in self._brokers),
+            ]
+        )
 
     def close(self):
         for broker in self._brokers:

@@ -84,10 +84,15 @@ class Tools:
         self._count += 1
         topic = f"tools.{hint}.{self._count}"
         words = [word for config in configs for word in ("--config", config)]
-        contains(self.ask(TOPIC, "--create", "--topic", topic, "--partitions", partitions, *words), f"Created topic {topic}",
-                 "the output of --create")
+        contains(
+            self.ask(TOPIC, "--create", "--topic", topic, "--partitions", partitions, *words),
+            f"Created topic {topic}",
+            "the output of --create",
+        )
         # Apache Kafka responds before the leaders are ready.
-        eventually(lambda: len(self.offsets(topic)) == partitions, "all partitions of the new topic have a leader")
+        eventually(
+            lambda: len(self.offsets(topic)) == partitions, "all partitions of the new topic have a leader"
+        )
         return topic
 
     def offsets(self, topic, time=-1):
@@ -95,13 +100,37 @@ class Tools:
         return [int(line.rsplit(":", 1)[1]) for line in sorted(text.split()) if line.startswith(topic + ":")]
 
     def produce(self, topic, lines):
-        self.ask(CONSOLE_PRODUCER, "--topic", topic, "--reader-property", "parse.key=true", "--reader-property", "key.separator=:",
-                 stdin="".join(line + "\n" for line in lines))
+        self.ask(
+            CONSOLE_PRODUCER,
+            "--topic",
+            topic,
+            "--reader-property",
+            "parse.key=true",
+            "--reader-property",
+            "key.separator=:",
+            stdin="".join(line + "\n" for line in lines),
+        )
 
     def consume(self, topic, count, *args):
-        text = self.ask(CONSOLE_CONSUMER, "--topic", topic, "--max-messages", count, "--timeout-ms", round(20000 * PATIENCE), "--formatter-property",
-                        "print.key=true", "--formatter-property", "key.separator=:", *args)
-        return [line for line in text.splitlines() if not line.startswith(("Processed a total", "The consumer rebalance"))]
+        text = self.ask(
+            CONSOLE_CONSUMER,
+            "--topic",
+            topic,
+            "--max-messages",
+            count,
+            "--timeout-ms",
+            round(20000 * PATIENCE),
+            "--formatter-property",
+            "print.key=true",
+            "--formatter-property",
+            "key.separator=:",
+            *args,
+        )
+        return [
+            line
+            for line in text.splitlines()
+            if not line.startswith(("Processed a total", "The consumer rebalance"))
+        ]
 
     def close(self):
         if self._child is not None:

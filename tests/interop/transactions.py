@@ -14,7 +14,10 @@ _STEP_TIMEOUT_S = 180
 
 
 class Hang(Exception):
-    """Reports that a producer has not finished a step. It is not a Failure, so that no caller retries after it."""
+    """Reports that a producer has not finished a step.
+
+    It is not a Failure, so that no caller retries after it.
+    """
 
 
 class Producer:
@@ -25,8 +28,11 @@ class Producer:
 
     def __init__(self, ground, client, transactional_id, source, timeout_ms=MAX_TIMEOUT_MS, group=None):
         self.id, self.group = transactional_id, group or f"{transactional_id}.group"
-        self._child = Child(client.command("transact", source, self.group, transactional_id, timeout_ms), ground.directory / f"{transactional_id}.log",
-                            env={**os.environ, "BOOTSTRAP": ground.cluster.bootstrap, "PYTHONDONTWRITEBYTECODE": "1"})
+        self._child = Child(
+            client.command("transact", source, self.group, transactional_id, timeout_ms),
+            ground.directory / f"{transactional_id}.log",
+            env={**os.environ, "BOOTSTRAP": ground.cluster.bootstrap, "PYTHONDONTWRITEBYTECODE": "1"},
+        )
         try:
             equal("ok", self._result(), f"the start of {self.id}")
         except (Failure, Hang):
@@ -59,7 +65,9 @@ class Producer:
         equal("ok", self.attempt(step), f"the result of the step {step!r} of {self.id}")
 
     def write(self, value, partitions, offset=None):
-        """Begins a transaction, sends `value` to each (topic, partition), and adds the offset if one is given."""
+        """Begins a transaction, sends `value` to each (topic, partition), and adds the offset if one is
+        given.
+        """
         self.do("begin")
         for topic, partition in partitions:
             self.do(f"send {topic} {partition} {value}")
@@ -69,14 +77,36 @@ class Producer:
 
 def read(ground, topic, partition=None, line_format="%s"):
     """Returns a line in kcat's format for each committed record below the last stable offset."""
-    return run([packages.command("kcat", "kcat"), "-b", ground.cluster.bootstrap, "-C", "-t", topic, *([] if partition is None else ["-p", partition]),
-                "-o", "beginning", "-e", "-q", "-X", "isolation.level=read_committed", "-f", f"{line_format}\n"])[1].splitlines()
+    return run(
+        [
+            packages.command("kcat", "kcat"),
+            "-b",
+            ground.cluster.bootstrap,
+            "-C",
+            "-t",
+            topic,
+            *([] if partition is None else ["-p", partition]),
+            "-o",
+            "beginning",
+            "-e",
+            "-q",
+            "-X",
+            "isolation.level=read_committed",
+            "-f",
+            f"{line_format}\n",
+        ]
+    )[1].splitlines()
 
 
 def await_stable(ground, topic, partition):
     """Waits until no transaction is open in the partition."""
-    eventually(lambda: ground.state.high_watermark(topic, partition) == ground.state.last_stable_offset(topic, partition),
-               f"all transactions in {topic}-{partition} have ended", 90)
+    eventually(
+        lambda: (
+            ground.state.high_watermark(topic, partition) == ground.state.last_stable_offset(topic, partition)
+        ),
+        f"all transactions in {topic}-{partition} have ended",
+        90,
+    )
 
 
 def read_committed(ground, topic, partition):
@@ -87,15 +117,23 @@ def read_committed(ground, topic, partition):
 
 def await_offset(ground, group, topic, expected):
     """Waits until the group has no pending offset for partition 0, and checks its committed offset."""
-    equal([expected], eventually(lambda: [ground.state.committed_offset(group, topic)], f"{group} has a stable offset"), f"the offset of {group}")
+    equal(
+        [expected],
+        eventually(lambda: [ground.state.committed_offset(group, topic)], f"{group} has a stable offset"),
+        f"the offset of {group}",
+    )
 
 
 class _Writer:
-    """Runs the transactions of one client, and remembers their outcomes. Transaction N has the value NAME.N."""
+    """Runs the transactions of one client, and remembers their outcomes.
+
+    Transaction N has the value NAME.N.
+    """
 
     def __init__(self, ground, client, partitions):
         self.name = client.name
-        self.committed, self.unknown, self.errors = [], [], []  # The first two hold the numbers of transactions.
+        # The first two hold the numbers of transactions.
+        self.committed, self.unknown, self.errors = [], [], []
         self._ground, self._client, self._partitions = ground, client, partitions
 
     def run(self, stopping):
@@ -103,7 +141,9 @@ class _Writer:
         while not stopping.is_set():
             try:
                 # After an error, a new producer takes over the id, as in a restarted application.
-                with Producer(self._ground, self._client, self.name, self._partitions[0][0], timeout_ms=60_000) as producer:
+                with Producer(
+                    self._ground, self._client, self.name, self._partitions[0][0], timeout_ms=60_000
+                ) as producer:
                     while not stopping.is_set():
                         self._transact(producer, next(numbers))
                     return
@@ -123,8 +163,8 @@ class _Writer:
 class Load:
     """Runs one transactional producer for each client, as a context manager.
 
-    Every transaction writes its value to each (topic, partition) and commits its number as an offset. Every fifth
-    transaction is aborted.
+    Every transaction writes its value to each (topic, partition) and commits its number as an offset. Every
+    fifth transaction is aborted.
     """
 
     def __init__(self, ground, clients, partitions):
@@ -157,6 +197,7 @@ class Load:
             def progressed(w=writer, goal=goal):
                 check(len(w.committed) >= goal, f"the last errors are {w.errors[-2:]}")
                 return True
+
             eventually(progressed, f"{writer.name} commits transactions {what}", _STEP_TIMEOUT_S)
 
     def finish(self):
@@ -173,14 +214,24 @@ class Load:
         for place in self._partitions:
             self._ground.check_replicas(*place)
         values = logs[self._partitions[0]]
-        print(f"{len(values)} transactions are committed, and the producers saw these errors: {self.errors()}", flush=True)
+        print(
+            f"{len(values)} transactions are committed, and the producers saw these errors: {self.errors()}",
+            flush=True,
+        )
         return values
 
     def _check(self, writer, logs):
-        numbers = {place: [int(value.rpartition(".")[2]) for value in values if value.startswith(f"{writer.name}.")] for place, values in logs.items()}
+        numbers = {
+            place: [int(value.rpartition(".")[2]) for value in values if value.startswith(f"{writer.name}.")]
+            for place, values in logs.items()
+        }
         # A commit that failed may have taken effect, but then it must have done so in every partition.
         expected = sorted({*writer.committed, *(set(writer.unknown) & set(numbers[self._partitions[0]]))})
         for place, found in numbers.items():
-            check(found == expected, f"{place} lacks the transactions {sorted(set(expected) - set(found))[:20]} of {writer.name}, and wrongly has "
-                                     f"{sorted(set(found) - set(expected))[:20]}. It has {len(found)} records instead of {len(expected)}.")
+            check(
+                found == expected,
+                f"{place} lacks the transactions {sorted(set(expected) - set(found))[:20]} of "
+                f"{writer.name}, and wrongly has {sorted(set(found) - set(expected))[:20]}. It has "
+                f"{len(found)} records instead of {len(expected)}.",
+            )
         await_offset(self._ground, f"{writer.name}.group", self._partitions[0][0], expected[-1])

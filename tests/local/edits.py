@@ -19,8 +19,14 @@ def edit_cluster(world, annotations=None, **spec):
     world.edits += 1
     cluster["metadata"]["annotations"] = {"example.com/edit": str(world.edits), **(annotations or {})}
     world.write("cluster.yaml", cluster)
-    return cluster_until(world, lambda c: c["metadata"].get("annotations", {}).get("example.com/edit") == str(world.edits)
-                         and c.get("status", {}).get("observedGeneration") == c["metadata"]["generation"], "the operator has read the edit")
+    return cluster_until(
+        world,
+        lambda c: (
+            c["metadata"].get("annotations", {}).get("example.com/edit") == str(world.edits)
+            and c.get("status", {}).get("observedGeneration") == c["metadata"]["generation"]
+        ),
+        "the operator has read the edit",
+    )
 
 
 def cluster_until(world, predicate, what):
@@ -32,13 +38,30 @@ def cluster_ready(world):
 
 
 def planned_step(world, action, blocked_by):
-    """Waits until status.plan has a step with this action that is blocked by this text, and returns the step."""
+    """Waits until status.plan has a step with this action that is blocked by this text, and returns
+    the step.
+    """
+
     def find(cluster):
-        return next((s for s in cluster["status"].get("plan", []) if s["action"] == action and blocked_by in s.get("blockedBy", "")), None)
+        return next(
+            (
+                s
+                for s in cluster["status"].get("plan", [])
+                if s["action"] == action and blocked_by in s.get("blockedBy", "")
+            ),
+            None,
+        )
+
     return find(cluster_until(world, find, f"the step {action} is blocked by {blocked_by!r}"))
 
 
 def check_time(text, earliest, what):
-    """Checks that a timestamp of the status lies between `earliest` and now. Such timestamps have whole seconds."""
+    """Checks that a timestamp of the status lies between `earliest` and now.
+
+    Such timestamps have whole seconds.
+    """
     stamp = datetime.datetime.fromisoformat(text.replace("Z", "+00:00")).timestamp()
-    check(int(earliest) <= stamp <= time.time(), f"{what} is {text}, which is not within the last {time.time() - earliest:.0f} s")
+    check(
+        int(earliest) <= stamp <= time.time(),
+        f"{what} is {text}, which is not within the last {time.time() - earliest:.0f} s",
+    )

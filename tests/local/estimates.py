@@ -13,7 +13,9 @@ TOLERANCE_S = 8 + 2 * SCRAPE_INTERVAL_S
 
 
 def start_prometheus(world):
-    """Returns a Prometheus with the recording rules that scrapes the present brokers, until the World is closed."""
+    """Returns a Prometheus with the recording rules that scrapes the present brokers, until the World is
+    closed.
+    """
     targets = [Target(found["targets"][0], found["labels"]) for found in broker_targets(world.objects("Pod"))]
     rules = [ROOT / f"dashboards/rules/{name}.yaml" for name in ("recording", "estimates")]
     return world.cleanup.enter_context(Prometheus(world.directory.parent / "prometheus", targets, rules))
@@ -21,7 +23,12 @@ def start_prometheus(world):
 
 def predicted_time(prometheus, estimate):
     """Waits until the series `estimate` is finite, and returns the Unix time that it predicts."""
-    rows = eventually(lambda: prometheus.query(f"({estimate} < Inf) + timestamp({estimate})"), f"{estimate} is finite", LONG, 0.5)
+    rows = eventually(
+        lambda: prometheus.query(f"({estimate} < Inf) + timestamp({estimate})"),
+        f"{estimate} is finite",
+        LONG,
+        0.5,
+    )
     return min(row.value for row in rows)
 
 

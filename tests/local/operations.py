@@ -16,9 +16,11 @@ def scale(world, brokers, **spec):
 
 def await_scaled(world, brokers):
     """Waits until the Cluster is Ready with exactly these broker ids, and a client sees the same brokers."""
+
     def reported(cluster):
         there = [b["id"] for b in cluster["status"].get("brokers", [])]
         return ready(cluster) and there == brokers
+
     world.until("Cluster", "main", reported, f"the Cluster is Ready with brokers {brokers}", LONG)
     world.await_brokers(brokers)
 
@@ -34,14 +36,21 @@ def container_status(world, broker):
 
 def await_in_sync(world):
     """Waits until both a client and the Cluster's status show all replicas in sync."""
+
     def complete():
         topics = json.loads(world.kcat("-L", "-J")[1])["topics"]
         return all(len(p["isrs"]) == len(p["replicas"]) for t in topics for p in t["partitions"])
+
     eventually(complete, "all replicas are in sync", LONG)
 
     def reported(cluster):
         status = cluster["status"]
-        return ready_generation(cluster) and not status.get("underReplicatedPartitions") and not status.get("offlinePartitions")
+        return (
+            ready_generation(cluster)
+            and not status.get("underReplicatedPartitions")
+            and not status.get("offlinePartitions")
+        )
+
     world.until("Cluster", "main", reported, "the Cluster is Ready and all replicas are in sync", LONG)
 
 
@@ -57,7 +66,9 @@ def volume_of(world, broker):
 def fail_disk(world, broker):
     """Simulates a failed disk and kills the broker. Returns a function that repairs the disk.
 
-    The file meta.properties becomes a socket. Opening it fails with ENXIO, as for a device that has disappeared."""
+    The file meta.properties becomes a socket. Opening it fails with ENXIO, as for a device that has
+    disappeared.
+    """
     file = volume_of(world, broker) / "log/meta.properties"
     saved = file.rename(file.with_name("meta.saved"))
     os.mknod(file, stat.S_IFSOCK | 0o600)
@@ -66,7 +77,10 @@ def fail_disk(world, broker):
 
 
 def damage_volume(world, broker):
-    """Corrupts the broker's meta.properties, removes its copy and kills the broker. Returns a function that repairs it."""
+    """Corrupts the broker's meta.properties, removes its copy and kills the broker.
+
+    Returns a function that repairs it.
+    """
     file = volume_of(world, broker) / "log/meta.properties"
     before = file.read_text()
     file.with_name("meta.properties.copy").unlink()

@@ -46,6 +46,7 @@ class TestArrival:
             ledger.check_age(seconds, arrived, began - MEASURED_WITHIN_S, time.time(), "the operator's lag")
             equal(0, world.broker_total("dohle_consumergroup_stale_partitions"), "the stale partitions")
             return world.broker_total("dohle_consumergroup_record_age_seconds", partition="0") > 3600
+
         eventually(is_correct, "the lag is the time since the arrival", SOON, 0.5)
         ledger.call("move_leaders", ["events", "__consumer_offsets"])
         eventually(is_correct, "new leaders and a new coordinator know the lag", SOON, 0.5)
@@ -65,8 +66,14 @@ class TestNewConsumers:
             for protocol in PROTOCOLS:
                 group = f"{reset}-{protocol}"
                 world.await_broker_total("kafka_consumergroup_lag_sum", records, consumergroup=group)
-            world.until("Topic", "quiet", lambda t: t["status"].get("largestLag", {}).get("records") == largest,
-                        f"the status has a lag of {largest}", LONG)
+            world.until(
+                "Topic",
+                "quiet",
+                lambda t: t["status"].get("largestLag", {}).get("records") == largest,
+                f"the status has a lag of {largest}",
+                LONG,
+            )
+
         for protocol in PROTOCOLS:
             ledger.call("join", f"latest-{protocol}", "quiet", protocol, "latest")
         await_lag("latest", 0, 0)
@@ -83,17 +90,32 @@ class TestNewConsumers:
 
 
 def _scaled(name, policy, **autoscaling):
-    return topic(name, partitions=2, config={"cleanup.policy": policy} if policy else {},
-                 autoscaling={"maxPartitions": 4, "targetBytesPerSecondPerPartition": "10k", **autoscaling})
+    return topic(
+        name,
+        partitions=2,
+        config={"cleanup.policy": policy} if policy else {},
+        autoscaling={"maxPartitions": 4, "targetBytesPerSecondPerPartition": "10k", **autoscaling},
+    )
 
 
 def _await_decision(world, name, reason, partitions, *options):
     """Overloads a topic until the autoscaler reports `reason`, and checks the number of its partitions."""
-    load = NumberedProducer([packages.command("kcat", "kcat")], world.bootstrap, name,
-                            world.log.parent / f"{name}.err", *options, record=lambda n: str(n).ljust(1000))
+    load = NumberedProducer(
+        [packages.command("kcat", "kcat")],
+        world.bootstrap,
+        name,
+        world.log.parent / f"{name}.err",
+        *options,
+        record=lambda n: str(n).ljust(1000),
+    )
     try:
-        world.until("Topic", name, lambda t: t["status"].get("autoscaling", {}).get("reason") == reason,
-                    f"the autoscaler reports {reason}", LONG)
+        world.until(
+            "Topic",
+            name,
+            lambda t: t["status"].get("autoscaling", {}).get("reason") == reason,
+            f"the autoscaler reports {reason}",
+            LONG,
+        )
         world.await_partitions(name, partitions)
     finally:
         load.end()
@@ -111,6 +133,7 @@ class TestKeys:
             for name, partition in ((n, p) for n in ("keyless", "one-key") for p in "01"):
                 expected = int((name, partition) == ("one-key", "0"))
                 world.await_broker_total("dohle_partition_keys", expected, topic=name, partition=partition)
+
         await_keys()
         _restart_in_turn(world)
         await_keys()
@@ -129,8 +152,11 @@ class TestKeys:
 class TestCompaction:
     def test_compacted_topics_never_grow(self, world):
         policies = {"inherited": None, "own": "delete,compact", "deleting": "delete"}
-        world.up(*(_scaled(name, policy, keyOrder="Relaxed") for name, policy in policies.items()),
-                 brokers=3, config={"log.cleanup.policy": "compact"})
+        world.up(
+            *(_scaled(name, policy, keyOrder="Relaxed") for name, policy in policies.items()),
+            brokers=3,
+            config={"log.cleanup.policy": "compact"},
+        )
         _await_decision(world, "inherited", "Compacted", 2, "-k", "key")
         _await_decision(world, "own", "Compacted", 2, "-k", "key")
         _await_decision(world, "deleting", "MaxPartitions", 4, "-k", "key")

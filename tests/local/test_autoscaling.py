@@ -29,14 +29,33 @@ def shared_world(module_world):
 
 
 def scaled(name, max_partitions=16, **autoscaling):
-    return topic(name, partitions=4, autoscaling={"maxPartitions": max_partitions, "targetBytesPerSecondPerPartition": TARGET, "keyOrder": "Relaxed", **autoscaling})
+    return topic(
+        name,
+        partitions=4,
+        autoscaling={
+            "maxPartitions": max_partitions,
+            "targetBytesPerSecondPerPartition": TARGET,
+            "keyOrder": "Relaxed",
+            **autoscaling,
+        },
+    )
 
 
 def _load(world, name, rate, *options):
     """Starts a producer of numbered records of SIZE bytes."""
-    return NumberedProducer([packages.command("kcat", "kcat")], world.bootstrap, name, world.log.parent / f"{name}.producer.err",
-                            "-X", f"topic.metadata.refresh.interval.ms={REFRESH_MS}", "-X", "sticky.partitioning.linger.ms=0",
-                            *options, rate=rate, record=lambda number: f"{number:08d}".ljust(SIZE, "x"))
+    return NumberedProducer(
+        [packages.command("kcat", "kcat")],
+        world.bootstrap,
+        name,
+        world.log.parent / f"{name}.producer.err",
+        "-X",
+        f"topic.metadata.refresh.interval.ms={REFRESH_MS}",
+        "-X",
+        "sticky.partitioning.linger.ms=0",
+        *options,
+        rate=rate,
+        record=lambda number: f"{number:08d}".ljust(SIZE, "x"),
+    )
 
 
 def new_partitions_used(world, name):
@@ -55,7 +74,12 @@ def test_autoscaling_strict_key_order_prevents_growth(shared_world):
     load = _load(world, "ordered", BURST, "-k", "customer")
     try:
         contains(world.event("ordered", "PartitionsNotGrown"), "keyOrder is Strict", "the event")
-        held = world.until("Topic", "ordered", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "KeyOrderStrict", "held up")
+        held = world.until(
+            "Topic",
+            "ordered",
+            lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "KeyOrderStrict",
+            "held up",
+        )
         check(held["status"]["autoscaling"]["desired"] > 4, held["status"])
         equal(4, world.partitions("ordered"), "the number of partitions")
     finally:
@@ -67,7 +91,12 @@ def test_autoscaling_burst_adds_partitions(shared_world):
     world = shared_world
     load = _load(world, "bursting", CALM)
     try:
-        world.until("Topic", "bursting", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "WithinTargets", "the autoscaler reports WithinTargets")
+        world.until(
+            "Topic",
+            "bursting",
+            lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "WithinTargets",
+            "the autoscaler reports WithinTargets",
+        )
         equal(4, world.partitions("bursting"), "the number of partitions before the burst")
         load.rate = BURST
         began = time.monotonic()
@@ -79,8 +108,17 @@ def test_autoscaling_burst_adds_partitions(shared_world):
         eventually(lambda: new_partitions_used(world, "bursting") >= 2, "the producer uses new partitions")
         used = time.monotonic()
         print(f"autoscaling_burst: {note}", flush=True)
-        print(f"autoscaling_burst: decided {decided - began:.1f} s after the burst began, new partitions used {used - decided:.1f} s later", flush=True)
-        world.until("Topic", "bursting", lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "BytesPerSecond", "the status reports the reason")
+        print(
+            f"autoscaling_burst: decided {decided - began:.1f} s after the burst began, new partitions used "
+            f"{used - decided:.1f} s later",
+            flush=True,
+        )
+        world.until(
+            "Topic",
+            "bursting",
+            lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "BytesPerSecond",
+            "the status reports the reason",
+        )
     finally:
         sent = load.end()
     numbers = sorted(int(line[:8]) for line in world.consume("bursting"))
@@ -92,16 +130,37 @@ def test_autoscaling_burst_adds_partitions(shared_world):
     world.stop()
     world.start_again()
     ready = world.ready("Topic", "bursting", LONG)
-    equal(partitions, ready["status"]["partitions"], "the number of partitions after a restart of the operator")
+    equal(
+        partitions, ready["status"]["partitions"], "the number of partitions after a restart of the operator"
+    )
 
 
 class TestLag:
     def test_autoscaling_lag_adds_partitions(self, world):
-        """The topic grows when each partition has a consumer that is too slow. It stops growing unless consumers are added."""
-        world.up(topic("lagging", partitions=2, autoscaling={"maxPartitions": 16, "targetLagSeconds": 1, "keyOrder": "Relaxed"}))
+        """The topic grows when each partition has a consumer that is too slow.
+
+        It stops growing unless consumers are added.
+        """
+        world.up(
+            topic(
+                "lagging",
+                partitions=2,
+                autoscaling={"maxPartitions": 16, "targetLagSeconds": 1, "keyOrder": "Relaxed"},
+            )
+        )
         load = _load(world, "lagging", 150)
-        readers = Child([packages.python_venv(CLIENTS / "requirements.txt"), CLIENTS / "readers.py", world.bootstrap, "lagging", "slow", 2, 25],
-                        world.log.parent / "readers.err")
+        readers = Child(
+            [
+                packages.python_venv(CLIENTS / "requirements.txt"),
+                CLIENTS / "readers.py",
+                world.bootstrap,
+                "lagging",
+                "slow",
+                2,
+                25,
+            ],
+            world.log.parent / "readers.err",
+        )
         try:
             note = world.event("lagging", "PartitionsGrown", LONG)
             contains(note, "from 2 to 4", "the event")
@@ -109,9 +168,18 @@ class TestLag:
             contains(note, "Its 2 consumers read", "the event")
 
             def held(thing):
-                return (thing["status"].get("autoscaling") or {}).get("reason") == "FewerConsumersThanPartitions"
-            message = world.until("Topic", "lagging", held, "more partitions would not help", LONG)["status"]["autoscaling"]["message"]
-            contains(message, "It has 2 consumers for 4 partitions, so more partitions would not help", "the status")
+                return (thing["status"].get("autoscaling") or {}).get(
+                    "reason"
+                ) == "FewerConsumersThanPartitions"
+
+            message = world.until("Topic", "lagging", held, "more partitions would not help", LONG)["status"][
+                "autoscaling"
+            ]["message"]
+            contains(
+                message,
+                "It has 2 consumers for 4 partitions, so more partitions would not help",
+                "the status",
+            )
             equal(4, world.partitions("lagging"), "the number of partitions")
         finally:
             load.end()
@@ -122,11 +190,17 @@ class TestLag:
 class TestFetches:
     def test_autoscalers_share_one_fetch_per_second(self, world):
         """The status, the balancer and both autoscalers use the same fetches of a broker's metrics."""
-        world.up(scaled("idle"),
-                 autoscaling={"minBrokers": 1, "maxBrokers": 2, "targetBytesPerSecondPerBroker": "100M"})
-        world.until("Topic", "idle",
-                    lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "WithinTargets",
-                    "the partition autoscaler has measured the load", LONG)
+        world.up(
+            scaled("idle"),
+            autoscaling={"minBrokers": 1, "maxBrokers": 2, "targetBytesPerSecondPerBroker": "100M"},
+        )
+        world.until(
+            "Topic",
+            "idle",
+            lambda t: (t["status"].get("autoscaling") or {}).get("reason") == "WithinTargets",
+            "the partition autoscaler has measured the load",
+            LONG,
+        )
         world.until("Cluster", "main", lambda c: c["status"].get("autoscaling"), "the broker autoscaler runs")
         own_fetches = itertools.count(1)
 
@@ -146,17 +220,42 @@ class TestBrokers:
 
         Events explain both steps, and clients see no error.
         """
-        autoscaling = {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": "100k", "scaleOutStabilizationSeconds": 10,
-                       "scaleInStabilizationSeconds": 15, "cooldownSeconds": 10}
-        world.up(topic("loaded", partitions=6), topic("kept", partitions=6, replicas=2), brokers=3, autoscaling=autoscaling)
+        autoscaling = {
+            "minBrokers": 3,
+            "maxBrokers": 4,
+            "targetBytesPerSecondPerBroker": "100k",
+            "scaleOutStabilizationSeconds": 10,
+            "scaleInStabilizationSeconds": 15,
+            "cooldownSeconds": 10,
+        }
+        world.up(
+            topic("loaded", partitions=6),
+            topic("kept", partitions=6, replicas=2),
+            brokers=3,
+            autoscaling=autoscaling,
+        )
         stream = start_stream(world, "steady", "kept", 6)
         load = _load(world, "loaded", 10 * CALM)
         try:
             contains(world.event("main", "ScaledOut", LONG), "Scaled from 3 to 4 brokers", "the event")
-            scaled_out = world.until("Cluster", "main", lambda c: c["status"].get("readyReplicas") == 4, "4 brokers are ready", LONG)
+            scaled_out = world.until(
+                "Cluster",
+                "main",
+                lambda c: c["status"].get("readyReplicas") == 4,
+                "4 brokers are ready",
+                LONG,
+            )
             equal(4, scaled_out["spec"]["brokers"], "spec.brokers")
-            check(scaled_out["status"]["autoscaling"].get("lastScaleTime"), scaled_out["status"]["autoscaling"])
-            world.until("Cluster", "main", lambda c: c["status"]["autoscaling"]["reason"] == "AtMaxBrokers", "the autoscaler reports AtMaxBrokers", LONG)
+            check(
+                scaled_out["status"]["autoscaling"].get("lastScaleTime"), scaled_out["status"]["autoscaling"]
+            )
+            world.until(
+                "Cluster",
+                "main",
+                lambda c: c["status"]["autoscaling"]["reason"] == "AtMaxBrokers",
+                "the autoscaler reports AtMaxBrokers",
+                LONG,
+            )
         finally:
             sent = load.end()
         contains(world.event("main", "ScaledIn", LONG), "Scaled from 4 to 3 brokers", "the event")

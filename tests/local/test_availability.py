@@ -1,4 +1,6 @@
-"""Tests that scaling out gives high availability, and that the status and the events describe it correctly."""
+"""Tests that scaling out gives high availability, and that the status and the events describe it
+correctly.
+"""
 
 import re
 
@@ -24,31 +26,53 @@ def world(module_world):
 
 def _at_risk(world, names):
     """Waits until the status and the metric report exactly these topics as being at risk."""
+
     def reported(cluster):
         return [t["name"] for t in cluster["status"].get("faultTolerance", {}).get("topics", [])] == names
+
     cluster = world.until("Cluster", "main", reported, f"the topics at risk are {names}", LONG)
-    equal("False" if names else "True", condition(cluster, "FaultTolerant")["status"], "the condition FaultTolerant")
-    eventually(lambda: world.metric("dohle_cluster_topics_at_risk", dohle_cluster="main") == len(names),
-               "the metric reports the same number of topics at risk")
+    equal(
+        "False" if names else "True",
+        condition(cluster, "FaultTolerant")["status"],
+        "the condition FaultTolerant",
+    )
+    eventually(
+        lambda: world.metric("dohle_cluster_topics_at_risk", dohle_cluster="main") == len(names),
+        "the metric reports the same number of topics at risk",
+    )
     return cluster
 
 
 def _cluster_events(world):
-    return {e["metadata"]["name"]: f"{e['reason']}: {e['note']}" for e in world.objects("Event") if e["regarding"]["kind"] == "Cluster"}
+    return {
+        e["metadata"]["name"]: f"{e['reason']}: {e['note']}"
+        for e in world.objects("Event")
+        if e["regarding"]["kind"] == "Cluster"
+    }
 
 
 def _scale_healthily(world, brokers, **spec):
-    """Scales the Cluster, which must stay Ready and emit only a few events. Returns the watch of its status."""
+    """Scales the Cluster, which must stay Ready and emit only a few events.
+
+    Returns the watch of its status.
+    """
     before = _cluster_events(world)
     with StatusWatch(lambda: world.get("Cluster", "main")) as watch:
         scale(world, brokers, **spec)
         await_scaled(world, list(range(brokers)))
-        world.until("Cluster", "main", lambda c: condition(c, "Progressing")["status"] == "False", "all work is done", LONG)
+        world.until(
+            "Cluster",
+            "main",
+            lambda c: condition(c, "Progressing")["status"] == "False",
+            "all work is done",
+            LONG,
+        )
     watch.check_always_healthy()
 
     def finished():
         events = [text for name, text in _cluster_events(world).items() if name not in before]
         return any(text.startswith("OperationFinished") for text in events) and events
+
     events = eventually(finished, "an event reports the end of the operation")
     check(len(events) <= MAX_EVENTS, f"too many events: {events}")
     return watch
@@ -57,20 +81,29 @@ def _scale_healthily(world, brokers, **spec):
 def test_availability_one_broker_is_at_risk(world):
     world.produce("orders", range(10))
     for group in GROUPS:
-        equal(10, len(run_admin(world, "consume", "orders", group, "10")), "the number of records before scaling")
+        equal(
+            10,
+            len(run_admin(world, "consume", "orders", group, "10")),
+            "the number of records before scaling",
+        )
     _at_risk(world, [OFFSETS, "orders"])
 
 
 def test_availability_scale_out_replicates_everything(world):
     _scale_healthily(world, 3)
     for name in (OFFSETS, "orders"):
-        eventually(lambda n=name: {tuple(p) for p in replicas_of(world, n)} == {(0, 1, 2)}, f"{name} has three replicas")
+        eventually(
+            lambda n=name: {tuple(p) for p in replicas_of(world, n)} == {(0, 1, 2)},
+            f"{name} has three replicas",
+        )
     _at_risk(world, [])
     equal("2", run_admin(world, "effective", "orders", "min.insync.replicas"), "min.insync.replicas")
 
 
 def test_availability_groups_survive_the_first_broker(world):
-    """Every group resumes at its committed offset while the broker that once held the only copy is stopped."""
+    """Every group resumes at its committed offset while the broker that once held the only copy is
+    stopped.
+    """
     cluster = world.cluster(brokers=3)
     cluster["metadata"]["annotations"] = {"dohle.dev/fence": "0"}
     with StatusWatch(lambda: world.get("Cluster", "main")) as watch:
@@ -79,7 +112,11 @@ def test_availability_groups_survive_the_first_broker(world):
         _at_risk(world, [OFFSETS, "orders"])
         world.produce("orders", range(10, 20))
         for group in GROUPS:
-            equal(set(map(str, range(10, 20))), set(run_admin(world, "consume", "orders", group, "10")), f"the records of {group}")
+            equal(
+                set(map(str, range(10, 20))),
+                set(run_admin(world, "consume", "orders", group, "10")),
+                f"the records of {group}",
+            )
         scale(world, 3)
         await_scaled(world, [0, 1, 2])
     watch.check_always_ready()
@@ -104,7 +141,10 @@ def test_availability_draining_shows_progress(world):
     world.produce("heavy", ["x" * 100_000] * 200, "-X", "sticky.partitioning.linger.ms=0")
     messages = _scale_healthily(world, 3, balance={"throttle": "1M"}).messages("Progressing", "True")
     progress = r"Draining brokers 3 and 4: \d+ replicas and [\d.]+ MiB left, about \d+ s"
-    check(any(re.search(progress, message) for message in messages), f"no message shows the progress: {messages}")
+    check(
+        any(re.search(progress, message) for message in messages),
+        f"no message shows the progress: {messages}",
+    )
     world.delete("heavy.yaml")
 
 
@@ -118,7 +158,11 @@ def test_availability_scale_in_lowers_internal_topics(world):
     equal({(0,)}, {tuple(p) for p in replicas_of(world, OFFSETS)}, f"the replicas of {OFFSETS}")
     equal("1", run_admin(world, "effective", "orders", "min.insync.replicas"), "min.insync.replicas")
     world.produce("orders", ["last"])
-    equal(["last"], run_admin(world, "consume", "orders", GROUPS[0], "1"), "the record after the committed offset")
+    equal(
+        ["last"],
+        run_admin(world, "consume", "orders", GROUPS[0], "1"),
+        "the record after the committed offset",
+    )
 
 
 def test_availability_waking_with_more_brokers_raises_the_minimum(world):
@@ -127,5 +171,12 @@ def test_availability_waking_with_more_brokers_raises_the_minimum(world):
     world.until("Cluster", "main", lambda c: c["status"]["phase"] == "Hibernated", "Hibernated", LONG)
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
-    eventually(lambda: run_admin(world, "effective", "orders", "min.insync.replicas") == "2", "min.insync.replicas is 2", LONG, 1)
-    eventually(lambda: {len(p) for p in replicas_of(world, OFFSETS)} == {3}, f"{OFFSETS} has three replicas", LONG)
+    eventually(
+        lambda: run_admin(world, "effective", "orders", "min.insync.replicas") == "2",
+        "min.insync.replicas is 2",
+        LONG,
+        1,
+    )
+    eventually(
+        lambda: {len(p) for p in replicas_of(world, OFFSETS)} == {3}, f"{OFFSETS} has three replicas", LONG
+    )

@@ -19,7 +19,9 @@ def test_broker_killed_restarts_with_all_records(world):
     """After SIGKILL, the broker is restarted and has every record that it acknowledged."""
     world.produce("ledger", range(500))
     old = world.signal_broker(signal.SIGKILL)
-    new = eventually(lambda: world.broker_pid() not in (None, old) and world.broker_pid(), "a new broker process runs")
+    new = eventually(
+        lambda: world.broker_pid() not in (None, old) and world.broker_pid(), "a new broker process runs"
+    )
     world.wait_for_log("ended with signal 9")
     world.answering()
     world.ready("Cluster", "main")
@@ -40,4 +42,8 @@ def test_broker_silent_is_reported(world):
     world.ready("Cluster", "main")
     world.ready("Topic", "ledger")
     equal(600, len(world.consume("ledger")), "the number of records")
-    equal("BrokerUnreachable", world.not_ready_reason, f"the reason of the Ready condition while process {pid} was suspended")
+    equal(
+        "BrokerUnreachable",
+        world.not_ready_reason,
+        f"the reason of the Ready condition while process {pid} was suspended",
+    )

@@ -30,7 +30,11 @@ spec:
     {config}
 """
 SIZE = "brokers: 3\n  storage: {volumes: [{name: logs, size: 20Gi, storageClassName: fast}]}"
-RETENTION = {"log.retention.hours": "720", "log.cleanup.policy": "compact", "offsets.retention.minutes": "43200"}
+RETENTION = {
+    "log.retention.hours": "720",
+    "log.cleanup.policy": "compact",
+    "offsets.retention.minutes": "43200",
+}
 
 pytestmark = pytest.mark.story
 
@@ -45,30 +49,41 @@ def world(module_world):
 
 
 def _manifest(world, quoted=False, size=SIZE, config=None):
-    lines = "\n    ".join(f"{key}: {value}" for key, value in (RETENTION if config is None else config).items())
-    return MANIFEST.format(port=world.port, proxied_port=world.proxied_port, q='"' if quoted else "", size=size, config=lines)
+    lines = "\n    ".join(
+        f"{key}: {value}" for key, value in (RETENTION if config is None else config).items()
+    )
+    return MANIFEST.format(
+        port=world.port, proxied_port=world.proxied_port, q='"' if quoted else "", size=size, config=lines
+    )
 
 
 def _apply(world, **how):
     """Writes the manifest and returns the Cluster once the operator has finished applying it."""
     generation = world.get("Cluster", "main")["metadata"]["generation"]
     world.write("cluster.yaml", _manifest(world, **how))
-    world.until("Cluster", "main", lambda c: c["metadata"]["generation"] > generation, "the manifest is stored")
+    world.until(
+        "Cluster", "main", lambda c: c["metadata"]["generation"] > generation, "the manifest is stored"
+    )
     return world.ready("Cluster", "main", LONG)
 
 
 def _config(world, resource_type, name):
     """Returns the configuration that a broker reports to a client."""
-    body = {"resources": [{"resourceType": resource_type, "resourceName": name, "configurationKeys": None}],
-            "includeSynonyms": False, "includeDocumentation": False}
+    body = {
+        "resources": [{"resourceType": resource_type, "resourceName": name, "configurationKeys": None}],
+        "includeSynonyms": False,
+        "includeDocumentation": False,
+    }
     result = cluster_state(world).ask(BootstrapNode(world), "DescribeConfigs", 4, body)["results"][0]
     return {entry["name"]: entry["value"] for entry in result["configs"]}
 
 
 def _identities(world):
     """Returns values that change when a broker restarts or a claim is replaced, resized or drained."""
-    claims = {c["metadata"]["uid"]: (c["spec"], c["metadata"]["annotations"].get("dohle.dev/removal"))
-              for c in world.objects("PersistentVolumeClaim")}
+    claims = {
+        c["metadata"]["uid"]: (c["spec"], c["metadata"]["annotations"].get("dohle.dev/removal"))
+        for c in world.objects("PersistentVolumeClaim")
+    }
     return [world.broker_pid(broker=broker) for broker in BROKERS], claims
 
 
@@ -77,20 +92,29 @@ def _warnings(world, reason):
 
 
 def _write_topic(world, name, config):
-    world.write(f"{name}.yaml", "apiVersion: dohle.dev/v1alpha1\nkind: Topic\n"
-                                f"metadata: {{name: {name}}}\nspec: {{cluster: main, config: {{{config}}}}}\n")
+    world.write(
+        f"{name}.yaml",
+        "apiVersion: dohle.dev/v1alpha1\nkind: Topic\n"
+        f"metadata: {{name: {name}}}\nspec: {{cluster: main, config: {{{config}}}}}\n",
+    )
 
 
 def test_spec_unquoted_values_reach_the_brokers(world):
     """Removing the quotes changes nothing, and the brokers receive the values that the YAML states."""
     before = _identities(world)
     spec = _apply(world)["spec"]
-    equal((False, 1, 443), (spec["balance"]["mode"], spec["roll"]["maxUnavailable"], spec["listeners"][1]["advertisedPort"]),
-          "the stored values")
+    equal(
+        (False, 1, 443),
+        (spec["balance"]["mode"], spec["roll"]["maxUnavailable"], spec["listeners"][1]["advertisedPort"]),
+        "the stored values",
+    )
     equal(before, _identities(world), "the broker processes and the claims")
     equal(0.1, float(_config(world, BROKER, "")["log.cleaner.min.cleanable.ratio"]), "the brokers' ratio")
     code, _, _ = world.kcat("-P", "-t", "missing", "-X", "message.timeout.ms=1000", stdin="x\n", check=False)
-    check(code != 0 and world.partitions("missing") == 0, "a topic was created although auto.create.topics.enable is false")
+    check(
+        code != 0 and world.partitions("missing") == 0,
+        "a topic was created although auto.create.topics.enable is false",
+    )
 
     _write_topic(world, "plain", "preallocate: false, min.cleanable.dirty.ratio: 0.2, segment.ms: 6.048e8")
     world.ready("Topic", "plain")
@@ -103,12 +127,20 @@ def test_spec_unknown_keys_are_reported_without_a_restart(world):
     before = _identities(world)
     cluster = _apply(world, config={**RETENTION, "log.retention.hourz": 1, "retention.ms": 1})
     message = condition(cluster, "UnknownConfig")["message"]
-    contains(message, "log.retention.hourz is not a known broker property. Did you mean log.retention.hours?", "the condition")
+    contains(
+        message,
+        "log.retention.hourz is not a known broker property. Did you mean log.retention.hours?",
+        "the condition",
+    )
     contains(message, "Did you mean log.retention.ms?", "the condition")
     equal(message, world.event("main", "UnknownConfigKey"), "the event")
     world.wait_for_log("Did you mean log.retention.hours")
     equal({}, condition(_apply(world), "UnknownConfig"), "the condition after the keys were removed")
-    equal([None], [event.get("series") for event in _warnings(world, "UnknownConfigKey")], "repetitions of the event")
+    equal(
+        [None],
+        [event.get("series") for event in _warnings(world, "UnknownConfigKey")],
+        "repetitions of the event",
+    )
     equal(before, _identities(world), "the broker processes and the claims")
 
     _write_topic(world, "misspelt", "retention.mz: 1000")
@@ -116,7 +148,11 @@ def test_spec_unknown_keys_are_reported_without_a_restart(world):
     _write_topic(world, "misspelt", "retention.ms: 1000")
     world.ready("Topic", "misspelt")
     _write_topic(world, "misspelt", "retention.ms: 1000, log.segment.bytes: 2000000")
-    contains(world.not_ready("misspelt", "KafkaError"), "Did you mean segment.bytes?", "the condition of an existing Topic")
+    contains(
+        world.not_ready("misspelt", "KafkaError"),
+        "Did you mean segment.bytes?",
+        "the condition of an existing Topic",
+    )
     world.delete("misspelt.yaml")
 
 
@@ -130,13 +166,19 @@ def _check_nothing_was_reduced(world, claims):
 
 
 def test_spec_omitted_fields_keep_their_values(world):
-    """Deleting lines keeps brokers, volumes and retention, also after the operator and the brokers restart."""
+    """Deleting lines keeps brokers, volumes and retention, also after the operator and the brokers
+    restart.
+    """
     _write_topic(world, "ledger", "cleanup.policy: delete")
     world.ready("Topic", "ledger")
     world.produce("ledger", range(100))
     processes, claims = _identities(world)
     cluster = _apply(world, size="", config={})
-    contains(condition(cluster, "ConfigKept")["message"], "log.cleanup.policy=compact, log.retention.hours=720", "the condition")
+    contains(
+        condition(cluster, "ConfigKept")["message"],
+        "log.cleanup.policy=compact, log.retention.hours=720",
+        "the condition",
+    )
     _check_nothing_was_reduced(world, claims)
     equal(processes, _identities(world)[0], "the brokers' processes")
 
@@ -147,8 +189,15 @@ def test_spec_omitted_fields_keep_their_values(world):
     _write_topic(world, "inheriting", "")
     world.ready("Topic", "inheriting")
     wanted = {"retention.ms": str(720 * 3_600_000), "cleanup.policy": "compact"}
-    eventually(lambda: wanted.items() <= _config(world, TOPIC, "inheriting").items(), f"a new topic inherits {wanted}")
-    equal([None], [event.get("series") for event in _warnings(world, "RemovedKeyKept")], "repetitions of the event")
+    eventually(
+        lambda: wanted.items() <= _config(world, TOPIC, "inheriting").items(),
+        f"a new topic inherits {wanted}",
+    )
+    equal(
+        [None],
+        [event.get("series") for event in _warnings(world, "RemovedKeyKept")],
+        "repetitions of the event",
+    )
 
 
 def test_spec_created_again_follows_the_claims(world):

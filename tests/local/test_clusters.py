@@ -18,7 +18,9 @@ def test_cluster_config_restarts_once(world):
     world.produce("deeds", range(50))
     old = world.broker_pid()
     world.write("cluster.yaml", world.cluster(config={"queued.max.requests": "400"}))
-    new = eventually(lambda: world.broker_pid() not in (None, old) and world.broker_pid(), "a new broker process runs")
+    new = eventually(
+        lambda: world.broker_pid() not in (None, old) and world.broker_pid(), "a new broker process runs"
+    )
     world.ready("Cluster", "main")
     world.ready("Topic", "deeds")
     equal(50, len(world.consume("deeds")), "the number of records after the restart")
@@ -26,7 +28,11 @@ def test_cluster_config_restarts_once(world):
     # A change to a topic triggers another reconciliation, which must not restart the broker again.
     world.write("topics.yaml", topic("deeds", partitions=3))
     world.until("Topic", "deeds", lambda t: t["status"].get("partitions") == 3, "3 partitions")
-    equal((new, uid), (world.broker_pid(), world.get("Pod", "main-broker-0")["metadata"]["uid"]), "the broker's process and Pod")
+    equal(
+        (new, uid),
+        (world.broker_pid(), world.get("Pod", "main-broker-0")["metadata"]["uid"]),
+        "the broker's process and Pod",
+    )
 
 
 def test_cluster_paused_applies_no_edit(world):
@@ -61,7 +67,9 @@ def test_cluster_deleted_with_delete(world):
     eventually(lambda: not world.objects("PersistentVolumeClaim"), "no claim is left")
     eventually(lambda: not _volumes(world), "all volume directories are deleted")
     world.write("cluster.yaml", world.cluster(deletion="Delete"))
-    check(first != world.ready("Cluster", "main")["status"]["clusterId"], "the new cluster has the old one's id")
+    check(
+        first != world.ready("Cluster", "main")["status"]["clusterId"], "the new cluster has the old one's id"
+    )
     world.ready("Topic", "deeds")
     equal([], world.consume("deeds"), "the records of the new topic")
 
@@ -83,7 +91,12 @@ def test_cluster_policy_is_taken_back(world):
 
 def _policy(world, deletion):
     world.write("cluster.yaml", world.cluster(deletion=deletion))
-    world.until("Cluster", "main", lambda c: c["spec"]["storage"]["deletionPolicy"] == deletion, f"deletionPolicy {deletion}")
+    world.until(
+        "Cluster",
+        "main",
+        lambda c: c["spec"]["storage"]["deletionPolicy"] == deletion,
+        f"deletionPolicy {deletion}",
+    )
 
 
 def _finalizers(world):

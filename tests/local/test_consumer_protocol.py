@@ -1,4 +1,6 @@
-"""Tests that the operator and the brokers' metrics treat classic groups and consumer groups (KIP-848) alike."""
+"""Tests that the operator and the brokers' metrics treat classic groups and consumer groups
+(KIP-848) alike.
+"""
 
 import contextlib
 import os
@@ -34,8 +36,19 @@ def _new_topic(world, name, partitions, **spec):
 @contextlib.contextmanager
 def _readers(world, subscription, group, protocol, members, rate, bootstrap=None):
     """Runs the members of a group, which leave the group at the end."""
-    readers = Child([packages.python_venv(CLIENTS / "requirements.txt"), CLIENTS / "readers.py", bootstrap or world.bootstrap, subscription, group, members, rate],
-                    world.log.parent / f"{group}.err", env={**os.environ, "GROUP_PROTOCOL": protocol})
+    readers = Child(
+        [
+            packages.python_venv(CLIENTS / "requirements.txt"),
+            CLIENTS / "readers.py",
+            bootstrap or world.bootstrap,
+            subscription,
+            group,
+            members,
+            rate,
+        ],
+        world.log.parent / f"{group}.err",
+        env={**os.environ, "GROUP_PROTOCOL": protocol},
+    )
     try:
         yield
     finally:
@@ -44,12 +57,21 @@ def _readers(world, subscription, group, protocol, members, rate, bootstrap=None
 
 
 def _await_largest_lag(world, name, **expected):
-    world.until("Topic", name, lambda t: expected.items() <= t.get("status", {}).get("largestLag", {}).items(), f"status.largestLag has {expected}", LONG)
+    world.until(
+        "Topic",
+        name,
+        lambda t: expected.items() <= t.get("status", {}).get("largestLag", {}).items(),
+        f"status.largestLag has {expected}",
+        LONG,
+    )
 
 
 @each_protocol
 def test_members_and_lag_are_reported(shared_world, protocol):
-    """Three members share two partitions. The topic matches a regular expression, and has no committed offset at first."""
+    """Three members share two partitions.
+
+    The topic matches a regular expression, and has no committed offset at first.
+    """
     world, name = shared_world, f"shared-{protocol}"
     _new_topic(world, name, 2)
     rebalances = world.broker_total(f"{REBALANCES}_count", protocol=protocol)
@@ -57,10 +79,20 @@ def test_members_and_lag_are_reported(shared_world, protocol):
         world.await_broker_total("kafka_consumergroup_members", 3, consumergroup=name)
         world.await_broker_total("dohle_consumergroup_idle_members", 1, consumergroup=name)
         world.await_broker_total("kafka_consumergroup_lag_sum", 0, consumergroup=name, topic=name)
-        world.await_broker_total("kafka_server_group_coordinator_metrics_consumer_group_count", int(protocol == "consumer"), state="Stable")
+        world.await_broker_total(
+            "kafka_server_group_coordinator_metrics_consumer_group_count",
+            int(protocol == "consumer"),
+            state="Stable",
+        )
         _await_largest_lag(world, name, group=name, records=0, members=3, idleMembers=1)
-        check(world.broker_total(f"{REBALANCES}_count", protocol=protocol) > rebalances, "no rebalance was counted")
-        check(0 < world.broker_total(f"{REBALANCES}_sum", protocol=protocol) < LONG, "the rebalances have no plausible duration")
+        check(
+            world.broker_total(f"{REBALANCES}_count", protocol=protocol) > rebalances,
+            "no rebalance was counted",
+        )
+        check(
+            0 < world.broker_total(f"{REBALANCES}_sum", protocol=protocol) < LONG,
+            "the rebalances have no plausible duration",
+        )
         world.produce(name, range(10))
         world.await_broker_total("kafka_consumergroup_current_offset_sum", 10, consumergroup=name)
     world.produce(name, range(7))
@@ -70,7 +102,9 @@ def test_members_and_lag_are_reported(shared_world, protocol):
 
 
 def test_growth_of_a_consumer_group(shared_world):
-    """Groups that start at the end of unknown partitions read every record of the partitions that the operator adds."""
+    """Groups that start at the end of unknown partitions read every record of the partitions that the
+    operator adds.
+    """
     world = shared_world
     with contextlib.closing(ConsumedTopic(world, "growing")) as growing:
         _new_topic(world, "growing", 2)
@@ -84,7 +118,9 @@ def test_growth_of_a_consumer_group(shared_world):
         growing.apply(partitions=4, replicas=3)
         growing.await_partitions(4)
         # The active group gets the new partitions within seconds, so its start offsets are checked directly.
-        world.await_broker_total("kafka_consumergroup_current_offset", 0, consumergroup="uncommitted", partition="3")
+        world.await_broker_total(
+            "kafka_consumergroup_current_offset", 0, consumergroup="uncommitted", partition="3"
+        )
         added = growing.produce([2, 3])
         growing.await_all_read("uncommitted", added)
         growing.start("stopped", protocol="consumer")
@@ -94,9 +130,18 @@ def test_growth_of_a_consumer_group(shared_world):
 
 def test_autoscaling_counts_a_consumer_group(shared_world):
     world = shared_world
-    _new_topic(world, "lagging", 2, autoscaling={"maxPartitions": 16, "targetLagSeconds": 1, "keyOrder": "Relaxed"})
-    load = NumberedProducer([packages.command("kcat", "kcat")], world.bootstrap, "lagging", world.log.parent / "lagging.producer.err",
-                            "-X", "sticky.partitioning.linger.ms=0", rate=150)
+    _new_topic(
+        world, "lagging", 2, autoscaling={"maxPartitions": 16, "targetLagSeconds": 1, "keyOrder": "Relaxed"}
+    )
+    load = NumberedProducer(
+        [packages.command("kcat", "kcat")],
+        world.bootstrap,
+        "lagging",
+        world.log.parent / "lagging.producer.err",
+        "-X",
+        "sticky.partitioning.linger.ms=0",
+        rate=150,
+    )
     world.cleanup.callback(load.kill)
     with _readers(world, "lagging", "slow", "consumer", 2, 25):
         note = world.event("lagging", "PartitionsGrown", LONG)
@@ -110,15 +155,29 @@ class TestExternalCluster:
         """The operator itself publishes the members of a cluster that it does not run."""
         with Cluster(tmp_path / "brokers", {i: (DOHLE, BOTH) for i in range(3)}) as cluster:
             cluster.start()
-            world.write("guest.yaml", topic("guest", bootstrapServers=cluster.bootstrap, partitions=2, replicas=1))
+            world.write(
+                "guest.yaml", topic("guest", bootstrapServers=cluster.bootstrap, partitions=2, replicas=1)
+            )
             world.start()
             world.ready("Topic", "guest", LONG)
-            with _readers(world, "guest", "old", "classic", 3, 10, cluster.bootstrap), _readers(world, "guest", "new", "consumer", 4, 10, cluster.bootstrap):
+            with (
+                _readers(world, "guest", "old", "classic", 3, 10, cluster.bootstrap),
+                _readers(world, "guest", "new", "consumer", 4, 10, cluster.bootstrap),
+            ):
+
                 def published():
-                    found = [world.metric(name, consumergroup=group) for group in ("old", "new")
-                             for name in ("kafka_consumergroup_members", "dohle_consumergroup_idle_members", "kafka_consumergroup_lag_sum")]
+                    found = [
+                        world.metric(name, consumergroup=group)
+                        for group in ("old", "new")
+                        for name in (
+                            "kafka_consumergroup_members",
+                            "dohle_consumergroup_idle_members",
+                            "kafka_consumergroup_lag_sum",
+                        )
+                    ]
                     equal([3, 1, 0, 4, 2, 0], found, "the members, idle members and lag of both groups")
                     return True
+
                 eventually(published, "the operator publishes both groups", LONG)
 
 
@@ -126,7 +185,12 @@ class TestFeatureUpgrade:
     @staticmethod
     def _write_cluster(world, soak_seconds):
         # Kafka 3.9 had neither consumer groups nor version 2 of the transaction protocol.
-        world.write("cluster.yaml", world.cluster(brokers=3, config={"dohle.release.version": "3.9"}, upgrade={"soakSeconds": soak_seconds}))
+        world.write(
+            "cluster.yaml",
+            world.cluster(
+                brokers=3, config={"dohle.release.version": "3.9"}, upgrade={"soakSeconds": soak_seconds}
+            ),
+        )
 
     @staticmethod
     def _levels(world):
@@ -134,37 +198,61 @@ class TestFeatureUpgrade:
         return [levels.get(name) for name in ("metadata.version", "group.version", "transaction.version")]
 
     def test_features_are_raised_under_load(self, world):
-        """A classic group and a transactional producer see no error, and the new protocols work afterwards."""
+        """A classic group and a transactional producer see no error, and the new protocols work
+        afterwards.
+        """
         self._write_cluster(world, 3600)
         world.start()
         world.ready("Cluster", "main", LONG)
-        eventually(lambda: self._levels(world) == ["21", None, None], "the status shows the levels of Kafka 3.9", LONG)
+        eventually(
+            lambda: self._levels(world) == ["21", None, None],
+            "the status shows the levels of Kafka 3.9",
+            LONG,
+        )
         for name in ("streamed", "transacted", "modern"):
             _new_topic(world, name, 3)
         processes = [world.broker_pid(broker=b) for b in range(3)]
         stream = start_stream(world, "steady", "streamed", 3)
         modern = world.cleanup.enter_context(contextlib.closing(ConsumedTopic(world, "modern")))
         modern.start("early", protocol="consumer")
-        eventually(lambda: world.broker_total("kafka_network_requestmetrics_errors_total", request="ConsumerGroupHeartbeat", error="UNSUPPORTED_VERSION"),
-                   "a consumer of the new protocol is refused", LONG)
+        eventually(
+            lambda: world.broker_total(
+                "kafka_network_requestmetrics_errors_total",
+                request="ConsumerGroupHeartbeat",
+                error="UNSUPPORTED_VERSION",
+            ),
+            "a consumer of the new protocol is refused",
+            LONG,
+        )
 
         ground = types.SimpleNamespace(directory=world.log.parent, cluster=world)
         committed = []
 
         def transact(producer):
             for end in ("abort", "commit"):
-                producer.write(f"{end}-{len(committed)}", [("transacted", p) for p in range(3)], offset=len(committed))
+                producer.write(
+                    f"{end}-{len(committed)}", [("transacted", p) for p in range(3)], offset=len(committed)
+                )
                 producer.do(end)
             committed.append(f"commit-{len(committed)}")
 
         def ends_of_version_2():
-            return world.broker_total("kafka_network_requestmetrics_requests_total", request="EndTxn", version="5")
+            return world.broker_total(
+                "kafka_network_requestmetrics_requests_total", request="EndTxn", version="5"
+            )
 
         with transactions.Producer(ground, drivers.JAVA, "shop", "transacted") as producer:
             transact(producer)
-            check(not ends_of_version_2(), "the producer used the new transaction protocol before the upgrade")
+            check(
+                not ends_of_version_2(), "the producer used the new transaction protocol before the upgrade"
+            )
             self._write_cluster(world, 1)
-            eventually(lambda: transact(producer) or self._levels(world) == ["30", "1", "2"], "the levels are raised", LONG, 0)
+            eventually(
+                lambda: transact(producer) or self._levels(world) == ["30", "1", "2"],
+                "the levels are raised",
+                LONG,
+                0,
+            )
             for _ in range(5):
                 transact(producer)
             producer.write("left-open", [("transacted", 0)])

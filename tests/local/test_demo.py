@@ -1,7 +1,8 @@
 """Runs the program behind `make demo`, and checks its story through the metrics that a user would watch.
 
-The last tests check the dashboards against a recording of the same run. If DOHLE_RECORDING names the directory of a
-recording of dashboards/screenshots.py, they use that recording, and the tests that start the demo are skipped.
+The last tests check the dashboards against a recording of the same run. If DOHLE_RECORDING names the
+directory of a recording of dashboards/screenshots.py, they use that recording, and the tests that start the
+demo are skipped.
 """
 
 import json
@@ -45,8 +46,18 @@ http.server.HTTPServer(address, Handler).serve_forever()
 
 
 def command(*options):
-    return [sys.executable, "-B", "-m", "demo", "--programs", executable().parent,
-            "--kafka-port=0", "--prometheus-port=0", "--grafana-port=0", *options]
+    return [
+        sys.executable,
+        "-B",
+        "-m",
+        "demo",
+        "--programs",
+        executable().parent,
+        "--kafka-port=0",
+        "--prometheus-port=0",
+        "--grafana-port=0",
+        *options,
+    ]
 
 
 @pytest.fixture(scope="module")
@@ -73,9 +84,15 @@ def demo(directory, recording):
         (home / name).parent.mkdir(parents=True)
         (home / name).write_text(text)
     (home / "bin/grafana").chmod(0o755)
-    child = Child(command(), directory / "demo.err", cwd=ROOT,
-                  env={**os.environ, "TMPDIR": str(directory), "PATH": f"{home / 'bin'}:{os.environ['PATH']}"})
-    child.wait_for(lambda lines: any("Ctrl-C" in line for line in lines), "the demo prints its instructions", LONG)
+    child = Child(
+        command(),
+        directory / "demo.err",
+        cwd=ROOT,
+        env={**os.environ, "TMPDIR": str(directory), "PATH": f"{home / 'bin'}:{os.environ['PATH']}"},
+    )
+    child.wait_for(
+        lambda lines: any("Ctrl-C" in line for line in lines), "the demo prints its instructions", LONG
+    )
     (recording / "start").write_text(str(int(time.time())))
     yield child
     child.kill()
@@ -128,9 +145,9 @@ def test_grafana_gets_the_dashboards_and_the_data_source(demo):
     settings = json.loads(http_get(url_of(demo, "Dashboards")))
     equal("server", settings["arguments"][0], "Grafana's command")
     provisioning = pathlib.Path(settings["GF_PATHS_PROVISIONING"])
-    source, = json.loads((provisioning / "datasources/dohle.yaml").read_text())["datasources"]
+    (source,) = json.loads((provisioning / "datasources/dohle.yaml").read_text())["datasources"]
     equal(url_of(demo, "Alerts"), source["url"], "the data source")
-    provider, = json.loads((provisioning / "dashboards/dohle.yaml").read_text())["providers"]
+    (provider,) = json.loads((provisioning / "dashboards/dohle.yaml").read_text())["providers"]
     home = pathlib.Path(settings["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"])
     check(home in pathlib.Path(provider["options"]["path"]).iterdir(), f"{home} is not provisioned")
 
@@ -147,9 +164,11 @@ def test_the_operator_grows_partitions_and_rebalances(demo):
         'up{namespace="default", dohle_cluster="demo", dohle_broker="3", pod="demo-broker-3"} == 1',
         'dohle_cluster_operation{operation="MovingReplicas"}',
         "(dohle_cluster_reassignment_remaining_bytes > 0) < dohle_cluster_reassignment_planned_bytes",
-        "(dohle_cluster_reassignment_remaining_partitions > 0) < dohle_cluster_reassignment_planned_partitions",
+        "(dohle_cluster_reassignment_remaining_partitions > 0) < "
+        "dohle_cluster_reassignment_planned_partitions",
         "dohle_cluster_reassignment_remaining_seconds > 0",
-        'dohle_broker:bytes_in:rate2m{dohle_broker="3"} > 10000')
+        'dohle_broker:bytes_in:rate2m{dohle_broker="3"} > 10000',
+    )
 
 
 @live
@@ -158,18 +177,33 @@ def test_groups_fall_behind_and_brokers_restart(demo):
         demo,
         'dohle_consumergroup:time_to_loss:seconds{consumergroup="archiver"} < 1200',
         'dohle_consumergroup:lag_seconds:max{consumergroup="analytics"} > 45',
-        'count(dohle_broker:restarted:recent) > 1',
-        'ALERTS{alertname="DohleUnreadRecordsExpireSoon", alertstate="firing", consumergroup="archiver"}')
-    equal([], query(demo, "max_over_time(dohle_cluster_plan_stalled_seconds[30m]) > 120"), "the stalled plans")
-    equal([], query(demo, 'count_over_time(ALERTS{consumergroup="billing"}[30m])'), "the alerts of the healthy group")
+        "count(dohle_broker:restarted:recent) > 1",
+        'ALERTS{alertname="DohleUnreadRecordsExpireSoon", alertstate="firing", consumergroup="archiver"}',
+    )
+    equal(
+        [], query(demo, "max_over_time(dohle_cluster_plan_stalled_seconds[30m]) > 120"), "the stalled plans"
+    )
+    equal(
+        [],
+        query(demo, 'count_over_time(ALERTS{consumergroup="billing"}[30m])'),
+        "the alerts of the healthy group",
+    )
 
 
 @live
 def test_the_story_is_recorded(demo, directory, recording):
-    """Copies the metrics before the demo deletes them. The write-ahead log holds all samples of such a short run."""
+    """Copies the metrics before the demo deletes them.
+
+    The write-ahead log holds all samples of such a short run.
+    """
     end = int((recording / "start").read_text()) + screenshots.STORY_SECONDS
-    eventually(lambda: query(demo, f"timestamp(up) > {end}"), "Prometheus has scraped the end of the story", screenshots.STORY_SECONDS + LONG, 2)
-    log, = directory.glob("dohle-demo-*/prometheus/*/wal")
+    eventually(
+        lambda: query(demo, f"timestamp(up) > {end}"),
+        "Prometheus has scraped the end of the story",
+        screenshots.STORY_SECONDS + LONG,
+        2,
+    )
+    (log,) = directory.glob("dohle-demo-*/prometheus/*/wal")
     shutil.copytree(log, recording / "data/wal")
 
 
@@ -185,8 +219,17 @@ def test_ctrl_c_stops_everything(demo, directory):
 
 def history(replay, dashboard, query, step_s=screenshots.SCRAPE_SECONDS):
     """Returns the labels and the values of each series that has a number at some time in the recording."""
-    rows = replay.get("query_range", query=boards.expand(query, dashboard, CHOICES), start=replay.first, end=replay.last, step=step_s)["result"]
-    series = [(row["metric"], [float(value) for _, value in row["values"] if not math.isnan(float(value))]) for row in rows]
+    rows = replay.get(
+        "query_range",
+        query=boards.expand(query, dashboard, CHOICES),
+        start=replay.first,
+        end=replay.last,
+        step=step_s,
+    )["result"]
+    series = [
+        (row["metric"], [float(value) for _, value in row["values"] if not math.isnan(float(value))])
+        for row in rows
+    ]
     return [(labels, values) for labels, values in series if values]
 
 
@@ -206,26 +249,41 @@ def test_dashboards_queries_have_data(replay, name):
 def test_dashboards_annotations_mark_each_event_once(replay):
     """Each event is marked once."""
     dashboard = boards.load("cluster-overview")
-    marks = {annotation["name"]: history(replay, dashboard, annotation["expr"], step_s=15) for annotation in dashboard["annotations"]["list"]}
+    marks = {
+        annotation["name"]: history(replay, dashboard, annotation["expr"], step_s=15)
+        for annotation in dashboard["annotations"]["list"]
+    }
     equal([({"brokers": "4"}, [1])], marks["Scaling"], "the marks for scaling")
     equal({"orders"}, {labels["topic"] for labels, _ in marks["Partition growth"]}, "the topics that grew")
-    equal({1}, {len(values) for _, values in marks["Restarts"] + marks["Partition growth"]}, "the number of marks for each event")
+    equal(
+        {1},
+        {len(values) for _, values in marks["Restarts"] + marks["Partition growth"]},
+        "the number of marks for each event",
+    )
 
 
 def test_dashboards_health_shows_the_restart(replay):
     """The overview reports the brokers that the rolling restart stops, and their return."""
     query, words = boards.health()
-    (_, values), = history(replay, boards.load("cluster-overview"), query)
+    ((_, values),) = history(replay, boards.load("cluster-overview"), query)
     states = [words[value] for value in values]
     # The forecasts depend on the free space of this machine and on the speed of the consumers.
-    check("Degraded" in states and states[-1] in ("Healthy", "At risk"), f"the health of the cluster was {states}")
+    check(
+        "Degraded" in states and states[-1] in ("Healthy", "At risk"),
+        f"the health of the cluster was {states}",
+    )
 
 
 def test_dashboards_retained_records_fall_only_through_retention(replay):
-    """Leaders move and brokers restart, but the retained records of a topic only fall when retention deletes some."""
-    # Replicas delete segments at different moments, and the panel shows the replica that has deleted the least.
+    """Leaders move and brokers restart, but the retained records of a topic only fall when retention deletes
+    some.
+    """
+    # Replicas delete segments at different moments, and the panel shows the replica that has deleted the
+    # least.
     deleted = "sum by (topic) (min by (topic, partition) (kafka_log_log_logstartoffset))"
-    series = history(replay, boards.load("topics"), f"({boards.query('topics', 'Retained records')}) + {deleted}")
+    series = history(
+        replay, boards.load("topics"), f"({boards.query('topics', 'Retained records')}) + {deleted}"
+    )
     equal(3, len(series), "the number of topics")
     for labels, values in series:
         # The replicas are scraped at different moments, so the sum can fall slightly when one of them stops.
@@ -234,7 +292,22 @@ def test_dashboards_retained_records_fall_only_through_retention(replay):
 
 
 def test_dashboards_render(replay, tmp_path):
-    """Grafana's components draw every dashboard, and the links of the overview open a broker, a topic and a group."""
+    """Grafana's components draw every dashboard, and the links of the overview open a broker, a topic and a
+    group.
+    """
     screenshots.render(replay, tmp_path)
-    equal(["broker", "consumer-lag", "first-screen", "one-broker", "one-group", "one-topic", "operator", "overview", "topics"],
-          sorted(path.stem for path in tmp_path.glob("*.png")), "the pictures")
+    equal(
+        [
+            "broker",
+            "consumer-lag",
+            "first-screen",
+            "one-broker",
+            "one-group",
+            "one-topic",
+            "operator",
+            "overview",
+            "topics",
+        ],
+        sorted(path.stem for path in tmp_path.glob("*.png")),
+        "the pictures",
+    )

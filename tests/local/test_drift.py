@@ -28,8 +28,19 @@ class Tools:
         jars = f"{packages.kafka_jars()}/*"
         classes = packages.javac("interop-tools", jars, (ROOT / "tests/interop/java/tools").glob("*.java"))
         self._bootstrap = bootstrap
-        self._child = Child(["java", "-Xmx200m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
-                             "-cp", f"{classes}:{jars}", "ToolRunner"], log)
+        self._child = Child(
+            [
+                "java",
+                "-Xmx200m",
+                "-XX:+UseSerialGC",
+                "-XX:TieredStopAtLevel=1",
+                "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+                "-cp",
+                f"{classes}:{jars}",
+                "ToolRunner",
+            ],
+            log,
+        )
 
     def ask(self, name, *words):
         arguments = ["--bootstrap-server", self._bootstrap, *map(str, words)]
@@ -62,24 +73,57 @@ def test_topic_config_changes_reach_the_broker(world, tools):
     world.write("tuned.yaml", topic("tuned", config=both))
     eventually(lambda: tools.config("tuned") == both, "the broker reports the new configuration")
     world.write("tuned.yaml", topic("tuned", config={"retention.ms": "7200000"}))
-    eventually(lambda: tools.config("tuned") == {"retention.ms": "7200000"}, "cleanup.policy is removed from the topic")
+    eventually(
+        lambda: tools.config("tuned") == {"retention.ms": "7200000"},
+        "cleanup.policy is removed from the topic",
+    )
     equal(pid, world.broker_pid(), "the broker's process id")
 
 
 def test_topic_drift_is_found(world, tools):
     """The periodic comparison finds a changed configuration, a deleted topic and added partitions."""
-    things = [topic("altered", config={"retention.ms": "3600000"}), topic("removed", partitions=2), topic("grown", partitions=2)]
+    things = [
+        topic("altered", config={"retention.ms": "3600000"}),
+        topic("removed", partitions=2),
+        topic("grown", partitions=2),
+    ]
     world.write("drifting.yaml", *things)
     before = {t["metadata"]["name"]: world.ready("Topic", t["metadata"]["name"]) for t in things}
-    tools.ask(CONFIG, "--alter", "--entity-type", "topics", "--entity-name", "altered", "--add-config", "retention.ms=1000000,segment.bytes=2000000")
+    tools.ask(
+        CONFIG,
+        "--alter",
+        "--entity-type",
+        "topics",
+        "--entity-name",
+        "altered",
+        "--add-config",
+        "retention.ms=1000000,segment.bytes=2000000",
+    )
     tools.ask(TOPIC, "--alter", "--topic", "grown", "--partitions", 5)
     tools.ask(TOPIC, "--delete", "--topic", "removed")
-    eventually(lambda: tools.config("altered") == {"retention.ms": "3600000"}, "the configuration is repaired", REPAIRED_WITHIN_S, interval_s=1)
+    eventually(
+        lambda: tools.config("altered") == {"retention.ms": "3600000"},
+        "the configuration is repaired",
+        REPAIRED_WITHIN_S,
+        interval_s=1,
+    )
     contains(world.event("altered", "ConfigDriftCorrected"), "retention.ms", "the event")
     old = before["removed"]["status"]["topicId"]
-    world.until("Topic", "removed", lambda t: t["status"].get("topicId") not in (None, "", old), "the topic is recreated", REPAIRED_WITHIN_S)
+    world.until(
+        "Topic",
+        "removed",
+        lambda t: t["status"].get("topicId") not in (None, "", old),
+        "the topic is recreated",
+        REPAIRED_WITHIN_S,
+    )
     equal(2, world.partitions("removed"), "the number of partitions of the recreated topic")
     world.event("removed", "TopicRecreated")
     # Kafka cannot remove partitions, so the operator keeps them and reports the difference.
-    grown = world.until("Topic", "grown", lambda t: t["status"].get("partitions") == 5, "the status shows 5 partitions", REPAIRED_WITHIN_S)
+    grown = world.until(
+        "Topic",
+        "grown",
+        lambda t: t["status"].get("partitions") == 5,
+        "the status shows 5 partitions",
+        REPAIRED_WITHIN_S,
+    )
     equal("ExtraPartitions", grown["status"]["conditions"][0]["reason"], "the condition's reason")

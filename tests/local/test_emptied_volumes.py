@@ -1,4 +1,7 @@
-"""Empties volumes in place, as happens to local SSDs. The Pods and the claims stay, and only the containers restart."""
+"""Empties volumes in place, as happens to local SSDs.
+
+The Pods and the claims stay, and only the containers restart.
+"""
 
 import contextlib
 import os
@@ -22,8 +25,12 @@ def _store_orders(world):
     world.ready("Topic", "orders")
     world.produce("orders", ORDERS)
     await_in_sync(world)
-    world.until("Pod", "main-broker-0", lambda pod: not pod["metadata"]["annotations"]["dohle.dev/initial-controllers"],
-                "the Pod no longer founds a quorum")
+    world.until(
+        "Pod",
+        "main-broker-0",
+        lambda pod: not pod["metadata"]["annotations"]["dohle.dev/initial-controllers"],
+        "the Pod no longer founds a quorum",
+    )
 
 
 @contextlib.contextmanager
@@ -44,10 +51,20 @@ class TestEmptiedFounder:
         before = _directory_id(world, 0)
         with _all_brokers_killed(world):
             shutil.rmtree(volume_of(world, 0) / "log")
-        eventually(lambda: list(volume_of(world, 0).glob("log/orders-0/*.log")), "the replica is recreated", LONG)
+        eventually(
+            lambda: list(volume_of(world, 0).glob("log/orders-0/*.log")), "the replica is recreated", LONG
+        )
         await_in_sync(world)
         check(_directory_id(world, 0) != before, "the node has its old identity")
         # The quorum survives the loss of another voter only if the operator has made the node a voter again.
-        eventually(lambda: (volume_of(world, 0) / "log/metadata-progress").read_text().count('"voters":3,"otherVoters":2') == 2,
-                   "the node is a voter again", LONG)
+        eventually(
+            lambda: (
+                (volume_of(world, 0) / "log/metadata-progress")
+                .read_text()
+                .count('"voters":3,"otherVoters":2')
+                == 2
+            ),
+            "the node is a voter again",
+            LONG,
+        )
         world.await_records("orders", ORDERS)

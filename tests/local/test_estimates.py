@@ -1,4 +1,6 @@
-"""Checks on three brokers that consumer groups lose records and catch up when the recording rules predict it."""
+"""Checks on three brokers that consumer groups lose records and catch up when the recording rules
+predict it.
+"""
 
 import math
 import time
@@ -27,9 +29,14 @@ LOSING, SAFE = ("aging", "filling", "idle"), ("idle-and-full", "compacted")
 
 @pytest.fixture(scope="module")
 def world(module_world):
-    """Returns a cluster in which the group "stopped" has read the first record of some topics, and no later one."""
-    world = module_world.up(*(topic(name, partitions=1, config=config) for name, config in CONFIGS.items()),
-                            brokers=3, config={"log.retention.check.interval.ms": "1000"})
+    """Returns a cluster in which the group "stopped" has read the first record of some topics, and no later
+    one.
+    """
+    world = module_world.up(
+        *(topic(name, partitions=1, config=config) for name, config in CONFIGS.items()),
+        brokers=3,
+        config={"log.retention.check.interval.ms": "1000"},
+    )
     world.produce("backlog", [RECORD.decode().strip()] * 6000)
     for name in LOSING + SAFE:
         world.produce(name, ["key:read"], "-K:")
@@ -51,21 +58,40 @@ def first_offset(world, name):
 
 
 def test_a_stopped_group_loses_records_at_the_predicted_time(world, prometheus):
-    eventually(lambda: len(prometheus.query("dohle_consumergroup:lag_seconds:max > 40")) == len(LOSING + SAFE),
-               "the group is 40 seconds behind in all topics", LONG, 0.5)
+    eventually(
+        lambda: len(prometheus.query("dohle_consumergroup:lag_seconds:max > 40")) == len(LOSING + SAFE),
+        "the group is 40 seconds behind in all topics",
+        LONG,
+        0.5,
+    )
     made = time.time()
-    predicted = {name: predicted_time(prometheus, f'dohle_consumergroup:time_to_loss:seconds{{topic="{name}"}}') for name in LOSING}
-    equal([], prometheus.query("dohle_consumergroup:lost_records:sum > 0"), "the lost records before the predicted time")
+    predicted = {
+        name: predicted_time(prometheus, f'dohle_consumergroup:time_to_loss:seconds{{topic="{name}"}}')
+        for name in LOSING
+    }
+    equal(
+        [],
+        prometheus.query("dohle_consumergroup:lost_records:sum > 0"),
+        "the lost records before the predicted time",
+    )
     lost = {}
 
     def all_lost():
-        lost.update({name: time.time() for name in LOSING if name not in lost and first_offset(world, name) > 1})
+        lost.update(
+            {name: time.time() for name in LOSING if name not in lost and first_offset(world, name) > 1}
+        )
         return len(lost) == len(LOSING)
+
     eventually(all_lost, "retention deletes unread records", LONG, 0.5)
     for name in LOSING:
         check_prediction(f"The loss in topic {name}", made, predicted[name], lost[name])
-    eventually(lambda: {row.labels["topic"] for row in prometheus.query("dohle_consumergroup:lost_records:sum > 0")} == set(LOSING),
-               "the lost records are reported")
+    eventually(
+        lambda: (
+            {row.labels["topic"] for row in prometheus.query("dohle_consumergroup:lost_records:sum > 0")}
+            == set(LOSING)
+        ),
+        "the lost records are reported",
+    )
 
 
 def test_topics_that_delete_nothing_are_not_at_risk(world, prometheus):
@@ -76,8 +102,17 @@ def test_topics_that_delete_nothing_are_not_at_risk(world, prometheus):
 
 
 def test_a_slow_group_catches_up_at_the_predicted_time(world, prometheus):
-    world.cleanup.callback(Client.consumer(world.bootstrap, "slow", "backlog", 100, world.directory.parent).stop)
+    world.cleanup.callback(
+        Client.consumer(world.bootstrap, "slow", "backlog", 100, world.directory.parent).stop
+    )
     lag = 'dohle_consumergroup:lag_records:sum{consumergroup="slow"}'
     made = time_of(lambda: prometheus.query(f"{lag} < 3000"), "the group has read half of the backlog")
-    predicted = predicted_time(prometheus, 'dohle_consumergroup:time_to_catch_up:seconds{consumergroup="slow"}')
-    check_prediction("The end of the lag", made, predicted, time_of(lambda: prometheus.query(f"{lag} == 0"), "the group catches up"))
+    predicted = predicted_time(
+        prometheus, 'dohle_consumergroup:time_to_catch_up:seconds{consumergroup="slow"}'
+    )
+    check_prediction(
+        "The end of the lag",
+        made,
+        predicted,
+        time_of(lambda: prometheus.query(f"{lag} == 0"), "the group catches up"),
+    )

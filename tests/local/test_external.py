@@ -16,7 +16,11 @@ from local.clients import CLIENTS
 from local.consumed_topic import ConsumedTopic
 from local.world import LONG, MEASURED_WITHIN_S, topic
 
-ALONE = {"default.replication.factor": "1", "min.insync.replicas": "1", "offsets.topic.replication.factor": "1"}
+ALONE = {
+    "default.replication.factor": "1",
+    "min.insync.replicas": "1",
+    "offsets.topic.replication.factor": "1",
+}
 
 
 @pytest.fixture(scope="module")
@@ -57,14 +61,23 @@ def _partitions(broker, name):
 def _check_topics(world, broker):
     servers = broker.bootstrap
     name = f"guest-{broker.name}"
-    world.write(f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=2, config={"retention.ms": "60000"}))
+    world.write(
+        f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=2, config={"retention.ms": "60000"})
+    )
     world.ready("Topic", name)
     eventually(lambda: _partitions(broker, name) == 2, "the topic has 2 partitions")
-    world.write(f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=4, config={"retention.ms": "90000"}))
+    world.write(
+        f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=4, config={"retention.ms": "90000"})
+    )
     eventually(lambda: _partitions(broker, name) == 4, "the topic has 4 partitions")
-    world.write(f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=4, replicas=2, config={"retention.ms": "90000"}))
+    world.write(
+        f"{name}.yaml",
+        topic(name, bootstrapServers=servers, partitions=4, replicas=2, config={"retention.ms": "90000"}),
+    )
     contains(world.not_ready(name, "TooFewBrokers"), "there is 1 broker", "the condition")
-    world.write(f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=4, config={"retention.ms": "90000"}))
+    world.write(
+        f"{name}.yaml", topic(name, bootstrapServers=servers, partitions=4, config={"retention.ms": "90000"})
+    )
     world.ready("Topic", name)
     world.delete(f"{name}.yaml")
     world.gone("Topic", name)
@@ -100,22 +113,43 @@ def _check_growth(world, broker):
         added = growing.produce([1])
         growing.start("stopped")
         growing.await_all_read("stopped")
-        equal(len(growing.produced), len(growing.read_by("stopped")), "the records that the stopped group has read, with duplicates")
+        equal(
+            len(growing.produced),
+            len(growing.read_by("stopped")),
+            "the records that the stopped group has read, with duplicates",
+        )
         growing.stop("active")
         if broker.name == "apache":
-            contains(world.event(growing.name, "ConsumerGroupsAtRisk"), "These consumer groups are at risk: active.", "the warning")
+            contains(
+                world.event(growing.name, "ConsumerGroupsAtRisk"),
+                "These consumer groups are at risk: active.",
+                "the warning",
+            )
         else:
             growing.start("active")
             growing.await_all_read("active", added)
             equal([], growing.warnings(), "the warnings")
 
-        # If partitions are added without the operator, both brokers leave the start offset to auto.offset.reset.
+        # If partitions are added without the operator, both brokers leave the start offset to
+        # auto.offset.reset.
         growing.stop("stopped")
-        run([packages.python_venv(CLIENTS / "requirements.txt"), "-c", _ADD_THIRD_PARTITION, broker.bootstrap, growing.name])
+        run(
+            [
+                packages.python_venv(CLIENTS / "requirements.txt"),
+                "-c",
+                _ADD_THIRD_PARTITION,
+                broker.bootstrap,
+                growing.name,
+            ]
+        )
         unannounced = growing.produce([2])
         growing.start("stopped")
         growing.await_positions("stopped", 3)
-        equal(set(), unannounced & set(growing.read_by("stopped")), "the records read from a partition that the operator did not add")
+        equal(
+            set(),
+            unannounced & set(growing.read_by("stopped")),
+            "the records read from a partition that the operator did not add",
+        )
     world.delete(f"{growing.name}.yaml")
     world.gone("Topic", growing.name)
 
@@ -146,11 +180,20 @@ def test_topics_on_apache_lag(world, apache, rng):
         eventually(lambda: ledger.check_series(operator) is None, "the new groups have no lag", LONG, 0.5)
         ledger.produce("measured", rng)
         ledger.consume("billing", "measured", 1, rng)
-        eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None,
-                   "the published lag is correct", LONG, 0.5)
+        eventually(
+            lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None,
+            "the published lag is correct",
+            LONG,
+            0.5,
+        )
         for group in ("billing", "idle-consumer"):
             ledger.delete_group(group)
-        eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None, "the deleted groups disappear", LONG, 0.5)
+        eventually(
+            lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None,
+            "the deleted groups disappear",
+            LONG,
+            0.5,
+        )
     finally:
         ledger.close()
     world.delete("measured.yaml")
@@ -162,7 +205,10 @@ def test_topic_grows_on_apache(world, apache):
 
 
 def test_topics_copied_with_a_throttle(world, cluster):
-    """A replica is added on Apache Kafka. Its log shows that the throttle is set before the copy and removed afterwards."""
+    """A replica is added on Apache Kafka.
+
+    Its log shows that the throttle is set before the copy and removed afterwards.
+    """
     servers = cluster.nodes[1].bootstrap
     world.write("copied.yaml", topic("copied", bootstrapServers=servers))
     world.ready("Topic", "copied")
@@ -172,9 +218,12 @@ def test_topics_copied_with_a_throttle(world, cluster):
 
     def changes():
         text = cluster.nodes[1].log_path.read_text(errors="replace")
-        lines = [line.partition("Updating ")[2] for line in text.splitlines() if "broker id=1] Updating" in line]
+        lines = [
+            line.partition("Updating ")[2] for line in text.splitlines() if "broker id=1] Updating" in line
+        ]
         lines = itertools.dropwhile(lambda line: "throttled" not in line, lines)
         return [line for line, _ in itertools.groupby(lines)]  # Kafka logs a value again each time it is set.
+
     eventually(lambda: len(changes()) >= 4, "the throttle is removed")
     rate, held, free, end = changes()
     contains(rate, "follower.replication.throttled.rate -> 50000001", "the first config change")

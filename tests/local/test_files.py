@@ -1,4 +1,6 @@
-"""Tests the first steps of a user: the quickstart sample, mistakes in manifests, and the operator's commands."""
+"""Tests the first steps of a user: the quickstart sample, mistakes in manifests, and the operator's
+commands.
+"""
 
 import json
 import re
@@ -19,7 +21,9 @@ def world(module_world):
 
 
 def test_quickstart_serves_a_client(world):
-    """The shipped sample, with other ports, starts a cluster that a real client produces to and consumes from."""
+    """The shipped sample, with other ports, starts a cluster that a real client produces to and consumes
+    from.
+    """
     external = free_port()
     text = (ROOT / "manifests/samples/quickstart.yaml").read_text()
     # Both ports are replaced in one pass, because the first new port can contain the digits 9094.
@@ -65,21 +69,33 @@ def test_files_mistakes_are_reported_with_their_line(world):
 
 
 def test_commands_get_and_describe(world):
-    contains(" ".join(world.command("get", "clusters").split()), "quickstart True Ready 1/1", "the output of `get clusters`")
+    contains(
+        " ".join(world.command("get", "clusters").split()),
+        "quickstart True Ready 1/1",
+        "the output of `get clusters`",
+    )
     out = world.command("get", "topics")
     contains(out, "orders", "the output of `get topics`")
     # The rates and the lag are Unknown until the first measurement.
-    measured = "NAME CLUSTER PARTITIONS REPLICAS READY IN OUT LAG AGE clicks quickstart 6 1 True 0 B/s 0 B/s -"
-    eventually(lambda: measured in " ".join(world.command("get", "topics").split()),
-               f"`get topics` prints: {measured}", SOON)
+    measured = (
+        "NAME CLUSTER PARTITIONS REPLICAS READY IN OUT LAG AGE clicks quickstart 6 1 True 0 B/s 0 B/s -"
+    )
+    eventually(
+        lambda: measured in " ".join(world.command("get", "topics").split()),
+        f"`get topics` prints: {measured}",
+        SOON,
+    )
     contains(world.command("get", "Topic", "clicks"), "clicks", "the output of `get Topic clicks`")
     contains(world.command("get", "pods"), "quickstart-broker-0", "the output of `get pods`")
     world.event("orders", "TopicCreated")
     out = world.command("describe", "topic", "orders")
     contains(out, "TopicCreated", "the output of `describe topic orders`")
     contains(out, '"partitions": 3', "the output of `describe topic orders`")
-    contains(world.command("describe", "topic", "nothing", ok=False), "the Topic nothing does not exist",
-             "the output of `describe` for a missing Topic")
+    contains(
+        world.command("describe", "topic", "nothing", ok=False),
+        "the Topic nothing does not exist",
+        "the output of `describe` for a missing Topic",
+    )
     contains(world.command("get", "widgets", ok=False), "widgets", "the output of `get` for an unknown kind")
 
 
@@ -90,7 +106,11 @@ def test_commands_apply_and_delete(world, tmp_path):
     world.ready("Topic", "invoices")
     world.await_partitions("invoices", 2)
     file.write_text("kind: [")
-    contains(world.command("apply", file, ok=False), "invoices.yaml:2: invalid YAML", "the output of `apply` for invalid YAML")
+    contains(
+        world.command("apply", file, ok=False),
+        "invoices.yaml:2: invalid YAML",
+        "the output of `apply` for invalid YAML",
+    )
     contains(world.command("delete", "topic", "invoices"), "will be deleted", "the output of `delete`")
     world.gone("Topic", "invoices")
     world.await_partitions("invoices", 0)
@@ -98,20 +118,33 @@ def test_commands_apply_and_delete(world, tmp_path):
     world.command("delete", "topic", "orders")
     world.gone("Topic", "orders")
     world.ready("Topic", "clicks")
-    check("name: clicks" in (world.directory / "quickstart.yaml").read_text(),
-          "deleting one Topic also removed another Topic from the file")
-    contains(world.command("delete", "topic", "orders", ok=False), "does not exist", "the output of `delete` for a missing Topic")
+    check(
+        "name: clicks" in (world.directory / "quickstart.yaml").read_text(),
+        "deleting one Topic also removed another Topic from the file",
+    )
+    contains(
+        world.command("delete", "topic", "orders", ok=False),
+        "does not exist",
+        "the output of `delete` for a missing Topic",
+    )
 
 
 def test_second_operator_is_refused(world):
     """A second operator on the same directory explains why it does not start."""
-    code, out, err = run([executable(), "--local", world.directory, "--plain", "--metrics-port", "0"], check=False)
+    code, out, err = run(
+        [executable(), "--local", world.directory, "--plain", "--metrics-port", "0"], check=False
+    )
     equal(1, code, "the exit code of the second operator")
     contains(out + err, "another operator is already running", "the output of the second operator")
 
 
 def test_stopped_operator_is_reported_by_get(world):
     world.stop()
-    contains(world.command("get", "topics", ok=False), "no operator is running", "the output of `get` without an operator")
-    # The operator waits for its brokers before it exits, so this limit does not depend on the load of the machine.
+    contains(
+        world.command("get", "topics", ok=False),
+        "no operator is running",
+        "the output of `get` without an operator",
+    )
+    # The operator waits for its brokers before it exits, so this limit does not depend on the load of the
+    # machine.
     eventually(lambda: world.broker_pid("quickstart") is None, "the broker has stopped with its operator", 1)

@@ -37,7 +37,12 @@ def test_growth_by_an_edit_skips_no_record(world):
         for group in ("active", "stopped", "assigned"):
             edited_topic.await_positions(group, 2)
         # The Java consumer does not report its position, so it is positioned once it has printed a record.
-        eventually(lambda: edited_topic.produce([0]) and edited_topic.read_by("java"), "the Java consumer reads a record", LONG, 1)
+        eventually(
+            lambda: edited_topic.produce([0]) and edited_topic.read_by("java"),
+            "the Java consumer reads a record",
+            LONG,
+            1,
+        )
         for group in ("stopped", "assigned"):
             edited_topic.await_all_read(group)
             edited_topic.stop(group)
@@ -71,7 +76,11 @@ def test_growth_by_an_edit_skips_no_record(world):
         for group in ("uncommitted", "java"):
             edited_topic.await_all_read(group, added)
         for group in ("stopped", "assigned"):
-            equal(len(edited_topic.produced), len(edited_topic.read_by(group)), f"the records that group {group} has read, with duplicates")
+            equal(
+                len(edited_topic.produced),
+                len(edited_topic.read_by(group)),
+                f"the records that group {group} has read, with duplicates",
+            )
         edited_topic.await_positions("late", 7)
         equal([], edited_topic.read_by("late"), "the records read by a group that started after the growth")
         equal([], edited_topic.warnings(), "the warnings")
@@ -79,30 +88,66 @@ def test_growth_by_an_edit_skips_no_record(world):
 
 @pytest.mark.quick
 def test_growth_by_autoscaling_skips_no_record(world):
-    """Autoscaling adds partitions under load, and the producer uses them long before the consumer knows them."""
+    """Autoscaling adds partitions under load, and the producer uses them long before the consumer
+    knows them.
+    """
     world.ready("Cluster", "main", LONG)
     with contextlib.closing(ConsumedTopic(world, "scaled")) as scaled:
-        scaled.apply(partitions=2, replicas=3, autoscaling={"maxPartitions": 6, "targetBytesPerSecondPerPartition": "10k", "keyOrder": "Relaxed"})
+        scaled.apply(
+            partitions=2,
+            replicas=3,
+            autoscaling={
+                "maxPartitions": 6,
+                "targetBytesPerSecondPerPartition": "10k",
+                "keyOrder": "Relaxed",
+            },
+        )
         scaled.await_partitions(2)
         await_topic_on_all_brokers(world, "scaled", 2)
         created = world.get("Topic", "scaled")["metadata"]["creationTimestamp"]
         scaled.start("scaled")
         scaled.await_positions("scaled", 2)
-        load = NumberedProducer(["kcat"], world.bootstrap, "scaled", world.log.parent / "scaled.producer.err",
-                                "-X", "topic.metadata.refresh.interval.ms=1000", "-X", "sticky.partitioning.linger.ms=0",
-                                rate=200, record=lambda number: f"{number} ".ljust(1000, "x"))
+        load = NumberedProducer(
+            ["kcat"],
+            world.bootstrap,
+            "scaled",
+            world.log.parent / "scaled.producer.err",
+            "-X",
+            "topic.metadata.refresh.interval.ms=1000",
+            "-X",
+            "sticky.partitioning.linger.ms=0",
+            rate=200,
+            record=lambda number: f"{number} ".ljust(1000, "x"),
+        )
         try:
             # The load needs 20 partitions, so the topic grows to its maximum.
             scaled.await_partitions(6)
-            eventually(lambda: re.search(r"offset [1-9]", world.kcat("-Q", "-t", "scaled:5:-1")[1]), "the producer uses the last partition", LONG)
+            eventually(
+                lambda: re.search(r"offset [1-9]", world.kcat("-Q", "-t", "scaled:5:-1")[1]),
+                "the producer uses the last partition",
+                LONG,
+            )
             # The status is read while the load runs, because status.autoscaling.desired falls afterwards.
-            status = world.until("Topic", "scaled", lambda t: t["status"].get("autoscaling", {}).get("lastScaleTime"),
-                                 "the status reports the growth")["status"]["autoscaling"]
+            status = world.until(
+                "Topic",
+                "scaled",
+                lambda t: t["status"].get("autoscaling", {}).get("lastScaleTime"),
+                "the status reports the growth",
+            )["status"]["autoscaling"]
         finally:
             sent = load.end()
-        check(status["desired"] >= 6 and status["reason"] and status["message"], f"status.autoscaling is {status}")
-        check(created <= status["lastScaleTime"] and created <= status["since"], f"status.autoscaling has times before {created}: {status}")
+        check(
+            status["desired"] >= 6 and status["reason"] and status["message"],
+            f"status.autoscaling is {status}",
+        )
+        check(
+            created <= status["lastScaleTime"] and created <= status["since"],
+            f"status.autoscaling has times before {created}: {status}",
+        )
         await_topic_on_all_brokers(world, "scaled", 6)
-        print(f"The group had read {len(scaled.read_by('scaled'))} of {sent} records when the load ended", flush=True)
+        print(
+            f"The group had read {len(scaled.read_by('scaled'))} of {sent} records when the load ended",
+            flush=True,
+        )
         scaled.start("scaled")
         scaled.await_all_read("scaled", {str(number) for number in range(sent)})

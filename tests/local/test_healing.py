@@ -22,7 +22,13 @@ def _another(world, kind, name, uid):
 
 
 def _degraded(world, text):
-    world.until("Cluster", "main", lambda c: text in condition(c, "Degraded").get("message", ""), f"Degraded: {text}", LONG)
+    world.until(
+        "Cluster",
+        "main",
+        lambda c: text in condition(c, "Degraded").get("message", ""),
+        f"Degraded: {text}",
+        LONG,
+    )
 
 
 def test_healing_restarts_a_hung_broker(world):
@@ -35,18 +41,30 @@ def test_healing_restarts_a_hung_broker(world):
         pod = f"main-broker-{broker}"
         before, pid = uid_of(world, "Pod", pod), world.signal_broker(signal.SIGSTOP, broker=broker)
         _another(world, "Pod", pod, before)
-        eventually(lambda b=broker, p=pid: world.broker_pid(broker=b) not in (None, p), "a new broker process runs", LONG)
+        eventually(
+            lambda b=broker, p=pid: world.broker_pid(broker=b) not in (None, p),
+            "a new broker process runs",
+            LONG,
+        )
         await_in_sync(world)
-    check("the quorum has not heard from broker" in world.event("main", "RestartHungBroker"),
-          "the event does not give the reason for the restart")
+    check(
+        "the quorum has not heard from broker" in world.event("main", "RestartHungBroker"),
+        "the event does not give the reason for the restart",
+    )
     finish_stream(world, stream, "hung", 6)
 
 
 def _await_restarts(world, broker, count):
-    """Waits for further restarts of a broker's container. Three of them take longer than replaceAfterSeconds."""
+    """Waits for further restarts of a broker's container.
+
+    Three of them take longer than replaceAfterSeconds.
+    """
     wanted = container_status(world, broker)["restartCount"] + count
-    eventually(lambda: container_status(world, broker)["restartCount"] >= wanted,
-               f"the container restarts {count} more times", LONG)
+    eventually(
+        lambda: container_status(world, broker)["restartCount"] >= wanted,
+        f"the container restarts {count} more times",
+        LONG,
+    )
 
 
 def test_healing_keeps_data_that_is_not_understood(world):
@@ -62,7 +80,9 @@ def test_healing_keeps_data_that_is_not_understood(world):
 
 
 def test_healing_replaces_a_failed_disk_once(world):
-    """A broker with a failed disk gets an empty volume and copies its replicas, but only once for the same cause."""
+    """A broker with a failed disk gets an empty volume and copies its replicas, but only once for the same
+    cause.
+    """
     world.write("filled.yaml", topic("filled", partitions=6, replicas=3))
     world.ready("Topic", "filled")
     stream = start_stream(world, "filled", "filled", 6)
@@ -80,7 +100,11 @@ def test_healing_replaces_a_failed_disk_once(world):
     contains(world.event("main", "RepeatedVolumeFailure", LONG), "delete configmap main-healing", "the event")
     repair()
     await_in_sync(world)
-    equal(claim, uid_of(world, "PersistentVolumeClaim", "data-main-1"), "the UID of the claim after the second failure")
+    equal(
+        claim,
+        uid_of(world, "PersistentVolumeClaim", "data-main-1"),
+        "the UID of the claim after the second failure",
+    )
     world.command("delete", "configmap", "main-healing")
     world.gone("ConfigMap", "main-healing")
 
@@ -98,7 +122,11 @@ def test_healing_restores_a_corrupt_log(world):
     world.ready("Topic", "torn")
     stream = start_stream(world, "torn", "torn", 3, rate=1000)
     logs = [volume_of(world, 1) / f"log/torn-{partition}/00000000000000000000.log" for partition in range(3)]
-    eventually(lambda: all(log.stat().st_size > 100_000 for log in logs), "the logs are large enough to have index entries", LONG)
+    eventually(
+        lambda: all(log.stat().st_size > 100_000 for log in logs),
+        "the logs are large enough to have index entries",
+        LONG,
+    )
     _fence(world, 1)
     eventually(lambda: world.broker_pid(broker=1) is None, "the broker is stopped", LONG)
     untouched = logs[1].stat().st_ino
@@ -110,15 +138,22 @@ def test_healing_restores_a_corrupt_log(world):
         snapshot.unlink()
     _fence(world)
     await_in_sync(world)
-    eventually(lambda: any("Repaired the segment at offset 0 of torn-0" in line for line in _broker_log(world, 1)),
-               "the broker repairs the corrupt log", LONG)
+    eventually(
+        lambda: any("Repaired the segment at offset 0 of torn-0" in line for line in _broker_log(world, 1)),
+        "the broker repairs the corrupt log",
+        LONG,
+    )
     equal(untouched, logs[1].stat().st_ino, "the inode of another partition's segment")
     finish_stream(world, stream, "torn", 3)
     check(logs[0].stat().st_size > size, "the corrupt log was not fetched again completely")
 
 
 def _broker_log(world, broker):
-    return (world.state / f"logs/default_main-broker-{broker}_broker.log").read_text(errors="replace").splitlines()
+    return (
+        (world.state / f"logs/default_main-broker-{broker}_broker.log")
+        .read_text(errors="replace")
+        .splitlines()
+    )
 
 
 def test_healing_keeps_the_last_copy(world):
@@ -133,8 +168,11 @@ def test_healing_keeps_the_last_copy(world):
     mend = fail_disk(world, broker)
     _degraded(world, "has no other in-sync replica, so the disk may hold the last copy")
     # Three restarts take longer than replaceAfterSeconds.
-    eventually(lambda: container_status(world, broker)["restartCount"] >= restarts + 3,
-               "the container restarts three times", LONG)
+    eventually(
+        lambda: container_status(world, broker)["restartCount"] >= restarts + 3,
+        "the container restarts three times",
+        LONG,
+    )
     equal(before, uid_of(world, "PersistentVolumeClaim", claim), "the UID of the claim")
     step = next(s for s in world.get("Cluster", "main")["status"]["plan"] if s["action"] == "ReplaceClaim")
     check("the last copy" in step["blockedBy"], step)

@@ -16,7 +16,10 @@ PARTITIONS = 6
 
 
 def _change(world, predicate=ready, **spec):
-    """Applies a spec and waits for `predicate`. Returns the stages that the status has shown, without repetitions."""
+    """Applies a spec and waits for `predicate`.
+
+    Returns the stages that the status has shown, without repetitions.
+    """
     generation = world.get("Cluster", "main")["metadata"]["generation"]
     world.write("cluster.yaml", world.cluster(**spec))
     seen = []
@@ -25,6 +28,7 @@ def _change(world, predicate=ready, **spec):
         if cluster["status"]["internalTls"] not in seen[-1:]:
             seen.append(cluster["status"]["internalTls"])
         return cluster["status"]["observedGeneration"] > generation and predicate(cluster)
+
     world.until("Cluster", "main", reached, f"the Cluster follows {spec}", 3 * LONG)
     return seen
 
@@ -38,16 +42,29 @@ def _tls_context(key_store=None):
 
 
 def _check_required(world):
-    """Checks that the internal ports of all nodes serve a node's certificate, but neither plaintext nor anonymous TLS."""
+    """Checks that the internal ports of all nodes serve a node's certificate, but neither plaintext nor
+    anonymous TLS.
+    """
     cluster = world.get("Cluster", "main")
-    equal(("Required", {}), (cluster["status"]["internalTls"], condition(cluster, "SecurityPending")), "the stage and the condition")
+    equal(
+        ("Required", {}),
+        (cluster["status"]["internalTls"], condition(cluster, "SecurityPending")),
+        "the stage and the condition",
+    )
     node = _tls_context(world.secret_file("main-node-certs", "node.pem"))
     for pod in world.objects("Pod"):
-        ports = {p["containerPort"] for p in pod["spec"]["containers"][0]["ports"]} & {INTER_BROKER_PORT, CONTROLLER_PORT}
+        ports = {p["containerPort"] for p in pod["spec"]["containers"][0]["ports"]} & {
+            INTER_BROKER_PORT,
+            CONTROLLER_PORT,
+        }
         check(ports, f"{pod['metadata']['name']} has no internal port")
         for port in ports:
-            equal([True, False, False], [answers(port, pod["status"]["podIP"], tls) for tls in (node, _tls_context(), None)],
-                  f"whether port {port} of {pod['metadata']['name']} answers a node, an anonymous TLS client and a plaintext client")
+            equal(
+                [True, False, False],
+                [answers(port, pod["status"]["podIP"], tls) for tls in (node, _tls_context(), None)],
+                f"whether port {port} of {pod['metadata']['name']} answers a node, an anonymous TLS client "
+                "and a plaintext client",
+            )
 
 
 def _up_with_stream(world, **spec):
@@ -65,7 +82,10 @@ class TestThreeBrokers:
         stream.await_progress("with internal TLS", LONG)
         equal(STAGES[::-1], _change(world, brokers=3, internalTls=False), "the stages on the way down")
         for pod in world.objects("Pod"):
-            check(answers(CONTROLLER_PORT, pod["status"]["podIP"]), "the controller port does not serve plaintext again")
+            check(
+                answers(CONTROLLER_PORT, pod["status"]["podIP"]),
+                "the controller port does not serve plaintext again",
+            )
         finish_stream(world, stream, "orders", PARTITIONS)
 
 
@@ -74,7 +94,9 @@ class TestDedicatedControllers:
         """A broker that is added in the middle of the switch joins, and the switch finishes."""
         spec = {"controllers": {"mode": "Dedicated", "replicas": 3}}
         stream = _up_with_stream(world, brokers=3, internalTls=False, **spec)
-        _change(world, lambda c: c["status"]["internalTls"] != "Disabled", brokers=3, internalTls=True, **spec)
+        _change(
+            world, lambda c: c["status"]["internalTls"] != "Disabled", brokers=3, internalTls=True, **spec
+        )
         _change(world, brokers=4, internalTls=True, **spec)
         _check_required(world)
         finish_stream(world, stream, "orders", PARTITIONS)
@@ -103,7 +125,9 @@ class TestSingleBroker:
 
 class TestInterruptions:
     def test_operator_restart_and_hibernation(self, world):
-        """The switch finishes after the operator and its brokers were stopped, or the Cluster was hibernated, halfway."""
+        """The switch finishes after the operator and its brokers were stopped, or the Cluster was hibernated,
+        halfway.
+        """
         world.up(topic("books", partitions=3), brokers=3, internalTls=False)
         world.produce("books", range(20))
         _change(world, lambda c: c["status"]["internalTls"] != "Disabled", brokers=3, internalTls=True)
@@ -112,6 +136,12 @@ class TestInterruptions:
         world.ready("Cluster", "main", 3 * LONG)
         _check_required(world)
         _change(world, lambda c: c["status"]["internalTls"] != "Required", brokers=3, internalTls=False)
-        _change(world, lambda c: c["status"]["phase"] == "Hibernated", brokers=3, internalTls=False, hibernated=True)
+        _change(
+            world,
+            lambda c: c["status"]["phase"] == "Hibernated",
+            brokers=3,
+            internalTls=False,
+            hibernated=True,
+        )
         equal("Disabled", _change(world, brokers=3)[-1], "the stage after the hibernation")
         world.await_records("books", range(20))

@@ -28,7 +28,7 @@ GROUPS = ["billing", "search", "audit", "archive"]
 STREAM_PARTITIONS, STREAM_RATE, STREAM_BYTES = 5, 100, 1000
 # The operator averages rates over 15 to 20 s. A status follows a measurement within 10 s.
 RATE_WINDOW_S, STATUS_WITHIN_S = 15, 10
-UNITS = {"B": 1, "KiB": 1024, "MiB": 1024 ** 2}
+UNITS = {"B": 1, "KiB": 1024, "MiB": 1024**2}
 
 
 class Terminal:
@@ -77,12 +77,20 @@ class Run:
 
     def start(self):
         world = self.world
-        world.write("cluster.yaml", world.cluster(brokers=self.brokers, config={"log.retention.check.interval.ms": "1000"}))
+        world.write(
+            "cluster.yaml",
+            world.cluster(brokers=self.brokers, config={"log.retention.check.interval.ms": "1000"}),
+        )
         self.start_operator()
-        self.pages = [world.get("Pod", f"main-broker-{i}")["status"]["podIP"] + ":9404" for i in range(self.brokers)]
+        self.pages = [
+            world.get("Pod", f"main-broker-{i}")["status"]["podIP"] + ":9404" for i in range(self.brokers)
+        ]
         targets = [Target(page, {"namespace": "default", "dohle_cluster": "main"}) for page in self.pages]
-        self.prometheus = Prometheus(world.log.parent / "prometheus", [*targets, Target(self.operator, honor_labels=True)],
-                                     [packages.ROOT / "dashboards/rules/recording.yaml"]).start()
+        self.prometheus = Prometheus(
+            world.log.parent / "prometheus",
+            [*targets, Target(self.operator, honor_labels=True)],
+            [packages.ROOT / "dashboards/rules/recording.yaml"],
+        ).start()
         self.write_topics()
         self.ledger = Ledger(world.bootstrap, world.log.parent / "clients.err")
         self.ledger.call("create_topic", "plain", 3)
@@ -109,15 +117,27 @@ class Run:
         command = [executable(), "--local", world.directory, "--metrics-port", self.operator.split(":")[1]]
         self.operator_starts.append(time.time())
         world.operator = Child(["sh", "-c", f'exec "$@" > {self.terminal.path}', "sh", *command], world.log)
-        eventually(lambda: by_labels(scrape(self.operator), "dohle_cluster_brokers_ready").get(()) == self.brokers, "the brokers are ready", LONG)
+        eventually(
+            lambda: by_labels(scrape(self.operator), "dohle_cluster_brokers_ready").get(()) == self.brokers,
+            "the brokers are ready",
+            LONG,
+        )
         world.ready("Cluster", "main", LONG)
         self.operator_starts.append(time.time())  # The first measurement lies between these two moments.
 
     def write_topics(self, **config):
-        topics = [topic("orders", partitions=self.partitions, config={"retention.ms": "86400000", **config}),
-                  topic("guest", bootstrapServers=self.world.bootstrap, partitions=2), topic("stream", partitions=STREAM_PARTITIONS)]
+        topics = [
+            topic("orders", partitions=self.partitions, config={"retention.ms": "86400000", **config}),
+            topic("guest", bootstrapServers=self.world.bootstrap, partitions=2),
+            topic("stream", partitions=STREAM_PARTITIONS),
+        ]
         self.world.write("topics.yaml", *topics)
-        self.world.until("Topic", "orders", lambda t: t["spec"].items() >= topics[0]["spec"].items(), "the new spec is read")
+        self.world.until(
+            "Topic",
+            "orders",
+            lambda t: t["spec"].items() >= topics[0]["spec"].items(),
+            "the new spec is read",
+        )
         for thing in topics:
             self.world.ready("Topic", thing["metadata"]["name"], LONG)
 
@@ -125,7 +145,10 @@ class Run:
         while not self.finished.wait(1):
             try:
                 samples = scrape(self.operator)
-                rates = [by_labels(samples, f"dohle_topic_{name}_per_second", "topic").get(("stream",)) for name in ("records_in", "bytes_in", "bytes_out")]
+                rates = [
+                    by_labels(samples, f"dohle_topic_{name}_per_second", "topic").get(("stream",))
+                    for name in ("records_in", "bytes_in", "bytes_out")
+                ]
             except Failure:
                 continue  # The operator is restarting.
             if None not in rates:
@@ -137,7 +160,9 @@ class Run:
         for name in ("orders", "plain"):
             self.ledger.produce(name, self.rng)
             for group in self.rng.sample(GROUPS, 2):
-                self.ledger.consume(group, name, self.rng.randrange(len(self.ledger.arrivals[name])), self.rng)
+                self.ledger.consume(
+                    group, name, self.rng.randrange(len(self.ledger.arrivals[name])), self.rng
+                )
 
     def grow(self):
         added = range(self.partitions, self.partitions + self.rng.randint(1, 6))
@@ -157,7 +182,12 @@ class Run:
     def expire_records(self):
         ends = [len(arrivals) for arrivals in self.ledger.arrivals["orders"]]
         self.write_topics(**{"retention.ms": "1"})
-        eventually(lambda: self.ledger.call("start_offsets", "orders", len(ends)) == ends, "retention deletes all records", LONG, 1)
+        eventually(
+            lambda: self.ledger.call("start_offsets", "orders", len(ends)) == ends,
+            "retention deletes all records",
+            LONG,
+            1,
+        )
         self.write_topics()
         self.ledger.starts.update({("orders", partition): end for partition, end in enumerate(ends)})
 
@@ -176,7 +206,9 @@ class Run:
         number = self.rng.choice([signal.SIGTERM, signal.SIGKILL])
         self.ledger.lower_bounds |= number == signal.SIGKILL
         pid = self.world.signal_broker(number, broker=broker)
-        eventually(lambda: self.world.broker_pid(broker=broker) not in (None, pid), "the broker starts again", LONG)
+        eventually(
+            lambda: self.world.broker_pid(broker=broker) not in (None, pid), "the broker starts again", LONG
+        )
         eventually(lambda: scrape(*self.pages), "all brokers serve metrics", LONG)
         # As in Apache Kafka, a crash of the only replica can bring back deleted records, because the log
         # start offset is saved periodically.
@@ -189,9 +221,18 @@ class Run:
         self.broker_stops.append(time.time())
         self.world.stop()
         self.start_operator()
-        eventually(lambda: by_labels(scrape(self.operator), "dohle_topic_largest_lag_seconds", "topic").get(("guest",), 0) > 0,
-                   "the operator publishes a lag", LONG)
-        self.check_operator_lag(["guest"])  # Even the first published value must be the true age of the record.
+        eventually(
+            lambda: (
+                by_labels(scrape(self.operator), "dohle_topic_largest_lag_seconds", "topic").get(
+                    ("guest",), 0
+                )
+                > 0
+            ),
+            "the operator publishes a lag",
+            LONG,
+        )
+        # Even the first published value must be the true age of the record.
+        self.check_operator_lag(["guest"])
 
     # The following methods compare the published values with the expected ones.
 
@@ -204,12 +245,19 @@ class Run:
             found = {(row.labels["consumergroup"], row.labels["topic"]): row.value for row in rows}
             equal(len(rows), len(found), f"the number of series of {expression}")
             return found
-        for expression in ("dohle_consumergroup:lag_records:sum", "sum by (consumergroup, topic) (kafka_consumergroup_lag)", "kafka_consumergroup_lag_sum"):
+
+        for expression in (
+            "dohle_consumergroup:lag_records:sum",
+            "sum by (consumergroup, topic) (kafka_consumergroup_lag)",
+            "kafka_consumergroup_lag_sum",
+        ):
             equal({key: records for key, (records, _) in sums.items()}, query(expression), expression)
         seconds = query("dohle_consumergroup:lag_seconds:max")
         equal(sums.keys(), seconds.keys(), "the series of dohle_consumergroup:lag_seconds:max")
         for key, (_, oldest) in sums.items():
-            self.ledger.check_age(seconds[key], oldest, began, time.time(), f"dohle_consumergroup:lag_seconds:max of {key}")
+            self.ledger.check_age(
+                seconds[key], oldest, began, time.time(), f"dohle_consumergroup:lag_seconds:max of {key}"
+            )
 
     def check_largest(self, name, group, records, seconds, delay_s, what):
         """Checks the largest lag of a topic. `group` is None if the source does not name the group."""
@@ -219,20 +267,40 @@ class Run:
             candidates = [oldest for g, (n, oldest) in sums.items() if n == records and group in (None, g)]
             check(candidates, f"{what} of {name} names the group {group}, but the lags are {sums}")
             oldest = min(candidates, key=lambda t: t or 0)
-            self.ledger.check_age(seconds, oldest, time.time() - delay_s, time.time() + 0.5, f"{what} of {name}")
+            self.ledger.check_age(
+                seconds, oldest, time.time() - delay_s, time.time() + 0.5, f"{what} of {name}"
+            )
 
     def check_operator_lag(self, topics):
         samples = scrape(self.operator)
-        records, seconds = (by_labels(samples, f"dohle_topic_largest_lag_{unit}", "topic") for unit in ("records", "seconds"))
+        records, seconds = (
+            by_labels(samples, f"dohle_topic_largest_lag_{unit}", "topic") for unit in ("records", "seconds")
+        )
         for name in topics:
-            self.check_largest(name, None, records.get((name,)), seconds.get((name,)), MEASURED_WITHIN_S, "dohle_topic_largest_lag")
+            self.check_largest(
+                name,
+                None,
+                records.get((name,)),
+                seconds.get((name,)),
+                MEASURED_WITHIN_S,
+                "dohle_topic_largest_lag",
+            )
 
     def check_status_and_table(self):
         for name in ("orders", "guest"):
             lag = self.world.get("Topic", name)["status"].get("largestLag")
-            group, records, seconds = (lag["group"], lag.get("records", 0), lag.get("seconds", 0)) if lag else (None, None, 0)
+            group, records, seconds = (
+                (lag["group"], lag.get("records", 0), lag.get("seconds", 0)) if lag else (None, None, 0)
+            )
             # A status is rewritten when the age has changed by a tenth.
-            self.check_largest(name, group, records, seconds, MEASURED_WITHIN_S + STATUS_WITHIN_S + seconds / 9, "status.largestLag")
+            self.check_largest(
+                name,
+                group,
+                records,
+                seconds,
+                MEASURED_WITHIN_S + STATUS_WITHIN_S + seconds / 9,
+                "status.largestLag",
+            )
             shown = re.search(r"(\d+) records, (\d+) s \((\w+)\)", self.terminal.row(name))
             group, records, seconds = (shown[3], int(shown[1]), int(shown[2])) if shown else (None, None, 0)
             self.check_largest(name, group, records, seconds, MEASURED_WITHIN_S + 2, "the table's lag")
@@ -241,7 +309,10 @@ class Run:
         """Repeats each comparison until it passes. `slow_figures` includes the values that update slowly."""
         comparisons = [lambda: self.ledger.check_series(self.operator, *self.pages), self.check_rules]
         if slow_figures:
-            comparisons += [lambda: self.check_operator_lag(["orders", "guest", "plain"]), self.check_status_and_table]
+            comparisons += [
+                lambda: self.check_operator_lag(["orders", "guest", "plain"]),
+                self.check_status_and_table,
+            ]
         for compare in comparisons:
             eventually(lambda c=compare: c() is None, f"the lag is correct after {after}", SOON, 0.3)
 
@@ -252,36 +323,67 @@ class Run:
 
         def count_at(field, moment):
             return counts[max(bisect.bisect(times, moment) - 1, 0)][field]
+
         for moment, *rates in list(self.rates):
             # The latest counts of a broker are lost when it stops, and a new operator starts with short
             # windows.
-            disturbed, young = (any(0 <= moment - event <= RATE_WINDOW_S + 2 * MEASURED_WITHIN_S for event in events)
-                                for events in (self.broker_stops, self.operator_starts))
+            disturbed, young = (
+                any(0 <= moment - event <= RATE_WINDOW_S + 2 * MEASURED_WITHIN_S for event in events)
+                for events in (self.broker_stops, self.operator_starts)
+            )
             lengths = range(1 if young else RATE_WINDOW_S - 2, RATE_WINDOW_S + 8)
-            for rate, field, size in zip(rates, ("written", "written", "read"), (1, STREAM_BYTES, STREAM_BYTES)):
-                windows = [(count_at(field, moment - delay) - count_at(field, moment - delay - length), length)
-                           for delay in range(round(MEASURED_WITHIN_S) + 1) for length in lengths]
+            for rate, field, size in zip(
+                rates, ("written", "written", "read"), (1, STREAM_BYTES, STREAM_BYTES)
+            ):
+                windows = [
+                    (count_at(field, moment - delay) - count_at(field, moment - delay - length), length)
+                    for delay in range(round(MEASURED_WITHIN_S) + 1)
+                    for length in lengths
+                ]
                 slack = STREAM_RATE * 0.6  # The clients report their counts only twice a second.
-                low = min((count - slack) / length for count, length in windows) * size * (0.6 if disturbed and size > 1 else 0.95)
+                low = (
+                    min((count - slack) / length for count, length in windows)
+                    * size
+                    * (0.6 if disturbed and size > 1 else 0.95)
+                )
                 high = max((count + slack) / length for count, length in windows) * size * 1.05
-                check(low <= rate <= high, f"{moment - times[0]:.0f} s into the run, the operator published {rate:.0f} per second, but the "
-                                           f"clients' counts ({field}) allow only {low:.0f} to {high:.0f}")
+                check(
+                    low <= rate <= high,
+                    f"{moment - times[0]:.0f} s into the run, the operator published {rate:.0f} per second, "
+                    f"but the clients' counts ({field}) allow only {low:.0f} to {high:.0f}",
+                )
         check(len(self.rates) > 10, f"only {len(self.rates)} rates were published")
 
     def check_steady_rates(self):
         def near(expected, actual, what, tolerance=0.1):
-            check(actual is not None and abs(actual - expected) <= tolerance * expected, f"{what}: expected about {expected:.0f}, got {actual}")
+            check(
+                actual is not None and abs(actual - expected) <= tolerance * expected,
+                f"{what}: expected about {expected:.0f}, got {actual}",
+            )
+
         samples = scrape(self.operator, *self.pages)
         status = self.world.get("Topic", "stream")["status"]
         byte_rate = STREAM_RATE * STREAM_BYTES
-        for name, field, expected in (("records_in", "recordsIn", STREAM_RATE), ("bytes_in", "bytesIn", byte_rate), ("bytes_out", "bytesOut", byte_rate)):
-            near(expected, by_labels(samples, f"dohle_topic_{name}_per_second", "topic").get(("stream",)), f"dohle_topic_{name}_per_second")
+        for name, field, expected in (
+            ("records_in", "recordsIn", STREAM_RATE),
+            ("bytes_in", "bytesIn", byte_rate),
+            ("bytes_out", "bytesOut", byte_rate),
+        ):
+            near(
+                expected,
+                by_labels(samples, f"dohle_topic_{name}_per_second", "topic").get(("stream",)),
+                f"dohle_topic_{name}_per_second",
+            )
             near(expected, status.get(f"{field}PerSecond"), f"status.{field}PerSecond", 0.2)
         shown = re.findall(r"([\d.]+) (\w+)/s", self.terminal.row("stream"))
         equal(2, len(shown), "the number of rates in the table")
         for number, unit in shown:
             near(byte_rate, float(number) * UNITS[unit], "a rate in the table")
-        read = sum(s.value for s in samples if s.name == "kafka_server_brokertopicmetrics_bytesout_total" and s.labels.get("topic") == "guest")
+        read = sum(
+            s.value
+            for s in samples
+            if s.name == "kafka_server_brokertopicmetrics_bytesout_total" and s.labels.get("topic") == "guest"
+        )
         equal(0, read, "the bytes read from a topic that no consumer fetches")
 
     def check_recorded_rates(self):
@@ -289,12 +391,19 @@ class Run:
         counts = self.ledger.stream_counts()
         first = next(count for count in counts if count["time"] >= counts[-1]["time"] - 300)
         written, read = (counts[-1][field] - first[field] for field in ("written", "read"))
-        # The other topics add a little to the stream, and Prometheus misses the last second before a broker stops.
+        # The other topics add a little to the stream, and Prometheus misses the last second before a broker
+        # stops.
         others = sum(len(arrivals) for partitions in self.ledger.arrivals.values() for arrivals in partitions)
-        for rule, streamed, more in (("records_in", written, others), ("bytes_in", written * STREAM_BYTES, others * 2000),
-                                     ("bytes_out", read * STREAM_BYTES, others * 2000 * len(GROUPS))):
+        for rule, streamed, more in (
+            ("records_in", written, others),
+            ("bytes_in", written * STREAM_BYTES, others * 2000),
+            ("bytes_out", read * STREAM_BYTES, others * 2000 * len(GROUPS)),
+        ):
             rows = self.prometheus.query(f"dohle_cluster:{rule}:rate5m * 300")
-            check(len(rows) == 1 and 0.85 * streamed <= rows[0].value <= 1.1 * (streamed + more), f"{rule}: {streamed} were streamed, but the rule gives {rows}")
+            check(
+                len(rows) == 1 and 0.85 * streamed <= rows[0].value <= 1.1 * (streamed + more),
+                f"{rule}: {streamed} were streamed, but the rule gives {rows}",
+            )
 
 
 def _check_through_disturbances(world, brokers, rng):
@@ -304,7 +413,15 @@ def _check_through_disturbances(world, brokers, rng):
         run.traffic()
         run.check_lag("the start", slow_figures=False)
         for _ in range(ROUNDS):
-            steps = [run.grow, run.move_leaders, run.expire_records, run.delete_records, run.delete_group, run.restart_broker, run.restart_operator]
+            steps = [
+                run.grow,
+                run.move_leaders,
+                run.expire_records,
+                run.delete_records,
+                run.delete_group,
+                run.restart_broker,
+                run.restart_operator,
+            ]
             run.rng.shuffle(steps)
             for step in steps:
                 run.traffic()
@@ -320,8 +437,14 @@ def _check_through_disturbances(world, brokers, rng):
         run.world.delete("cluster.yaml")
         run.world.gone("Cluster", "main", LONG)
         measured = ("kafka_", "dohle_topic_largest", "dohle_topic_records", "dohle_topic_bytes")
-        eventually(lambda: not [s for s in scrape(run.operator) if s.name.startswith(measured)], "the series of the deleted Cluster disappear")
-        eventually(lambda: not run.prometheus.query('{__name__=~"dohle_consumergroup:.*"}'), "the recorded lag disappears")
+        eventually(
+            lambda: not [s for s in scrape(run.operator) if s.name.startswith(measured)],
+            "the series of the deleted Cluster disappear",
+        )
+        eventually(
+            lambda: not run.prometheus.query('{__name__=~"dohle_consumergroup:.*"}'),
+            "the recorded lag disappears",
+        )
     finally:
         run.close()
 
@@ -342,20 +465,41 @@ class TestFiveBrokers:
 
 
 def _check_foreign_cluster(world, cluster, ledger):
-    """Checks that the operator publishes the lag of an external cluster once, although it has two addresses."""
+    """Checks that the operator publishes the lag of an external cluster once, although it has two
+    addresses.
+    """
     world.start()
-    world.write("topics.yaml", *(topic(f"through-{node.node_id}", bootstrapServers=node.bootstrap) for node in cluster.brokers()[:2]))
+    world.write(
+        "topics.yaml",
+        *(
+            topic(f"through-{node.node_id}", bootstrapServers=node.bootstrap)
+            for node in cluster.brokers()[:2]
+        ),
+    )
     operator = (world.state / "http-address").read_text()
     for node in cluster.brokers()[:2]:
         world.ready("Topic", f"through-{node.node_id}", LONG)
-    eventually(lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None, "the operator publishes the lag once", SOON, 0.5)
+    eventually(
+        lambda: ledger.check_series(operator, age_s=MEASURED_WITHIN_S) is None,
+        "the operator publishes the lag once",
+        SOON,
+        0.5,
+    )
     world.delete("topics.yaml")
-    eventually(lambda: not [s for s in scrape(operator) if s.name.startswith("kafka_")], "the series disappear with the last Topic", SOON, 0.5)
+    eventually(
+        lambda: not [s for s in scrape(operator) if s.name.startswith("kafka_")],
+        "the series disappear with the last Topic",
+        SOON,
+        0.5,
+    )
     world.stop()
 
 
 def _all_threads_stopped(pid):
-    """Returns whether SIGSTOP has taken effect. On a busy machine, threads keep running for a while after it is sent."""
+    """Returns whether SIGSTOP has taken effect.
+
+    On a busy machine, threads keep running for a while after it is sent.
+    """
     try:
         return all(") T " in stat.read_text() for stat in pathlib.Path(f"/proc/{pid}/task").glob("*/stat"))
     except OSError:
@@ -367,11 +511,17 @@ def test_lag_without_operator_is_complete(world, rng):
     """Three brokers that no operator runs publish complete lag, also while a broker hangs or is down."""
     # The hung broker must stay the leader until the coordinator has been scraped.
     overrides = {"broker.session.timeout.ms": "10000"}
-    with Cluster(world.log.parent / "brokers", {i: (DOHLE, BOTH) for i in range(3)}, overrides=overrides) as cluster:
+    with Cluster(
+        world.log.parent / "brokers", {i: (DOHLE, BOTH) for i in range(3)}, overrides=overrides
+    ) as cluster:
         cluster.start()
-        pages = {node: eventually(lambda n=node: re.findall(r"on http://(\S+)/metrics", n.log_path.read_text()),
-                                  "the broker logs its metrics address")[-1]
-                 for node in cluster.brokers()}
+        pages = {
+            node: eventually(
+                lambda n=node: re.findall(r"on http://(\S+)/metrics", n.log_path.read_text()),
+                "the broker logs its metrics address",
+            )[-1]
+            for node in cluster.brokers()
+        }
         ledger = Ledger(cluster.bootstrap, world.log.parent / "clients.err")
         try:
             ledger.call("create_topic", "plain", 6)
@@ -382,21 +532,35 @@ def test_lag_without_operator_is_complete(world, rng):
             eventually(lambda: ledger.check_series(*pages.values()) is None, "the lag is correct")
             _check_foreign_cluster(world, cluster, ledger)
 
-            coordinator = next(node for node, page in pages.items() if by_labels(scrape(page), "kafka_consumergroup_members", "consumergroup"))
-            # The lag becomes stale only if the hung broker leads a partition, and leaders can move on a busy machine.
-            leaders = {partition.leader for partition in cluster.state.partitions("plain", coordinator).values()}
+            coordinator = next(
+                node
+                for node, page in pages.items()
+                if by_labels(scrape(page), "kafka_consumergroup_members", "consumergroup")
+            )
+            # The lag becomes stale only if the hung broker leads a partition, and leaders can move on a busy
+            # machine.
+            leaders = {
+                partition.leader for partition in cluster.state.partitions("plain", coordinator).values()
+            }
             hung = next(node for node in pages if node is not coordinator and node.node_id in leaders)
             hung.pause()
-            eventually(lambda: _all_threads_stopped(hung.pid), "the broker has stopped running", interval_s=0.01)
+            eventually(
+                lambda: _all_threads_stopped(hung.pid), "the broker has stopped running", interval_s=0.01
+            )
             samples = scrape(pages[coordinator])
             sums = by_labels(samples, "kafka_consumergroup_lag_sum", "consumergroup", "topic")
             equal({key: ledger.sums()[key][0] for key in sums}, sums, "the lag while a leader hangs")
-            check(all(by_labels(samples, "dohle_consumergroup_stale_partitions", "consumergroup").values()), "the lag is not marked as stale")
+            check(
+                all(by_labels(samples, "dohle_consumergroup_stale_partitions", "consumergroup").values()),
+                "the lag is not marked as stale",
+            )
             hung.resume()
             coordinator.kill()
             del pages[coordinator]
             ledger.produce("plain", rng)
-            eventually(lambda: ledger.check_series(*pages.values()) is None,
-                       "the lag is correct after the coordinator was killed")
+            eventually(
+                lambda: ledger.check_series(*pages.values()) is None,
+                "the lag is correct after the coordinator was killed",
+            )
         finally:
             ledger.close()

@@ -1,4 +1,6 @@
-"""Tests that restarts and rebalancing wait for their maintenance windows, and that repairs and scaling do not."""
+"""Tests that restarts and rebalancing wait for their maintenance windows, and that repairs and scaling do
+not.
+"""
 
 import signal
 import time
@@ -31,15 +33,30 @@ def _pods(world):
 
 def _await_waiting(world, what):
     """Waits until the Cluster is idle and reports `what` as waiting. Checks that no alert could fire."""
-    cluster = cluster_until(world, lambda c: c["status"]["phase"] == "Ready" and condition(c, "Progressing")["status"] == "False"
-                            and what in condition(c, "MaintenancePending").get("message", ""), f"the status says: {what}")
-    equal(("True", "False"), (condition(cluster)["status"], condition(cluster, "Degraded")["status"]), "Ready and Degraded")
-    eventually(lambda: world.metric("dohle_cluster_plan_steps") == 0, "no step counts for the alert DohlePlanStuck")
+    cluster = cluster_until(
+        world,
+        lambda c: (
+            c["status"]["phase"] == "Ready"
+            and condition(c, "Progressing")["status"] == "False"
+            and what in condition(c, "MaintenancePending").get("message", "")
+        ),
+        f"the status says: {what}",
+    )
+    equal(
+        ("True", "False"),
+        (condition(cluster)["status"], condition(cluster, "Degraded")["status"]),
+        "Ready and Degraded",
+    )
+    eventually(
+        lambda: world.metric("dohle_cluster_plan_steps") == 0, "no step counts for the alert DohlePlanStuck"
+    )
     return cluster
 
 
 def _close_window_after(world, action, **spec):
-    """Opens the window briefly, and suspends the operator from its first `action` until the window has closed."""
+    """Opens the window briefly, and suspends the operator from its first `action` until the window has
+    closed.
+    """
     closes_s, since = int(time.time()) + SHORT_WINDOW_S, len(world.operator.lines)
     cluster = world.cluster(**{**world.base_spec, **spec})
     cluster["metadata"]["annotations"] = {OPEN_UNTIL: timestamp(closes_s)}
@@ -54,17 +71,37 @@ def _close_window_after(world, action, **spec):
 
 class TestRestarts:
     def test_maintenance_restarts_wait_for_a_window(self, started):
-        """A change reaches one broker in a short window, and the others in the regular one, even after a repair."""
+        """A change reaches one broker in a short window, and the others in the regular one, even after a
+        repair.
+        """
         world, before = started, _pods(started)
         stream = start_stream(world, "orders", "orders", PARTITIONS)
         change = {"config": {"queued.max.requests": 400}}
         closed = weekly_window(TOMORROW, appliesTo="Restarts")
         edit_cluster(world, {OPEN_UNTIL: "soon"}, maintenance=closed, **change)
         cluster = _await_waiting(world, "The restart of 3 Pods waits")
-        equal({"restarts": {"open": False, "opensAt": timestamp(TOMORROW), "closesAt": timestamp(TOMORROW + HOUR_S)},
-               "rebalancing": {"open": True}}, cluster["status"]["maintenance"], "status.maintenance")
-        equal(("Serving", "WaitingForWindow"), (condition(cluster)["reason"], condition(cluster, "Progressing")["reason"]), "the reasons")
-        contains(planned_step(world, "RestartBroker", BLOCKER)["reason"], "queued.max.requests", "the reason of the restart")
+        equal(
+            {
+                "restarts": {
+                    "open": False,
+                    "opensAt": timestamp(TOMORROW),
+                    "closesAt": timestamp(TOMORROW + HOUR_S),
+                },
+                "rebalancing": {"open": True},
+            },
+            cluster["status"]["maintenance"],
+            "status.maintenance",
+        )
+        equal(
+            ("Serving", "WaitingForWindow"),
+            (condition(cluster)["reason"], condition(cluster, "Progressing")["reason"]),
+            "the reasons",
+        )
+        contains(
+            planned_step(world, "RestartBroker", BLOCKER)["reason"],
+            "queued.max.requests",
+            "the reason of the restart",
+        )
         contains(world.event("main", "WaitingForWindow"), f"{OPEN_UNTIL} is ignored", "the event")
         equal(before, _pods(world), "the Pods while the window is closed")
 
@@ -76,17 +113,32 @@ class TestRestarts:
 
         world.signal_broker(signal.SIGSTOP, broker=outdated[0])
         world.wait_for_log(f"Pod/main-broker-{outdated[0]}: the Pod returns with the last revision", LONG)
-        world.until("Pod", f"main-broker-{outdated[0]}", lambda pod: condition(pod).get("status") == "True",
-                    "the repaired broker is ready", LONG)
+        world.until(
+            "Pod",
+            f"main-broker-{outdated[0]}",
+            lambda pod: condition(pod).get("status") == "True",
+            "the repaired broker is ready",
+            LONG,
+        )
         _await_waiting(world, "The restart of 2 Pods waits")
-        equal([before[outdated[1]]], [uid for uid in _pods(world) if uid in before], "the old Pods after the repair")
+        equal(
+            [before[outdated[1]]],
+            [uid for uid in _pods(world) if uid in before],
+            "the old Pods after the repair",
+        )
 
         opens_s = minute_after(time.time() + 5)
         edit_cluster(world, maintenance=weekly_window(opens_s), **change)
         eventually(lambda: not set(before) & set(_pods(world)), "the last broker is restarted", LONG)
         check(time.time() >= opens_s, "the last broker was restarted before the window opened")
-        cluster = cluster_until(world, lambda c: ready(c) and not condition(c, "MaintenancePending"), "nothing waits")
-        equal({"open": True, "closesAt": timestamp(opens_s + HOUR_S)}, cluster["status"]["maintenance"]["restarts"], "the open window")
+        cluster = cluster_until(
+            world, lambda c: ready(c) and not condition(c, "MaintenancePending"), "nothing waits"
+        )
+        equal(
+            {"open": True, "closesAt": timestamp(opens_s + HOUR_S)},
+            cluster["status"]["maintenance"]["restarts"],
+            "the open window",
+        )
         finish_stream(world, stream, "orders", PARTITIONS)
 
 
@@ -98,21 +150,32 @@ class TestRebalancing:
         spec = {"maintenance": weekly_window(TOMORROW), "balance": {"maxMovesInFlight": 1}}
 
         def replicas_on_new_broker():
-            return sum(3 in replicas for name in ("orders", "__consumer_offsets") for replicas in replicas_of(world, name))
+            return sum(
+                3 in replicas
+                for name in ("orders", "__consumer_offsets")
+                for replicas in replicas_of(world, name)
+            )
+
         edit_cluster(world, brokers=4, **spec)
         await_scaled(world, [0, 1, 2, 3])
         cluster = _await_waiting(world, "Rebalancing waits")
-        equal({"open": False, "opensAt": timestamp(TOMORROW), "closesAt": timestamp(TOMORROW + HOUR_S)},
-              cluster["status"]["maintenance"]["rebalancing"], "the window for rebalancing")
+        equal(
+            {"open": False, "opensAt": timestamp(TOMORROW), "closesAt": timestamp(TOMORROW + HOUR_S)},
+            cluster["status"]["maintenance"]["rebalancing"],
+            "the window for rebalancing",
+        )
         planned_step(world, "ReassignPartitions", BLOCKER)
         equal(0, replicas_on_new_broker(), "the replicas on the new broker while the window is closed")
 
         _close_window_after(world, "ReassignPartitions", brokers=4, **spec)
         _await_waiting(world, "Rebalancing waits")
         await_in_sync(world)
-        # The operator may have been suspended in a pass that had already planned the second of about 40 moves.
+        # The operator may have been suspended in a pass that had already planned the second of about 40
+        # moves.
         moved = replicas_on_new_broker()
-        check(moved in (1, 2), f"{moved} replicas were moved, although the window closed after the first move")
+        check(
+            moved in (1, 2), f"{moved} replicas were moved, although the window closed after the first move"
+        )
 
         edit_cluster(world, **spec)
         await_scaled(world, [0, 1, 2])
@@ -120,9 +183,16 @@ class TestRebalancing:
         finish_stream(world, stream, "orders", PARTITIONS)
 
         cluster = edit_cluster(world, maintenance={**spec["maintenance"], "timeZone": "Europe/Berlim"})
-        contains(condition(cluster, "Stalled")["message"], "Europe/Berlim", "the condition for an unknown time zone")
+        contains(
+            condition(cluster, "Stalled")["message"],
+            "Europe/Berlim",
+            "the condition for an unknown time zone",
+        )
         edit_cluster(world)
-        check("maintenance" not in cluster_ready(world)["status"], "status.maintenance remains without spec.maintenance")
+        check(
+            "maintenance" not in cluster_ready(world)["status"],
+            "status.maintenance remains without spec.maintenance",
+        )
 
 
 class TestScaling:
@@ -133,15 +203,30 @@ class TestScaling:
         edit_cluster(world, brokers=3)
         world.await_brokers([0, 1, 2])
         _await_waiting(world, "The restart of 1 Pod waits")
-        eventually(lambda: replicas_of(world, "orders") == [[0, 1, 2]] * 2, "the topic has three replicas", LONG)
+        eventually(
+            lambda: replicas_of(world, "orders") == [[0, 1, 2]] * 2, "the topic has three replicas", LONG
+        )
         equal(first, _pods(world)[0], "the Pod of the first broker")
 
         before = _pods(world)
-        spec = {"brokers": 3, "controllers": {"mode": "Dedicated", "replicas": 1}, "image": "localhost/dohle-broker:next"}
+        spec = {
+            "brokers": 3,
+            "controllers": {"mode": "Dedicated", "replicas": 1},
+            "image": "localhost/dohle-broker:next",
+        }
         edit_cluster(world, **spec)
-        cluster_until(world, lambda c: [controller.get("active") for controller in c["status"].get("controllers", [])] == [True],
-                      "the dedicated controller is active")
+        cluster_until(
+            world,
+            lambda c: (
+                [controller.get("active") for controller in c["status"].get("controllers", [])] == [True]
+            ),
+            "the dedicated controller is active",
+        )
         _await_waiting(world, "The restart of 3 Pods waits")
         equal(before, _pods(world), "the Pods while the window is closed")
         edit_cluster(world, {OPEN_UNTIL: timestamp(time.time() + HOUR_S)}, **spec)
-        equal(spec["image"], cluster_ready(world)["status"]["upgrade"]["image"], "the image after the window has opened")
+        equal(
+            spec["image"],
+            cluster_ready(world)["status"]["upgrade"]["image"],
+            "the image after the window has opened",
+        )

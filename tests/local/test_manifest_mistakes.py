@@ -61,28 +61,44 @@ def _manifest(world, spec=SPEC):
 
 def _identities(world):
     """Returns values that change when a resource is recreated or the broker restarts."""
-    things = [("Cluster", "main"), ("Topic", "orders"), ("PersistentVolumeClaim", "data-main-0"), ("Pod", "main-broker-0")]
+    things = [
+        ("Cluster", "main"),
+        ("Topic", "orders"),
+        ("PersistentVolumeClaim", "data-main-0"),
+        ("Pod", "main-broker-0"),
+    ]
     return [uid_of(world, kind, name) for kind, name in things], world.broker_pid()
 
 
 def _topic_config(world, name):
-    body = {"resources": [{"resourceType": TOPIC_RESOURCE, "resourceName": name, "configurationKeys": None}],
-            "includeSynonyms": False, "includeDocumentation": False}
+    body = {
+        "resources": [{"resourceType": TOPIC_RESOURCE, "resourceName": name, "configurationKeys": None}],
+        "includeSynonyms": False,
+        "includeDocumentation": False,
+    }
     result = cluster_state(world).ask(BootstrapNode(world), "DescribeConfigs", 4, body)["results"][0]
     return {entry["name"]: entry["value"] for entry in result["configs"]}
 
 
 # The kept resource alternates, because the operator does not repeat a notice that still applies.
-@pytest.mark.parametrize("right, wrong, kept", [
-    ("name: main", "name: Main", "Cluster main"),
-    ("name: orders", "name: Orders", "Topic orders"),
-    ("---\n", "#---\n", "Cluster main"),
-    ("name: orders", "name: order", "Topic orders"),
-], ids=["invalid_cluster_name", "invalid_topic_name", "lost_separator", "valid_topic_name"])
+@pytest.mark.parametrize(
+    "right, wrong, kept",
+    [
+        ("name: main", "name: Main", "Cluster main"),
+        ("name: orders", "name: Orders", "Topic orders"),
+        ("---\n", "#---\n", "Cluster main"),
+        ("name: orders", "name: order", "Topic orders"),
+    ],
+    ids=["invalid_cluster_name", "invalid_topic_name", "lost_separator", "valid_topic_name"],
+)
 def test_mistake_deletes_nothing(world, right, wrong, kept):
     before, since = _identities(world), len(world.operator.lines)
     world.write("all.yaml", _manifest(world).replace(right, wrong))
-    contains(world.wait_for_log(f"{kept} is kept", since=since), f"dohle-operator delete {kept.lower()} --local", "the notice")
+    contains(
+        world.wait_for_log(f"{kept} is kept", since=since),
+        f"dohle-operator delete {kept.lower()} --local",
+        "the notice",
+    )
     equal(before, _identities(world), "the resources and the broker")
     equal(10, len(world.consume("orders")), "the number of records")
 
@@ -92,7 +108,9 @@ def test_mistake_is_cleaned_up_on_purpose(world):
     since = len(world.operator.lines)
     world.write("all.yaml", _manifest(world))
     world.wait_for_log("Topic order is kept", since=since)
-    contains(world.command("delete", "topic", "order"), "Topic order will be deleted.", "the output of delete")
+    contains(
+        world.command("delete", "topic", "order"), "Topic order will be deleted.", "the output of delete"
+    )
     world.gone("Topic", "order")
     equal(10, len(world.consume("orders")), "the number of records")
 
@@ -100,14 +118,22 @@ def test_mistake_is_cleaned_up_on_purpose(world):
 def test_equivalent_spelling_restarts_nothing(world):
     before, generation = _identities(world), world.ready("Cluster", "main")["metadata"]["generation"]
     world.write("all.yaml", _manifest(world, RESPELLED_SPEC))
-    world.until("Cluster", "main", lambda c: c["metadata"]["generation"] > generation, "the manifest is stored")
+    world.until(
+        "Cluster", "main", lambda c: c["metadata"]["generation"] > generation, "the manifest is stored"
+    )
     world.ready("Cluster", "main", LONG)
     equal(before, _identities(world), "the resources and the broker")
-    equal("1Gi", world.get("PersistentVolumeClaim", "data-main-0")["metadata"]["annotations"]["dohle.dev/size"], "the size")
+    equal(
+        "1Gi",
+        world.get("PersistentVolumeClaim", "data-main-0")["metadata"]["annotations"]["dohle.dev/size"],
+        "the size",
+    )
 
 
 def test_merge_keys_exponents_lists_and_json(world):
-    world.write("list.yaml", """\
+    world.write(
+        "list.yaml",
+        """\
 apiVersion: v1
 kind: List
 items:
@@ -119,7 +145,8 @@ items:
 - <<: *first
   metadata: {name: second}
   spec: {cluster: main, config: {<<: *defaults, segment.ms: 3.6e+06}}
-""".replace("\n", "\r\n"))
+""".replace("\n", "\r\n"),
+    )
     world.write("third.json", json.dumps(topic("third")))
     for name in ("first", "second", "third"):
         world.ready("Topic", name)
@@ -129,8 +156,12 @@ items:
 
 def test_topic_key_in_cluster_config_is_explained(world):
     world.write("all.yaml", _manifest(world, SPEC.replace("config: {", "config: {retention.ms: 7200000, ")))
-    cluster = world.until("Cluster", "main", lambda c: condition(c, "UnknownConfig"), "the condition UnknownConfig")
-    contains(condition(cluster, "UnknownConfig")["message"], "Did you mean log.retention.ms?", "the condition")
+    cluster = world.until(
+        "Cluster", "main", lambda c: condition(c, "UnknownConfig"), "the condition UnknownConfig"
+    )
+    contains(
+        condition(cluster, "UnknownConfig")["message"], "Did you mean log.retention.ms?", "the condition"
+    )
 
 
 def test_file_that_is_missing_at_the_start_deletes_nothing(world):

@@ -9,8 +9,8 @@ from local.world import topic
 
 pytestmark = pytest.mark.story
 
-# The short timeouts below are assertions. The operator must wait for its brokers before it exits, and a second Ctrl-C
-# must end it well before the grace period is over.
+# The short timeouts below are assertions. The operator must wait for its brokers before it exits, and a
+# second Ctrl-C must end it well before the grace period is over.
 
 
 @pytest.fixture(scope="module")
@@ -71,7 +71,10 @@ def test_operator_interrupted_stops_its_broker(world):
 
 
 def test_operator_interrupted_twice_exits_at_once(world):
-    """The first Ctrl-C waits for the grace period of a hung broker. The second one ends the operator at once."""
+    """The first Ctrl-C waits for the grace period of a hung broker.
+
+    The second one ends the operator at once.
+    """
     if world.operator is None:
         world.start_again()
     world.ready("Cluster", "main")
@@ -82,6 +85,7 @@ def test_operator_interrupted_twice_exits_at_once(world):
         if process.poll() is None:
             process.send_signal(signal.SIGINT)
         return process.poll() is not None
+
     eventually(ended, "the operator exits", 10, interval_s=0.5)
     equal(-signal.SIGINT, process.returncode, "the operator's exit code")
     world.operator = None

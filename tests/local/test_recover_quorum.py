@@ -15,8 +15,16 @@ def _start(world, **spec):
     world.up(topic("orders", partitions=3, replicas=min(3, spec["brokers"])), **spec)
     world.produce("orders", ORDERS)
     await_in_sync(world)
-    eventually(lambda: not any(pod["metadata"]["annotations"].get("dohle.dev/initial-controllers")
-                               for pod in world.objects("Pod")), "no Pod founds a quorum any more", LONG)
+    eventually(
+        lambda: (
+            not any(
+                pod["metadata"]["annotations"].get("dohle.dev/initial-controllers")
+                for pod in world.objects("Pod")
+            )
+        ),
+        "no Pod founds a quorum any more",
+        LONG,
+    )
 
 
 def _empty_volumes(world, *brokers):
@@ -40,14 +48,24 @@ def _delete_with_claims(world, *pods):
 
 def _recovery(world, field):
     """Waits until status.quorumRecovery has `field`, and returns that status."""
-    cluster = world.until("Cluster", "main", lambda c: c["status"].get("quorumRecovery", {}).get(field),
-                          f"the recovery has a {field}", LONG)
+    cluster = world.until(
+        "Cluster",
+        "main",
+        lambda c: c["status"].get("quorumRecovery", {}).get(field),
+        f"the recovery has a {field}",
+        LONG,
+    )
     return cluster["status"]["quorumRecovery"]
 
 
 def _approve(world, **spec):
-    world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == "QuorumLost",
-                "the quorum is reported as lost", LONG)
+    world.until(
+        "Cluster",
+        "main",
+        lambda c: condition(c, "Degraded").get("reason") == "QuorumLost",
+        "the quorum is reported as lost",
+        LONG,
+    )
     proposal = _recovery(world, "plan")
     equal("Proposed", proposal["phase"], "the phase")
     contains(proposal["message"], "may be lost", "the proposal")
@@ -58,12 +76,18 @@ def _approve(world, **spec):
 
 
 def _await_recovered(world, voters, generation=1):
-    world.until("Cluster", "main", lambda c: c["status"].get("quorumRecovery") == {"generation": generation},
-                "the recovery has finished", LONG)
+    world.until(
+        "Cluster",
+        "main",
+        lambda c: c["status"].get("quorumRecovery") == {"generation": generation},
+        "the recovery has finished",
+        LONG,
+    )
 
     def voting():
         page = world.page("/quorum", world.objects("Pod")[0].get("status", {}).get("podIP", "") + ":9404")
         return [int(voter.split(":")[0]) for voter in page.split("voters=")[1].strip().split(",") if voter]
+
     eventually(lambda: voting() == voters, f"the voters are {voters}", LONG)
     world.ready("Cluster", "main", LONG)
     await_in_sync(world)

@@ -47,8 +47,12 @@ def test_cluster_over_retained_volumes(world, empty):
 
 
 def _prepared_claim(broker, **spec):
-    return {"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": f"data-main-{broker}"},
-            "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, **spec}}
+    return {
+        "apiVersion": "v1",
+        "kind": "PersistentVolumeClaim",
+        "metadata": {"name": f"data-main-{broker}"},
+        "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, **spec},
+    }
 
 
 def test_prepared_claims_may_have_any_broker_id(world):
@@ -71,8 +75,15 @@ def test_prepared_claims_may_have_any_broker_id(world):
 
 def test_a_claim_that_waits_for_its_snapshot_is_kept(world):
     snapshot = {"apiGroup": "snapshot.storage.k8s.io", "kind": "VolumeSnapshot", "name": "backup"}
-    world.write("class.yaml", {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "local",
-                               "metadata": {"name": "standard"}})
+    world.write(
+        "class.yaml",
+        {
+            "apiVersion": "storage.k8s.io/v1",
+            "kind": "StorageClass",
+            "provisioner": "local",
+            "metadata": {"name": "standard"},
+        },
+    )
     world.write("claim.yaml", _prepared_claim(0, storageClassName="restored", dataSource=snapshot))
     claim = world.start().until("PersistentVolumeClaim", "data-main-0", bool, "the claim exists")
     volume = {"name": "data", "size": "1Gi", "storageClassName": "standard"}
@@ -89,8 +100,12 @@ def test_no_broker_starts_without_one_of_its_volumes(world):
     world.delete("cluster.yaml")
     eventually(lambda: not world.objects("Pod"), "the Pods are deleted", LONG)
     world.write("cluster.yaml", world.cluster(brokers=3, storage={"volumes": storage["volumes"][:1]}))
-    world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == "UnlistedVolume",
-                "the omitted volume is reported")
+    world.until(
+        "Cluster",
+        "main",
+        lambda c: condition(c, "Degraded").get("reason") == "UnlistedVolume",
+        "the omitted volume is reported",
+    )
     equal([], world.objects("Pod"), "the Pods")
     world.write("cluster.yaml", world.cluster(brokers=3, storage=storage))
     world.ready("Cluster", "main", LONG)
@@ -107,6 +122,7 @@ def test_empty_majority_founds_no_second_cluster(world):
     def adopted():
         with contextlib.suppress(FileNotFoundError):
             return all(cluster_id in path.read_text() for path in files)
+
     eventually(adopted, "all volumes have the id of the surviving one", LONG)
     equal(3, len(list(_volume(world, 2).glob("log/ledger-?"))), "the partitions of the survivor")
     equal("False", condition(world.get("Cluster", "main"))["status"], "the condition Ready without a quorum")
@@ -120,6 +136,7 @@ def test_swapped_volumes_are_reported_and_kept(world):
     def advice(cluster):
         degraded = condition(cluster, "Degraded")
         return degraded.get("reason") == "ForeignVolume" and "to the claim of node 2" in degraded["message"]
+
     _lose_all_objects(world)
     swap()
     world.start().until("Cluster", "main", advice, "the status names the right claim", LONG)
@@ -132,8 +149,18 @@ def test_swapped_volumes_are_reported_and_kept(world):
 
 def test_recreated_cluster_keeps_credentials_of_remaining_users(world):
     site, names = LocalSite(world, None, [world.port], None), ("stays", "goes", "replaced")
-    spec = {"brokers": 3, "listeners": [{"name": "tls", "port": world.port, "type": "Internal", "tls": {},
-                                         "authentication": {"type": "TLS"}}]}
+    spec = {
+        "brokers": 3,
+        "listeners": [
+            {
+                "name": "tls",
+                "port": world.port,
+                "type": "Internal",
+                "tls": {},
+                "authentication": {"type": "TLS"},
+            }
+        ],
+    }
     site.apply(*(user(name, "tls") for name in names))
     world.up(topic("public"), **spec)
     logins = {name: site.ready(name) and site.login("tls", name) for name in names}

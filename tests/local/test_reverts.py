@@ -13,23 +13,33 @@ TYPO = {"storageClassName": "fsat"}
 RECORDS = [str(number) for number in range(30)]
 BAD_CONFIG = {"queued.max.requests": "nonsense"}
 # Local mode accepts every class until one is defined.
-STANDARD = {"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "local", "metadata": {
-    "name": "standard", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}}}
+STANDARD = {
+    "apiVersion": "storage.k8s.io/v1",
+    "kind": "StorageClass",
+    "provisioner": "local",
+    "metadata": {"name": "standard", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
+}
 
 
 def _start(world, **spec):
     """Starts three brokers, each of which holds the only copy of some records."""
     world.write("class.yaml", STANDARD)
-    world.up(topic("ledger", partitions=3, replicas=3), topic("single", partitions=3, replicas=1),
-             brokers=3, **spec)
+    world.up(
+        topic("ledger", partitions=3, replicas=3),
+        topic("single", partitions=3, replicas=1),
+        brokers=3,
+        **spec,
+    )
     for partition in range(3):
         world.produce("single", RECORDS[partition::3], "-p", partition)
 
 
 def _apply(world, annotations=None, **spec):
     """Changes the spec or the annotations, and waits until the change is stored."""
+
     def version(cluster):
         return cluster["metadata"]["generation"], cluster["metadata"].get("annotations")
+
     before = version(world.get("Cluster", "main"))
     manifest = world.cluster(**{"brokers": 3, **spec})
     manifest["metadata"]["annotations"] = annotations or {}
@@ -46,8 +56,9 @@ def _replaced(world, kind, name, before):
 
 
 def _degraded(world, reason):
-    found = world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == reason,
-                        reason, LONG)
+    found = world.until(
+        "Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == reason, reason, LONG
+    )
     return condition(found, "Degraded")["message"]
 
 
@@ -63,16 +74,21 @@ def _intact(world):
 def test_missing_class_costs_neither_claim_nor_pod(world):
     _start(world)
     before = _uids(world, CLAIM), _uids(world, "Pod")
-    for mistake in ({"storage": {"volumes": [DATA | TYPO]}},
-                    {"storage": {"volumes": [DATA | TYPO]}, "brokers": 5},
-                    {"storage": {"volumes": [DATA, DATA | TYPO | {"name": "more"}]}},
-                    {"controllers": {"mode": "Dedicated", "replicas": 3, "storage": TYPO}}):
+    for mistake in (
+        {"storage": {"volumes": [DATA | TYPO]}},
+        {"storage": {"volumes": [DATA | TYPO]}, "brokers": 5},
+        {"storage": {"volumes": [DATA, DATA | TYPO | {"name": "more"}]}},
+        {"controllers": {"mode": "Dedicated", "replicas": 3, "storage": TYPO}},
+    ):
         _apply(world, **mistake)
         contains(_degraded(world, "StorageClassNotFound"), "fsat", "the message")
         _apply(world)
         _intact(world)
-        eventually(lambda: (_uids(world, CLAIM), _uids(world, "Pod")) == before,
-                   f"the original claims and Pods are left after {mistake}", LONG)
+        eventually(
+            lambda: (_uids(world, CLAIM), _uids(world, "Pod")) == before,
+            f"the original claims and Pods are left after {mistake}",
+            LONG,
+        )
 
 
 def test_new_cluster_with_missing_class_can_be_corrected(world):
@@ -132,10 +148,19 @@ def test_only_broker_keeps_its_deleted_claim_until_others_join(world):
     _intact(world)
 
 
-@pytest.mark.parametrize("node, pod, claim, spec", [
-    (1, "main-broker-1", "data-main-1", {}),
-    (1001, "main-controller-1001", "data-main-controller-1001", {"controllers": {"mode": "Dedicated", "replicas": 3}}),
-], ids=["broker", "controller"])
+@pytest.mark.parametrize(
+    "node, pod, claim, spec",
+    [
+        (1, "main-broker-1", "data-main-1", {}),
+        (
+            1001,
+            "main-controller-1001",
+            "data-main-controller-1001",
+            {"controllers": {"mode": "Dedicated", "replicas": 3}},
+        ),
+    ],
+    ids=["broker", "controller"],
+)
 def test_requests_affect_one_node(world, node, pod, claim, spec):
     _start(world, **spec)
     stream = start_stream(world, "load", "ledger", 3)

@@ -23,7 +23,10 @@ def world(module_world):
 
 @pytest.mark.quick
 def test_scaling_one_to_three(world):
-    """A Cluster grows from one broker to three under load. Ready implies that the quorum has grown as well."""
+    """A Cluster grows from one broker to three under load.
+
+    Ready implies that the quorum has grown as well.
+    """
     await_topic_on_all_brokers(world, "early", 2)
     stream = start_stream(world, "growing", "early", 2)
     scale(world, 3)
@@ -41,14 +44,26 @@ def test_scaling_replicas_change(world):
     stream = start_stream(world, "copying", "copied", 4)
     for replicas in (3, 2):
         world.write("copied.yaml", topic("copied", partitions=4, replicas=replicas))
-        world.until("Topic", "copied", lambda t, n=replicas: t["status"].get("replicas") == n and condition(t).get("status") == "True",
-                    f"the Cluster is Ready with {replicas} replicas", LONG)
-        eventually(lambda n=replicas: [n] * 4 == [len(p) for p in replicas_of(world, "copied")], f"each partition has {replicas} replicas")
+        world.until(
+            "Topic",
+            "copied",
+            lambda t, n=replicas: t["status"].get("replicas") == n and condition(t).get("status") == "True",
+            f"the Cluster is Ready with {replicas} replicas",
+            LONG,
+        )
+        eventually(
+            lambda n=replicas: [n] * 4 == [len(p) for p in replicas_of(world, "copied")],
+            f"each partition has {replicas} replicas",
+        )
     world.write("copied.yaml", topic("copied", partitions=4, replicas=4))
-    check("3 brokers" in world.not_ready("copied", "TooFewBrokers", LONG), "the condition does not name the number of brokers")
+    check(
+        "3 brokers" in world.not_ready("copied", "TooFewBrokers", LONG),
+        "the condition does not name the number of brokers",
+    )
     world.write("copied.yaml", topic("copied", partitions=4, replicas=2))
     world.ready("Topic", "copied", LONG)
-    # This limit must stay below 30 s, because the periodic reconciliation would also remove the throttle by then.
+    # This limit must stay below 30 s, because the periodic reconciliation would also remove the throttle by
+    # then.
     eventually(lambda: not _throttles(world), "the throttle is removed after the last reassignment", 15)
     scale(world, 3)
     finish_stream(world, stream, "copied", 4)
@@ -68,31 +83,48 @@ def test_scaling_three_to_five_to_three(world):
     _throttled(world, since)
     world.write("spread.yaml", topic("spread", partitions=10, replicas=3))
     world.ready("Topic", "spread", LONG)
-    eventually(lambda: any(b > 2 for p in replicas_of(world, "spread") for b in p),
-               "the new brokers have replicas of a new topic")
+    eventually(
+        lambda: any(b > 2 for p in replicas_of(world, "spread") for b in p),
+        "the new brokers have replicas of a new topic",
+    )
     world.produce("spread", range(1000))
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
-    eventually(lambda: [[0, 1, 2]] * 10 == replicas_of(world, "spread"), "all replicas are on the remaining brokers")
+    eventually(
+        lambda: [[0, 1, 2]] * 10 == replicas_of(world, "spread"), "all replicas are on the remaining brokers"
+    )
     world.await_records("spread", range(1000))
     for broker in (3, 4):
-        world.until("PersistentVolumeClaim", f"data-main-{broker}", lambda c: c["metadata"]["annotations"].get("dohle.dev/removal") == "done",
-                    f"the removal of broker {broker} is done")
+        world.until(
+            "PersistentVolumeClaim",
+            f"data-main-{broker}",
+            lambda c: c["metadata"]["annotations"].get("dohle.dev/removal") == "done",
+            f"the removal of broker {broker} is done",
+        )
     finish_stream(world, stream, "moved", 6)
 
 
 def _throttles(world):
     """Returns whether the last throttle that the operator set is still in place."""
-    rates = [line for line in world.operator.lines if re.search(r"AlterConfig Cluster/main: .*throttled\.rate", line)]
+    rates = [
+        line
+        for line in world.operator.lines
+        if re.search(r"AlterConfig Cluster/main: .*throttled\.rate", line)
+    ]
     return bool(rates) and "back to its default" not in rates[-1]
 
 
 def _throttled(world, since):
-    """Checks that the operator sets a default throttle that leaves bandwidth for clients, and removes it again."""
+    """Checks that the operator sets a default throttle that leaves bandwidth for clients, and removes it
+    again.
+    """
     rate = r"AlterConfig Cluster/main: .*leader\.replication\.throttled\.rate"
     line = world.wait_for_log(rf"{rate}=\d+", LONG, since)
     bytes_per_second = int(re.search(r"leader\.replication\.throttled\.rate=(\d+)", line).group(1))
-    check(25_000_000 < bytes_per_second <= 100_000_000, f"the throttle is not near four fifths of 125 MB/s: {line}")
+    check(
+        25_000_000 < bytes_per_second <= 100_000_000,
+        f"the throttle is not near four fifths of 125 MB/s: {line}",
+    )
     world.wait_for_log(rf"{rate} back to its default", LONG, since)
 
 
@@ -100,10 +132,13 @@ def test_scaling_taken_back_keeps_the_broker(world):
     """A scale-in is reverted halfway. The broker keeps running and receives new replicas again."""
     scale(world, 4)
     await_scaled(world, [0, 1, 2, 3])
-    world.write("back.yaml", topic("back", partitions=12, replicas=3), topic("heavy", partitions=12, replicas=3))
+    world.write(
+        "back.yaml", topic("back", partitions=12, replicas=3), topic("heavy", partitions=12, replicas=3)
+    )
     for name in ("back", "heavy"):
         world.ready("Topic", name, LONG)
-    # The leaving broker holds more than 20 MB and copies 1 MB per second, which leaves time to revert the change.
+    # The leaving broker holds more than 20 MB and copies 1 MB per second, which leaves time to revert the
+    # change.
     slow = {"balance": {"throttle": "1M"}}
     scale(world, 4, **slow)
     world.produce("heavy", ["x" * 100_000] * 300, "-X", "sticky.partitioning.linger.ms=0")
@@ -127,6 +162,7 @@ def test_scaling_taken_back_keeps_the_broker(world):
         world.write(f"{made[-1]}.yaml", topic(made[-1], partitions=8, replicas=3))
         world.ready("Topic", made[-1], LONG)
         return any(3 in p for p in replicas_of(world, made[-1]))
+
     eventually(placed, "broker 3 gets new replicas", LONG)
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
@@ -137,7 +173,13 @@ def test_scaling_below_the_replication_factor_is_refused(world):
     """The operator refuses to scale below the replication factor of a topic, and it restarts no broker."""
     before = [world.broker_pid(broker=b) for b in range(3)]
     scale(world, 2)
-    message = world.until("Cluster", "main", lambda c: "more than the 2 brokers that would be left" in json.dumps(c["status"]), "the refusal", LONG)
+    message = world.until(
+        "Cluster",
+        "main",
+        lambda c: "more than the 2 brokers that would be left" in json.dumps(c["status"]),
+        "the refusal",
+        LONG,
+    )
     equal("True", condition(message, "Degraded").get("status"), "the Degraded condition")
     scale(world, 3)
     await_scaled(world, [0, 1, 2])
@@ -145,7 +187,10 @@ def test_scaling_below_the_replication_factor_is_refused(world):
 
 
 def test_scaling_hibernates_and_keeps_the_volumes(world):
-    """Hibernation stops all brokers and keeps the volumes. The same cluster returns, also after the operator restarts."""
+    """Hibernation stops all brokers and keeps the volumes.
+
+    The same cluster returns, also after the operator restarts.
+    """
     first = world.ready("Cluster", "main", LONG)["status"]["clusterId"]
     records = sorted(world.consume("moved"))
     scale(world, 3, hibernated=True)

@@ -1,4 +1,6 @@
-"""Tests that a Cluster of three brokers forms one quorum and keeps serving while one broker is unavailable."""
+"""Tests that a Cluster of three brokers forms one quorum and keeps serving while one broker is
+unavailable.
+"""
 
 import signal
 
@@ -26,13 +28,30 @@ def test_several_form_one_cluster(world):
     equal([0, 1, 2], [b["id"] for b in status["brokers"]], "the broker ids")
     equal(3, status["readyReplicas"], "the number of ready brokers")
     world.await_brokers([0, 1, 2])
-    world.until("Cluster", "main", lambda c: sum(b.get("replicas", 0) for b in c["status"]["brokers"]) >= 9, "9 replicas")
+    world.until(
+        "Cluster",
+        "main",
+        lambda c: sum(b.get("replicas", 0) for b in c["status"]["brokers"]) >= 9,
+        "9 replicas",
+    )
     for partition in eventually(lambda: world.places("ledger"), "a client sees the topic"):
         equal([0, 1, 2], sorted(r["id"] for r in partition["replicas"]), "the replicas of a partition")
-    equal({"0,1,2"}, {c["metadata"]["annotations"]["dohle.dev/initial-voters"] for c in world.objects("PersistentVolumeClaim")},
-          "the initial voters")
-    equal({status["clusterId"]}, {c["metadata"]["annotations"]["dohle.dev/cluster-id"] for c in world.objects("PersistentVolumeClaim")},
-          "the cluster ids on the claims")
+    equal(
+        {"0,1,2"},
+        {
+            c["metadata"]["annotations"]["dohle.dev/initial-voters"]
+            for c in world.objects("PersistentVolumeClaim")
+        },
+        "the initial voters",
+    )
+    equal(
+        {status["clusterId"]},
+        {
+            c["metadata"]["annotations"]["dohle.dev/cluster-id"]
+            for c in world.objects("PersistentVolumeClaim")
+        },
+        "the cluster ids on the claims",
+    )
     world.produce("ledger", range(1000))
     world.await_records("ledger", range(1000))
 
@@ -46,8 +65,13 @@ def test_several_brokers_survive_a_kill(world):
     for broker in range(3):
         before = container_status(world, broker)["restartCount"]
         world.signal_broker(signal.SIGKILL, broker=broker)
-        eventually(lambda b=broker, n=before: container_status(world, b)["restartCount"] > n and container_status(world, b)["ready"],
-                   f"broker {broker} has restarted and is ready", LONG)
+        eventually(
+            lambda b=broker, n=before: (
+                container_status(world, b)["restartCount"] > n and container_status(world, b)["ready"]
+            ),
+            f"broker {broker} has restarted and is ready",
+            LONG,
+        )
         await_in_sync(world)
     sent = producer.end()
     world.await_records("killed", range(sent))
@@ -66,13 +90,22 @@ def test_several_rolling_restart_causes_no_error(world):
 
     def rolled(cluster):
         pods = world.objects("Pod")
-        seen.append(sum(1 for p in pods if condition(p).get("status") == "True" and "deletionTimestamp" not in p["metadata"]))
+        seen.append(
+            sum(
+                1
+                for p in pods
+                if condition(p).get("status") == "True" and "deletionTimestamp" not in p["metadata"]
+            )
+        )
         return ready_generation(cluster) == 2
+
     world.until("Cluster", "main", rolled, "the Cluster is Ready with the new configuration", LONG)
     sent = producer.end()
     after = [world.broker_pid(broker=b) for b in range(3)]
-    check(not set(before) & set(after) and None not in after,
-          f"not all brokers were restarted: the process ids were {before} and are now {after}")
+    check(
+        not set(before) & set(after) and None not in after,
+        f"not all brokers were restarted: the process ids were {before} and are now {after}",
+    )
     check(min(seen) >= 2, f"only {min(seen)} brokers were ready at some point")
     world.await_records("rolled", range(sent))
     await_in_sync(world)

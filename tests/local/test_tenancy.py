@@ -16,13 +16,22 @@ ANNOTATION = "dohle.dev/bootstrap-servers"
 
 
 def _user(name, authentication):
-    return {"apiVersion": "dohle.dev/v1alpha1", "kind": "User", "metadata": {"name": name},
-            "spec": {"cluster": "main", "authentication": {"type": authentication}}}
+    return {
+        "apiVersion": "dohle.dev/v1alpha1",
+        "kind": "User",
+        "metadata": {"name": name},
+        "spec": {"cluster": "main", "authentication": {"type": authentication}},
+    }
 
 
 def _printed_command(world, listener):
-    """Returns the kcat configuration, the bootstrap servers and the Java configuration that the operator prints."""
-    pattern = rf"Listener {listener} of Cluster main: kcat -F (\S+) -L, or kafka-topics.sh --bootstrap-server (\S+) --command-config (\S+) --list"
+    """Returns the kcat configuration, the bootstrap servers and the Java configuration that the operator
+    prints.
+    """
+    pattern = (
+        rf"Listener {listener} of Cluster main: kcat -F (\S+) -L, or kafka-topics.sh --bootstrap-server "
+        r"(\S+) --command-config (\S+) --list"
+    )
     return re.search(pattern, world.wait_for_log(pattern)).groups()
 
 
@@ -32,13 +41,22 @@ def _kcat(config, *words, stdin=None):
 
 @pytest.fixture(scope="module")
 def secured(module_world):
-    """Yields a World with three brokers, three secured listeners, and a super user for each authentication."""
-    listeners = [{"name": "internal", "port": module_world.port},
-                 {"name": "encrypted", "port": free_port(), "tls": {}},
-                 {"name": "mutual", "port": free_port(), "tls": {}, "authentication": {"type": "TLS"}},
-                 {"name": "scram", "port": free_port(), "tls": {}, "authentication": {"type": "SCRAM"}}]
+    """Yields a World with three brokers, three secured listeners, and a super user for each
+    authentication.
+    """
+    listeners = [
+        {"name": "internal", "port": module_world.port},
+        {"name": "encrypted", "port": free_port(), "tls": {}},
+        {"name": "mutual", "port": free_port(), "tls": {}, "authentication": {"type": "TLS"}},
+        {"name": "scram", "port": free_port(), "tls": {}, "authentication": {"type": "SCRAM"}},
+    ]
     module_world.write("users.yaml", _user("alice", "TLS"), _user("bob", "SCRAM"))
-    module_world.up(topic("orders", partitions=3), brokers=3, listeners=listeners, authorization={"superUsers": ["CN=alice", "bob"]})
+    module_world.up(
+        topic("orders", partitions=3),
+        brokers=3,
+        listeners=listeners,
+        authorization={"superUsers": ["CN=alice", "bob"]},
+    )
     for name in ("alice", "bob"):
         module_world.ready("User", name)
     return module_world
@@ -48,11 +66,32 @@ def test_printed_configurations_work(secured):
     for listener in ("mutual", "scram"):
         kcat, bootstrap, properties = _printed_command(secured, listener)
         _kcat(kcat, "-P", "-t", "orders", stdin=f"through {listener}\n")
-        eventually(lambda: f"through {listener}" in _kcat(kcat, "-C", "-t", "orders", "-e", "-q"), "the record is read", SOON)
-        listed = run(["java", "-XX:TieredStopAtLevel=1", "-cp", f"{packages.kafka_jars()}/*", "org.apache.kafka.tools.TopicCommand",
-                      "--bootstrap-server", bootstrap, "--command-config", properties, "--list"], timeout_s=LONG)[1]
+        eventually(
+            lambda: f"through {listener}" in _kcat(kcat, "-C", "-t", "orders", "-e", "-q"),
+            "the record is read",
+            SOON,
+        )
+        listed = run(
+            [
+                "java",
+                "-XX:TieredStopAtLevel=1",
+                "-cp",
+                f"{packages.kafka_jars()}/*",
+                "org.apache.kafka.tools.TopicCommand",
+                "--bootstrap-server",
+                bootstrap,
+                "--command-config",
+                properties,
+                "--list",
+            ],
+            timeout_s=LONG,
+        )[1]
         contains(listed, "orders", f"the topics that Java lists through {listener}")
-    contains(_kcat(_printed_command(secured, "encrypted")[0], "-L"), "3 brokers", "the metadata for an anonymous client")
+    contains(
+        _kcat(_printed_command(secured, "encrypted")[0], "-L"),
+        "3 brokers",
+        "the metadata for an anonymous client",
+    )
 
 
 def test_credentials_are_private_and_survive_a_restart(secured):
@@ -62,11 +101,18 @@ def test_credentials_are_private_and_survive_a_restart(secured):
     for directory in ("objects", "secrets", "clients", "pods"):
         for path in (secured.state / directory).rglob("*"):
             equal(0o700 if path.is_dir() else 0o600, stat.S_IMODE(path.stat().st_mode), f"the mode of {path}")
-    public = secured.page("/objects") + secured.command("describe", "secret", "bob") + "\n".join(secured.operator.lines)
+    public = (
+        secured.page("/objects")
+        + secured.command("describe", "secret", "bob")
+        + "\n".join(secured.operator.lines)
+    )
     authority_keys = [value for value in before["main-authorities"].values() if b"PRIVATE KEY" in value]
     equal(2, len(authority_keys), "the number of the authorities' keys")
     for value in (before["bob"]["password"], before["alice"]["user.key"], *authority_keys):
-        check(value.decode() not in public and base64.b64encode(value).decode() not in public, "a secret is visible to other users")
+        check(
+            value.decode() not in public and base64.b64encode(value).decode() not in public,
+            "a secret is visible to other users",
+        )
     check("PRIVATE KEY" not in public, "a key is visible to other users")
     secured.stop()
     log = secured.state / "objects/objects.log"
@@ -81,9 +127,38 @@ def test_credentials_are_private_and_survive_a_restart(secured):
 def test_check_logs_in(secured):
     trust = ["--ca-file", secured.secret_file("main-ca-bundle", "ca.crt"), "--topics", "orders"]
     for listener, credentials in (
-            ("mutual", ["--certificate-file", secured.secret_file("alice", "user.crt"), "--key-file", secured.secret_file("alice", "user.key")]),
-            ("scram", ["--sasl-mechanism", "SCRAM-SHA-512", "--user", "bob", "--password-file", secured.secret_file("bob", "password")])):
-        out = run([executable(), "check", "--bootstrap", _printed_command(secured, listener)[1], *trust, *credentials], timeout_s=SOON)[1]
+        (
+            "mutual",
+            [
+                "--certificate-file",
+                secured.secret_file("alice", "user.crt"),
+                "--key-file",
+                secured.secret_file("alice", "user.key"),
+            ],
+        ),
+        (
+            "scram",
+            [
+                "--sasl-mechanism",
+                "SCRAM-SHA-512",
+                "--user",
+                "bob",
+                "--password-file",
+                secured.secret_file("bob", "password"),
+            ],
+        ),
+    ):
+        out = run(
+            [
+                executable(),
+                "check",
+                "--bootstrap",
+                _printed_command(secured, listener)[1],
+                *trust,
+                *credentials,
+            ],
+            timeout_s=SOON,
+        )[1]
         contains(out, "The cluster serves", f"the output of check through {listener}")
 
 
@@ -94,23 +169,48 @@ def test_topics_with_credentials_use_their_own_identity(secured, world):
     password = secured.secret_file("bob", "password").read_bytes()
 
     def guest(name, servers, kind, credentials):
-        return topic(name, bootstrapServers=servers, tls={"caSecretName": "ca"}, authentication={"type": kind, "secretName": credentials},
-                     deletionGracePeriodSeconds=1)
+        return topic(
+            name,
+            bootstrapServers=servers,
+            tls={"caSecretName": "ca"},
+            authentication={"type": kind, "secretName": credentials},
+            deletionGracePeriodSeconds=1,
+        )
+
     world.write("ca.yaml", secret("ca", secured.secret("main-ca-bundle")))
     world.write("bob.yaml", secret("bob", {"password": password}))
-    world.write("others.yaml", secret("alice", secured.secret("alice"), annotations={ANNOTATION: mutual}),
-                secret("guess", {"username": "bob", "password": "wrong"}, annotations={ANNOTATION: scram}))
-    world.write("topics.yaml", guest("by-password", scram, "SCRAMSHA512", "bob"), guest("by-certificate", mutual, "TLS", "alice"),
-                guest("by-guess", scram, "SCRAMSHA512", "guess"))
+    world.write(
+        "others.yaml",
+        secret("alice", secured.secret("alice"), annotations={ANNOTATION: mutual}),
+        secret("guess", {"username": "bob", "password": "wrong"}, annotations={ANNOTATION: scram}),
+    )
+    world.write(
+        "topics.yaml",
+        guest("by-password", scram, "SCRAMSHA512", "bob"),
+        guest("by-certificate", mutual, "TLS", "alice"),
+        guest("by-guess", scram, "SCRAMSHA512", "guess"),
+    )
     world.start()
-    contains(world.not_ready("by-password", "CredentialsUnavailable"), f"{ANNOTATION}={scram}", "the remedy for a Secret that permits no servers")
+    contains(
+        world.not_ready("by-password", "CredentialsUnavailable"),
+        f"{ANNOTATION}={scram}",
+        "the remedy for a Secret that permits no servers",
+    )
     world.write("bob.yaml", secret("bob", {"password": password}, annotations={ANNOTATION: scram}))
     for name in ("by-password", "by-certificate"):
         world.ready("Topic", name)
-    contains(world.not_ready("by-guess", "BrokerUnreachable"), "Failed to log in", "the message for a wrong password")
+    contains(
+        world.not_ready("by-guess", "BrokerUnreachable"),
+        "Failed to log in",
+        "the message for a wrong password",
+    )
     check("by-guess" not in _kcat(kcat, "-L"), "a Topic used the credentials of another Topic")
     _kcat(kcat, "-P", "-t", "by-password", stdin="measured\n")
-    eventually(lambda: world.metric("kafka_topic_partition_current_offset", topic="by-password") == 1, "the topic is measured", 2 * MEASURED_WITHIN_S)
+    eventually(
+        lambda: world.metric("kafka_topic_partition_current_offset", topic="by-password") == 1,
+        "the topic is measured",
+        2 * MEASURED_WITHIN_S,
+    )
     world.command("delete", "topic", "by-password")
     world.gone("Topic", "by-password")
     eventually(lambda: "by-password" not in _kcat(kcat, "-L"), "the topic is deleted", SOON)
@@ -122,38 +222,69 @@ def test_namespace_that_is_not_allowed(secured, world):
     secured.secret_file("alice", "user.crt")
 
     def guest(name, **spec):
-        return topic(name, bootstrapServers=servers, tls={"caSecretName": "alice"}, authentication={"type": "TLS", "secretName": "alice"}, **spec)
+        return topic(
+            name,
+            bootstrapServers=servers,
+            tls={"caSecretName": "alice"},
+            authentication={"type": "TLS", "secretName": "alice"},
+            **spec,
+        )
+
     world.write("alice.yaml", secret("alice", secured.secret("alice"), annotations={ANNOTATION: servers}))
     world.write("stays.yaml", guest("stays"))
     world.write("leaves.yaml", guest("leaves"))
     world.start()
     managed = world.ready("Topic", "stays")["status"]["topicId"]
     check(world.ready("Topic", "leaves")["metadata"]["finalizers"], "the Topic would not delete its topic")
-    eventually(lambda: world.metric("kafka_topic_partitions", topic="stays"), "the topic is measured", 2 * MEASURED_WITHIN_S)
+    eventually(
+        lambda: world.metric("kafka_topic_partitions", topic="stays"),
+        "the topic is measured",
+        2 * MEASURED_WITHIN_S,
+    )
     world.stop()
 
     world.write("stays.yaml", guest("stays", partitions=2))
     world.write("never.yaml", guest("never"))
     world.start("--bootstrap-servers-namespaces=another")
     for name in ("stays", "leaves", "never"):
-        contains(world.not_ready(name, "BootstrapServersNotAllowed"), "bootstrapServersNamespaces", "the remedy")
+        contains(
+            world.not_ready(name, "BootstrapServersNotAllowed"), "bootstrapServersNamespaces", "the remedy"
+        )
     world.command("delete", "topic", "leaves")
     world.gone("Topic", "leaves")
     world.event("leaves", "TopicLeftBehind")
     listing = _kcat(kcat, "-L")
-    check('"stays" with 1 partitions' in listing and '"leaves"' in listing and '"never"' not in listing, f"the topics have changed:\n{listing}")
+    check(
+        '"stays" with 1 partitions' in listing and '"leaves"' in listing and '"never"' not in listing,
+        f"the topics have changed:\n{listing}",
+    )
     # A Cluster's measurement shows that the operator has completed a round of measurements.
     world.write("cluster.yaml", world.cluster())
-    eventually(lambda: world.metric("dohle_cluster_measurement_complete", dohle_cluster="main"), "the Cluster is measured", LONG)
-    equal(None, world.metric("dohle_cluster_measurement_complete", dohle_cluster=servers), "the measurement of the forbidden servers")
+    eventually(
+        lambda: world.metric("dohle_cluster_measurement_complete", dohle_cluster="main"),
+        "the Cluster is measured",
+        LONG,
+    )
+    equal(
+        None,
+        world.metric("dohle_cluster_measurement_complete", dohle_cluster=servers),
+        "the measurement of the forbidden servers",
+    )
     world.stop()
 
     world.start("--bootstrap-servers-namespaces=another,default")
     status = world.ready("Topic", "stays")["status"]
-    equal((managed, "Created", 2), (status["topicId"], status["origin"], status["partitions"]), "the topic after the permission has returned")
+    equal(
+        (managed, "Created", 2),
+        (status["topicId"], status["origin"], status["partitions"]),
+        "the topic after the permission has returned",
+    )
 
     # A Topic in an allowed namespace would inherit the topic. This one must not prevent the deletion.
-    world.write("rival.yaml", {**guest("rival", topicName="stays"), "metadata": {"name": "rival", "namespace": "intruder"}})
+    world.write(
+        "rival.yaml",
+        {**guest("rival", topicName="stays"), "metadata": {"name": "rival", "namespace": "intruder"}},
+    )
     world.not_ready("rival", "BootstrapServersNotAllowed")
     world.command("delete", "topic", "stays")
     eventually(lambda: '"stays"' not in _kcat(kcat, "-L"), "the topic is deleted", SOON)

@@ -21,21 +21,39 @@ def world(module_world):
 
 
 def _apply(world, name, **spec):
-    """Replaces the Topic's spec with a different one, and returns the Topic once the operator has applied it."""
+    """Replaces the Topic's spec with a different one, and returns the Topic once the operator has
+    applied it.
+    """
     before = world.get("Topic", name)
     world.write(f"{name}.yaml", topic(name, **spec))
-    world.until("Topic", name, lambda t: before is None or t["spec"] != before["spec"], "the new spec is stored")
+    world.until(
+        "Topic", name, lambda t: before is None or t["spec"] != before["spec"], "the new spec is stored"
+    )
     return world.ready("Topic", name, LONG)
 
 
 def _await_replicas(world, name, count):
-    world.until("Topic", name, lambda t: t["status"].get("replicas") == count, f"the status shows {count} replicas", LONG)
-    eventually(lambda: {len(p) for p in replicas_of(world, name)} == {count}, f"a client sees {count} replicas of {name}", LONG)
+    world.until(
+        "Topic",
+        name,
+        lambda t: t["status"].get("replicas") == count,
+        f"the status shows {count} replicas",
+        LONG,
+    )
+    eventually(
+        lambda: {len(p) for p in replicas_of(world, name)} == {count},
+        f"a client sees {count} replicas of {name}",
+        LONG,
+    )
 
 
 def test_topic_defaults_created_with_the_cluster(world):
     """A Topic that is applied with its Cluster gets three replicas, even if one broker is ready first."""
-    equal(3, world.get("Topic", "orders")["status"]["replicas"], "the number of replicas when the Topic is first Ready")
+    equal(
+        3,
+        world.get("Topic", "orders")["status"]["replicas"],
+        "the number of replicas when the Topic is first Ready",
+    )
     _await_replicas(world, "orders", 3)
     _apply(world, "guest", bootstrapServers=world.bootstrap)
     _await_replicas(world, "guest", 3)
@@ -49,23 +67,40 @@ def test_topic_defaults_replicas_follow_the_default_upwards(world):
         _await_replicas(world, "rising", 3)
     watch.check_always_ready()
     note = world.event("rising", "ReplicasChanging")
-    check(re.search(r"to 3 replicas: 2 of 2 partitions and [\d.]+ [KM]iB left", note), f"the event shows no progress: {note}")
+    check(
+        re.search(r"to 3 replicas: 2 of 2 partitions and [\d.]+ [KM]iB left", note),
+        f"the event shows no progress: {note}",
+    )
     world.event("rising", "ReplicasChanged")
-    equal(["ReplicasChanged", "ReplicasChanging", "TopicCreated"],
-          sorted(e["reason"] for e in world.objects("Event") if e["regarding"]["name"] == "rising"), "the events")
+    equal(
+        ["ReplicasChanged", "ReplicasChanging", "TopicCreated"],
+        sorted(e["reason"] for e in world.objects("Event") if e["regarding"]["name"] == "rising"),
+        "the events",
+    )
     equal(100, len(world.consume("rising")), "the number of records")
 
 
 def test_topic_defaults_removing_fields_loses_nothing(world):
     lasting = {"retention.ms": "-1", "retention.bytes": "-1", "cleanup.policy": "compact"}
-    _apply(world, "lasting", partitions=4, replicas=3, deletionPolicy="Retain", config={**lasting, "segment.ms": "600000"})
+    _apply(
+        world,
+        "lasting",
+        partitions=4,
+        replicas=3,
+        deletionPolicy="Retain",
+        config={**lasting, "segment.ms": "600000"},
+    )
     world.produce("lasting", [f"key{i}:{i}" for i in range(10)], "-K", ":")
     world.write("cluster.yaml", world.cluster(brokers=3, config=TWO_BY_DEFAULT))
     world.until("Cluster", "main", lambda c: c["spec"].get("config"), "the Cluster has the new defaults")
     world.ready("Cluster", "main", LONG)
 
     bare = _apply(world, "lasting")
-    equal((4, 3, "Retain", lasting), tuple(bare["status"][key] for key in ("partitions", "replicas", "deletionPolicy", "keptConfig")), "the status")
+    equal(
+        (4, 3, "Retain", lasting),
+        tuple(bare["status"][key] for key in ("partitions", "replicas", "deletionPolicy", "keptConfig")),
+        "the status",
+    )
     equal("RetentionKept", condition(bare)["reason"], "the reason of Ready")
     contains(world.event("lasting", "RetentionKept"), "set it in spec.config", "the advice in the event")
     eventually(lambda: run_admin(world, "describe", "lasting") == lasting, "only segment.ms is removed")
@@ -76,12 +111,21 @@ def test_topic_defaults_removing_fields_loses_nothing(world):
 
 
 def test_topic_defaults_adoption_keeps_retention_until_it_is_lowered(world):
-    equal("-1", _apply(world, "lasting")["status"]["keptConfig"]["retention.ms"], "the retention of the adopted topic")
+    equal(
+        "-1",
+        _apply(world, "lasting")["status"]["keptConfig"]["retention.ms"],
+        "the retention of the adopted topic",
+    )
     short = {"retention.ms": "3600000", "retention.bytes": "1000000", "cleanup.policy": "delete"}
     _apply(world, "lasting", replicas=2, config=short)
-    eventually(lambda: run_admin(world, "describe", "lasting") == short, "explicit values shorten the retention")
+    eventually(
+        lambda: run_admin(world, "describe", "lasting") == short, "explicit values shorten the retention"
+    )
     _await_replicas(world, "lasting", 2)
-    check("keptConfig" not in _apply(world, "lasting")["status"], "the Topic keeps values that are shorter than the defaults")
+    check(
+        "keptConfig" not in _apply(world, "lasting")["status"],
+        "the Topic keeps values that are shorter than the defaults",
+    )
     eventually(lambda: run_admin(world, "describe", "lasting") == {}, "the longer defaults apply")
 
 

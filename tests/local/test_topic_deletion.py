@@ -44,10 +44,20 @@ def _delete(world, name, timeout_s=SOON):
 
 def _await_pending(world, name, pending=True):
     """Waits until the Cluster lists the topic's deletion, or no longer does. Returns the entry."""
+
     def entry(cluster):
-        return next((d for d in cluster["status"].get("pendingTopicDeletions", []) if d["topicName"] == name), None)
-    return entry(world.until("Cluster", "main", lambda cluster: bool(entry(cluster)) == pending,
-                             f"the deletion of {name} is pending: {pending}"))
+        return next(
+            (d for d in cluster["status"].get("pendingTopicDeletions", []) if d["topicName"] == name), None
+        )
+
+    return entry(
+        world.until(
+            "Cluster",
+            "main",
+            lambda cluster: bool(entry(cluster)) == pending,
+            f"the deletion of {name} is pending: {pending}",
+        )
+    )
 
 
 @pytest.mark.quick
@@ -61,8 +71,9 @@ def test_applying_the_topic_again_cancels_the_deletion(world):
     deadline = world.metric("dohle_topic_deletion_timestamp_seconds", topic=name)
     equal(24, round((deadline - time.time()) / 3600), "the hours until the deletion")
 
-    second = _apply(world, topic("renamed", topicName=name, adoptionPolicy="Refuse",
-                                 deletionGracePeriodSeconds=0))
+    second = _apply(
+        world, topic("renamed", topicName=name, adoptionPolicy="Refuse", deletionGracePeriodSeconds=0)
+    )
     equal((first["topicId"], "Delete"), (second["topicId"], second["deletionPolicy"]), "the status")
     _await_pending(world, name, False)
     world.await_records(name, RECORDS)
@@ -101,21 +112,38 @@ def test_another_tenant_can_neither_take_nor_delete_the_topic(world):
     _delete(world, "secrets")
     name = "dohle-topic-deletions-shop"
     stored = world.get("ConfigMap", name)
-    expired = {key: json.dumps({**json.loads(text), "deleteAfter": "2020-01-01T00:00:00Z"})
-               for key, text in stored["data"].items()}
-    forged = {"apiVersion": "v1", "kind": "ConfigMap", "data": expired,
-              "metadata": {"name": name, "namespace": "rival", "labels": stored["metadata"]["labels"]}}
+    expired = {
+        key: json.dumps({**json.loads(text), "deleteAfter": "2020-01-01T00:00:00Z"})
+        for key, text in stored["data"].items()
+    }
+    forged = {
+        "apiVersion": "v1",
+        "kind": "ConfigMap",
+        "data": expired,
+        "metadata": {"name": name, "namespace": "rival", "labels": stored["metadata"]["labels"]},
+    }
     world.write("forged.yaml", forged)
-    world.write("thief.yaml", _tenant(world, "rival", "thief", topicName="secrets", deletionPolicy="Delete",
-                                      deletionGracePeriodSeconds=0))
+    world.write(
+        "thief.yaml",
+        _tenant(
+            world,
+            "rival",
+            "thief",
+            topicName="secrets",
+            deletionPolicy="Delete",
+            deletionGracePeriodSeconds=0,
+        ),
+    )
     contains(world.not_ready("thief", "ResourceConflict"), "deleted Topic shop/secrets", "the condition")
     _delete(world, "thief")
     # This deletion makes the operator read the stored records again.
     _fill(world, _tenant(world, "shop", "brief", deletionGracePeriodSeconds=1))
     _delete(world, "brief")
     world.await_partitions("brief", 0)
-    check(world.metric("dohle_topic_deletion_timestamp_seconds", topic="secrets") < time.time() + 86400,
-          "the operator has loaded the forged record")
+    check(
+        world.metric("dohle_topic_deletion_timestamp_seconds", topic="secrets") < time.time() + 86400,
+        "the operator has loaded the forged record",
+    )
     _apply(world, _tenant(world, "shop", "secrets"))
     _await_pending(world, "secrets", False)
     world.await_records("secrets", RECORDS)
@@ -127,8 +155,15 @@ def test_deletion_from_an_old_backup_gets_a_new_grace_period(world):
     record = {**_tenant(world, "archive", "rescued"), "status": status, "deleteAfter": "2020-01-01T00:00:00Z"}
     name = "dohle-topic-deletions-archive"
     metadata = {"name": name, "namespace": "dohle-system", "labels": {"dohle.dev/topic-deletions": "true"}}
-    world.write("backup.yaml", {"apiVersion": "v1", "kind": "ConfigMap", "metadata": metadata,
-                                "data": {status["topicId"]: json.dumps(record)}})
+    world.write(
+        "backup.yaml",
+        {
+            "apiVersion": "v1",
+            "kind": "ConfigMap",
+            "metadata": metadata,
+            "data": {status["topicId"]: json.dumps(record)},
+        },
+    )
     world.until("ConfigMap", name, bool, "the backup is restored")
     # This deletion makes the operator read the stored records again.
     _fill(world, _tenant(world, "archive", "obsolete", deletionGracePeriodSeconds=1))

@@ -29,6 +29,7 @@ def world(module_world):
 @contextlib.contextmanager
 def _second_address(port):
     """Yields another address that forwards to `port`. It refuses new connections after the `with` block."""
+
     class Forward(socketserver.BaseRequestHandler):
         def handle(self):
             with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", port)) as upstream:
@@ -57,7 +58,16 @@ def _tenant(namespace, name, topic_name, servers, **spec):
 
 
 def _intruder(name, topic_name, servers):
-    return _tenant("team", name, topic_name, servers, partitions=9, replicas=1, deletionPolicy="Delete", config={"retention.ms": "1000"})
+    return _tenant(
+        "team",
+        name,
+        topic_name,
+        servers,
+        partitions=9,
+        replicas=1,
+        deletionPolicy="Delete",
+        config={"retention.ms": "1000"},
+    )
 
 
 def _remove(world, name):
@@ -85,17 +95,34 @@ def test_topic_owners_simultaneous_topics_have_one_owner(world):
     things = []
     for number in range(5):
         things.append(topic(f"race-{number}", partitions=1))
-        things += [_tenant("team", f"race-{number}-{kind}", f"race-{number}", servers, partitions=2 + extra)
-                   for extra, (kind, servers) in enumerate(addresses.items())]
+        things += [
+            _tenant("team", f"race-{number}-{kind}", f"race-{number}", servers, partitions=2 + extra)
+            for extra, (kind, servers) in enumerate(addresses.items())
+        ]
     world.write("races.yaml", *things)
 
     def decided():
         found = [t for t in world.objects("Topic") if t["metadata"]["name"].startswith("race-")]
-        return sum(condition(t).get("reason") in ("Ready", "ResourceConflict") for t in found) == len(things) and found
-    owners = [t for t in eventually(decided, "every Topic is Ready or reports a conflict", LONG) if condition(t)["status"] == "True"]
-    equal([f"race-{number}" for number in range(5)], sorted(t["status"]["topicName"] for t in owners), "the topics of the owners")
+        return (
+            sum(condition(t).get("reason") in ("Ready", "ResourceConflict") for t in found) == len(things)
+            and found
+        )
+
+    owners = [
+        t
+        for t in eventually(decided, "every Topic is Ready or reports a conflict", LONG)
+        if condition(t)["status"] == "True"
+    ]
+    equal(
+        [f"race-{number}" for number in range(5)],
+        sorted(t["status"]["topicName"] for t in owners),
+        "the topics of the owners",
+    )
     for owner in owners:
-        eventually(lambda t=owner: world.partitions(t["status"]["topicName"]) == t["spec"]["partitions"], "the owner's spec applies")
+        eventually(
+            lambda t=owner: world.partitions(t["status"]["topicName"]) == t["spec"]["partitions"],
+            "the owner's spec applies",
+        )
     world.delete("races.yaml")
 
 
@@ -105,11 +132,22 @@ def test_topic_owners_an_unreachable_owner_keeps_its_topic(world):
     The operator restarts, so only the stored status identifies the owner.
     """
     with _second_address(world.port) as address:
-        world.write("remote.yaml", _tenant("far", "remote", "ledger", address, partitions=2, config=LONG_RETENTION))
+        world.write(
+            "remote.yaml", _tenant("far", "remote", "ledger", address, partitions=2, config=LONG_RETENTION)
+        )
         world.ready("Topic", "remote", LONG)
     world.produce("ledger", range(10))
     world.stop()
-    world.write("rival.yaml", topic("rival", topicName="ledger", partitions=9, deletionPolicy="Delete", config={"retention.ms": "1000"}))
+    world.write(
+        "rival.yaml",
+        topic(
+            "rival",
+            topicName="ledger",
+            partitions=9,
+            deletionPolicy="Delete",
+            config={"retention.ms": "1000"},
+        ),
+    )
     world.start_again()
     contains(world.not_ready("rival", "ResourceConflict", LONG), "far/remote", "the condition")
     _remove(world, "rival")
@@ -121,7 +159,13 @@ def test_topic_owners_the_next_topic_adopts_and_retains(world):
     world.write("heir.yaml", _tenant("team", "heir", "orders", world.bootstrap))
     world.not_ready("heir", "ResourceConflict", LONG)
     world.delete("topics.yaml")
-    world.until("Topic", "heir", lambda t: "has been deleted" in condition(t)["message"], "the Topic reports the deleted owner instead of adopting the topic", LONG)
+    world.until(
+        "Topic",
+        "heir",
+        lambda t: "has been deleted" in condition(t)["message"],
+        "the Topic reports the deleted owner instead of adopting the topic",
+        LONG,
+    )
     _check_untouched(world, "orders")
     _remove(world, "heir")
     world.write("heir.yaml", _tenant("team", "heir", "orders", world.bootstrap))
@@ -132,7 +176,9 @@ def test_topic_owners_the_next_topic_adopts_and_retains(world):
 
 
 def test_topic_owners_an_explicit_policy_deletes_an_adopted_topic(world):
-    world.write("last.yaml", topic("last", topicName="orders", deletionPolicy="Delete", deletionGracePeriodSeconds=0))
+    world.write(
+        "last.yaml", topic("last", topicName="orders", deletionPolicy="Delete", deletionGracePeriodSeconds=0)
+    )
     world.ready("Topic", "last", LONG)
     _remove(world, "last")
     eventually(lambda: not world.places("orders"), "the topic is deleted")

@@ -1,4 +1,7 @@
-"""Tests Topics that are created, changed and deleted on one cluster. Each scenario has its own manifest file."""
+"""Tests Topics that are created, changed and deleted on one cluster.
+
+Each scenario has its own manifest file.
+"""
 
 import pytest
 
@@ -28,8 +31,11 @@ def test_topic_shrinking_is_refused(world):
     world.write("firm.yaml", topic("firm", partitions=3, topicName="Firm_Name"))
     world.ready("Topic", "firm")
     world.await_partitions("Firm_Name", 3)
-    for spec, words in (({"partitions": 2}, r"spec\.partitions: .*cannot be decreased"), ({"topicName": "Other"}, r"topicName cannot be changed"),
-                        ({"partitions": 0}, r"spec\.partitions: ")):
+    for spec, words in (
+        ({"partitions": 2}, r"spec\.partitions: .*cannot be decreased"),
+        ({"topicName": "Other"}, r"topicName cannot be changed"),
+        ({"partitions": 0}, r"spec\.partitions: "),
+    ):
         since = len(world.operator.lines)
         world.write("firm.yaml", topic("firm", **{"partitions": 3, "topicName": "Firm_Name", **spec}))
         world.wait_for_log(rf"firm\.yaml:\d+: .*{words}", since=since)
@@ -38,10 +44,17 @@ def test_topic_shrinking_is_refused(world):
 
 
 def test_topic_bad_config_is_reported(world):
-    """A value that only the broker can reject causes a condition that names the key. The corrected Topic is created."""
+    """A value that only the broker can reject causes a condition that names the key.
+
+    The corrected Topic is created.
+    """
     world.write("wrong.yaml", topic("wrong", config={"retention.ms": "soon"}))
-    world.until("Topic", "wrong", lambda t: condition(t).get("status") == "False" and "retention.ms" in condition(t)["message"],
-                "the Topic is not Ready, and the condition names the key")
+    world.until(
+        "Topic",
+        "wrong",
+        lambda t: condition(t).get("status") == "False" and "retention.ms" in condition(t)["message"],
+        "the Topic is not Ready, and the condition names the key",
+    )
     world.write("wrong.yaml", topic("wrong", config={"retention.ms": "60000"}))
     world.ready("Topic", "wrong")
 
@@ -102,9 +115,15 @@ def test_topics_are_created_and_deleted_in_bulk(world):
     world.write("many.yaml", *[topic(f"many-{i:03}") for i in range(100)])
 
     def ready():
-        return sum(t["metadata"]["name"].startswith("many-") and condition(t).get("status") == "True" for t in world.objects("Topic"))
+        return sum(
+            t["metadata"]["name"].startswith("many-") and condition(t).get("status") == "True"
+            for t in world.objects("Topic")
+        )
+
     eventually(lambda: ready() == 100, "100 topics are Ready")
     world.delete("many.yaml")
-    eventually(lambda: not any(t["metadata"]["name"].startswith("many-") for t in world.objects("Topic")),
-               "all 100 Topics are deleted")
+    eventually(
+        lambda: not any(t["metadata"]["name"].startswith("many-") for t in world.objects("Topic")),
+        "all 100 Topics are deleted",
+    )
     world.await_partitions("many-000", 0)

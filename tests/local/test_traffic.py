@@ -33,7 +33,10 @@ def _leaders(world, name):
 
 
 def _assignments(world):
-    return {name: [[replica["id"] for replica in place["replicas"]] for place in _places(world, name)] for name in ("busy", "idle")}
+    return {
+        name: [[replica["id"] for replica in place["replicas"]] for place in _places(world, name)]
+        for name in ("busy", "idle")
+    }
 
 
 class SkewedLoad:
@@ -49,8 +52,17 @@ class SkewedLoad:
         self.rates = [UNIT * weights[self.by_weight.index(partition)] for partition in range(len(weights))]
         read = [[self.by_weight[index] for index in reader] for reader in readers or [range(len(weights))]]
         python = packages.python_venv(CLIENTS / "requirements.txt")
-        self.client = Child([python, CLIENTS / "skewed_load.py", world.bootstrap, "busy", json.dumps(self.rates), json.dumps(read)],
-                            world.log.parent / "load.err")
+        self.client = Child(
+            [
+                python,
+                CLIENTS / "skewed_load.py",
+                world.bootstrap,
+                "busy",
+                json.dumps(self.rates),
+                json.dumps(read),
+            ],
+            world.log.parent / "load.err",
+        )
 
     def __enter__(self):
         return self
@@ -61,7 +73,9 @@ class SkewedLoad:
     def run_for(self, seconds):
         """Lets the load run, and returns the bytes that each partition received and sent in that time."""
         first = len(self.client.lines)
-        self.client.wait_for(lambda lines: len(lines) > first + seconds, "the client reports its counts", seconds + 30)
+        self.client.wait_for(
+            lambda lines: len(lines) > first + seconds, "the client reports its counts", seconds + 30
+        )
         before, after = (json.loads(self.client.lines[index]) for index in (first, first + seconds))
         return {way: [new - old for old, new in zip(before[way], after[way])] for way in before}
 
@@ -70,7 +84,10 @@ class SkewedLoad:
         leaders = _leaders(self.world, "busy")
         worst = 0
         for way, of_partitions in counts.items():
-            loads = [sum(n for n, leader in zip(of_partitions, leaders) if leader == broker) for broker in range(self.brokers)]
+            loads = [
+                sum(n for n, leader in zip(of_partitions, leaders) if leader == broker)
+                for broker in range(self.brokers)
+            ]
             check(sum(loads) > 0, f"the client counted no bytes {way}")
             worst = max(worst, *(abs(load * self.brokers / sum(loads) - 1) for load in loads))
         return worst
@@ -78,30 +95,51 @@ class SkewedLoad:
     def converge(self):
         began = time.monotonic()
         before = self.imbalance(self.run_for(8))
-        check(before > 3 * TOLERANCE, f"the load should be skewed at first, but the imbalance is {before:.0%}")
-        eventually(lambda: self.imbalance(self.run_for(4)) <= TOLERANCE and not self.world.get("Cluster", "main")["status"].get("plan"),
-                   "the traffic converges and the plan is finished", LONG)
-        print(f"      The imbalance of {before:.0%} was resolved after {time.monotonic() - began:.0f} s.", flush=True)
+        check(
+            before > 3 * TOLERANCE, f"the load should be skewed at first, but the imbalance is {before:.0%}"
+        )
+        eventually(
+            lambda: (
+                self.imbalance(self.run_for(4)) <= TOLERANCE
+                and not self.world.get("Cluster", "main")["status"].get("plan")
+            ),
+            "the traffic converges and the plan is finished",
+            LONG,
+        )
+        print(
+            f"      The imbalance of {before:.0%} was resolved after {time.monotonic() - began:.0f} s.",
+            flush=True,
+        )
         leaders = _leaders(self.world, "idle")
         counts = [leaders.count(broker) for broker in range(self.brokers)]
         check(max(counts) - min(counts) <= 1, f"the brokers lead {counts} partitions of the idle topic")
 
     def stays_still(self, disturb):
-        """Checks that no partition is reassigned during or after disturb(), and that the traffic is still even."""
+        """Checks that no partition is reassigned during or after disturb(), and that the traffic is still
+        even.
+        """
         assignments = _assignments(self.world)
         operator, since = self.world.operator, len(self.world.operator.lines)
         disturb()
         self.run_for(QUIET_S - 20)
         after = self.imbalance(self.run_for(20))
-        lines = self.world.operator.lines[since if self.world.operator is operator else 0:]
-        equal([], [line for line in lines if "the plan reassigns" in line], "the reassignments after balancing had finished")
+        lines = self.world.operator.lines[since if self.world.operator is operator else 0 :]
+        equal(
+            [],
+            [line for line in lines if "the plan reassigns" in line],
+            "the reassignments after balancing had finished",
+        )
         equal(assignments, _assignments(self.world), "the replicas of each partition")
         check(after <= TOLERANCE, f"a broker's traffic differs from the mean by {after:.0%}")
         print(f"      Nothing moved afterwards, and the imbalance is {after:.1%}.", flush=True)
 
 
 def _start(world, weights, replicas):
-    world.up(topic("busy", partitions=len(weights), replicas=replicas), topic("idle", partitions=6, replicas=replicas), brokers=3)
+    world.up(
+        topic("busy", partitions=len(weights), replicas=replicas),
+        topic("idle", partitions=6, replicas=replicas),
+        brokers=3,
+    )
 
 
 class TestOneReplica:
@@ -118,12 +156,16 @@ class TestOneReplica:
                 load.client.send(json.dumps([rate or 30 * UNIT for rate in load.rates]))
                 load.run_for(10)
                 load.client.send(json.dumps(load.rates))
+
             load.stays_still(spike)
 
 
 class TestLeadersOnly:
     def test_traffic_is_balanced_by_moving_leaders(self, world):
-        """Every broker has every partition, so only leadership can move. A restart of the operator moves nothing."""
+        """Every broker has every partition, so only leadership can move.
+
+        A restart of the operator moves nothing.
+        """
         _start(world, WEIGHTS_FOR_THREE, replicas=3)
         with SkewedLoad(world, 3, WEIGHTS_FOR_THREE) as load:
             load.converge()
@@ -132,16 +174,24 @@ class TestLeadersOnly:
                 world.stop()
                 world.start_again()
                 world.ready("Cluster", "main", LONG)
+
             load.stays_still(restart_operator)
 
 
 class TestFiveBrokers:
     def test_traffic_is_balanced_over_five_brokers(self, world):
-        """The cluster grows from three to five brokers before the load starts. A crash of a broker moves nothing."""
+        """The cluster grows from three to five brokers before the load starts.
+
+        A crash of a broker moves nothing.
+        """
         _start(world, WEIGHTS_FOR_FIVE, replicas=3)
         scale(world, 5)
         await_scaled(world, [0, 1, 2, 3, 4])
-        eventually(lambda: sorted(_leaders(world, "busy")) == sorted(3 * list(range(5))), "each broker leads three partitions", LONG)
+        eventually(
+            lambda: sorted(_leaders(world, "busy")) == sorted(3 * list(range(5))),
+            "each broker leads three partitions",
+            LONG,
+        )
         with SkewedLoad(world, 5, WEIGHTS_FOR_FIVE) as load:
             load.converge()
             load.stays_still(lambda: world.signal_broker(signal.SIGKILL, broker=4))

@@ -12,8 +12,12 @@ from local.world import LONG, condition, topic
 
 pytestmark = pytest.mark.story
 
-USER = {"apiVersion": "dohle.dev/v1alpha1", "kind": "User", "metadata": {"name": "shop"},
-        "spec": {"cluster": "main", "authentication": {"type": "SCRAM"}}}
+USER = {
+    "apiVersion": "dohle.dev/v1alpha1",
+    "kind": "User",
+    "metadata": {"name": "shop"},
+    "spec": {"cluster": "main", "authentication": {"type": "SCRAM"}},
+}
 
 
 @pytest.fixture(scope="module")
@@ -27,7 +31,9 @@ def world(module_world):
 
 @contextlib.contextmanager
 def _frozen(world, *brokers):
-    """Suspends brokers during the block, and then waits until everything is Ready and accepts writes again."""
+    """Suspends brokers during the block, and then waits until everything is Ready and accepts
+    writes again.
+    """
     for broker in brokers:
         world.signal_broker(signal.SIGSTOP, broker=broker)
     yield
@@ -63,7 +69,9 @@ def test_paused_cluster_below_min_in_sync_replicas(world):
     world.signal_broker(signal.SIGSTOP, broker=2)
     contains(world.not_ready("strict", "PartitionsUnwritable", LONG), "min.insync.replicas", "the message")
     cluster = world.get("Cluster", "main")
-    equal(("Degraded", "False"), (cluster["status"]["phase"], condition(cluster)["status"]), "phase and Ready")
+    equal(
+        ("Degraded", "False"), (cluster["status"]["phase"], condition(cluster)["status"]), "phase and Ready"
+    )
     equal([True, True, False], ["bytes" in broker for broker in cluster["status"]["brokers"]], "known sizes")
     world.ready("Topic", "orders", LONG)
     world.signal_broker(signal.SIGCONT, broker=2)
@@ -74,6 +82,8 @@ def test_paused_cluster_below_min_in_sync_replicas(world):
 def test_foreign_volume_outranks_its_symptoms(world):
     """The broker also keeps crashing, and the topic `strict` falls below min.insync.replicas."""
     properties = volume_of(world, 2) / "log/meta.properties"
-    properties.write_text(re.sub(r"cluster.id=.*", "cluster.id=MkU3OEVBNTcwNTJENDM2Qg", properties.read_text()))
+    properties.write_text(
+        re.sub(r"cluster.id=.*", "cluster.id=MkU3OEVBNTcwNTJENDM2Qg", properties.read_text())
+    )
     world.signal_broker(signal.SIGKILL, broker=2)
     contains(world.not_ready("main", "ForeignVolume", LONG, kind="Cluster"), "MkU3OEVB", "the message")

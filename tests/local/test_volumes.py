@@ -1,4 +1,6 @@
-"""Tests that volumes grow in place, and are replaced for another class or a smaller size without data loss."""
+"""Tests that volumes grow in place, and are replaced for another class or a smaller size without
+data loss.
+"""
 
 import json
 
@@ -15,7 +17,11 @@ pytestmark = pytest.mark.story
 
 @pytest.fixture(scope="module")
 def world(module_world):
-    return module_world.up(topic("ledger", partitions=3, replicas=3, config={"segment.bytes": "1048576"}), brokers=3, storage=_storage("10Mi"))
+    return module_world.up(
+        topic("ledger", partitions=3, replicas=3, config={"segment.bytes": "1048576"}),
+        brokers=3,
+        storage=_storage("10Mi"),
+    )
 
 
 def _storage(size, **more):
@@ -35,36 +41,91 @@ def test_volumes_grow_without_a_restart(world):
     before = _processes(world)
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("12Mi")))
     for name in CLAIMS:
-        world.until("PersistentVolumeClaim", name, lambda c: c["status"]["capacity"]["storage"] == "12Mi", "the claim has the new capacity", LONG)
+        world.until(
+            "PersistentVolumeClaim",
+            name,
+            lambda c: c["status"]["capacity"]["storage"] == "12Mi",
+            "the claim has the new capacity",
+            LONG,
+        )
     world.ready("Cluster", "main", LONG)
-    world.wait_for_log("GrowVolume PersistentVolumeClaim/data-main-2: the volume grows from 10Mi to 12Mi, as the spec requests", LONG)
+    world.wait_for_log(
+        "GrowVolume PersistentVolumeClaim/data-main-2: the volume grows from 10Mi to 12Mi, as the spec "
+        "requests",
+        LONG,
+    )
     equal(before, _processes(world), "the process ids of the brokers")
 
 
 def test_volumes_grow_when_full(world):
-    """Volumes grow as they fill. The status reports when they reach their limit, and the Cluster keeps serving."""
+    """Volumes grow as they fill.
+
+    The status reports when they reach their limit, and the Cluster keeps serving.
+    """
     before = _processes(world)
-    world.write("cluster.yaml", world.cluster(brokers=3, storage={**_storage("12Mi"), "autoGrow": {"maxSize": "18Mi"}}))
+    world.write(
+        "cluster.yaml",
+        world.cluster(brokers=3, storage={**_storage("12Mi"), "autoGrow": {"maxSize": "18Mi"}}),
+    )
     world.ready("Cluster", "main", LONG)
     line = "x" * 1000
     world.produce("ledger", [line] * 11_000)
     for name in CLAIMS:
-        claim = world.until("PersistentVolumeClaim", name, lambda c: _requested_size(c) == "15Mi", "the claim grows by 25%", LONG)
-        equal("12Mi", claim["metadata"]["annotations"]["dohle.dev/size"], "the annotation with the size in the spec")
-        equal("15Mi", claim["metadata"]["annotations"]["dohle.dev/grown"], "the annotation with the grown size")
-    check("above the threshold of 80 %, so it grows from 12Mi to 15Mi (the limit is 18Mi)" in world.event("main", "GrowVolume", LONG) or
-          world.wait_for_log("% full .* so it grows from 12Mi to 15Mi .the limit is 18Mi.", LONG), "no event reports the usage and the sizes")
+        claim = world.until(
+            "PersistentVolumeClaim",
+            name,
+            lambda c: _requested_size(c) == "15Mi",
+            "the claim grows by 25%",
+            LONG,
+        )
+        equal(
+            "12Mi",
+            claim["metadata"]["annotations"]["dohle.dev/size"],
+            "the annotation with the size in the spec",
+        )
+        equal(
+            "15Mi", claim["metadata"]["annotations"]["dohle.dev/grown"], "the annotation with the grown size"
+        )
+    check(
+        "above the threshold of 80 %, so it grows from 12Mi to 15Mi (the limit is 18Mi)"
+        in world.event("main", "GrowVolume", LONG)
+        or world.wait_for_log("% full .* so it grows from 12Mi to 15Mi .the limit is 18Mi.", LONG),
+        "no event reports the usage and the sizes",
+    )
     world.produce("ledger", [line] * 5_000)
-    world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == "VolumeFull", "VolumeFull", LONG)
-    equal(["18Mi"] * 3, [_requested_size(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
+    world.until(
+        "Cluster",
+        "main",
+        lambda c: condition(c, "Degraded").get("reason") == "VolumeFull",
+        "VolumeFull",
+        LONG,
+    )
+    equal(
+        ["18Mi"] * 3,
+        [_requested_size(world.get("PersistentVolumeClaim", name)) for name in CLAIMS],
+        "the requested sizes of the claims",
+    )
     message = condition(world.get("Cluster", "main"), "Degraded")["message"]
-    check("has reached its limit of 18Mi; raise autoGrow.maxSize, or reduce the retention of topics" in message, message)
+    check(
+        "has reached its limit of 18Mi; raise autoGrow.maxSize, or reduce the retention of topics" in message,
+        message,
+    )
     equal("True", condition(world.get("Cluster", "main")).get("status"), "the Ready condition")
     equal(16_000, len(world.consume("ledger")), "the number of records")
     # The volumes keep their grown size after autoGrow is removed.
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("12Mi")))
-    world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("status") == "False", "the Cluster is no longer Degraded", LONG)
-    equal(["18Mi"] * 3, [_requested_size(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
+    world.until(
+        "Cluster",
+        "main",
+        lambda c: condition(c, "Degraded").get("status") == "False",
+        "the Cluster is no longer Degraded",
+        LONG,
+    )
+    equal(
+        ["18Mi"] * 3,
+        [_requested_size(world.get("PersistentVolumeClaim", name)) for name in CLAIMS],
+        "the requested sizes of the claims",
+    )
     equal(before, _processes(world), "the process ids of the brokers")
 
 
@@ -73,7 +134,11 @@ def _uids(world):
 
 
 def _away(world):
-    pods = [p for p in world.objects("Pod") if condition(p).get("status") == "True" and "deletionTimestamp" not in p["metadata"]]
+    pods = [
+        p
+        for p in world.objects("Pod")
+        if condition(p).get("status") == "True" and "deletionTimestamp" not in p["metadata"]
+    ]
     return 3 - len(pods)
 
 
@@ -91,13 +156,22 @@ def test_volumes_move_to_another_class(world):
         unavailable_counts.append(_away(world))
         claims = [world.get("PersistentVolumeClaim", name) for name in CLAIMS]
         return all(c is not None and c["spec"].get("storageClassName") == "fast" for c in claims)
+
     eventually(renewed, "all claims have the new storage class", 3 * LONG, 0.1)
     equal(1, max(unavailable_counts), "the largest number of brokers that were unavailable together")
     world.ready("Cluster", "main", LONG)
     check(not set(before) & set(_uids(world)), "some claims were not replaced")
     for broker in range(3):
-        world.wait_for_log(f"MoveReplicas Broker/{broker}: volume data must change from storage class none to fast, so ", LONG, since)
-    equal(["64Mi"] * 3, [_requested_size(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
+        world.wait_for_log(
+            f"MoveReplicas Broker/{broker}: volume data must change from storage class none to fast, so ",
+            LONG,
+            since,
+        )
+    equal(
+        ["64Mi"] * 3,
+        [_requested_size(world.get("PersistentVolumeClaim", name)) for name in CLAIMS],
+        "the requested sizes of the claims",
+    )
     equal(first, world.get("Cluster", "main")["status"]["clusterId"], "the cluster id")
     finish_stream(world, stream, "moved", 6)
     equal(16_000, len(world.consume("ledger")), "the number of records from before the replacement")
@@ -105,16 +179,26 @@ def test_volumes_move_to_another_class(world):
     def complete():
         topics = json.loads(world.kcat("-L", "-J")[1])["topics"]
         return all(len(p["isrs"]) == len(p["replicas"]) for t in topics for p in t["partitions"])
+
     eventually(complete, "all replicas are in sync", LONG)
 
 
 def test_volumes_keep_their_size_after_a_reverted_edit(world):
-    """A smaller size is requested and reverted at once. All brokers end up uncordoned, with volumes of the old size."""
+    """A smaller size is requested and reverted at once.
+
+    All brokers end up uncordoned, with volumes of the old size.
+    """
     since = len(world.operator.lines)
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("60Mi", storageClassName="fast")))
-    broker = world.wait_for_log(r"Cordon Broker/\d: the broker gets no new replicas while its volumes are replaced", LONG, since).split("Broker/")[1][0]
+    broker = world.wait_for_log(
+        r"Cordon Broker/\d: the broker gets no new replicas while its volumes are replaced", LONG, since
+    ).split("Broker/")[1][0]
     world.write("cluster.yaml", world.cluster(brokers=3, storage=_storage("64Mi", storageClassName="fast")))
     world.wait_for_log(f"Uncordon Broker/{broker}", LONG, since)
     world.ready("Cluster", "main", LONG)
-    equal(["64Mi"] * 3, [_requested_size(world.get("PersistentVolumeClaim", name)) for name in CLAIMS], "the requested sizes of the claims")
+    equal(
+        ["64Mi"] * 3,
+        [_requested_size(world.get("PersistentVolumeClaim", name)) for name in CLAIMS],
+        "the requested sizes of the claims",
+    )
     equal(16_000, len(world.consume("ledger")), "the number of records from before the change")

@@ -33,13 +33,27 @@ def executable():
 
 def topic(name, cluster="main", **spec):
     where = {} if "bootstrapServers" in spec else {"cluster": cluster}
-    return {"apiVersion": "dohle.dev/v1alpha1", "kind": "Topic", "metadata": {"name": name}, "spec": {**where, **spec}}
+    return {
+        "apiVersion": "dohle.dev/v1alpha1",
+        "kind": "Topic",
+        "metadata": {"name": name},
+        "spec": {**where, **spec},
+    }
 
 
 def secret(name, data, type="Opaque", annotations=None):
     """Returns the manifest of a Secret. The values of `data` are texts or bytes."""
-    encoded = {key: base64.b64encode(value.encode() if isinstance(value, str) else value).decode() for key, value in data.items()}
-    return {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name, "annotations": annotations or {}}, "type": type, "data": encoded}
+    encoded = {
+        key: base64.b64encode(value.encode() if isinstance(value, str) else value).decode()
+        for key, value in data.items()
+    }
+    return {
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": name, "annotations": annotations or {}},
+        "type": type,
+        "data": encoded,
+    }
 
 
 def condition(thing, kind="Ready"):
@@ -60,12 +74,27 @@ class World:
 
     def cluster(self, name="main", deletion="Retain", **spec):
         storage = {"volumes": [{"name": "data", "size": "1Gi"}], "deletionPolicy": deletion}
-        return {"apiVersion": "dohle.dev/v1alpha1", "kind": "Cluster", "metadata": {"name": name},
-                "spec": {"storage": storage, "listeners": [{"name": "internal", "port": self.port, "type": "Internal"}], **spec}}
+        return {
+            "apiVersion": "dohle.dev/v1alpha1",
+            "kind": "Cluster",
+            "metadata": {"name": name},
+            "spec": {
+                "storage": storage,
+                "listeners": [{"name": "internal", "port": self.port, "type": "Internal"}],
+                **spec,
+            },
+        }
 
     def write(self, name, *things):
-        """Replaces a manifest atomically, as editors do. `things` is one text, or objects that are written as JSON."""
-        text = things[0] if isinstance(things[0], str) else "---\n".join(json.dumps(t, indent=1) + "\n" for t in things)
+        """Replaces a manifest atomically, as editors do.
+
+        `things` is one text, or objects that are written as JSON.
+        """
+        text = (
+            things[0]
+            if isinstance(things[0], str)
+            else "---\n".join(json.dumps(t, indent=1) + "\n" for t in things)
+        )
         new = self.directory / f".{name}.new"
         new.write_text(text)
         new.rename(self.directory / name)
@@ -77,8 +106,14 @@ class World:
     # The following methods control the operator.
 
     def start(self, *flags):
-        self.operator = Child([executable(), "--local", self.directory, "--plain", "--metrics-port", "0", *flags], self.log)
-        self.operator.wait_for(lambda lines: any("metrics and health on" in line for line in lines), "the operator logs that it has started", SOON)
+        self.operator = Child(
+            [executable(), "--local", self.directory, "--plain", "--metrics-port", "0", *flags], self.log
+        )
+        self.operator.wait_for(
+            lambda lines: any("metrics and health on" in line for line in lines),
+            "the operator logs that it has started",
+            SOON,
+        )
         return self
 
     def stop(self):
@@ -86,18 +121,29 @@ class World:
         self.operator = None
 
     def start_again(self, cluster="main"):
-        """Starts the operator and waits until it has observed the Cluster. Until then, the stored status is stale."""
+        """Starts the operator and waits until it has observed the Cluster.
+
+        Until then, the stored status is stale.
+        """
         self.start()
-        eventually(lambda: self.metric("dohle_cluster_condition", dohle_cluster=cluster) is not None, "the operator has observed the Cluster", LONG)
+        eventually(
+            lambda: self.metric("dohle_cluster_condition", dohle_cluster=cluster) is not None,
+            "the operator has observed the Cluster",
+            LONG,
+        )
 
     def kill(self):
         self.operator.kill()
         self.operator = None
 
     def wait_for_log(self, pattern, timeout_s=SOON, since=0):
-        """Waits for a line of the operator's output that matches, starting at the line `since`, and returns it."""
+        """Waits for a line of the operator's output that matches, starting at the line `since`, and returns
+        it.
+        """
+
         def found(lines):
             return next((line for line in lines[since:] if re.search(pattern, line)), None)
+
         return self.operator.wait_for(found, f"the operator logs a line that matches {pattern}", timeout_s)
 
     def close(self):
@@ -110,7 +156,11 @@ class World:
     def describe_failure(self):
         """Returns the text that the pytest plugin adds to the report of a failed test."""
         text = f"The manifests are in {self.directory}, and the brokers' logs are in {self.state / 'logs'}."
-        return text if self.operator is None else f"{text}\n{self.operator.output_tail()}\n{self.operator.log_tail()}"
+        return (
+            text
+            if self.operator is None
+            else f"{text}\n{self.operator.output_tail()}\n{self.operator.log_tail()}"
+        )
 
     def command(self, *words, ok=True):
         code, out, err = run([executable(), *words, "--local", self.directory], check=False)
@@ -140,6 +190,7 @@ class World:
         def seen():
             last[:] = [self.get(kind, name)]
             return last[0] if last[0] is not None and predicate(last[0]) else None
+
         try:
             return eventually(seen, what, timeout_s)
         except Failure as error:
@@ -151,21 +202,42 @@ class World:
 
     def not_ready(self, name, reason, timeout_s=SOON, kind="Topic"):
         """Waits until the condition Ready has this reason, and returns its message."""
-        return condition(self.until(kind, name, lambda t: condition(t).get("reason") == reason, f"Ready is False: {reason}", timeout_s))["message"]
+        return condition(
+            self.until(
+                kind,
+                name,
+                lambda t: condition(t).get("reason") == reason,
+                f"Ready is False: {reason}",
+                timeout_s,
+            )
+        )["message"]
 
     def gone(self, kind, name, timeout_s=SOON):
         eventually(lambda: self.get(kind, name) is None, f"{kind} {name} is deleted", timeout_s)
 
     def event(self, name, reason, timeout_s=SOON):
         """Waits for an event about the object `name`, and returns its note."""
+
         def found():
-            return next((e["note"] for e in self.objects("Event") if e["regarding"]["name"] == name and e["reason"] == reason), None)
+            return next(
+                (
+                    e["note"]
+                    for e in self.objects("Event")
+                    if e["regarding"]["name"] == name and e["reason"] == reason
+                ),
+                None,
+            )
+
         return eventually(found, f"an event {reason} is recorded for {name}", timeout_s)
 
     def secret(self, name):
         """Returns the bytes of each key of a Secret, or None if it does not exist. get() omits the values."""
         try:
-            return {path.name: path.read_bytes() for path in (self.state / "secrets/default" / name).iterdir() if not path.name.startswith("..")}
+            return {
+                path.name: path.read_bytes()
+                for path in (self.state / "secrets/default" / name).iterdir()
+                if not path.name.startswith("..")
+            }
         except FileNotFoundError:
             return None
 
@@ -201,11 +273,17 @@ class World:
 
     def broker_total(self, name, **labels):
         """Returns the sum of a metric over all brokers, or None if no broker has it."""
-        values = [self.metric(name, pod["status"]["podIP"] + ":9404", **labels) for pod in self.objects("Pod")]
+        values = [
+            self.metric(name, pod["status"]["podIP"] + ":9404", **labels) for pod in self.objects("Pod")
+        ]
         return sum(v for v in values if v is not None) if any(v is not None for v in values) else None
 
     def await_broker_total(self, name, expected, **labels):
-        eventually(lambda: equal(expected, self.broker_total(name, **labels), name) or True, f"{name} {labels} is {expected}", LONG)
+        eventually(
+            lambda: equal(expected, self.broker_total(name, **labels), name) or True,
+            f"{name} {labels} is {expected}",
+            LONG,
+        )
 
     # The following methods act as Kafka clients.
 
@@ -217,20 +295,41 @@ class World:
         eventually(lambda: answers(self.port), "the cluster responds to requests", SOON)
 
     def kcat(self, *words, stdin=None, check=True):
-        return run([packages.command("kcat", "kcat"), "-b", self.bootstrap, "-m", round(20 * PATIENCE), *words], timeout_s=LONG, stdin=stdin, check=check)
+        return run(
+            [packages.command("kcat", "kcat"), "-b", self.bootstrap, "-m", round(20 * PATIENCE), *words],
+            timeout_s=LONG,
+            stdin=stdin,
+            check=check,
+        )
 
     def produce(self, name, values, *words):
         """Produces the values and returns when all of them are acknowledged."""
-        self.kcat("-P", "-t", name, "-X", "acks=all", "-X", "topic.metadata.refresh.interval.ms=1000", *words, stdin="".join(f"{v}\n" for v in values))
+        self.kcat(
+            "-P",
+            "-t",
+            name,
+            "-X",
+            "acks=all",
+            "-X",
+            "topic.metadata.refresh.interval.ms=1000",
+            *words,
+            stdin="".join(f"{v}\n" for v in values),
+        )
 
     def consume(self, name):
         """Returns the values of all records of a topic."""
         return self.kcat("-C", "-t", name, "-o", "beginning", "-e", "-q")[1].splitlines()
 
     def places(self, name):
-        """Returns the partitions of a topic as some broker reports them, or an empty list if it does not know the topic."""
+        """Returns the partitions of a topic as some broker reports them, or an empty list if it does not know
+        the topic.
+        """
         # List all topics, because a request for a topic by name would create it automatically.
-        found = [t for t in json.loads(self.kcat("-L", "-J")[1])["topics"] if t["topic"] == name and "error" not in t]
+        found = [
+            t
+            for t in json.loads(self.kcat("-L", "-J")[1])["topics"]
+            if t["topic"] == name and "error" not in t
+        ]
         return found[0]["partitions"] if found else []
 
     def partitions(self, name):
@@ -241,9 +340,11 @@ class World:
 
         A broker can learn of a change later than the operator.
         """
+
         def seen():
             equal(count, self.partitions(name), f"the partitions of {name}")
             return True
+
         eventually(seen, f"a client sees {count} partitions of {name}", SOON)
 
     def await_records(self, name, values):
@@ -257,14 +358,24 @@ class World:
         def complete():
             equal(expected, sorted(self.consume(name)), f"the records of {name}")
             return True
+
         eventually(complete, f"a consumer reads all {len(expected)} records of {name}", SOON, 0.5)
 
     def await_brokers(self, ids):
-        """Waits until a client sees exactly these brokers. A broker can learn of a change later than the operator."""
-        eventually(lambda: ids == sorted(b["id"] for b in json.loads(self.kcat("-L", "-J")[1])["brokers"]), f"a client sees the brokers {ids}", SOON)
+        """Waits until a client sees exactly these brokers.
+
+        A broker can learn of a change later than the operator.
+        """
+        eventually(
+            lambda: ids == sorted(b["id"] for b in json.loads(self.kcat("-L", "-J")[1])["brokers"]),
+            f"a client sees the brokers {ids}",
+            SOON,
+        )
 
     def up(self, *topics, **spec):
-        """Starts the operator with the Cluster `main` and these Topics, and waits until all of them are ready."""
+        """Starts the operator with the Cluster `main` and these Topics, and waits until all of them are
+        ready.
+        """
         self.write("cluster.yaml", self.cluster(**spec))
         if topics:
             self.write("topics.yaml", *topics)

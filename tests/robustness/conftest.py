@@ -10,7 +10,10 @@ from interop.conftest import testbed  # noqa: F401
 
 @pytest.fixture
 def new_cluster(broker_kind, tmp_path):
-    """Returns a function that creates a cluster of combined nodes. The test starts it, and the fixture kills it."""
+    """Returns a function that creates a cluster of combined nodes.
+
+    The test starts it, and the fixture kills it.
+    """
     with contextlib.ExitStack() as clusters:
 
         def create(size=3, name="cluster", **options):

@@ -1,4 +1,7 @@
-"""Measures what a request costs a broker. Processor time and memory hardly depend on the load of the machine."""
+"""Measures what a request costs a broker.
+
+Processor time and memory hardly depend on the load of the machine.
+"""
 
 import collections
 import select
@@ -25,7 +28,10 @@ def peak_resident_bytes(node):
 
 
 def measure(node, port, request, baseline_bytes, max_cpu_s=15 * PATIENCE):
-    """Sends `request`, discards the response, and returns the Cost. Growth is the peak memory above `baseline_bytes`."""
+    """Sends `request`, discards the response, and returns the Cost.
+
+    Growth is the peak memory above `baseline_bytes`.
+    """
     cpu_before_s = node.cpu_s()
 
     def cost(response_bytes):
@@ -39,7 +45,10 @@ def measure(node, port, request, baseline_bytes, max_cpu_s=15 * PATIENCE):
             while not select.select([connection], [], [], _POLL_INTERVAL_S)[0]:
                 so_far = cost(None)
                 if so_far.cpu_s > max_cpu_s or so_far.growth_bytes > _ABORT_GROWTH_BYTES:
-                    raise Failure(f"no response after {so_far.cpu_s:.1f} s of processor time and {so_far.growth_bytes // MB} MB")
+                    raise Failure(
+                        f"no response after {so_far.cpu_s:.1f} s of processor time and "
+                        f"{so_far.growth_bytes // MB} MB"
+                    )
                 idle_polls += 1
                 check(idle_polls < _MAX_IDLE_POLLS, "the broker neither responded nor closed the connection")
             size = connection.recv(4, socket.MSG_WAITALL)

@@ -1,6 +1,7 @@
 """Runs a sample of the combinations of tests/sim/damage with real brokers and librdkafka.
 
-DOHLE_DAMAGE_SAMPLES sets the size of the sample. A power loss can only be simulated, so the nodes are stopped or killed.
+DOHLE_DAMAGE_SAMPLES sets the size of the sample. A power loss can only be simulated, so the nodes are stopped
+or killed.
 """
 
 import os
@@ -21,7 +22,9 @@ HARMS = ["remove", "empty", "shorten", "flip", "roll back"]
 
 def client(cluster, *words):
     """Returns one line for each committed record that the client has written or read."""
-    return run([*python_command("transaction_history"), cluster.bootstrap, "orders", *words], timeout_s=200)[1].splitlines()
+    return run([*python_command("transaction_history"), cluster.bootstrap, "orders", *words], timeout_s=200)[
+        1
+    ].splitlines()
 
 
 def stop_all(cluster, how):
@@ -55,7 +58,11 @@ def draw_path(rng, node):
 def damage(rng, node, relative, harm):
     """Applies the harm, and returns whether it has changed anything."""
     path, older = node.data / relative, backup_of(node) / relative
-    if not path.exists() or (harm == "roll back" and not older.exists()) or (path.is_dir() and harm in ("shorten", "flip")):
+    if (
+        not path.exists()
+        or (harm == "roll back" and not older.exists())
+        or (path.is_dir() and harm in ("shorten", "flip"))
+    ):
         return False
     if path.is_dir():
         shutil.rmtree(path)
@@ -72,7 +79,7 @@ def damage(rng, node, relative, harm):
         elif content and harm == "flip":
             content[rng.randrange(len(content))] ^= 1 << rng.randrange(8)
         elif content:
-            del content[rng.randrange(len(content)) if harm == "shorten" else 0:]
+            del content[rng.randrange(len(content)) if harm == "shorten" else 0 :]
         if content == path.read_bytes():
             return False
         path.write_bytes(content)
@@ -92,10 +99,16 @@ def test_intact_copies_survive(new_cluster, seed, sample):
     rng = random.Random(f"{seed} {sample}")
     voters, stop = rng.choice(["static", "dynamic"]), rng.choice(["together", "in sequence", "kill", "kill"])
     print(f"Quorum: {voters}. Stop: {stop}.")
-    cluster = new_cluster(voters=voters, overrides={
-        "dohle.cluster.id": CLUSTER_ID, "offsets.topic.num.partitions": 1, "transaction.state.log.num.partitions": 1}).start()
+    cluster = new_cluster(
+        voters=voters,
+        overrides={
+            "dohle.cluster.id": CLUSTER_ID,
+            "offsets.topic.num.partitions": 1,
+            "transaction.state.log.num.partitions": 1,
+        },
+    ).start()
     nodes = rng.sample(cluster.brokers(), 3)
-    damaged, intact = nodes[:rng.randint(1, 2)], nodes[-1]
+    damaged, intact = nodes[: rng.randint(1, 2)], nodes[-1]
     create_topic(cluster, [node.node_id for node in nodes], {"internal.segment.bytes": 500})
     committed = client(cluster, "write", "before the backup")
     stop_all(cluster, rng.choice(["together", "kill"]))

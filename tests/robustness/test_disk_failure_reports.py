@@ -1,4 +1,6 @@
-"""The operator wipes a volume only for a disk failure, so the broker must distinguish that cause from all others."""
+"""The operator wipes a volume only for a disk failure, so the broker must distinguish that cause from all
+others.
+"""
 
 import contextlib
 
@@ -30,8 +32,11 @@ def test_exit_code_names_the_cause(new_broker):
     broker = new_broker("exit-codes")
     disk = Disk(broker)
     broker.start().stop()
-    for error, directory, code in [("EIO", broker.data, DISK_FAILURE), ("EIO", broker.data / "__cluster_metadata-0", DISK_FAILURE),
-                                   ("EROFS", broker.data, OTHER_FAILURE)]:
+    for error, directory, code in [
+        ("EIO", broker.data, DISK_FAILURE),
+        ("EIO", broker.data / "__cluster_metadata-0", DISK_FAILURE),
+        ("EROFS", broker.data, OTHER_FAILURE),
+    ]:
         disk.fails(error, directory)
         equal(code, _exit_code(broker), f"the exit code after {error} in {directory}")
     disk.is_well()
@@ -55,5 +60,9 @@ def test_offline_directory_has_a_size_unless_its_disk_failed(new_broker, error, 
         connection.send(protocol.request("DescribeLogDirs", 4, {"topics": None}))
         results = protocol.response("DescribeLogDirs", 4, connection.receive())[1]["results"]
     offline = next(result for result in results if result["logDir"] == str(second))
-    equal((KAFKA_STORAGE_ERROR, has_size), (offline["errorCode"], offline["totalBytes"] >= 0), "the error and the presence of a size")
+    equal(
+        (KAFKA_STORAGE_ERROR, has_size),
+        (offline["errorCode"], offline["totalBytes"] >= 0),
+        "the error and the presence of a size",
+    )
     broker.stop()

@@ -24,27 +24,41 @@ def check_signs(text, signs, what):
 
 @pytest.mark.parametrize("program", ["dohle-broker", "dohle-operator", "kubectl-dohle"])
 def test_program_is_linked_with_protections(program):
-    check_signs(readelf("--file-header", "--program-headers", "--dynamic", BUILD / "bin" / program), {
-        "position independence": r"Type:\s+DYN",
-        "read-only relocations": r"GNU_RELRO",
-        "immediate binding": r"BIND_NOW|Flags:.* NOW",
-        "a stack that is not executable": r"GNU_STACK.* RW ",
-    }, program)
+    check_signs(
+        readelf("--file-header", "--program-headers", "--dynamic", BUILD / "bin" / program),
+        {
+            "position independence": r"Type:\s+DYN",
+            "read-only relocations": r"GNU_RELRO",
+            "immediate binding": r"BIND_NOW|Flags:.* NOW",
+            "a stack that is not executable": r"GNU_STACK.* RW ",
+        },
+        program,
+    )
 
 
 @pytest.mark.parametrize("directory", ["lib", "broker", "operator"])
 def test_own_code_is_compiled_with_protections(directory):
-    """Looks at Dohle's own libraries, because the system's static libraries add the same symbols to any program."""
+    """Looks at Dohle's own libraries, because the system's static libraries add the same symbols to any
+    program.
+    """
     libraries = sorted((BUILD / directory).rglob("lib*.a"))
     check(libraries, f"{BUILD / directory} contains no library. Run `make programs` first.")
-    check_signs(readelf("--symbols", "--notes", *libraries), {
-        "a stack protector": r"UND __stack_chk_fail",
-        "the assertions of libstdc++": r"UND \w+__glibcxx_assert_fail",
-        "control-flow protection": r"IBT, SHSTK|BTI, PAC",
-    }, directory)
+    check_signs(
+        readelf("--symbols", "--notes", *libraries),
+        {
+            "a stack protector": r"UND __stack_chk_fail",
+            "the assertions of libstdc++": r"UND \w+__glibcxx_assert_fail",
+            "control-flow protection": r"IBT, SHSTK|BTI, PAC",
+        },
+        directory,
+    )
 
 
 def test_own_code_calls_checked_library_functions():
-    """The compiler emits a checked call only where it knows the size of the buffer, so not every library has one."""
-    libraries = [path for directory in ("lib", "broker", "operator") for path in (BUILD / directory).rglob("lib*.a")]
+    """The compiler emits a checked call only where it knows the size of the buffer, so not every library has
+    one.
+    """
+    libraries = [
+        path for directory in ("lib", "broker", "operator") for path in (BUILD / directory).rglob("lib*.a")
+    ]
     check_signs(readelf("--symbols", *libraries), {"_FORTIFY_SOURCE": r"UND __\w+_chk\b"}, "Dohle's code")

@@ -24,12 +24,18 @@ NEGLIGIBLE_CPU_S = 1.0
 MAX_COST_RATIO = 8
 # Clients do not accept larger responses by default.
 MAX_RESPONSE_BYTES = 100 * MB
-SINGLE_NODE = {"default.replication.factor": "1", "min.insync.replicas": "1", "offsets.topic.replication.factor": "1",
-               "auto.create.topics.enable": "true"}
+SINGLE_NODE = {
+    "default.replication.factor": "1",
+    "min.insync.replicas": "1",
+    "offsets.topic.replication.factor": "1",
+    "auto.create.topics.enable": "true",
+}
 
 
 class Target:
-    """A node with a topic, producers, committed offsets and a group member, so that requests can name them."""
+    """A node with a topic, producers, committed offsets and a group member, so that requests can
+    name them.
+    """
 
     def __init__(self, cluster, protocol, listener, large):
         self.node, self._cluster, self._protocol = cluster.nodes[1], cluster, protocol
@@ -49,39 +55,83 @@ class Target:
         return self._cluster.state.ask(self.node, api, version, body)
 
     def _produce(self, topic, producers):
-        batches = [wire.batch([wire.record(0, b"k", b"v")], 1000, producer_id=producer, producer_epoch=0, base_sequence=0)
-                   for producer in range(producers)]
-        body = {"acks": 1, "timeoutMs": 10_000,
-                "topicData": [{"name": topic, "partitionData": [{"index": 0, "records": batch} for batch in batches]}]}
-        eventually(lambda: self._ask("Produce", 7, body)["responses"][0]["partitionResponses"][-1]["errorCode"] == 0,
-                   "the topic accepts records")
+        batches = [
+            wire.batch(
+                [wire.record(0, b"k", b"v")], 1000, producer_id=producer, producer_epoch=0, base_sequence=0
+            )
+            for producer in range(producers)
+        ]
+        body = {
+            "acks": 1,
+            "timeoutMs": 10_000,
+            "topicData": [
+                {"name": topic, "partitionData": [{"index": 0, "records": batch} for batch in batches]}
+            ],
+        }
+        eventually(
+            lambda: self._ask("Produce", 7, body)["responses"][0]["partitionResponses"][-1]["errorCode"] == 0,
+            "the topic accepts records",
+        )
 
     def _commit(self, names, partitions, metadata):
         self._ask("FindCoordinator", 0, {"key": names.group})
-        offsets = [{"partitionIndex": index, "committedOffset": 1, "committedMetadata": metadata} for index in range(partitions)]
+        offsets = [
+            {"partitionIndex": index, "committedOffset": 1, "committedMetadata": metadata}
+            for index in range(partitions)
+        ]
         for start in range(0, partitions, 100):
-            body = {"groupId": names.group, "topics": [{"name": names.topic, "partitions": offsets[start:start + 100]}]}
-            eventually(lambda body=body: self._ask("OffsetCommit", 2, body)["topics"][0]["partitions"][0]["errorCode"] == 0,
-                       "the coordinator accepts offsets", interval_s=0.02)
+            body = {
+                "groupId": names.group,
+                "topics": [{"name": names.topic, "partitions": offsets[start : start + 100]}],
+            }
+            eventually(
+                lambda body=body: (
+                    self._ask("OffsetCommit", 2, body)["topics"][0]["partitions"][0]["errorCode"] == 0
+                ),
+                "the coordinator accepts offsets",
+                interval_s=0.02,
+            )
 
     def _join(self, group, metadata):
-        body = {"groupId": group, "sessionTimeoutMs": 600_000, "protocolType": "huge", "protocols": [{"name": "p", "metadata": metadata}]}
-        return eventually(lambda: self._ask("JoinGroup", 0, body)["memberId"], "a member joins", interval_s=0.02)
+        body = {
+            "groupId": group,
+            "sessionTimeoutMs": 600_000,
+            "protocolType": "huge",
+            "protocols": [{"name": "p", "metadata": metadata}],
+        }
+        return eventually(
+            lambda: self._ask("JoinGroup", 0, body)["memberId"], "a member joins", interval_s=0.02
+        )
 
     def _broker_epoch(self):
-        """No API reports the epoch, but it is a small offset, and the controller rejects every other value."""
-        with contextlib.closing(wire.Connection(self.node.controller_port, host=self.node.host)) as connection:
+        """No API reports the epoch, but it is a small offset, and the controller rejects every
+        other value.
+        """
+        with contextlib.closing(
+            wire.Connection(self.node.controller_port, host=self.node.host)
+        ) as connection:
             for epoch in range(100):
-                connection.send(self._protocol.request("AllocateProducerIds", 0, {"brokerId": 1, "brokerEpoch": epoch}))
-                if self._protocol.response("AllocateProducerIds", 0, connection.receive())[1]["errorCode"] == 0:
+                connection.send(
+                    self._protocol.request("AllocateProducerIds", 0, {"brokerId": 1, "brokerEpoch": epoch})
+                )
+                if (
+                    self._protocol.response("AllocateProducerIds", 0, connection.receive())[1]["errorCode"]
+                    == 0
+                ):
                     return epoch
         raise Failure("the controller accepted none of the first 100 broker epochs")
 
     def send(self, request):
-        """Returns the cost of `request`. Fails if it needs too much memory, or if its response is too large."""
+        """Returns the cost of `request`.
+
+        Fails if it needs too much memory, or if its response is too large.
+        """
         cost = measure(self.node, self.port, request, self._baseline_bytes)
         check(cost.growth_bytes <= MAX_GROWTH_BYTES, f"the broker grew by {cost.growth_bytes // MB} MB")
-        check((cost.response_bytes or 0) <= MAX_RESPONSE_BYTES, f"the response has {(cost.response_bytes or 0) // MB} MB")
+        check(
+            (cost.response_bytes or 0) <= MAX_RESPONSE_BYTES,
+            f"the response has {(cost.response_bytes or 0) // MB} MB",
+        )
         check(answers(self.port, self.node.host), "the listener no longer responds")
         return cost
 
@@ -93,7 +143,10 @@ def protocol():
 
 @pytest.fixture(params=["broker", "controller"])
 def new_target(request, new_cluster, protocol):
-    """Returns a context manager for a fresh Target. Requests change the state, and peak memory never falls."""
+    """Returns a context manager for a fresh Target.
+
+    Requests change the state, and peak memory never falls.
+    """
     numbers = itertools.count()
 
     @contextlib.contextmanager
@@ -108,7 +161,10 @@ def new_target(request, new_cluster, protocol):
 @pytest.fixture
 def apis(new_target, protocol):
     """Returns {API name: versions} for the listener under test."""
-    with new_target() as target, contextlib.closing(wire.Connection(target.port, host=target.node.host)) as connection:
+    with (
+        new_target() as target,
+        contextlib.closing(wire.Connection(target.port, host=target.node.host)) as connection,
+    ):
         served = huge_requests.served_apis(protocol, connection)
     check("Fetch" in served, f"the listener announces only {sorted(served)}")
     chosen = os.environ.get("DOHLE_APIS")
@@ -116,13 +172,19 @@ def apis(new_target, protocol):
 
 
 def arrays_of(protocol, api, versions):
-    """Returns (version, path) for each array in its oldest and its newest version, which often differ in how they name topics."""
+    """Returns (version, path) for each array in its oldest and its newest version, which often differ in how
+    they name topics.
+    """
     generator = huge_requests.HugeRequests(protocol, huge_requests.Names())
     versions_by_path = {}
     for version in versions:
         for path in generator.array_paths(api, version):
             versions_by_path.setdefault(path, []).append(version)
-    return [(version, path) for path, found in versions_by_path.items() for version in sorted({found[0], found[-1]})]
+    return [
+        (version, path)
+        for path, found in versions_by_path.items()
+        for version in sorted({found[0], found[-1]})
+    ]
 
 
 @contextlib.contextmanager
@@ -136,7 +198,9 @@ def collecting(failures, label):
 
 
 def describe(cost):
-    response = "connection closed" if cost.response_bytes is None else f"response of {cost.response_bytes} bytes"
+    response = (
+        "connection closed" if cost.response_bytes is None else f"response of {cost.response_bytes} bytes"
+    )
     return f"{cost.cpu_s:.2f} s, {cost.growth_bytes // MB} MB, {response}"
 
 
@@ -152,9 +216,14 @@ def test_huge_arrays_cost_linear_time_and_bounded_memory(new_target, protocol, a
                     if cost.cpu_s <= NEGLIGIBLE_CPU_S:
                         continue
                     with new_target() as other:
-                        quarter = other.send(other.requests.with_array(api, version, path, kind, ELEMENTS // 4))
-                    check(cost.cpu_s <= MAX_COST_RATIO * quarter.cpu_s,
-                          f"{ELEMENTS} {kind} elements took {cost.cpu_s:.2f} s, and a quarter of them {quarter.cpu_s:.2f} s")
+                        quarter = other.send(
+                            other.requests.with_array(api, version, path, kind, ELEMENTS // 4)
+                        )
+                    check(
+                        cost.cpu_s <= MAX_COST_RATIO * quarter.cpu_s,
+                        f"{ELEMENTS} {kind} elements took {cost.cpu_s:.2f} s, and a quarter of them "
+                        f"{quarter.cpu_s:.2f} s",
+                    )
     equal([], failures, "requests that cost too much")
 
 
@@ -163,9 +232,15 @@ def test_largest_responses_are_bounded(new_target, protocol, apis):
     failures = []
     for api, versions in apis.items():
         with collecting(failures, api), new_target(large=True) as target:
-            requests = [request for version in {versions[0], versions[-1]} for request in target.requests.for_everything(api, version)]
+            requests = [
+                request
+                for version in {versions[0], versions[-1]}
+                for request in target.requests.for_everything(api, version)
+            ]
             costs = [target.send(request) for request in requests]
-            for (version, path), kind in itertools.product(arrays_of(protocol, api, versions), (EQUAL, SIMILAR)):
+            for (version, path), kind in itertools.product(
+                arrays_of(protocol, api, versions), (EQUAL, SIMILAR)
+            ):
                 try:
                     costs.append(target.send(target.requests.with_array(api, version, path, kind, 30_000)))
                 except Failure as failure:

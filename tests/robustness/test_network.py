@@ -19,7 +19,11 @@ from harness.scenario import check, contains, equal, eventually
 
 MIB = 1 << 20
 MAX_RESIDENT_BYTES = 450 * MIB
-SINGLE_NODE = {"default.replication.factor": "1", "min.insync.replicas": "1", "offsets.topic.replication.factor": "1"}
+SINGLE_NODE = {
+    "default.replication.factor": "1",
+    "min.insync.replicas": "1",
+    "offsets.topic.replication.factor": "1",
+}
 
 
 @pytest.fixture(scope="module")
@@ -49,7 +53,12 @@ def framed(request):
 
 
 def http_port(node):
-    return int(eventually(lambda: re.findall(r"metrics and health on http://localhost:(\d+)", node.log_path.read_text()), "the HTTP port")[-1])
+    return int(
+        eventually(
+            lambda: re.findall(r"metrics and health on http://localhost:(\d+)", node.log_path.read_text()),
+            "the HTTP port",
+        )[-1]
+    )
 
 
 def http_get(node, path):
@@ -65,13 +74,19 @@ def metric(node, name, label=""):
 
 
 def check_peak_memory(node, max_bytes=MAX_RESIDENT_BYTES):
-    peak_bytes = int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{node.pid}/status").read_text()).group(1)) * 1024
+    peak_bytes = (
+        int(re.search(r"VmHWM:\s+(\d+)", pathlib.Path(f"/proc/{node.pid}/status").read_text()).group(1))
+        * 1024
+    )
     print(f"The broker's peak resident memory was {peak_bytes // MIB} MiB.")
     check(peak_bytes <= max_bytes, f"The broker used {peak_bytes // MIB} MiB.")
 
 
 def exchange(node, request):
-    """Sends one request on a new connection. Returns the response, or None if the broker closes the connection."""
+    """Sends one request on a new connection.
+
+    Returns the response, or None if the broker closes the connection.
+    """
     with contextlib.closing(wire.Connection(node.port, timeout_s=60)) as connection:
         connection.send(request)
         return connection.receive()
@@ -79,16 +94,26 @@ def exchange(node, request):
 
 def check_produce(node, protocol, value_bytes=200_000):
     batch = wire.batch([wire.record(0, None, bytes(value_bytes))], timestamp=1)
-    body = {"acks": -1, "timeoutMs": 30_000, "topicData": [{"name": "orders", "partitionData": [{"index": 0, "records": batch}]}]}
+    body = {
+        "acks": -1,
+        "timeoutMs": 30_000,
+        "topicData": [{"name": "orders", "partitionData": [{"index": 0, "records": batch}]}],
+    }
     with contextlib.closing(wire.Connection(node.port, timeout_s=30)) as connection:
         connection.send(protocol.request("Produce", 7, body))
         response = connection.receive()
     check(response is not None, "The broker closed the connection of an ordinary producer.")
-    equal(0, protocol.response("Produce", 7, response)[1]["responses"][0]["partitionResponses"][0]["errorCode"], "the error code of Produce")
+    equal(
+        0,
+        protocol.response("Produce", 7, response)[1]["responses"][0]["partitionResponses"][0]["errorCode"],
+        "the error code of Produce",
+    )
 
 
 def send_to_all(sockets, data):
-    """Sends `data` on all sockets in parallel, and gives up when no socket has accepted anything for half a second."""
+    """Sends `data` on all sockets in parallel, and gives up when no socket has accepted anything for half a
+    second.
+    """
     with selectors.DefaultSelector() as selector:
         for one in sockets:
             one.setblocking(False)
@@ -96,7 +121,7 @@ def send_to_all(sockets, data):
         while selector.get_map() and (ready := selector.select(0.5)):
             for key, _ in ready:
                 try:
-                    rest = key.data[key.fileobj.send(key.data):]
+                    rest = key.data[key.fileobj.send(key.data) :]
                 except ConnectionError:
                     rest = b""
                 if rest:
@@ -107,7 +132,9 @@ def send_to_all(sockets, data):
 
 def fetch_request(protocol, topic, partitions, **fields):
     entries = [{"partition": index, "partitionMaxBytes": MIB} for index in partitions]
-    return protocol.request("Fetch", 11, {"minBytes": 1, "topics": [{"topic": topic, "partitions": entries}], **fields})
+    return protocol.request(
+        "Fetch", 11, {"minBytes": 1, "topics": [{"topic": topic, "partitions": entries}], **fields}
+    )
 
 
 @pytest.mark.quick
@@ -115,14 +142,20 @@ def test_announced_requests_do_not_reserve_memory(node, protocol, connect):
     for size in [100_000_000] * 5 + [MIB] * 300:
         connect(node.port).sendall(struct.pack(">i", size) + bytes(8))
     check_produce(node, protocol)
-    check(exchange(node, protocol.request("ApiVersions", 0, {}) + bytes(5 * MIB)), "A large request was not answered.")
+    check(
+        exchange(node, protocol.request("ApiVersions", 0, {}) + bytes(5 * MIB)),
+        "A large request was not answered.",
+    )
 
 
 @pytest.mark.parametrize("connections, size", [(600, MIB), (8, 90 * MIB)])
 def test_incomplete_requests_give_way(node, protocol, connect, connections, size):
     send_to_all([connect(node.port) for _ in range(connections)], struct.pack(">i", size) + bytes(size - 1))
     check_produce(node, protocol, 900_000)
-    eventually(lambda: metric(node, "dohle_connections_closed_total", '"memory"') > 0, "a stalled connection is closed")
+    eventually(
+        lambda: metric(node, "dohle_connections_closed_total", '"memory"') > 0,
+        "a stalled connection is closed",
+    )
     check_peak_memory(node)
 
 
@@ -135,7 +168,9 @@ def test_large_requests_do_not_deadlock(node, protocol):
             return connection.receive()
 
     with concurrent.futures.ThreadPoolExecutor(8) as pool:
-        check(all(pool.map(ask, range(8))), "The broker closed a connection that was sending a valid request.")
+        check(
+            all(pool.map(ask, range(8))), "The broker closed a connection that was sending a valid request."
+        )
     check_peak_memory(node)
 
 
@@ -145,14 +180,24 @@ def test_a_request_cannot_decode_to_much_more_than_its_size(node, protocol):
         return empty[:-2] + wire.varint(count + 1) + b"\x01" * count + b"\0"
 
     check(exchange(node, find_coordinators(100_000)), "A request with 100,000 elements was refused.")
-    equal(None, exchange(node, find_coordinators(20_000_000) + bytes(70 * MIB)), "the response to 20 million elements")
-    equal(None, exchange(node, fetch_request(protocol, "t" * 32_000, range(20_000))), "the response to 640 MB of topic names")
+    equal(
+        None,
+        exchange(node, find_coordinators(20_000_000) + bytes(70 * MIB)),
+        "the response to 20 million elements",
+    )
+    equal(
+        None,
+        exchange(node, fetch_request(protocol, "t" * 32_000, range(20_000))),
+        "the response to 640 MB of topic names",
+    )
     check_peak_memory(node, 250 * MIB)
 
 
 def test_unread_responses_are_bounded(node, protocol, connect):
     # The response repeats the unknown topic names, which have 1 MB together.
-    topics = [{"name": f"{index}{'t' * 30_000}", "partitions": [{"partitionIndex": 0}]} for index in range(33)]
+    topics = [
+        {"name": f"{index}{'t' * 30_000}", "partitions": [{"partitionIndex": 0}]} for index in range(33)
+    ]
     request = framed(protocol.request("ListOffsets", 2, {"replicaId": -1, "topics": topics}))
     send_to_all([connect(node.port) for _ in range(40)], request * 30)
     check_produce(node, protocol)
@@ -177,7 +222,9 @@ def test_fetch_sessions_are_bounded(node, protocol):
     for _ in range(30):
         check(exchange(node, request), "A Fetch request was refused.")
     check_peak_memory(node, 250 * MIB)
-    response = protocol.response("Fetch", 11, exchange(node, fetch_request(protocol, "orders", [0], sessionEpoch=0)))[1]
+    response = protocol.response(
+        "Fetch", 11, exchange(node, fetch_request(protocol, "orders", [0], sessionEpoch=0))
+    )[1]
     check(response["sessionId"] != 0, "An ordinary consumer got no fetch session.")
 
 
@@ -185,12 +232,16 @@ def test_a_waiting_group_member_does_not_keep_its_request(node, protocol, connec
     join = start_endless_rebalance(node, protocol)
     for _ in range(6):
         connect(node.port).sendall(framed(join + bytes(60 * MIB)))
-    eventually(lambda: metric(node, "dohle_memory_pool_used_bytes", "clients") < MIB, "the requests are freed")
+    eventually(
+        lambda: metric(node, "dohle_memory_pool_used_bytes", "clients") < MIB, "the requests are freed"
+    )
 
 
 def test_responses_are_charged_while_they_are_built(node, protocol, connect):
     resources = [{"resourceType": 4, "resourceName": "1", "configurationKeys": None}] * 500
-    request = framed(protocol.request("DescribeConfigs", 3, {"resources": resources, "includeSynonyms": True}))
+    request = framed(
+        protocol.request("DescribeConfigs", 3, {"resources": resources, "includeSynonyms": True})
+    )
     clients = [connect(node.port) for _ in range(70)]
     send_to_all(clients, request)
     for client in clients:
@@ -203,12 +254,25 @@ def test_responses_are_charged_while_they_are_built(node, protocol, connect):
 
 
 def start_endless_rebalance(node, protocol):
-    """Returns a JoinGroup request that waits for ten minutes, because the group's first member never rejoins."""
-    body = {"groupId": "g", "sessionTimeoutMs": 600_000, "rebalanceTimeoutMs": 600_000, "protocolType": "consumer",
-            "protocols": [{"name": "range", "metadata": b""}]}
+    """Returns a JoinGroup request that waits for ten minutes, because the group's first member
+    never rejoins.
+    """
+    body = {
+        "groupId": "g",
+        "sessionTimeoutMs": 600_000,
+        "rebalanceTimeoutMs": 600_000,
+        "protocolType": "consumer",
+        "protocols": [{"name": "range", "metadata": b""}],
+    }
     join = protocol.request("JoinGroup", 3, body)
-    eventually(lambda: node.cluster.state.ask(node, "FindCoordinator", 2, {"key": "g"})["errorCode"] == 0, "the group has a coordinator")
-    eventually(lambda: protocol.response("JoinGroup", 3, exchange(node, join))[1]["errorCode"] == 0, "the first member joins")
+    eventually(
+        lambda: node.cluster.state.ask(node, "FindCoordinator", 2, {"key": "g"})["errorCode"] == 0,
+        "the group has a coordinator",
+    )
+    eventually(
+        lambda: protocol.response("JoinGroup", 3, exchange(node, join))[1]["errorCode"] == 0,
+        "the first member joins",
+    )
     return join
 
 
@@ -227,14 +291,27 @@ def test_a_closed_connection_releases_requests_behind_a_waiting_member(node, pro
 
 
 def test_requests_behind_a_waiting_member_give_way(new_cluster, protocol, connect):
-    cluster = new_cluster(1, overrides={**SINGLE_NODE, "queued.max.request.bytes": str(4 * MIB), "socket.request.max.bytes": str(MIB)}).start()
+    cluster = new_cluster(
+        1,
+        overrides={
+            **SINGLE_NODE,
+            "queued.max.request.bytes": str(4 * MIB),
+            "socket.request.max.bytes": str(MIB),
+        },
+    ).start()
     node = cluster.nodes[1]
     join = start_endless_rebalance(node, protocol)
     # The broker stops reading from these connections, because each has too many open requests.
     for _ in range(40):
         connect(node.port).sendall(framed(join) * 130)
-    eventually(lambda: metric(node, "dohle_connections_closed_total", '"memory"') > 0, "a connection is closed", 20)
-    eventually(lambda: metric(node, "dohle_memory_pool_used_bytes", "clients") <= 4 * MIB, "the pool returns to its limit", 20)
+    eventually(
+        lambda: metric(node, "dohle_connections_closed_total", '"memory"') > 0, "a connection is closed", 20
+    )
+    eventually(
+        lambda: metric(node, "dohle_memory_pool_used_bytes", "clients") <= 4 * MIB,
+        "the pool returns to its limit",
+        20,
+    )
 
 
 def test_a_flood_of_connections_does_not_stop_replication(new_cluster, protocol, connect):
@@ -259,7 +336,11 @@ def test_a_flood_of_connections_does_not_stop_replication(new_cluster, protocol,
 
 
 @pytest.mark.quick
-@pytest.mark.parametrize("request_bytes", [b"", b"GET /heal", b"GET /metrics HTTP/1.1\r\n\r\n" * 40], ids=["idle", "slow", "unread"])
+@pytest.mark.parametrize(
+    "request_bytes",
+    [b"", b"GET /heal", b"GET /metrics HTTP/1.1\r\n\r\n" * 40],
+    ids=["idle", "slow", "unread"],
+)
 def test_health_probes_succeed_whatever_other_clients_do(node, connect, request_bytes):
     port = http_port(node)
     for count in range(400):
@@ -272,12 +353,16 @@ def test_health_probes_succeed_whatever_other_clients_do(node, connect, request_
 
 
 @pytest.mark.quick
-@pytest.mark.parametrize("data, cause, reason", [
-    (b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "TLS", "wrong_protocol"),
-    (b"GET / HTTP/1.1\r\n\r\n", "HTTP", "wrong_protocol"),
-    (framed(struct.pack(">hhi", 999, 0, 1)), "API 999", "invalid_request"),
-    (framed(struct.pack(">hhih", 3, 1, 1, -1) + b"\x7f"), "Metadata", "invalid_request"),
-], ids=["tls", "http", "unknown_api", "malformed"])
+@pytest.mark.parametrize(
+    "data, cause, reason",
+    [
+        (b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "TLS", "wrong_protocol"),
+        (b"GET / HTTP/1.1\r\n\r\n", "HTTP", "wrong_protocol"),
+        (framed(struct.pack(">hhi", 999, 0, 1)), "API 999", "invalid_request"),
+        (framed(struct.pack(">hhih", 3, 1, 1, -1) + b"\x7f"), "Metadata", "invalid_request"),
+    ],
+    ids=["tls", "http", "unknown_api", "malformed"],
+)
 def test_a_client_cannot_fill_the_log(node, data, cause, reason):
     http_port(node)
     lines_before = len(node.log_path.read_text().splitlines())
@@ -288,13 +373,21 @@ def test_a_client_cannot_fill_the_log(node, data, cause, reason):
     lines = node.log_path.read_text().splitlines()[lines_before:]
     check(len(lines) <= 30, f"300 connections caused {len(lines)} log lines.")
     contains("\n".join(lines), cause, "the log")
-    equal(300, metric(node, "dohle_connections_closed_total", f'"{reason}"'), "the number of closed connections")
+    equal(
+        300, metric(node, "dohle_connections_closed_total", f'"{reason}"'), "the number of closed connections"
+    )
 
 
 def test_group_ids_cannot_break_the_metrics_page(node, protocol):
-    eventually(lambda: node.cluster.state.ask(node, "FindCoordinator", 2, {"key": "g"})["errorCode"] == 0, "groups have a coordinator")
+    eventually(
+        lambda: node.cluster.state.ask(node, "FindCoordinator", 2, {"key": "g"})["errorCode"] == 0,
+        "groups have a coordinator",
+    )
     for group in ("ordinary", "g" * 20_000, "not-utf8"):
-        body = {"groupId": group, "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "committedOffset": 0}]}]}
+        body = {
+            "groupId": group,
+            "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "committedOffset": 0}]}],
+        }
         request = protocol.request("OffsetCommit", 2, body).replace(b"not-utf8", b"not-\xff\xfe\xc0\x80")
         eventually(lambda r=request: exchange(node, r).endswith(b"\0\0"), "the offset is committed")
     groups = set(re.findall(r'consumergroup="([^"]*)"', http_get(node, "/metrics")))

@@ -19,11 +19,15 @@ OFFSET_OUT_OF_RANGE, POLICY_VIOLATION, INVALID_REGISTRATION = 1, 44, 119
 
 @pytest.fixture(scope="module")
 def ask_controller():
-    """Returns a function that sends one request to the controller listener of a node and returns the response."""
+    """Returns a function that sends one request to the controller listener of a node and returns the
+    response.
+    """
     protocol = wire.Protocol()
 
     def ask(node, api, version, body):
-        with contextlib.closing(wire.Connection(node.controller_port, timeout_s=60, host=node.host)) as connection:
+        with contextlib.closing(
+            wire.Connection(node.controller_port, timeout_s=60, host=node.host)
+        ) as connection:
             connection.send(protocol.request(api, version, body))
             data = connection.receive()
         check(data is not None, f"node {node.node_id} closed the connection after {api}")
@@ -38,9 +42,14 @@ def quorum_request(**partition):
 
 def election_requests(sender, epoch, log_epoch):
     """Returns the three requests that can change the stored epoch, as (API, body) for version 0."""
-    return [("Vote", quorum_request(replicaEpoch=epoch, replicaId=sender, lastOffsetEpoch=log_epoch, lastOffset=10**9)),
-            ("BeginQuorumEpoch", quorum_request(leaderId=sender, leaderEpoch=epoch)),
-            ("EndQuorumEpoch", quorum_request(leaderId=sender, leaderEpoch=epoch))]
+    return [
+        (
+            "Vote",
+            quorum_request(replicaEpoch=epoch, replicaId=sender, lastOffsetEpoch=log_epoch, lastOffset=10**9),
+        ),
+        ("BeginQuorumEpoch", quorum_request(leaderId=sender, leaderEpoch=epoch)),
+        ("EndQuorumEpoch", quorum_request(leaderId=sender, leaderEpoch=epoch)),
+    ]
 
 
 def metadata_directory(node):
@@ -72,8 +81,12 @@ def test_forged_election_requests_are_not_stored(new_cluster, ask_controller, vo
     epoch = cluster.state.quorum().epoch
     for node in cluster.nodes.values():
         other_voter = node.node_id % 3 + 1
-        for sender, forged_epoch in [(other_voter, LAST_EPOCH), (other_voter, LAST_EPOCH - 1), (other_voter, 2**30),
-                                     (STRANGER, epoch + 500)]:
+        for sender, forged_epoch in [
+            (other_voter, LAST_EPOCH),
+            (other_voter, LAST_EPOCH - 1),
+            (other_voter, 2**30),
+            (STRANGER, epoch + 500),
+        ]:
             for api, body in election_requests(sender, forged_epoch, epoch):
                 ask_controller(node, api, 0, body)
                 stored = stored_election(node)
@@ -89,7 +102,9 @@ def test_quorum_recovers_from_repeated_forged_epochs(new_cluster, ask_controller
     for attempt in range(300):
         node = cluster.nodes[attempt % 3 + 1]
         epoch = stored_election(node)["leaderEpoch"]
-        api, body = election_requests(node.node_id % 3 + 1, epoch + 10 ** (attempt % 7), epoch)[attempt // 3 % 3]
+        api, body = election_requests(node.node_id % 3 + 1, epoch + 10 ** (attempt % 7), epoch)[
+            attempt // 3 % 3
+        ]
         ask_controller(node, api, 0, body)
     create_topic_eventually(cluster, "afterwards")
     check(cluster.state.quorum().epoch < 10_000, "the forged requests raised the epoch without a limit")
@@ -103,7 +118,9 @@ def test_voter_catches_up_after_many_epochs(new_cluster):
         state = {**stored_election(node), "leaderEpoch": 1_000_000_000, "leaderId": -1, "votedId": -1}
         (metadata_directory(node) / "quorum-state").write_text(json.dumps(state))
     cluster.start()
-    check(stored_election(cluster.nodes[3])["leaderEpoch"] > 1_000_000_000, "node 3 has not learned the epoch")
+    check(
+        stored_election(cluster.nodes[3])["leaderEpoch"] > 1_000_000_000, "node 3 has not learned the epoch"
+    )
 
 
 def test_follower_offset_beyond_the_log_end_commits_nothing(new_cluster):
@@ -122,18 +139,24 @@ def test_oversized_requests_are_refused(new_cluster, ask_controller):
     cluster = new_cluster(size=1).start()
     node = cluster.nodes[1]
     listeners = [{"name": f"L{i}", "host": "h" * 30_000, "port": 1} for i in range(10)]
-    response = ask_controller(node, "ControllerRegistration", 0, {"controllerId": STRANGER, "listeners": listeners})
+    response = ask_controller(
+        node, "ControllerRegistration", 0, {"controllerId": STRANGER, "listeners": listeners}
+    )
     equal(INVALID_REGISTRATION, response["errorCode"], "a registration with huge hosts")
 
     body = {"topicPartitions": [{"topic": "x" * 30_000, "partitions": list(range(1000))}]}
     response = cluster.state.ask(node, "ElectLeaders", 2, body)
     check(len(str(response)) < 500_000, "the response repeats the topic name for every partition")
     body = {"topicPartitions": [{"topic": "orders", "partitions": [0] * 250_001}]}
-    equal(POLICY_VIOLATION, cluster.state.ask(node, "ElectLeaders", 2, body)["errorCode"], "too many elements")
+    equal(
+        POLICY_VIOLATION, cluster.state.ask(node, "ElectLeaders", 2, body)["errorCode"], "too many elements"
+    )
 
     body = {"topics": [{"topicName": METADATA_TOPIC, "partitions": [{"partitionIndex": 0}] * 100}]}
     partitions = cluster.state.ask(node, "DescribeQuorum", 1, body)["topics"][0]["partitions"]
-    check(not any(partition["currentVoters"] for partition in partitions), "the quorum is described repeatedly")
+    check(
+        not any(partition["currentVoters"] for partition in partitions), "the quorum is described repeatedly"
+    )
 
 
 @pytest.mark.quick
@@ -146,7 +169,10 @@ def test_broker_stays_in_metadata_after_a_clean_shutdown(new_cluster):
     leaving = next(node for node in cluster.nodes.values() if node.node_id != leader)
     leaving.stop()
     cluster.await_brokers()
-    check(leaving.node_id in {broker["nodeId"] for broker in cluster.state.metadata([])["brokers"]}, "the stopped broker is not listed")
+    check(
+        leaving.node_id in {broker["nodeId"] for broker in cluster.state.metadata([])["brokers"]},
+        "the stopped broker is not listed",
+    )
 
 
 @pytest.mark.parametrize("voters", ["static", "dynamic"])
@@ -194,7 +220,10 @@ def test_two_reformatted_voters_elect_no_leader(new_cluster, voters):
         node.forget()
         node.launch()
     for node in emptied:
-        eventually(lambda n=node: "Start these voters: 3." in n.log_path.read_text(), "the node waits for the survivor")
+        eventually(
+            lambda n=node: "Start these voters: 3." in n.log_path.read_text(),
+            "the node waits for the survivor",
+        )
 
 
 @pytest.mark.parametrize("voters", ["static", "dynamic"])
@@ -216,9 +245,13 @@ def test_directories_without_ids_get_ids(new_cluster, tmp_path):
     cluster = new_cluster(size=1)
     node = cluster.nodes[1]
     directories = [tmp_path / name for name in ("metadata", "first", "second")]
-    node.overrides.update({"metadata.log.dir": str(directories[0]), "log.dirs": f"{directories[1]},{directories[2]}"})
+    node.overrides.update(
+        {"metadata.log.dir": str(directories[0]), "log.dirs": f"{directories[1]},{directories[2]}"}
+    )
     cluster.start().stop()
-    for directory, version in zip(directories, ("version=1\nnode.id=1", "version 1\nnode.id 1", "version=0\nbroker.id=1")):
+    for directory, version in zip(
+        directories, ("version=1\nnode.id=1", "version 1\nnode.id 1", "version=0\nbroker.id=1")
+    ):
         (directory / "meta.properties.copy").unlink()
         (directory / "meta.properties").write_text(f"{version}\ncluster.id={CLUSTER_ID}\n")
     cluster.start().state.create_topic("orders", 2, replication_factor=1)
@@ -255,6 +288,10 @@ def test_late_voter_stops_instead_of_following_two_older_copies(new_cluster, wit
     survivor.launch()
     eventually(lambda: not survivor.alive(), "the node stops")
     contains(survivor.log_path.read_text(), "lacks the committed records", "the node's log")
-    equal(with_snapshot, "its snapshot has another record" in survivor.log_path.read_text(), "a snapshot was compared")
+    equal(
+        with_snapshot,
+        "its snapshot has another record" in survivor.log_path.read_text(),
+        "a snapshot was compared",
+    )
     equal(content, segment.read_bytes(), "the metadata log")
     check(survivor.partition_directory("orders", 0).is_dir(), "The replica was renamed as a stray log.")

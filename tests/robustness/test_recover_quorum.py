@@ -34,13 +34,25 @@ def await_no_leader(cluster):
                 return b"leads=0" in page.read()
         except OSError:
             return False
+
     eventually(lambda: all(reports_no_lead(n) for n in cluster.nodes.values() if n.serves()), "no node leads")
 
 
 def recover(node, *words, code=0, stdin=None):
     nodes = ",".join(map(address, node.cluster.nodes.values()))
-    result = run([dohle_executable(), "recover-quorum", "-c", node.directory / "server.properties",
-                  "--nodes", nodes, *words], stdin=stdin, check=False)
+    result = run(
+        [
+            dohle_executable(),
+            "recover-quorum",
+            "-c",
+            node.directory / "server.properties",
+            "--nodes",
+            nodes,
+            *words,
+        ],
+        stdin=stdin,
+        check=False,
+    )
     equal(code, result[0], f"the exit code of {result}")
     return result[1] + result[2]
 
@@ -64,8 +76,10 @@ def await_recovered(cluster, records):
 
 def new_producer_id(node):
     body = {"transactionalId": None, "transactionTimeoutMs": 1000}
-    return eventually(lambda: succeed(node.cluster.state.ask(node, "InitProducerId", 1, body), "the request"),
-                      "a producer gets an id")["producerId"]
+    return eventually(
+        lambda: succeed(node.cluster.state.ask(node, "InitProducerId", 1, body), "the request"),
+        "a producer gets an id",
+    )["producerId"]
 
 
 @pytest.mark.parametrize("voters", ["static", "dynamic"])
@@ -149,7 +163,9 @@ def test_voters_return_with_newer_metadata(new_cluster, absence):
     await_recovered(cluster, records)
     for node in absent:
         kept = b"".join(path.read_bytes() for path in node.data.glob("*-stray/*.log"))
-        check(b"only on the absent nodes" in kept and b"in an unknown topic" in kept, "records were destroyed")
+        check(
+            b"only on the absent nodes" in kept and b"in an unknown topic" in kept, "records were destroyed"
+        )
 
 
 def test_metadata_is_older_than_the_partition_logs(new_cluster, tmp_path):

@@ -1,4 +1,6 @@
-"""Tests that damaged replicas are repaired, and that the settings of the storage and replica layers take effect."""
+"""Tests that damaged replicas are repaired, and that the settings of the storage and replica layers take
+effect.
+"""
 
 import shutil
 import struct
@@ -40,9 +42,17 @@ def ask_leader(cluster, topic, api, version, body):
 
 def produce(cluster, topic, value, timestamp_ms, key=None, **fields):
     records = wire.batch([wire.record(0, key, value)], timestamp_ms, **fields)
-    body = {"acks": -1, "timeoutMs": 10000, "topicData": [{"name": topic, "partitionData": [{"index": 0, "records": records}]}]}
-    eventually(lambda: succeed(ask_leader(cluster, topic, "Produce", 9, body)["responses"][0]["partitionResponses"][0], "Produce"),
-               "a record is produced")
+    body = {
+        "acks": -1,
+        "timeoutMs": 10000,
+        "topicData": [{"name": topic, "partitionData": [{"index": 0, "records": records}]}],
+    }
+    eventually(
+        lambda: succeed(
+            ask_leader(cluster, topic, "Produce", 9, body)["responses"][0]["partitionResponses"][0], "Produce"
+        ),
+        "a record is produced",
+    )
 
 
 def create_topic(cluster, replicas, configs=None, topic="orders"):
@@ -52,7 +62,13 @@ def create_topic(cluster, replicas, configs=None, topic="orders"):
 
 def fill(cluster, count=3 * BATCHES_PER_SEGMENT, first=0):
     for index in range(first, first + count):
-        produce(cluster, "orders", b"%0*d" % (VALUE_BYTES, index), START_MS + index * BATCH_INTERVAL_MS, key=b"%02d" % index)
+        produce(
+            cluster,
+            "orders",
+            b"%0*d" % (VALUE_BYTES, index),
+            START_MS + index * BATCH_INTERVAL_MS,
+            key=b"%02d" % index,
+        )
 
 
 def stored(node, topic="orders"):
@@ -76,7 +92,10 @@ def batch_bytes(path):
 
 
 def consume(cluster, count):
-    """Returns the first `count` batches. Like a real consumer, it fetches a batch again if its CRC is wrong."""
+    """Returns the first `count` batches.
+
+    Like a real consumer, it fetches a batch again if its CRC is wrong.
+    """
     batches = []
 
     def poll():
@@ -85,7 +104,10 @@ def consume(cluster, count):
         data = succeed(cluster.state.fetch(leader, "orders", 0, len(batches)), "Fetch")["records"]
         while len(data) >= HEADER_BYTES:
             size = struct.unpack_from(">i", data, 8)[0] + 12
-            check(struct.unpack_from(">I", data, 17)[0] == wire.crc32c(data[21:size]), "the batch has a valid CRC")
+            check(
+                struct.unpack_from(">I", data, 17)[0] == wire.crc32c(data[21:size]),
+                "the batch has a valid CRC",
+            )
             assert struct.unpack_from(">q", data)[0] == len(batches), "the broker has skipped records"
             batches.append(data[:size])
             data = data[size:]
@@ -112,13 +134,20 @@ def metric(node, name):
 
 
 def alter_config(cluster, node, resource_type, name, configs):
-    changes = [{"name": key, "configOperation": DELETE if value is None else SET, "value": value} for key, value in configs.items()]
+    changes = [
+        {"name": key, "configOperation": DELETE if value is None else SET, "value": value}
+        for key, value in configs.items()
+    ]
     body = {"resources": [{"resourceType": resource_type, "resourceName": name, "configs": changes}]}
-    succeed(cluster.state.ask(node, "IncrementalAlterConfigs", 1, body)["responses"][0], "IncrementalAlterConfigs")
+    succeed(
+        cluster.state.ask(node, "IncrementalAlterConfigs", 1, body)["responses"][0], "IncrementalAlterConfigs"
+    )
 
 
 def elect_first_replica(cluster, topic):
-    """Makes the first replica the leader once it is in sync, and returns without waiting for it to stay leader."""
+    """Makes the first replica the leader once it is in sync, and returns without waiting for it to stay
+    leader.
+    """
     cluster.await_whole(topic)
     before = cluster.state.partitions(topic)[0]
 
@@ -148,11 +177,23 @@ def test_flipped_bit_in_group_offsets(new_cluster):
     cluster = new_cluster(overrides={"offsets.topic.num.partitions": 1}).start()
     create_topic(cluster, [1, 2, 3])
     topic = "__consumer_offsets"
-    eventually(lambda: succeed(cluster.state.ask(cluster.nodes[1], "FindCoordinator", 3, {"key": "billing"}), "FindCoordinator"),
-               "the group has a coordinator")
-    commit = {"groupId": "billing", "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "committedOffset": 42}]}]}
-    eventually(lambda: succeed(ask_leader(cluster, topic, "OffsetCommit", 8, commit)["topics"][0]["partitions"][0], "OffsetCommit"),
-               "the offset is committed")
+    eventually(
+        lambda: succeed(
+            cluster.state.ask(cluster.nodes[1], "FindCoordinator", 3, {"key": "billing"}), "FindCoordinator"
+        ),
+        "the group has a coordinator",
+    )
+    commit = {
+        "groupId": "billing",
+        "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "committedOffset": 42}]}],
+    }
+    eventually(
+        lambda: succeed(
+            ask_leader(cluster, topic, "OffsetCommit", 8, commit)["topics"][0]["partitions"][0],
+            "OffsetCommit",
+        ),
+        "the offset is committed",
+    )
     cluster.await_whole(topic)
     preferred = cluster.nodes[cluster.state.partitions(topic)[0].replicas[0]]
     preferred.stop()
@@ -163,7 +204,10 @@ def test_flipped_bit_in_group_offsets(new_cluster):
 
     await_copies(cluster, original, topic)
     fetch = {"groupId": "billing", "topics": [{"name": "orders", "partitionIndexes": [0]}]}
-    response = eventually(lambda: succeed(ask_leader(cluster, topic, "OffsetFetch", 7, fetch), "OffsetFetch"), "the group is loaded")
+    response = eventually(
+        lambda: succeed(ask_leader(cluster, topic, "OffsetFetch", 7, fetch), "OffsetFetch"),
+        "the group is loaded",
+    )
     equal(42, response["topics"][0]["partitions"][0]["committedOffset"], "the committed offset")
 
 
@@ -178,10 +222,13 @@ DAMAGE = {
     "magic_in_active_segment": lambda logs: flip(logs[2], 16),
     "base_offset": lambda logs: flip(logs[1], 6),
     "leader_epoch": lambda logs: flip(logs[1], 14),
-    "truncated_segment": lambda logs: logs[1].write_bytes(logs[1].read_bytes()[:batch_bytes(logs[1])]),
+    "truncated_segment": lambda logs: logs[1].write_bytes(logs[1].read_bytes()[: batch_bytes(logs[1])]),
     "missing_first_segment": lambda logs: remove_segment(logs[0]),
     "emptied_first_segment": lambda logs: logs[0].write_bytes(b""),
-    "first_segment_and_epochs": lambda logs: (remove_segment(logs[0]), logs[0].with_name("leader-epoch-checkpoint").unlink()),
+    "first_segment_and_epochs": lambda logs: (
+        remove_segment(logs[0]),
+        logs[0].with_name("leader-epoch-checkpoint").unlink(),
+    ),
     "missing_middle_segment": lambda logs: remove_segment(logs[1]),
 }
 
@@ -195,7 +242,10 @@ def test_a_consumer_reads_everything_from_a_damaged_leader(filled_cluster, damag
     node.start()
     elect_first_replica(cluster, "orders")
 
-    check(consume(cluster, 3 * BATCHES_PER_SEGMENT) == original, "the consumer has received the original batches")
+    check(
+        consume(cluster, 3 * BATCHES_PER_SEGMENT) == original,
+        "the consumer has received the original batches",
+    )
     await_copies(cluster, original)
 
 
@@ -205,7 +255,9 @@ def test_the_scrubber_repairs_replicas_that_are_damaged_in_different_places(fill
     for index, node in enumerate(cluster.brokers()):
         path = segments(node)[0]
         flip(path, index * batch_bytes(path) + 100)
-    alter_config(cluster, cluster.nodes[1], BROKER_RESOURCE, "", {"dohle.log.scrub.bytes.per.second": "1000000"})
+    alter_config(
+        cluster, cluster.nodes[1], BROKER_RESOURCE, "", {"dohle.log.scrub.bytes.per.second": "1000000"}
+    )
 
     await_copies(cluster, original)
     for node in cluster.brokers():
@@ -248,8 +300,14 @@ def test_a_replica_that_lost_records_does_not_make_the_others_truncate(filled_cl
 def test_a_wrong_log_start_checkpoint_deletes_no_records(filled_cluster):
     cluster, _ = filled_cluster()
     node = cluster.nodes[1]
-    delete = {"topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "offset": 1}]}], "timeoutMs": 10000}
-    succeed(ask_leader(cluster, "orders", "DeleteRecords", 2, delete)["topics"][0]["partitions"][0], "DeleteRecords")
+    delete = {
+        "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "offset": 1}]}],
+        "timeoutMs": 10000,
+    }
+    succeed(
+        ask_leader(cluster, "orders", "DeleteRecords", 2, delete)["topics"][0]["partitions"][0],
+        "DeleteRecords",
+    )
     node.stop()
     checkpoint = node.partition_directory("orders", 0).with_name("log-start-offset-checkpoint")
     equal("0\n1\norders 0 1\n", checkpoint.read_text(), "the checkpoint")
@@ -257,47 +315,94 @@ def test_a_wrong_log_start_checkpoint_deletes_no_records(filled_cluster):
     node.start()
     elect_first_replica(cluster, "orders")
 
-    fetched = eventually(lambda: succeed(cluster.state.fetch(node, "orders", 0, 1), "Fetch"), "offset 1 is served")
+    fetched = eventually(
+        lambda: succeed(cluster.state.fetch(node, "orders", 0, 1), "Fetch"), "offset 1 is served"
+    )
     equal(1, fetched["logStartOffset"], "the log start offset")
 
 
 @pytest.mark.parametrize("marker_epoch, aborted", [(1, 0), (2, 1)])
-def test_a_later_commit_does_not_commit_a_transaction_that_lost_its_marker(new_cluster, marker_epoch, aborted):
-    cluster = new_cluster(1, overrides={"min.insync.replicas": 1, "transaction.partition.verification.enable": "false"}).start()
+def test_a_later_commit_does_not_commit_a_transaction_that_lost_its_marker(
+    new_cluster, marker_epoch, aborted
+):
+    cluster = new_cluster(
+        1, overrides={"min.insync.replicas": 1, "transaction.partition.verification.enable": "false"}
+    ).start()
     create_topic(cluster, [1])
     records = wire.batch([wire.record(0, None, b"undecided")], START_MS, TRANSACTIONAL, 7, 0, 0)
-    write = {"transactionalId": "payments", "acks": -1, "timeoutMs": 10000,
-             "topicData": [{"name": "orders", "partitionData": [{"index": 0, "records": records}]}]}
-    succeed(ask_leader(cluster, "orders", "Produce", 9, write)["responses"][0]["partitionResponses"][0], "Produce")
-    marker = {"producerId": 7, "producerEpoch": marker_epoch, "transactionResult": True, "topics": [{"name": "orders", "partitionIndexes": [0]}]}
+    write = {
+        "transactionalId": "payments",
+        "acks": -1,
+        "timeoutMs": 10000,
+        "topicData": [{"name": "orders", "partitionData": [{"index": 0, "records": records}]}],
+    }
+    succeed(
+        ask_leader(cluster, "orders", "Produce", 9, write)["responses"][0]["partitionResponses"][0], "Produce"
+    )
+    marker = {
+        "producerId": 7,
+        "producerEpoch": marker_epoch,
+        "transactionResult": True,
+        "topics": [{"name": "orders", "partitionIndexes": [0]}],
+    }
     ask_leader(cluster, "orders", "WriteTxnMarkers", 1, {"markers": [marker]})
 
-    read = {"isolationLevel": 1, "topics": [{"topic": "orders", "partitions": [{"partition": 0, "partitionMaxBytes": 1 << 20}]}]}
-    fetched = succeed(ask_leader(cluster, "orders", "Fetch", 12, read)["responses"][0]["partitions"][0], "Fetch")
+    read = {
+        "isolationLevel": 1,
+        "topics": [{"topic": "orders", "partitions": [{"partition": 0, "partitionMaxBytes": 1 << 20}]}],
+    }
+    fetched = succeed(
+        ask_leader(cluster, "orders", "Fetch", 12, read)["responses"][0]["partitions"][0], "Fetch"
+    )
     equal(2, fetched["lastStableOffset"], "the last stable offset")
     equal(aborted, len(fetched["abortedTransactions"] or []), "the number of aborted transactions")
 
 
 def test_the_only_replica_restores_its_transaction_index_and_topic_id(new_cluster):
     # The test writes the transaction and its marker without a coordinator.
-    cluster = new_cluster(1, overrides={"min.insync.replicas": 1, "transaction.partition.verification.enable": "false"}).start()
+    cluster = new_cluster(
+        1, overrides={"min.insync.replicas": 1, "transaction.partition.verification.enable": "false"}
+    ).start()
     node = cluster.nodes[1]
     create_topic(cluster, [1])
     records = wire.batch([wire.record(0, None, b"aborted")], START_MS, TRANSACTIONAL, 7, 0, 0)
-    write = {"transactionalId": "payments", "acks": -1, "timeoutMs": 10000,
-             "topicData": [{"name": "orders", "partitionData": [{"index": 0, "records": records}]}]}
-    succeed(ask_leader(cluster, "orders", "Produce", 9, write)["responses"][0]["partitionResponses"][0], "Produce")
-    marker = {"producerId": 7, "transactionResult": False, "topics": [{"name": "orders", "partitionIndexes": [0]}]}
+    write = {
+        "transactionalId": "payments",
+        "acks": -1,
+        "timeoutMs": 10000,
+        "topicData": [{"name": "orders", "partitionData": [{"index": 0, "records": records}]}],
+    }
+    succeed(
+        ask_leader(cluster, "orders", "Produce", 9, write)["responses"][0]["partitionResponses"][0], "Produce"
+    )
+    marker = {
+        "producerId": 7,
+        "transactionResult": False,
+        "topics": [{"name": "orders", "partitionIndexes": [0]}],
+    }
     ask_leader(cluster, "orders", "WriteTxnMarkers", 1, {"markers": [marker]})
     node.stop()
     segments(node)[0].with_suffix(".txnindex").unlink()
-    segments(node)[0].with_name("partition.metadata").write_text("version: 0\ntopic_id: b3RoZXItdG9waWMtaWQtMQ")
+    segments(node)[0].with_name("partition.metadata").write_text(
+        "version: 0\ntopic_id: b3RoZXItdG9waWMtaWQtMQ"
+    )
     node.start()
 
-    read = {"isolationLevel": 1, "topics": [{"topic": "orders", "partitions": [{"partition": 0, "partitionMaxBytes": 1 << 20}]}]}
-    fetched = eventually(lambda: succeed(ask_leader(cluster, "orders", "Fetch", 12, read)["responses"][0]["partitions"][0], "Fetch"),
-                         "the partition is served")
-    equal([{"producerId": 7, "firstOffset": 0}], fetched["abortedTransactions"], "the aborted transactions of the first response")
+    read = {
+        "isolationLevel": 1,
+        "topics": [{"topic": "orders", "partitions": [{"partition": 0, "partitionMaxBytes": 1 << 20}]}],
+    }
+    fetched = eventually(
+        lambda: succeed(
+            ask_leader(cluster, "orders", "Fetch", 12, read)["responses"][0]["partitions"][0], "Fetch"
+        ),
+        "the partition is served",
+    )
+    equal(
+        [{"producerId": 7, "firstOffset": 0}],
+        fetched["abortedTransactions"],
+        "the aborted transactions of the first response",
+    )
 
 
 def test_the_only_replica_keeps_its_data_and_remembers_the_damage(new_cluster):
@@ -309,9 +414,15 @@ def test_the_only_replica_keeps_its_data_and_remembers_the_damage(new_cluster):
     flip(path, batch_bytes(path) + 100)
     damaged = stored(node)
 
-    eventually(lambda: cluster.state.fetch(node, "orders", 0, 1)["errorCode"] == CORRUPT_MESSAGE, "the damage is found")
+    eventually(
+        lambda: cluster.state.fetch(node, "orders", 0, 1)["errorCode"] == CORRUPT_MESSAGE,
+        "the damage is found",
+    )
     for offset in (0, 2):
-        check(succeed(cluster.state.fetch(node, "orders", 0, offset), "Fetch")["records"], f"offset {offset} is served")
+        check(
+            succeed(cluster.state.fetch(node, "orders", 0, offset), "Fetch")["records"],
+            f"offset {offset} is served",
+        )
     node.overrides.update(NO_SCRUBBER)
     cluster.restart(node)
     eventually(lambda: metric(node, "dohle_log_damaged_replicas") == 1, "the damage is known after a restart")
@@ -324,24 +435,49 @@ def test_max_timestamp_after_delete_records(new_cluster):
     create_topic(cluster, [1])
     for seconds in (9, 1, 3, 2):
         produce(cluster, "orders", b"value", START_MS + 1000 * seconds)
-    delete = {"topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "offset": 1}]}], "timeoutMs": 10000}
-    succeed(ask_leader(cluster, "orders", "DeleteRecords", 2, delete)["topics"][0]["partitions"][0], "DeleteRecords")
+    delete = {
+        "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "offset": 1}]}],
+        "timeoutMs": 10000,
+    }
+    succeed(
+        ask_leader(cluster, "orders", "DeleteRecords", 2, delete)["topics"][0]["partitions"][0],
+        "DeleteRecords",
+    )
 
-    body = {"replicaId": -1, "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "timestamp": MAX_TIMESTAMP}]}]}
+    body = {
+        "replicaId": -1,
+        "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "timestamp": MAX_TIMESTAMP}]}],
+    }
     found = ask_leader(cluster, "orders", "ListOffsets", 7, body)["topics"][0]["partitions"][0]
-    equal((2, START_MS + 3000), (found["offset"], found["timestamp"]), "the offset and timestamp of the newest record")
+    equal(
+        (2, START_MS + 3000),
+        (found["offset"], found["timestamp"]),
+        "the offset and timestamp of the newest record",
+    )
 
 
 @pytest.mark.quick
 def test_idle_producer_expires(new_cluster):
     # The first retention check would expire producers too, so it is postponed.
-    cluster = new_cluster(1, overrides={"min.insync.replicas": 1, "producer.id.expiration.check.interval.ms": 100,
-                                        "log.initial.task.delay.ms": 3_600_000}).start()
+    cluster = new_cluster(
+        1,
+        overrides={
+            "min.insync.replicas": 1,
+            "producer.id.expiration.check.interval.ms": 100,
+            "log.initial.task.delay.ms": 3_600_000,
+        },
+    ).start()
     create_topic(cluster, [1])
     produce(cluster, "orders", b"value", START_MS, producer_id=7, producer_epoch=0, base_sequence=0)
 
     def producers():
-        response = ask_leader(cluster, "orders", "DescribeProducers", 0, {"topics": [{"name": "orders", "partitionIndexes": [0]}]})
+        response = ask_leader(
+            cluster,
+            "orders",
+            "DescribeProducers",
+            0,
+            {"topics": [{"name": "orders", "partitionIndexes": [0]}]},
+        )
         return succeed(response["topics"][0]["partitions"][0], "DescribeProducers")["activeProducers"]
 
     equal(1, len(producers()), "the number of producers")
@@ -356,18 +492,29 @@ def test_removed_throttle_lets_the_reassignment_finish(new_cluster):
     fill(cluster)
     alter_config(cluster, target, BROKER_RESOURCE, "2", {"follower.replication.throttled.rate": "1"})
     alter_config(cluster, source, TOPIC_RESOURCE, "orders", {"follower.replication.throttled.replicas": "*"})
-    body = {"timeoutMs": 10000, "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "replicas": [2]}]}]}
+    body = {
+        "timeoutMs": 10000,
+        "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "replicas": [2]}]}],
+    }
     succeed(cluster.state.ask(source, "AlterPartitionReassignments", 0, body), "AlterPartitionReassignments")
     eventually(lambda: stored(target), "the first batch is copied")
     check(len(stored(target)) < len(stored(source)), "the throttle delays the other batches")
 
     alter_config(cluster, target, BROKER_RESOURCE, "2", {"follower.replication.throttled.rate": None})
-    eventually(lambda: cluster.state.partitions("orders")[0].replicas == [2], "the reassignment completes", 30)
+    eventually(
+        lambda: cluster.state.partitions("orders")[0].replicas == [2], "the reassignment completes", 30
+    )
 
 
 def test_the_cleaner_obeys_a_changed_throttle(new_cluster):
-    cluster = new_cluster(1, overrides={"min.insync.replicas": 1, "log.cleaner.backoff.ms": 100,
-                                        "log.cleaner.io.max.bytes.per.second": 1}).start()
+    cluster = new_cluster(
+        1,
+        overrides={
+            "min.insync.replicas": 1,
+            "log.cleaner.backoff.ms": 100,
+            "log.cleaner.io.max.bytes.per.second": 1,
+        },
+    ).start()
     node = cluster.nodes[1]
     create_topic(cluster, [1], {**SEGMENTS, "cleanup.policy": "compact"})
     for index in range(2 * BATCHES_PER_SEGMENT):

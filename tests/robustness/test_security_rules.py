@@ -24,14 +24,24 @@ def _add_listener(node, security, settings):
     """Adds the listener APPS to a node that has not started yet, and returns its port."""
     node.port, node.controller_port, port = free_port(), free_port(), free_port()
     node.listener = f"APPS://localhost:{port},PLAINTEXT"
-    node.overrides |= {"listener.security.protocol.map": f"PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,APPS:{security}", **settings}
+    node.overrides |= {
+        "listener.security.protocol.map": f"PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,APPS:{security}",
+        **settings,
+    }
     return port
 
 
 def _add_plain_listener(node, *users):
-    return _add_listener(node, "SASL_PLAINTEXT", {
-        "sasl.enabled.mechanisms": "PLAIN",
-        "listener.name.apps.plain.sasl.jaas.config": sasl.jaas("PLAIN", **{f"user_{user}": "secret" for user in users})})
+    return _add_listener(
+        node,
+        "SASL_PLAINTEXT",
+        {
+            "sasl.enabled.mechanisms": "PLAIN",
+            "listener.name.apps.plain.sasl.jaas.config": sasl.jaas(
+                "PLAIN", **{f"user_{user}": "secret" for user in users}
+            ),
+        },
+    )
 
 
 def _logs_in(node, port, user):
@@ -40,25 +50,49 @@ def _logs_in(node, port, user):
 
 
 def _replace_all(node, name, values, port=None):
-    resource = {"resourceType": BROKER, "resourceName": name, "configs": [{"name": key, "value": value} for key, value in values.items()]}
+    resource = {
+        "resourceType": BROKER,
+        "resourceName": name,
+        "configs": [{"name": key, "value": value} for key, value in values.items()],
+    }
     return node.ask("AlterConfigs", 2, port, resources=[resource])["responses"][0]["errorCode"]
 
 
 def _check_refused_everywhere(node, settings):
     for key, value in settings.items():
         for port in (node.port, node.controller_port):
-            equal([INVALID_REQUEST] * 3, [node.alter(BROKER, "1", {key: value}, port=port), node.alter(BROKER, "", {key: value}, port=port),
-                                          _replace_all(node, "1", {key: value}, port)], f"the errors for {key}")
+            equal(
+                [INVALID_REQUEST] * 3,
+                [
+                    node.alter(BROKER, "1", {key: value}, port=port),
+                    node.alter(BROKER, "", {key: value}, port=port),
+                    _replace_all(node, "1", {key: value}, port),
+                ],
+                f"the errors for {key}",
+            )
 
 
 @pytest.mark.quick
 def test_changes_without_effect_are_refused(new_node):
     node = new_node().start()
-    _check_refused_everywhere(node, {
-        "listeners": node.describe(BROKER, "1")["listeners"], "num.replica.fetchers": "2", "super.users": "User:me", "ssl.protocol": "TLSv1.3",
-        "listener.name.plaintext.plain.sasl.jaas.config": "M required;", "sasl.enabled.mechanisms": "PLAIN",
-        "listener.name.plaintext.dohle.ssl.mode": "require", "listener.name.plaintext.max.connections.per.ip": "9"})
-    equal(INVALID_REQUEST, node.alter(BROKER, "1", {"listener.name.PLAINTEXT.max.connections": "9"}), "the error for an unknown listener")
+    _check_refused_everywhere(
+        node,
+        {
+            "listeners": node.describe(BROKER, "1")["listeners"],
+            "num.replica.fetchers": "2",
+            "super.users": "User:me",
+            "ssl.protocol": "TLSv1.3",
+            "listener.name.plaintext.plain.sasl.jaas.config": "M required;",
+            "sasl.enabled.mechanisms": "PLAIN",
+            "listener.name.plaintext.dohle.ssl.mode": "require",
+            "listener.name.plaintext.max.connections.per.ip": "9",
+        },
+    )
+    equal(
+        INVALID_REQUEST,
+        node.alter(BROKER, "1", {"listener.name.PLAINTEXT.max.connections": "9"}),
+        "the error for an unknown listener",
+    )
 
 
 @pytest.mark.quick
@@ -69,29 +103,63 @@ def test_locked_settings_are_refused_and_ignored(new_node, tmp_path):
     equal(0, node.start().alter(BROKER, "1", weakening), "the error without the lock")
     node.overrides["dohle.listeners.locked"] = "true"
     node.restart()
-    equal([True, False], [answers(port, tls=tls) for tls in (identity.context(), certificates.client_context(authority.certificate))],
-          "whether clients with and without a certificate are served")
-    _check_refused_everywhere(node, {
-        "ssl.client.auth": "none", "listener.name.apps.ssl.client.auth": "requested", "listener.name.apps.ssl.principal.mapping.rules": "DEFAULT",
-        "listener.name.controller.max.connections": "0", "dohle.listeners.locked": "false"})
-    equal(0, node.alter(BROKER, "1", {"listener.name.apps.max.connections": "9"}), "the error of another change")
+    equal(
+        [True, False],
+        [
+            answers(port, tls=tls)
+            for tls in (identity.context(), certificates.client_context(authority.certificate))
+        ],
+        "whether clients with and without a certificate are served",
+    )
+    _check_refused_everywhere(
+        node,
+        {
+            "ssl.client.auth": "none",
+            "listener.name.apps.ssl.client.auth": "requested",
+            "listener.name.apps.ssl.principal.mapping.rules": "DEFAULT",
+            "listener.name.controller.max.connections": "0",
+            "dohle.listeners.locked": "false",
+        },
+    )
+    equal(
+        0, node.alter(BROKER, "1", {"listener.name.apps.max.connections": "9"}), "the error of another change"
+    )
     equal(0, node.alter(BROKER, "1", weakening, DELETE), "the error of the deletion")
     equal(0, node.alter(BROKER, "", {"max.connections": "0"}), "the error of the connection limit")
-    check(all(answers(node.controller_port) for _ in range(3)), "The limit has closed the controller listener.")
+    check(
+        all(answers(node.controller_port) for _ in range(3)), "The limit has closed the controller listener."
+    )
 
 
 @pytest.mark.quick
 def test_only_the_operators_listener_changes_its_state(new_node):
     node = new_node()
     port = _add_listener(node, "PLAINTEXT", {"dohle.operator.listener": "APPS"})
-    equal(0, node.start().alter(BROKER, "", {"log.retention.ms": "7200000"}, port=port), "the error of the default")
-    for change in ((REGISTRY, "users", {"shop": REVOKED}), (BROKER, "1", {"cordoned.log.dirs": "*"}), (BROKER, "", {"max.connections.per.ip": "99"}),
-                   (BROKER, "", {"unclean.leader.election.enable": "true"}), (BROKER, "1", {"log.retention.ms": "1"}),
-                   (BROKER, "1", {"dohle.restart.permit.until.ms": None}, DELETE)):
-        equal([CLUSTER_AUTHORIZATION_FAILED, 0], [node.alter(*change), node.alter(*change, port=port)], f"the errors of {change}")
+    equal(
+        0,
+        node.start().alter(BROKER, "", {"log.retention.ms": "7200000"}, port=port),
+        "the error of the default",
+    )
+    for change in (
+        (REGISTRY, "users", {"shop": REVOKED}),
+        (BROKER, "1", {"cordoned.log.dirs": "*"}),
+        (BROKER, "", {"max.connections.per.ip": "99"}),
+        (BROKER, "", {"unclean.leader.election.enable": "true"}),
+        (BROKER, "1", {"log.retention.ms": "1"}),
+        (BROKER, "1", {"dohle.restart.permit.until.ms": None}, DELETE),
+    ):
+        equal(
+            [CLUSTER_AUTHORIZATION_FAILED, 0],
+            [node.alter(*change), node.alter(*change, port=port)],
+            f"the errors of {change}",
+        )
     equal(CLUSTER_AUTHORIZATION_FAILED, _replace_all(node, "1", {}), "the error for removing all settings")
     for any_port in (port, node.controller_port):
-        equal(INVALID_REQUEST, node.alter(BROKER, "-100", {"dohle.user.shop": None}, DELETE, any_port), "the error for the stored form")
+        equal(
+            INVALID_REQUEST,
+            node.alter(BROKER, "-100", {"dohle.user.shop": None}, DELETE, any_port),
+            "the error for the stored form",
+        )
 
 
 def test_revocation_survives_a_snapshot_of_apache_kafka(new_node, tmp_path):
@@ -100,11 +168,23 @@ def test_revocation_survives_a_snapshot_of_apache_kafka(new_node, tmp_path):
     equal(0, node.start().alter(REGISTRY, "users", {"shop": REVOKED}), "the error of the revocation")
     node.stop()
     directory = node.data / "__cluster_metadata-0"
-    apache = Apache(tmp_path / "apache", {"metadata.log.max.record.bytes.between.snapshots": "1"}).take_over(node).start()
+    apache = (
+        Apache(tmp_path / "apache", {"metadata.log.max.record.bytes.between.snapshots": "1"})
+        .take_over(node)
+        .start()
+    )
     try:
         node.create_topic("created-by-apache")
-        equal(INVALID_REQUEST, node.alter(BROKER, "-100", {"dohle.user.shop": None}, DELETE, node.controller_port), "Apache Kafka's error")
-        eventually(lambda: any(b"created-by-apache" in path.read_bytes() for path in directory.glob("*.checkpoint")), "a snapshot exists", 60)
+        equal(
+            INVALID_REQUEST,
+            node.alter(BROKER, "-100", {"dohle.user.shop": None}, DELETE, node.controller_port),
+            "Apache Kafka's error",
+        )
+        eventually(
+            lambda: any(b"created-by-apache" in path.read_bytes() for path in directory.glob("*.checkpoint")),
+            "a snapshot exists",
+            60,
+        )
         apache.stop()
     finally:
         apache.kill()
@@ -120,32 +200,60 @@ def test_long_principals_are_refused(new_node, tmp_path):
     equal([True, False], [_logs_in(node, port, user) for user in (longest, longest + "x")], "the logins")
     node, authority = new_node(), certificates.Authority(tmp_path / "ca")
     short, long = authority.issue("a"), authority.issue("a" * 60)
-    port = _add_listener(node, "SSL", {**short.stores(), "ssl.client.auth": "required", "ssl.principal.mapping.rules": f"RULE:^(.+)$/{'$1' * 600}/"})
+    port = _add_listener(
+        node,
+        "SSL",
+        {
+            **short.stores(),
+            "ssl.client.auth": "required",
+            "ssl.principal.mapping.rules": f"RULE:^(.+)$/{'$1' * 600}/",
+        },
+    )
     node.start()
-    equal([True, False], [answers(port, tls=identity.context()) for identity in (short, long)], "whether the clients are served")
+    equal(
+        [True, False],
+        [answers(port, tls=identity.context()) for identity in (short, long)],
+        "whether the clients are served",
+    )
 
 
 @pytest.mark.parametrize("to_controller", [False, True])
 def test_extreme_value_in_every_field(protocol, tmp_path, to_controller):
-    """The broker forwards to a separate controller, so that the values are encoded again. Both must then restart."""
-    settings = {"min.insync.replicas": "1", "default.replication.factor": "1", "offsets.topic.replication.factor": "1",
-                "transaction.state.log.replication.factor": "1", "transaction.state.log.min.isr": "1", "auto.create.topics.enable": "true",
-                "metadata.log.max.record.bytes.between.snapshots": "30000"}
-    with Cluster(tmp_path, {1: ("dohle", BROKER_ROLE), 2: ("dohle", CONTROLLER)}, overrides=settings) as cluster:
+    """The broker forwards to a separate controller, so that the values are encoded again.
+
+    Both must then restart.
+    """
+    settings = {
+        "min.insync.replicas": "1",
+        "default.replication.factor": "1",
+        "offsets.topic.replication.factor": "1",
+        "transaction.state.log.replication.factor": "1",
+        "transaction.state.log.min.isr": "1",
+        "auto.create.topics.enable": "true",
+        "metadata.log.max.record.bytes.between.snapshots": "30000",
+    }
+    with Cluster(
+        tmp_path, {1: ("dohle", BROKER_ROLE), 2: ("dohle", CONTROLLER)}, overrides=settings
+    ) as cluster:
         cluster.start()
         broker, controller, names, sent = cluster.nodes[1], cluster.nodes[2], huge_requests.Names(), 0
         cluster.state.create_topic(names.topic, 1)
         names.topic_id = cluster.state.metadata([names.topic])["topics"][0]["topicId"]
         cluster.state.ask(broker, "FindCoordinator", 0, {"key": names.group})
         generator = huge_requests.HugeRequests(protocol, names, to_controller)
-        host, port = (controller.host, controller.controller_port) if to_controller else (broker.host, broker.port)
+        host, port = (
+            (controller.host, controller.controller_port) if to_controller else (broker.host, broker.port)
+        )
         with contextlib.closing(wire.Connection(port, host=host)) as connection:
             served = huge_requests.served_apis(protocol, connection)
         for api in sorted(served, key=lambda name: name in ("DeleteTopics", "UnregisterBroker")):
             for version in {served[api][0], served[api][-1]}:
                 for place, request in generator.with_extreme_values(api, version):
                     # Some requests rightly wait for a long time, so the response is optional.
-                    with contextlib.suppress(OSError), contextlib.closing(wire.Connection(port, 0.2, host)) as connection:
+                    with (
+                        contextlib.suppress(OSError),
+                        contextlib.closing(wire.Connection(port, 0.2, host)) as connection,
+                    ):
                         connection.send(request)
                         connection.receive()
                     sent += 1
@@ -161,13 +269,32 @@ def test_extreme_value_in_every_setting(new_node):
     """Uses the controller listener, which stores the values of broker settings without validating them."""
     node = new_node(PROMPT_RETENTION).start()
     node.create_topic("orders")
-    data = [{"name": "orders", "partitionData": [{"index": 0, "records": wire.batch([wire.record(0, b"k", b"v")], 1000)}]}]
+    data = [
+        {
+            "name": "orders",
+            "partitionData": [{"index": 0, "records": wire.batch([wire.record(0, b"k", b"v")], 1000)}],
+        }
+    ]
     for kind, name in ((TOPIC, "orders"), (BROKER, "")):
         # A connection limit would lock this test out.
         for key in (key for key in node.describe(kind, name or "1") if not key.startswith("max.connection")):
-            for value in ("", "-1", "0", "1", "NaN", str(2**31 - 1), str(2**63 - 1), str(-2**63), "x" * MAX_STRING_BYTES):
+            for value in (
+                "",
+                "-1",
+                "0",
+                "1",
+                "NaN",
+                str(2**31 - 1),
+                str(2**63 - 1),
+                str(-(2**63)),
+                "x" * MAX_STRING_BYTES,
+            ):
                 if node.alter(kind, name, {key: value}, port=node.controller_port) == 0:
-                    node.send("Produce", 9, {"transactionalId": None, "acks": 1, "timeoutMs": 1000, "topicData": data})
+                    node.send(
+                        "Produce",
+                        9,
+                        {"transactionalId": None, "acks": 1, "timeoutMs": 1000, "topicData": data},
+                    )
                     node.send("ElectLeaders", 2, {"topicPartitions": None})
                     check(answers(node.port), f"The node ended at {key}={value[:30]}.")
             node.alter(kind, name, {key: None}, DELETE, node.controller_port)
@@ -183,28 +310,52 @@ def test_default_metrics_port_may_be_in_use(new_node):
 
 
 @pytest.mark.quick
-@pytest.mark.parametrize("host, expected", [("IP:127.0.0.1", "Checked the cluster"), ("IP:127.0.0.2", "IP address mismatch")])
+@pytest.mark.parametrize(
+    "host, expected", [("IP:127.0.0.1", "Checked the cluster"), ("IP:127.0.0.2", "IP address mismatch")]
+)
 def test_address_of_a_server_is_checked(new_node, tmp_path, host, expected):
-    node, identity = new_node(), certificates.Authority(tmp_path / "ca").issue("node", hosts=(host, "DNS:localhost"))
+    node, identity = (
+        new_node(),
+        certificates.Authority(tmp_path / "ca").issue("node", hosts=(host, "DNS:localhost")),
+    )
     port = _add_listener(node, "SSL", identity.stores())
-    client = certificates.replace_file(tmp_path / "client", "".join(f"{key}={value}\n" for key, value in identity.java().items()).encode())
-    _, output, errors = node.start().run("migrate", "check", "--bootstrap-server", f"127.0.0.1:{port}", "--command-config", client)
+    client = certificates.replace_file(
+        tmp_path / "client", "".join(f"{key}={value}\n" for key, value in identity.java().items()).encode()
+    )
+    _, output, errors = node.start().run(
+        "migrate", "check", "--bootstrap-server", f"127.0.0.1:{port}", "--command-config", client
+    )
     contains(output + errors, expected, "the output")
 
 
 @pytest.mark.quick
 def test_migration_check_starts_the_security_components(new_node, tmp_path):
-    node, authority, stranger = new_node().start(), certificates.Authority(tmp_path / "ca"), certificates.Authority(tmp_path / "other")
+    node, authority, stranger = (
+        new_node().start(),
+        certificates.Authority(tmp_path / "ca"),
+        certificates.Authority(tmp_path / "other"),
+    )
     stores = {**authority.issue("node").stores(), "inter.broker.listener.name": "APPS"}
     for security, settings, problem in (
-            ("SSL", stores, None), ("SSL", stores | {"ssl.keystore.location": "/none"}, "/none"),
-            ("SSL", authority.issue("old", days=-1).stores(), "has expired"),
-            ("SSL", stores | {"ssl.truststore.location": stranger.certificate}, "was rejected"),
-            ("SASL_PLAINTEXT", {"listener.name.apps.gssapi.sasl.jaas.config": "a.Ldap required;"}, "a.Ldap"),
-            ("SASL_PLAINTEXT", {"sasl.enabled.mechanisms": "OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url": "file:///none",
-                                "listener.name.apps.oauthbearer.sasl.jaas.config": oauth.jaas()}, "OAuth")):
+        ("SSL", stores, None),
+        ("SSL", stores | {"ssl.keystore.location": "/none"}, "/none"),
+        ("SSL", authority.issue("old", days=-1).stores(), "has expired"),
+        ("SSL", stores | {"ssl.truststore.location": stranger.certificate}, "was rejected"),
+        ("SASL_PLAINTEXT", {"listener.name.apps.gssapi.sasl.jaas.config": "a.Ldap required;"}, "a.Ldap"),
+        (
+            "SASL_PLAINTEXT",
+            {
+                "sasl.enabled.mechanisms": "OAUTHBEARER",
+                "sasl.oauthbearer.jwks.endpoint.url": "file:///none",
+                "listener.name.apps.oauthbearer.sasl.jaas.config": oauth.jaas(),
+            },
+            "OAuth",
+        ),
+    ):
         candidate = new_node({"log.dirs": node.data})
         _add_listener(candidate, security, settings)
-        code, output, errors = node.run("migrate", "check", "--bootstrap-server", node.bootstrap, "--config", candidate.write_properties())
+        code, output, errors = node.run(
+            "migrate", "check", "--bootstrap-server", node.bootstrap, "--config", candidate.write_properties()
+        )
         equal(1 if problem else 0, code, f"the exit code after {output}{errors}")
         contains(" ".join(output.split()), problem or "", "the report")

@@ -14,7 +14,10 @@ NOT_LEADER_OR_FOLLOWER = 6
 
 @pytest.fixture
 def cluster(new_cluster, broker_kind):
-    """Starts three combined nodes and the pure broker 4. Each has a metadata directory of its own and a `disk`."""
+    """Starts three combined nodes and the pure broker 4.
+
+    Each has a metadata directory of its own and a `disk`.
+    """
     if broker_kind != DOHLE:
         pytest.skip("Apache Kafka does not detect a hanging disk.")
     cluster = new_cluster(overrides=DEFAULT_SETTINGS)
@@ -29,9 +32,17 @@ def is_ready(node):
     return Admin(node).ask("/readyz")[0] == 200
 
 
-@pytest.mark.parametrize("role, fault, directory", [
-    ("standby", "HANG", "."), ("active", "HANG", "."), ("broker", "HANG", "."),
-    ("standby", "HANG", "data"), ("active", "HANG", "data"), ("broker", "ENOSPC", "metadata")])
+@pytest.mark.parametrize(
+    "role, fault, directory",
+    [
+        ("standby", "HANG", "."),
+        ("active", "HANG", "."),
+        ("broker", "HANG", "."),
+        ("standby", "HANG", "data"),
+        ("active", "HANG", "data"),
+        ("broker", "ENOSPC", "metadata"),
+    ],
+)
 def test_stalled_node_leaves_and_returns(cluster, role, fault, directory):
     active = cluster.state.active_controller()
     standby = next(node for node in cluster.controllers() if node is not active)
@@ -42,9 +53,18 @@ def test_stalled_node_leaves_and_returns(cluster, role, fault, directory):
 
     victim.disk.fails(fault, victim.directory / directory)
     victim.apart = True
-    eventually(lambda: cluster.state.leader("orders") in others and not is_ready(victim), "the node neither leads nor is ready", 60, 0.5)
+    eventually(
+        lambda: cluster.state.leader("orders") in others and not is_ready(victim),
+        "the node neither leads nor is ready",
+        60,
+        0.5,
+    )
     eventually(lambda: produce(cluster, "orders", batch_of(10)) == 0, "the new leader accepts a record", 10)
-    equal(NOT_LEADER_OR_FOLLOWER, produce(cluster, "orders", batch_of(10), victim, acks=1), "the response of the former leader")
+    equal(
+        NOT_LEADER_OR_FOLLOWER,
+        produce(cluster, "orders", batch_of(10), victim, acks=1),
+        "the response of the former leader",
+    )
     with pytest.raises(Failure, match="the connection was closed"):
         cluster.state.metadata(node=victim)
     cluster.state.create_topic("later", 1)
@@ -66,7 +86,11 @@ def test_leaders_stay_without_a_quorum(cluster):
     for node in hanging:
         node.disk.fails("HANG", node.directory)
     eventually(lambda: not any(map(is_ready, hanging)), "the hanging nodes are not ready", 60, 0.5)
-    equal([True, True], [is_ready(cluster.nodes[1]), is_ready(cluster.nodes[4])], "the readiness of the healthy nodes")
+    equal(
+        [True, True],
+        [is_ready(cluster.nodes[1]), is_ready(cluster.nodes[4])],
+        "the readiness of the healthy nodes",
+    )
     equal(0, produce(cluster, "orders", batch_of(10)), "the error code of Produce")
     for node in hanging:
         node.disk.is_well()

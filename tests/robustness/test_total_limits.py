@@ -19,11 +19,22 @@ def cluster(new_cluster, broker_kind):
 
 
 @pytest.mark.quick
-@pytest.mark.parametrize("resource_type, key, kind", [(GROUP, "consumer.session.timeout.ms", "group_settings_bytes"),
-                                                      (CLIENT_METRICS, "interval.ms", "client_metrics_settings_bytes")])
+@pytest.mark.parametrize(
+    "resource_type, key, kind",
+    [
+        (GROUP, "consumer.session.timeout.ms", "group_settings_bytes"),
+        (CLIENT_METRICS, "interval.ms", "client_metrics_settings_bytes"),
+    ],
+)
 def test_settings_have_a_total_limit(cluster, resource_type, key, kind):
     def change(request, value="50000"):
-        return alter(cluster, resource_type, [f"{request:03}-{index}-" + "x" * 30_000 for index in range(50)], key, value)
+        return alter(
+            cluster,
+            resource_type,
+            [f"{request:03}-{index}-" + "x" * 30_000 for index in range(50)],
+            key,
+            value,
+        )
 
     refusal = next(result for result in map(change, range(20)) if result["errorCode"])
     equal(POLICY_VIOLATION, refusal["errorCode"], "the error code")
@@ -34,7 +45,11 @@ def test_settings_have_a_total_limit(cluster, resource_type, key, kind):
     check(0.5 < ratio <= 1, f"the metrics show {ratio} of the limit")
     equal(POLICY_VIOLATION, change(100)["errorCode"], "the error code after a restart")
     cluster.state.create_topic("orders", 1, 1, configs={"segment.ms": 60000})
-    equal([0, 0], [change(0, None)["errorCode"], change(100)["errorCode"]], "the error codes of a deletion and an addition")
+    equal(
+        [0, 0],
+        [change(0, None)["errorCode"], change(100)["errorCode"]],
+        "the error codes of a deletion and an addition",
+    )
 
 
 def test_replicas_have_a_total_limit(cluster):
@@ -51,5 +66,13 @@ def test_producer_ids_have_a_total_limit(cluster):
     for producer_id in range(2001):
         records = batch_of(1, producer_id=producer_id, producer_epoch=0, base_sequence=0)
         data = [{"index": index, "records": records} for index in range(partitions)]
-        cluster.state.ask(node, "Produce", 3, {"acks": 1, "timeoutMs": 10000, "topicData": [{"name": "orders", "partitionData": data}]})
-    eventually(lambda: Admin(node).scrape().get("kafka_server_replicamanager_produceridcount") == 800_000, "idle producers are forgotten")
+        cluster.state.ask(
+            node,
+            "Produce",
+            3,
+            {"acks": 1, "timeoutMs": 10000, "topicData": [{"name": "orders", "partitionData": data}]},
+        )
+    eventually(
+        lambda: Admin(node).scrape().get("kafka_server_replicamanager_produceridcount") == 800_000,
+        "idle producers are forgotten",
+    )

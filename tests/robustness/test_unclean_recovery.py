@@ -36,9 +36,15 @@ def crash_and_start_empty_replicas(cluster):
         node.launch()
     for node in empty:
         node.await_answer()
-    eventually(lambda: any("no leader for orders-0" in line and "on broker 3." in line
-                           for node in empty for line in node.log_path.read_text().splitlines()),
-               "the controller reports that it waits for broker 3", 60)
+    eventually(
+        lambda: any(
+            "no leader for orders-0" in line and "on broker 3." in line
+            for node in empty
+            for line in node.log_path.read_text().splitlines()
+        ),
+        "the controller reports that it waits for broker 3",
+        60,
+    )
     return records
 
 

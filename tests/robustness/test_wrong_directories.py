@@ -7,7 +7,9 @@ from harness.scenario import check, contains, equal, eventually
 
 
 def test_controller_with_an_empty_directory(tmp_path):
-    """A broker stops instead of following a controller that has forgotten the cluster, and recovers with it."""
+    """A broker stops instead of following a controller that has forgotten the cluster, and recovers
+    with it.
+    """
     with Cluster(tmp_path / "cluster", {1: (DOHLE, CONTROLLER), 2: (DOHLE, BROKER)}).start() as cluster:
         controller, broker = cluster.nodes[1], cluster.nodes[2]
         cluster.state.create_topic("orders", 1, 1)
@@ -40,11 +42,21 @@ def test_omitted_log_directory_causes_a_warning(new_cluster, tmp_path):
     cluster.start().state.create_topic("orders", 2, 1)
     eventually(lambda: list((tmp_path / "second").glob("orders-*")), "the second directory has a replica")
     [metadata_log] = node.data.glob("__cluster_metadata-0/*.log")
-    second_id = next(line for line in (tmp_path / "second/meta.properties").read_text().splitlines() if line.startswith("directory.id="))
+    second_id = next(
+        line
+        for line in (tmp_path / "second/meta.properties").read_text().splitlines()
+        if line.startswith("directory.id=")
+    )
     raw_id = base64.urlsafe_b64decode(second_id.partition("=")[2] + "==")
     # The broker's registration names the directory once, and the assignment of the replica names it again.
-    eventually(lambda: metadata_log.read_bytes().count(raw_id) >= 2, "the controller knows the directory of the replica")
+    eventually(
+        lambda: metadata_log.read_bytes().count(raw_id) >= 2,
+        "the controller knows the directory of the replica",
+    )
     node.stop()
     node.overrides["log.dirs"] = str(node.data)
     node.start()
-    eventually(lambda: "is not in log.dirs" in node.log_path.read_text(), "the broker warns about the missing directory")
+    eventually(
+        lambda: "is not in log.dirs" in node.log_path.read_text(),
+        "the broker warns about the missing directory",
+    )

@@ -24,9 +24,15 @@ class Finding:
 
 def tracked_files(root):
     """Returns {path: text} for all text files that git tracks or does not ignore."""
-    names = subprocess.run(
-        ["git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-        check=True, capture_output=True).stdout.decode().split("\0")
+    names = (
+        subprocess.run(
+            ["git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
+            check=True,
+            capture_output=True,
+        )
+        .stdout.decode()
+        .split("\0")
+    )
     texts = {}
     for name in filter(None, names):
         path = pathlib.Path(root, name)
@@ -60,19 +66,26 @@ def rule_lines(name, rules=RULES):
 
 
 _TOKENS = re.compile(
-    r'//[^\n]*|/\*.*?\*/|R"(?P<d>[^(\s]*)\(.*?\)(?P=d)"|"(?:\\.|[^"\\\n])*"|(?<![\w])\'(?:\\.|[^\'\\\n])+\'', re.S)
+    r'//[^\n]*|/\*.*?\*/|R"(?P<d>[^(\s]*)\(.*?\)(?P=d)"|"(?:\\.|[^"\\\n])*"|(?<![\w])\'(?:\\.|[^\'\\\n])+\'',
+    re.S,
+)
 
 
 @functools.cache
 def strip_cc(text):
-    """Returns the text without comments and literals. Keeps the line breaks and the paths of #include lines."""
+    """Returns the text without comments and literals.
+
+    Keeps the line breaks and the paths of #include lines.
+    """
+
     def blank(match):
         token = match.group(0)
         start = text.rfind("\n", 0, match.start()) + 1
-        if token[0] == '"' and re.match(r"\s*#\s*include\s*$", text[start:match.start()]):
+        if token[0] == '"' and re.match(r"\s*#\s*include\s*$", text[start : match.start()]):
             return token
         kept = '""' if token[0] in '"R' else ""
         return kept + "\n" * token.count("\n")
+
     return _TOKENS.sub(blank, text)
 
 
@@ -82,7 +95,9 @@ def strip_comments(path, text):
     return re.sub(r"(?m)^(\s*)#(?!!).*$", r"\1", text)
 
 
-# --- Includes ---------------------------------------------------------------------------------------------------------
+# --- Includes
+# ---------------------------------------------------------------------------------------------------------
+
 
 def load_layers(lines):
     """Returns a dictionary from each directory to all directories that it may include, including itself."""
@@ -97,6 +112,7 @@ def load_layers(lines):
             for other in direct.get(directory, []):
                 closure(other, seen)
         return seen
+
     return {directory: closure(directory, set()) for directory in direct}
 
 
@@ -111,7 +127,9 @@ def layer_of(path, layers):
 
 def is_test(path):
     """Returns whether the file is test code. All other code is production code."""
-    return bool(re.search(r"(_test|_fuzz|_bench|_harness)\.(cc|h)$|/(test|fake)_[^/]*$|/testing/|^tests/", path))
+    return bool(
+        re.search(r"(_test|_fuzz|_bench|_harness)\.(cc|h)$|/(test|fake)_[^/]*$|/testing/|^tests/", path)
+    )
 
 
 _INCLUDE = re.compile(r'^\s*#\s*include\s+(?:"([^"]+)"|<([^>]+)>)', re.M)
@@ -132,7 +150,9 @@ def check_layers(texts, lines=None):
             continue
         here = layer_of(path, layers)
         if here is None:
-            yield Finding("layers", path, 1, "The file belongs to no layer. Add its directory to rules/layers.txt.")
+            yield Finding(
+                "layers", path, 1, "The file belongs to no layer. Add its directory to rules/layers.txt."
+            )
             continue
         allowed = layers[here] | (layers.get("TESTS", set()) if is_test(path) else set())
         for line, header, _ in includes(text):
@@ -141,23 +161,29 @@ def check_layers(texts, lines=None):
                 if header.endswith(".cc") or header.endswith("/main.h"):
                     yield Finding("layers", path, line, f"{header} is not a header that may be included.")
                 continue
-            yield Finding("layers", path, line, f"{here} may not include {there} ({header}). See rules/layers.txt.")
+            yield Finding(
+                "layers", path, line, f"{here} may not include {there} ({header}). See rules/layers.txt."
+            )
 
 
 def check_cycles(texts):
-    graph = {path: [h for _, h, ours in includes(text) if ours and h in texts]
-             for path, text in texts.items() if path.endswith(CODE)}
+    graph = {
+        path: [h for _, h, ours in includes(text) if ours and h in texts]
+        for path, text in texts.items()
+        if path.endswith(CODE)
+    }
     state = {}
 
     def visit(node, trail):
         state[node] = 1
         for other in graph.get(node, []):
             if state.get(other) == 1:
-                cycle = (trail + [node])[(trail + [node]).index(other):] + [other]
+                cycle = (trail + [node])[(trail + [node]).index(other) :] + [other]
                 yield Finding("cycles", node, 1, "The file includes itself: " + " -> ".join(cycle))
             elif other not in state:
                 yield from visit(other, trail + [node])
         state[node] = 2
+
     for path in graph:
         if path not in state:
             yield from visit(path, [])
@@ -171,7 +197,9 @@ def production_includes(texts):
 
 
 def shortest_cycle(graph, start):
-    """Returns the nodes of a shortest cycle, beginning and ending with `start`, or None if there is no cycle."""
+    """Returns the nodes of a shortest cycle, beginning and ending with `start`, or None if there is
+    no cycle.
+    """
     trails, seen = collections.deque([[start]]), set()
     while trails:
         trail = trails.popleft()
@@ -185,8 +213,12 @@ def shortest_cycle(graph, start):
 
 
 def check_directory_cycles(texts):
-    """Reports directories that include each other. A directory and its subdirectory count as two directories."""
-    graph = collections.defaultdict(dict)  # graph[a][b] is one #include through which directory a uses directory b.
+    """Reports directories that include each other.
+
+    A directory and its subdirectory count as two directories.
+    """
+    # graph[a][b] is one #include through which directory a uses directory b.
+    graph = collections.defaultdict(dict)
     for path, line, header in production_includes(texts):
         here, there = posixpath.dirname(path), posixpath.dirname(header)
         if here != there:
@@ -198,21 +230,31 @@ def check_directory_cycles(texts):
             continue
         reported.add(frozenset(cycle))
         steps = [graph[here][there] for here, there in zip(cycle, cycle[1:])]
-        yield Finding("directory cycles", *steps[0][:2],
-                      f"These directories include each other: {' -> '.join(cycle)}. For example, "
-                      + ", and ".join(f"{path} includes {header}" for path, _, header in steps) + ".")
+        yield Finding(
+            "directory cycles",
+            *steps[0][:2],
+            f"These directories include each other: {' -> '.join(cycle)}. For example, "
+            + ", and ".join(f"{path} includes {header}" for path, _, header in steps)
+            + ".",
+        )
 
 
 def check_test_support(texts):
-    """Reports fakes and harnesses outside a directory named `testing`, and production code that includes them."""
+    """Reports fakes and harnesses outside a directory named `testing`, and production code that includes
+    them.
+    """
     for path in texts:
         is_support = re.search(r"(^|/)(test_|fake_)[^/]*$|_harness\.\w+$", path) and path.endswith(CODE)
         # The top-level directory `tests` has no production code from which they would have to be separated.
         if is_support and "/testing/" not in path and not path.startswith("tests/"):
-            yield Finding("test support", path, 1, "Move this fake or harness into a subdirectory named `testing`.")
+            yield Finding(
+                "test support", path, 1, "Move this fake or harness into a subdirectory named `testing`."
+            )
     for path, line, header in production_includes(texts):
         if is_test(header):
-            yield Finding("test support", path, line, f"Production code must not include the test code {header}.")
+            yield Finding(
+                "test support", path, line, f"Production code must not include the test code {header}."
+            )
 
 
 def check_third_party(texts, lines=None):
@@ -225,24 +267,38 @@ def check_third_party(texts, lines=None):
                 continue
             users = [globs for prefix, globs in known if header.startswith(prefix)]
             if not users:
-                yield Finding("third party", path, line,
-                              f"{header} is an unknown third-party header. Add it to rules/third_party.txt.")
+                yield Finding(
+                    "third party",
+                    path,
+                    line,
+                    f"{header} is an unknown third-party header. Add it to rules/third_party.txt.",
+                )
             elif not any(matches(path, globs) for globs in users):
-                yield Finding("third party", path, line, f"Only these files may include {header}: {' '.join(users[0])}")
+                yield Finding(
+                    "third party", path, line, f"Only these files may include {header}: {' '.join(users[0])}"
+                )
 
 
-# --- Classes ----------------------------------------------------------------------------------------------------------
+# --- Classes
+# ----------------------------------------------------------------------------------------------------------
 
-# Matches the start of a named namespace, or the start of a method's definition outside its class. The formatter puts
-# both at the beginning of a line. The return type may contain parentheses, as in std::function<void()>.
+# Matches the start of a named namespace, or the start of a method's definition outside its class. The
+# formatter puts both at the beginning of a line. The return type may contain parentheses, as in
+# std::function<void()>.
 _NAMESPACE_OR_METHOD = re.compile(
     r"^namespace (?P<namespace>[\w:]+) \{|"
-    r"^(?=\S)(?:(?:[^=;{}()\n]|\([^()\n]*\))*?[ *&])??(?P<type>(?:[A-Z]\w*::)+)(?:~?\w+|operator\W[^(\n]*)\(", re.M)
+    r"^(?=\S)(?:(?:[^=;{}()\n]|\([^()\n]*\))*?[ *&])??(?P<type>(?:[A-Z]\w*::)+)(?:~?\w+|operator\W[^(\n]*)\(",
+    re.M,
+)
 
 
 def check_split_classes(texts):
-    """Reports classes whose methods are defined in more than one source file. A nested class is a class of its own."""
-    sources = collections.defaultdict(dict)  # sources[class][path] is the line of the first method in that file.
+    """Reports classes whose methods are defined in more than one source file.
+
+    A nested class is a class of its own.
+    """
+    # sources[class][path] is the line of the first method in that file.
+    sources = collections.defaultdict(dict)
     for path, text in texts.items():
         if not path.endswith(".cc"):
             continue
@@ -253,16 +309,23 @@ def check_split_classes(texts):
             if match["namespace"]:
                 namespace = match["namespace"] + "::"
             elif match["type"].split("::")[0] not in private:
-                sources[namespace + match["type"][:-2]].setdefault(path, text.count("\n", 0, match.start()) + 1)
+                sources[namespace + match["type"][:-2]].setdefault(
+                    path, text.count("\n", 0, match.start()) + 1
+                )
     for name, lines in sources.items():
         if len(lines) > 1:
-            yield Finding("split classes", *min(lines.items()),
-                          f"The methods of {name} are defined in several files: {', '.join(sorted(lines))}. "
-                          "Split the class by responsibility, so that each part has one source file.")
+            yield Finding(
+                "split classes",
+                *min(lines.items()),
+                f"The methods of {name} are defined in several files: {', '.join(sorted(lines))}. "
+                "Split the class by responsibility, so that each part has one source file.",
+            )
 
 
 def check_friends(texts, lines=None):
-    """Reports friend classes that allowed_friends.txt does not list with a reason, and entries that are unused."""
+    """Reports friend classes that allowed_friends.txt does not list with a reason, and entries that are
+    unused.
+    """
     entries = [line.split() for line in lines or rule_lines("allowed_friends.txt")]
     allowed = {(words[0], words[1]) for words in entries if len(words) > 2}
     unused = set(allowed)
@@ -273,14 +336,22 @@ def check_friends(texts, lines=None):
         for match in re.finditer(r"\bfriend\s+(?:class|struct)\s+([\w:]+)", text):
             unused.discard((path, match[1]))
             if (path, match[1]) not in allowed:
-                yield Finding("friends", path, text.count("\n", 0, match.start()) + 1,
-                              f"{match[1]} must use the public interface instead of being a friend. If it is a handle "
-                              "such as an iterator or a guard, add it to rules/allowed_friends.txt with the reason.")
+                yield Finding(
+                    "friends",
+                    path,
+                    text.count("\n", 0, match.start()) + 1,
+                    f"{match[1]} must use the public interface instead of being a friend. If it is a handle "
+                    "such as an iterator or a guard, add it to rules/allowed_friends.txt with the reason.",
+                )
     for path, name in sorted(unused):
-        yield Finding("friends", path, 1, f"{name} is not a friend here. Remove it from rules/allowed_friends.txt.")
+        yield Finding(
+            "friends", path, 1, f"{name} is not a friend here. Remove it from rules/allowed_friends.txt."
+        )
 
 
-# --- Forbidden patterns -----------------------------------------------------------------------------------------------
+# --- Forbidden patterns
+# -----------------------------------------------------------------------------------------------
+
 
 def load_patterns(path=RULES / "patterns.ini"):
     config = configparser.ConfigParser(interpolation=None)
@@ -301,7 +372,12 @@ def check_patterns(texts, config=None):
         endings = tuple(rule.get("only", "").split()) or ""
         expression = re.compile(rule["match"])
         for path, text in texts.items():
-            if not path.endswith(endings) or not matches(path, wanted) or matches(path, allowed) or path in listed:
+            if (
+                not path.endswith(endings)
+                or not matches(path, wanted)
+                or matches(path, allowed)
+                or path in listed
+            ):
                 continue
             if rule.getboolean("path", False):
                 if expression.search(path):
@@ -319,16 +395,21 @@ def check_headers(texts):
         if not path.endswith(".h"):
             continue
         if not text.startswith("//"):
-            yield Finding("headers", path, 1, "A header must begin with a comment that describes its purpose.")
+            yield Finding(
+                "headers", path, 1, "A header must begin with a comment that describes its purpose."
+            )
         if not re.search(r"^#pragma once$", text, re.M):
             yield Finding("headers", path, 1, "A header must contain #pragma once.")
 
 
-# --- Sizes ------------------------------------------------------------------------------------------------------------
+# --- Sizes
+# ------------------------------------------------------------------------------------------------------------
 
 _NOT_A_FUNCTION = re.compile(
-    r"^\s*(?:else\b|if\b|for\b|while\b|switch\b|do\b|try\b|catch\b|namespace\b|extern\b|enum\b|case\b|default\b|"
-    r"(?:template\s*<.*>\s*)?(?:class|struct|union)\b)", re.S)
+    r"^\s*(?:else\b|if\b|for\b|while\b|switch\b|do\b|try\b|catch\b|namespace\b|extern\b|enum\b|case\b|"
+    r"default\b|(?:template\s*<.*>\s*)?(?:class|struct|union)\b)",
+    re.S,
+)
 
 
 def functions(text):
@@ -347,8 +428,13 @@ def functions(text):
         elif c == "{":
             head = text[chunk_start:at]
             called = re.search(r"([~\w:]+|operator\s*\S+)\s*\(", head)
-            if depth_of_function is None and parentheses == 0 and called and not _NOT_A_FUNCTION.match(head) \
-                    and not re.search(r"=\s*$", head):
+            if (
+                depth_of_function is None
+                and parentheses == 0
+                and called
+                and not _NOT_A_FUNCTION.match(head)
+                and not re.search(r"=\s*$", head)
+            ):
                 depth_of_function, opened_at = depth, at
                 name = re.sub(r"\s+", " ", called.group(1))
                 start_line = text.count("\n", 0, chunk_start + len(head) - len(head.lstrip())) + 1
@@ -360,7 +446,7 @@ def functions(text):
             if depth_of_function == depth:
                 # These braces can be a member initializer, in which case the constructor's body still
                 # follows.
-                after = text[at + 1:at + 200].lstrip()
+                after = text[at + 1 : at + 200].lstrip()
                 if not (after[:1] in (",", "{") and re.search(r":[^:]*\w\s*$", text[:opened_at])):
                     yield start_line, name, text.count("\n", 0, at) + 2 - start_line
                 depth_of_function = None
@@ -388,6 +474,7 @@ def check_sizes(texts, lines=None):
             findings.append(finding)
         elif length > remark:
             remarks.append(finding)
+
     for path, text in texts.items():
         if not path.endswith(CODE + (".py",)):
             continue
@@ -401,8 +488,17 @@ def check_sizes(texts, lines=None):
 def check_all(texts):
     """Applies all rules and returns (findings, remarks)."""
     findings = []
-    for check in (check_layers, check_cycles, check_directory_cycles, check_test_support, check_third_party,
-                  check_split_classes, check_friends, check_patterns, check_headers):
+    for check in (
+        check_layers,
+        check_cycles,
+        check_directory_cycles,
+        check_test_support,
+        check_third_party,
+        check_split_classes,
+        check_friends,
+        check_patterns,
+        check_headers,
+    ):
         findings += check(texts)
     too_long, remarks = check_sizes(texts)
     return findings + too_long, remarks

@@ -47,8 +47,12 @@ class Cycles(unittest.TestCase):
         self.assertEqual(rules_of(tidy.check_cycles(texts)), ["cycles"])
 
     def test_diamond_is_fine(self):
-        texts = {"a.h": '#include "b.h"\n#include "c.h"\n', "b.h": '#include "d.h"\n', "c.h": '#include "d.h"\n',
-                 "d.h": ""}
+        texts = {
+            "a.h": '#include "b.h"\n#include "c.h"\n',
+            "b.h": '#include "d.h"\n',
+            "c.h": '#include "d.h"\n',
+            "d.h": "",
+        }
         self.assertEqual(rules_of(tidy.check_cycles(texts)), [])
 
 
@@ -68,7 +72,9 @@ class DirectoryCycles(unittest.TestCase):
         self.assertEqual(self.check({"a/x.cc": "b/y.h", "b/z.cc": "a/w.h"}), ["directory cycles"])
 
     def test_indirect_cycle_is_found_and_explained(self):
-        [finding] = tidy.check_directory_cycles(tree({"a/x.cc": "a/x.h b/x.h", "b/x.cc": "c/x.h", "c/x.cc": "a/x.h"}))
+        [finding] = tidy.check_directory_cycles(
+            tree({"a/x.cc": "a/x.h b/x.h", "b/x.cc": "c/x.h", "c/x.cc": "a/x.h"})
+        )
         self.assertEqual((finding.path, finding.line), ("a/x.cc", 2))
         self.assertIn("a -> b -> c -> a", finding.message)
         self.assertIn("c/x.cc includes a/x.h", finding.message)
@@ -80,7 +86,9 @@ class DirectoryCycles(unittest.TestCase):
         self.assertEqual(self.check({"a/x.h": "a/y.h b/x.h c/x.h", "b/x.h": "d/x.h", "c/x.h": "d/x.h"}), [])
 
     def test_test_code_may_include_upwards(self):
-        self.assertEqual(self.check({"a/x.cc": "b/y.h", "b/y_test.cc": "a/x.h", "b/testing/z.h": "a/x.h"}), [])
+        self.assertEqual(
+            self.check({"a/x.cc": "b/y.h", "b/y_test.cc": "a/x.h", "b/testing/z.h": "a/x.h"}), []
+        )
 
 
 class TestSupport(unittest.TestCase):
@@ -93,7 +101,12 @@ class TestSupport(unittest.TestCase):
             self.assertEqual(self.check({f"broker/testing/{name}": ""}), [], name)
 
     def test_other_files_are_fine(self):
-        for path in ("broker/log_test.cc", "broker/latest_offset.h", "tests/support/test_main.cc", "charts/test_x.py"):
+        for path in (
+            "broker/log_test.cc",
+            "broker/latest_offset.h",
+            "tests/support/test_main.cc",
+            "charts/test_x.py",
+        ):
             self.assertEqual(self.check({path: ""}), [], path)
 
     def test_only_test_code_includes_testing(self):
@@ -107,22 +120,38 @@ class SplitClasses(unittest.TestCase):
         return rules_of(tidy.check_split_classes({"a.cc": first, "b.cc": second}))
 
     def test_each_form_of_definition_is_found(self):
-        for definition in ("void Log::Read() {}", "Log::Log(int a)\n    : a_(a) {}", "Log::~Log() = default;",
-                           "const Log::Entry& Log::Last() const {}", "std::function<void()> Log::Callback() {}",
-                           "env::Task<std::map<int, int>>\nLog::Load() {}", "Log& Log::operator=(Log&&) = default;"):
+        for definition in (
+            "void Log::Read() {}",
+            "Log::Log(int a)\n    : a_(a) {}",
+            "Log::~Log() = default;",
+            "const Log::Entry& Log::Last() const {}",
+            "std::function<void()> Log::Callback() {}",
+            "env::Task<std::map<int, int>>\nLog::Load() {}",
+            "Log& Log::operator=(Log&&) = default;",
+        ):
             self.assertEqual(self.check("void Log::Append() {}", definition), ["split classes"], definition)
 
     def test_one_file_is_fine(self):
-        self.assertEqual(self.check("void Log::Append() {}\nvoid Log::Read() {}", "void Index::Read() {}"), [])
+        self.assertEqual(
+            self.check("void Log::Append() {}\nvoid Log::Read() {}", "void Index::Read() {}"), []
+        )
 
     def test_calls_and_types_are_not_definitions(self):
-        for use in ("void F() {\n  Log::Open();\n}", "int F() { return Log::Open(); }", "const auto kA = Log::Open();",
-                    "const A kA(1, Log::Open());", "Log::Entry Parse(int a) {}", "// void Log::Read() {}"):
+        for use in (
+            "void F() {\n  Log::Open();\n}",
+            "int F() { return Log::Open(); }",
+            "const auto kA = Log::Open();",
+            "const A kA(1, Log::Open());",
+            "Log::Entry Parse(int a) {}",
+            "// void Log::Read() {}",
+        ):
             self.assertEqual(self.check("void Log::Append() {}", use), [], use)
 
     def test_classes_with_the_same_name_are_distinguished(self):
         method = "void Log::Read() {}\n"
-        self.assertEqual(self.check("namespace a {\n" + method, "namespace a {\n" + method), ["split classes"])
+        self.assertEqual(
+            self.check("namespace a {\n" + method, "namespace a {\n" + method), ["split classes"]
+        )
         self.assertEqual(self.check("namespace a {\n" + method, "namespace b {\n" + method), [])
         self.assertEqual(self.check(method, "namespace {\nclass Log {};\n" + method), [])
 
@@ -136,7 +165,9 @@ class Friends(unittest.TestCase):
         return rules_of(tidy.check_friends(texts, ["map.h Map It is an iterator.", *lines]))
 
     def test_unlisted_friend_is_found(self):
-        self.assertEqual(self.check("friend class Map;\ntemplate <typename T> friend struct B;"), ["friends"] * 2)
+        self.assertEqual(
+            self.check("friend class Map;\ntemplate <typename T> friend struct B;"), ["friends"] * 2
+        )
 
     def test_listed_friend_needs_a_reason(self):
         self.assertEqual(self.check("friend class Guard;", "a.h Guard"), ["friends"])
@@ -170,8 +201,15 @@ class ThirdParty(unittest.TestCase):
         return rules_of(tidy.check_third_party({path: f"#include <{header}>\n"}))
 
     def test_library_outside_its_adapter_is_found(self):
-        for header in ("asio.hpp", "asio/ip/tcp.hpp", "openssl/ssl.h", "spdlog/spdlog.h", "sys/socket.h", "zstd.h",
-                       "CLI/CLI.hpp"):
+        for header in (
+            "asio.hpp",
+            "asio/ip/tcp.hpp",
+            "openssl/ssl.h",
+            "spdlog/spdlog.h",
+            "sys/socket.h",
+            "zstd.h",
+            "CLI/CLI.hpp",
+        ):
             self.assertEqual(self.check("broker/server/a.cc", header), ["third party"], header)
 
     def test_library_inside_its_adapter_is_fine(self):
@@ -220,8 +258,10 @@ class Sizes(unittest.TestCase):
         text = "int Long(int a) {\n" + "  ++a;\n" * 12 + "}\nint Longish() {\n" + "  f();\n" * 6 + "}\n"
         findings, remarks = tidy.check_sizes({"a.cc": text}, self.LINES)
         self.assertEqual([f.message for f in findings], ["The function a.cc:Long has 14 lines."])
-        self.assertEqual([f.message for f in remarks],
-                         ["The file a.cc has 22 lines.", "The function a.cc:Longish has 8 lines."])
+        self.assertEqual(
+            [f.message for f in remarks],
+            ["The file a.cc has 22 lines.", "The function a.cc:Longish has 8 lines."],
+        )
 
     def test_long_file_fails_unless_listed(self):
         text = "int x;\n" * 40

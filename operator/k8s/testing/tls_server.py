@@ -32,7 +32,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.end_headers()
             return
         certificate = self.connection.getpeercert() or {}
-        names = [value for part in certificate.get("subject", ()) for key, value in part if key == "commonName"]
+        names = [
+            value for part in certificate.get("subject", ()) for key, value in part if key == "commonName"
+        ]
         body = json.dumps({"metadata": {"name": (names or ["nobody"])[0]}}).encode()
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))

@@ -5,8 +5,20 @@ import typing
 
 # The sections of the tables. Benchmarks that share servers run in this order, so those that restart nodes or
 # leave many partitions behind come last.
-SECTIONS = ("everyday", "light", "replication", "groups", "failover", "single-node", "security", "transactions", "cold-read",
-            "curves", "footprint", "operator")
+SECTIONS = (
+    "everyday",
+    "light",
+    "replication",
+    "groups",
+    "failover",
+    "single-node",
+    "security",
+    "transactions",
+    "cold-read",
+    "curves",
+    "footprint",
+    "operator",
+)
 
 BROKERS = ("dohle", "apache")
 WITH_BARE_LOOP = (*BROKERS, "bare")
@@ -20,9 +32,9 @@ NODE, TLS_NODE, CLUSTER = "node", "tls-node", "cluster"
 class Row:
     """Describes a row of a table, which shows the median of the value `key` in the results of each server.
 
-    The targets are upper limits for Dohle's value: `to_apache` times Apache Kafka's value, `to_bare` times the
-    bare loop's value, and `limit` in the row's unit. All must be met, or only one of them if `either` is set.
-    Only the output of a run shows them. The documentation does not.
+    The targets are upper limits for Dohle's value: `to_apache` times Apache Kafka's value, `to_bare` times
+    the bare loop's value, and `limit` in the row's unit. All must be met, or only one of them if `either` is
+    set. Only the output of a run shows them. The documentation does not.
     """
 
     title: str
@@ -39,10 +51,10 @@ class Row:
 class Benchmark:
     """Describes one measurement.
 
-    `measure` receives a Trial for one of `servers`, and returns a list of results. A result is a dictionary of
-    numbers. With `rounds`, `measure` is called several times, and the servers take turns if they share nodes.
-    `uses` names a shared server. If it is None, no other server runs during the measurement. A `slow` benchmark
-    runs only on request.
+    `measure` receives a Trial for one of `servers`, and returns a list of results. A result is a dictionary
+    of numbers. With `rounds`, `measure` is called several times, and the servers take turns if they share
+    nodes. `uses` names a shared server. If it is None, no other server runs during the measurement. A `slow`
+    benchmark runs only on request.
 
     A benchmark with an `axis` is a curve. `axis` names the varied parameter, and each result has its value
     under the key "x".

@@ -34,18 +34,29 @@ class RunnerTest(unittest.TestCase):
             if errors and (error := errors.pop(0)):
                 raise error
             return [{"value": len(self.calls)}]
+
         return Benchmark(name, measure, "everyday", [], **options)
 
     def run_all(self, benchmarks, kinds=("dohle",)):
         self.calls.clear()
         steps = runner.schedule(benchmarks, kinds, Sizes())
-        runner.run(steps, Results.read(self.path), self.path, Sizes(), SharedServers(self.base, {}), lambda _: None)
+        runner.run(
+            steps, Results.read(self.path), self.path, Sizes(), SharedServers(self.base, {}), lambda _: None
+        )
         return Results.read(self.path)
 
     def test_clusters_run_alone_and_single_nodes_take_turns(self):
-        self.run_all([self.benchmark("node", uses=NODE, rounds=True), self.benchmark("a", uses=CLUSTER), self.benchmark("b", uses=CLUSTER)],
-                     ("dohle", "apache", "bare"))
-        self.assertEqual(self.calls, ["a dohle", "b dohle", "a apache", "b apache", *["node dohle", "node apache"] * 3])
+        self.run_all(
+            [
+                self.benchmark("node", uses=NODE, rounds=True),
+                self.benchmark("a", uses=CLUSTER),
+                self.benchmark("b", uses=CLUSTER),
+            ],
+            ("dohle", "apache", "bare"),
+        )
+        self.assertEqual(
+            self.calls, ["a dohle", "b dohle", "a apache", "b apache", *["node dohle", "node apache"] * 3]
+        )
 
     def test_a_failure_ends_only_its_measurement_and_is_repeated_later(self):
         benchmarks = [self.benchmark("flaky", [None, KeyError("bug")], rounds=True), self.benchmark("good")]
@@ -56,10 +67,20 @@ class RunnerTest(unittest.TestCase):
 
         results = self.run_all(benchmarks)
         self.assertEqual(self.calls, ["flaky dohle"] * 3)
-        self.assertEqual((results.failures(), results.median("flaky", "dohle", "value"), results.median("good", "dohle", "value")), ([], 2, 3))
+        self.assertEqual(
+            (
+                results.failures(),
+                results.median("flaky", "dohle", "value"),
+                results.median("good", "dohle", "value"),
+            ),
+            ([], 2, 3),
+        )
 
     def test_an_interrupted_run_keeps_its_complete_measurements(self):
-        benchmarks = [self.benchmark("first"), self.benchmark("second", [None, KeyboardInterrupt()], rounds=True)]
+        benchmarks = [
+            self.benchmark("first"),
+            self.benchmark("second", [None, KeyboardInterrupt()], rounds=True),
+        ]
         with self.assertRaises(KeyboardInterrupt):
             self.run_all(benchmarks)
         self.assertEqual(len(self.run_all(benchmarks).of("second", "dohle")), 3)

@@ -53,9 +53,10 @@ def evict(paths):
 def warm_free_memory(size_bytes):
     """Keeps about `size_bytes` of the free memory cheap to use while the context is active.
 
-    A virtual machine may return free blocks of 2 MiB to its host after two seconds. The next use of such a block
-    can cost more than the server's own work, and would be attributed to the server that fills the page cache.
-    This function therefore touches the memory, and releases all of it except for one page in each megabyte.
+    A virtual machine may return free blocks of 2 MiB to its host after two seconds. The next use of such a
+    block can cost more than the server's own work, and would be attributed to the server that fills the page
+    cache. This function therefore touches the memory, and releases all of it except for one page in each
+    megabyte.
     """
     size_bytes = min(size_bytes, _field("/proc/meminfo", "MemAvailable") * 1024 // 2)
     with mmap.mmap(-1, size_bytes, flags=mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | mmap.MAP_POPULATE) as memory:
@@ -74,4 +75,7 @@ def describe():
     """Returns a phrase that names the processor and the memory."""
     model = re.search(r"^model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text(), re.MULTILINE)
     name = f" ({' '.join(model.group(1).split())})" if model else ""
-    return f"{len(os.sched_getaffinity(0))} cores{name} and {_field('/proc/meminfo', 'MemTotal') / 2**20:.0f} GiB of memory"
+    return (
+        f"{len(os.sched_getaffinity(0))} cores{name} and {_field('/proc/meminfo', 'MemTotal') / 2**20:.0f} "
+        "GiB of memory"
+    )

@@ -24,14 +24,23 @@ class Results:
         """Replaces the file atomically, so that an interrupted run can be continued."""
         path.parent.mkdir(parents=True, exist_ok=True)
         temporary = path.with_name(path.name + ".new")
-        temporary.write_text(json.dumps({"about": self.about, "measurements": self._measurements}, indent=1) + "\n")
+        temporary.write_text(
+            json.dumps({"about": self.about, "measurements": self._measurements}, indent=1) + "\n"
+        )
         os.replace(temporary, path)
 
     def add(self, benchmark, kind, results, seconds, failure=None):
         """Adds the results of one round, or the reason why it failed."""
-        entry = self._measurements.setdefault(benchmark, {}).setdefault(kind, {"results": [], "rounds": 0, "seconds": 0})
-        entry["results"] += [{key: float(f"{value:.5g}") if isinstance(value, float) else value for key, value in result.items()}
-                             for result in results]
+        entry = self._measurements.setdefault(benchmark, {}).setdefault(
+            kind, {"results": [], "rounds": 0, "seconds": 0}
+        )
+        entry["results"] += [
+            {
+                key: float(f"{value:.5g}") if isinstance(value, float) else value
+                for key, value in result.items()
+            }
+            for result in results
+        ]
         entry["rounds"] += 1
         entry["seconds"] = round(entry["seconds"] + seconds, 1)
         if failure:
@@ -53,17 +62,29 @@ class Results:
 
     def median(self, benchmark, kind, key, x=None):
         """Returns the median of a value, or None if it was not measured. `x` selects a point of a curve."""
-        values = [result[key] for result in self.of(benchmark, kind) if key in result and result.get("x") == x]
+        values = [
+            result[key] for result in self.of(benchmark, kind) if key in result and result.get("x") == x
+        ]
         return statistics.median(values) if values else None
 
     def points(self, benchmark):
         """Returns the values of "x" that a curve has, in the order of their measurement."""
-        return list(dict.fromkeys(result["x"] for kind in self._measurements.get(benchmark, {}) for result in self.of(benchmark, kind)))
+        return list(
+            dict.fromkeys(
+                result["x"]
+                for kind in self._measurements.get(benchmark, {})
+                for result in self.of(benchmark, kind)
+            )
+        )
 
     def failures(self):
         """Returns (benchmark, kind, reason) for each failed measurement."""
-        return [(benchmark, kind, entry["failure"]) for benchmark, kinds in self._measurements.items()
-                for kind, entry in kinds.items() if "failure" in entry]
+        return [
+            (benchmark, kind, entry["failure"])
+            for benchmark, kinds in self._measurements.items()
+            for kind, entry in kinds.items()
+            if "failure" in entry
+        ]
 
     def _entry(self, benchmark, kind):
         return self._measurements.get(benchmark, {}).get(kind, {})

@@ -27,14 +27,27 @@ def schedule(benchmarks, kinds, sizes):
     Each cluster serves all its benchmarks in a row. The single nodes take turns instead, so that a slow phase
     of the machine affects all of them alike.
     """
-    steps = [(b, kind) for kind in kinds for b in benchmarks if b.uses == CLUSTER for _ in range(rounds_of(b, sizes))]
+    steps = [
+        (b, kind)
+        for kind in kinds
+        for b in benchmarks
+        if b.uses == CLUSTER
+        for _ in range(rounds_of(b, sizes))
+    ]
     for uses in (TLS_NODE, NODE, None):
-        steps += [(b, kind) for b in benchmarks if b.uses == uses for _ in range(rounds_of(b, sizes)) for kind in kinds]
+        steps += [
+            (b, kind)
+            for b in benchmarks
+            if b.uses == uses
+            for _ in range(rounds_of(b, sizes))
+            for kind in kinds
+        ]
     return [(benchmark, kind) for benchmark, kind in steps if applies(benchmark, kind)]
 
 
 def run(steps, results, path, sizes, shared, say):
-    """Runs the steps whose measurement is not complete in `results`, and saves `results` to `path` after each.
+    """Runs the steps whose measurement is not complete in `results`, and saves `results` to `path` after
+    each.
 
     A failure is recorded, and ends only the measurement of that benchmark on that server.
     """
@@ -53,12 +66,19 @@ def run(steps, results, path, sizes, shared, say):
         try:
             shared.prepare_for(benchmark.uses, kind)
             with new_directory(shared.base) as directory:
-                measured = benchmark.measure(Trial(kind, directory, sizes, shared, report, (benchmark.name, kind) in warmed))
+                measured = benchmark.measure(
+                    Trial(kind, directory, sizes, shared, report, (benchmark.name, kind) in warmed)
+                )
             if benchmark.uses:
                 warmed.add((benchmark.name, kind))
             for result in measured:
                 point = f"{result['x']}: " if benchmark.axis else ""
-                report(point + ", ".join(f"{row.key} {result[row.key]:.4g}" for row in benchmark.rows if row.key in result))
+                report(
+                    point
+                    + ", ".join(
+                        f"{row.key} {result[row.key]:.4g}" for row in benchmark.rows if row.key in result
+                    )
+                )
         except Exception as error:  # A run takes long, so even a bug in one benchmark must not end it.
             failure = str(error) if isinstance(error, Failure) else "".join(traceback.format_exception(error))
             report(f"FAILED: {failure}")

@@ -37,14 +37,21 @@ def tls_settings(directory):
     """Returns the properties that add the listeners EC and RSA, which differ in the type of their key."""
     authority = certificates.Authority(directory)
     listeners = "PLAINTEXT://127.0.0.1:{port},EC://127.0.0.1:{ec_port},RSA://127.0.0.1:{rsa_port}"
-    return {"listeners": listeners + ",CONTROLLER://127.0.0.1:{controller_port}", "advertised.listeners": listeners,
-            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,EC:SSL,RSA:SSL",
-            "ssl.keystore.type": "PEM",
-            **{f"listener.name.{key}.ssl.keystore.location": str(authority.issue(key, key=key).pem) for key in ("ec", "rsa")}}
+    return {
+        "listeners": listeners + ",CONTROLLER://127.0.0.1:{controller_port}",
+        "advertised.listeners": listeners,
+        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,EC:SSL,RSA:SSL",
+        "ssl.keystore.type": "PEM",
+        **{
+            f"listener.name.{key}.ssl.keystore.location": str(authority.issue(key, key=key).pem)
+            for key in ("ec", "rsa")
+        },
+    }
 
 
 class Door:
     """Lets ClusterState use one listener both as the cluster and as its only node."""
+
     node_id, host = -1, "localhost"
 
     def __init__(self, port):
@@ -86,7 +93,8 @@ class Server:
     name = ""
 
     def __init__(self, directory, settings=None):
-        self.settings = settings or {}  # Further properties of a broker. A value may name a port, such as {port}.
+        # Further properties of a broker. A value may name a port, such as {port}.
+        self.settings = settings or {}
         self.directory = pathlib.Path(directory)
         self.process = None
         self.port = None
@@ -110,14 +118,24 @@ class Server:
         That request is a Produce request to `topic` if a topic is given, and otherwise a Metadata request.
         """
         flags = ["--topic", topic, "--partition", str(partition)] if topic else []
-        first = subprocess.Popen([str(LOAD), "first", "--port", str(self.port), *flags], stdout=subprocess.PIPE,
-                                 stderr=subprocess.PIPE, text=True)
+        first = subprocess.Popen(
+            [str(LOAD), "first", "--port", str(self.port), *flags],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            text=True,
+        )
         try:
             first.stdout.readline()
             with open(self.directory / "output", "ab") as output:
                 began = time.monotonic_ns()
-                self.process = subprocess.Popen(self.command(), stdout=output, stderr=output, cwd=self.directory,
-                                                stdin=subprocess.DEVNULL, preexec_fn=die_with_parent)
+                self.process = subprocess.Popen(
+                    self.command(),
+                    stdout=output,
+                    stderr=output,
+                    cwd=self.directory,
+                    stdin=subprocess.DEVNULL,
+                    preexec_fn=die_with_parent,
+                )
             deadline = time.monotonic() + START_DEADLINE_S
             while True:
                 try:
@@ -153,7 +171,9 @@ class Broker(Server):
         self.port, self.metrics_port = self.ports["port"], self.ports["metrics_port"]
         self.config = self.directory / "server.properties"
         extra = {key: value.format(**self.ports) for key, value in {**self.extra, **self.settings}.items()}
-        self.config.write_text(properties(self.directory / "data", self.port, self.ports["controller_port"], extra))
+        self.config.write_text(
+            properties(self.directory / "data", self.port, self.ports["controller_port"], extra)
+        )
 
 
 class Dohle(Broker):
@@ -177,15 +197,29 @@ class Baseline(Dohle):
 
 @functools.cache
 def class_path():
-    return subprocess.run([ROOT / "tests/support/kafka_jars.sh"], check=True, capture_output=True, text=True).stdout.strip()
+    return subprocess.run(
+        [ROOT / "tests/support/kafka_jars.sh"], check=True, capture_output=True, text=True
+    ).stdout.strip()
 
 
 def java_of_apache(*arguments):
     """Returns a java command with the options of Apache Kafka's start script: a heap of 1 GB and G1."""
-    return ["java", "-server", "-Xms1g", "-Xmx1g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-            "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent", "-XX:MaxInlineLevel=15",
-            "-Djava.awt.headless=true", "-cp", class_path(),
-            "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", *arguments]
+    return [
+        "java",
+        "-server",
+        "-Xms1g",
+        "-Xmx1g",
+        "-XX:+UseG1GC",
+        "-XX:MaxGCPauseMillis=20",
+        "-XX:InitiatingHeapOccupancyPercent=35",
+        "-XX:+ExplicitGCInvokesConcurrent",
+        "-XX:MaxInlineLevel=15",
+        "-Djava.awt.headless=true",
+        "-cp",
+        class_path(),
+        "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+        *arguments,
+    ]
 
 
 class Apache(Broker):
@@ -195,7 +229,11 @@ class Apache(Broker):
 
     def prepare(self):
         super().prepare()
-        run(java_of_apache("kafka.tools.StorageTool", "format", "--standalone", "-t", CLUSTER_ID, "-c", self.config))
+        run(
+            java_of_apache(
+                "kafka.tools.StorageTool", "format", "--standalone", "-t", CLUSTER_ID, "-c", self.config
+            )
+        )
 
     def command(self):
         return java_of_apache("kafka.Kafka", str(self.config))
@@ -210,8 +248,18 @@ class Bare(Server):
     def start(self, topic=None, partition=0):
         (self.directory / "data").mkdir(exist_ok=True)
         self.process = subprocess.Popen(
-            [str(LOAD), "bare", "--directory", str(self.directory / "data"), "--record-bytes", str(self.record_bytes)],
-            stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent)
+            [
+                str(LOAD),
+                "bare",
+                "--directory",
+                str(self.directory / "data"),
+                "--record-bytes",
+                str(self.record_bytes),
+            ],
+            stdout=subprocess.PIPE,
+            text=True,
+            preexec_fn=die_with_parent,
+        )
         line = self.process.stdout.readline()
         if not line:
             raise Failure("the bare loop did not start")

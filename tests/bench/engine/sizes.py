@@ -13,8 +13,8 @@ class Sizes:
     def __init__(self, quick=False, seconds=None):
         self.quick = quick
         self.rounds = 1 if quick or seconds else 3
-        # The single-node rows and the thread curve need more rounds, because they compare differences that are
-        # smaller than the noise of one round.
+        # The single-node rows and the thread curve need more rounds, because they compare differences that
+        # are smaller than the noise of one round.
         self.noisy_rounds = 1 if quick or seconds else 7
         self.window_s = seconds or (1 if quick else 2)  # The window of a load on a single node.
         self.cluster_window_s = seconds or (2 if quick else 8)

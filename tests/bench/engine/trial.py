@@ -40,7 +40,9 @@ def _new_node(kind, base, settings):
 def _bytes_to_delete(nodes):
     """Returns the size of the logs of deleted topics that the nodes have not removed yet."""
     try:
-        return sum(path.stat().st_size for node in nodes for path in node.directory.glob("data/*-delete/*.log"))
+        return sum(
+            path.stat().st_size for node in nodes for path in node.directory.glob("data/*-delete/*.log")
+        )
     except FileNotFoundError:  # A node is removing them right now.
         return math.inf
 
@@ -73,7 +75,8 @@ class SharedServers:
     def await_deletions(self):
         """Waits a limited time until the shared servers have removed the files of large deleted topics.
 
-        A broker removes them in the background, which would add to the cost and the latency of the next window.
+        A broker removes them in the background, which would add to the cost and the latency of the next
+        window.
         """
         if self._group in (NODE, TLS_NODE):
             nodes = list(self._running.values())
@@ -87,15 +90,23 @@ class SharedServers:
             time.sleep(0.1)
 
     def claim_first_warmup(self, kind):
-        """Returns True for the first call after the shared server of this kind has started, and otherwise False."""
+        """Returns True for the first call after the shared server of this kind has started, and otherwise
+        False.
+        """
         first = kind in self._running and kind not in self._loaded
         self._loaded.add(kind)
         return first
 
     def node(self, kind):
         if kind not in self._running:
-            tls = servers.tls_settings(self._stack.enter_context(new_directory(self.base))) if self._group == TLS_NODE else {}
-            self._running[kind] = self._stack.enter_context(_new_node(kind, self.base, {**tls, **self.settings}))
+            tls = (
+                servers.tls_settings(self._stack.enter_context(new_directory(self.base)))
+                if self._group == TLS_NODE
+                else {}
+            )
+            self._running[kind] = self._stack.enter_context(
+                _new_node(kind, self.base, {**tls, **self.settings})
+            )
             self._running[kind].start()
         return self._running[kind]
 
@@ -122,7 +133,8 @@ class Trial:
     def __init__(self, kind, directory, sizes, shared, say, warmed):
         self.kind, self.directory, self.sizes, self.say = kind, directory, sizes, say
         self._shared = shared
-        self._warmed = warmed  # True if an earlier round has already warmed up the shared server for this load.
+        # True if an earlier round has already warmed up the shared server for this load.
+        self._warmed = warmed
 
     @property
     def node(self):
@@ -131,7 +143,10 @@ class Trial:
 
     @property
     def cluster(self):
-        """Returns the shared cluster of a benchmark that uses CLUSTER. All its nodes must run again afterwards."""
+        """Returns the shared cluster of a benchmark that uses CLUSTER.
+
+        All its nodes must run again afterwards.
+        """
         return self._shared.cluster(self.kind)[0]
 
     @property
@@ -147,7 +162,10 @@ class Trial:
     def new_cluster(self, overrides=None, network=None, configure=lambda cluster: None):
         """Yields a running cluster of three nodes. `configure` can change the cluster before it starts."""
         settings = {**self._shared.settings, **(overrides or {})}
-        with new_directory(self.directory) as directory, clusters.new_cluster(self.kind, directory, settings, network) as cluster:
+        with (
+            new_directory(self.directory) as directory,
+            clusters.new_cluster(self.kind, directory, settings, network) as cluster,
+        ):
             configure(cluster)
             yield cluster.start()
 
@@ -157,7 +175,10 @@ class Trial:
 
     @contextlib.contextmanager
     def new_topic(self, node, partitions):
-        """Yields the name of a new topic on a single node, and then deletes the topic. The bare loop has no topics."""
+        """Yields the name of a new topic on a single node, and then deletes the topic.
+
+        The bare loop has no topics.
+        """
         name = self.new_name()
         if self.kind != "bare":
             servers.load("create", node.port, topic=name, partitions=partitions)
@@ -173,8 +194,8 @@ class Trial:
         """Calls window(), which returns the cost of a short load, until Apache Kafka's cost is stable.
 
         The warm-up ends after `limit_s`, except that the first load on a shared server may take as long as
-        Sizes.first_warmup_s. The other servers have no JIT compiler, so they get one window. Returns values to
-        add to a result.
+        Sizes.first_warmup_s. The other servers have no JIT compiler, so they get one window. Returns values
+        to add to a result.
         """
         if self._warmed:
             return {}

@@ -13,17 +13,18 @@ MAX_COMPILER_SHARE = 0.05
 def is_stable(costs, compiler_share):
     """Returns whether the warm-up can end, given the cost of each window so far.
 
-    `compiler_share` is the JIT compiler's share of the server's CPU time in the last window. A flat cost alone
-    proves nothing, because the cost is also flat while the compiler takes all spare CPU time.
+    `compiler_share` is the JIT compiler's share of the server's CPU time in the last window. A flat cost
+    alone proves nothing, because the cost is also flat while the compiler takes all spare CPU time.
     """
     if len(costs) < 2 * COMPARED_WINDOWS or compiler_share > MAX_COMPILER_SHARE:
         return False
-    earlier, latest = costs[-2 * COMPARED_WINDOWS:-COMPARED_WINDOWS], costs[-COMPARED_WINDOWS:]
+    earlier, latest = costs[-2 * COMPARED_WINDOWS : -COMPARED_WINDOWS], costs[-COMPARED_WINDOWS:]
     return statistics.mean(latest) >= (1 - MAX_IMPROVEMENT) * statistics.mean(earlier)
 
 
 def warm_up(window, pids, limit_s, say):
-    """Calls window(), which runs the load and returns its cost, until the cost is stable or `limit_s` has passed.
+    """Calls window(), which runs the load and returns its cost, until the cost is stable or `limit_s` has
+    passed.
 
     Returns the values that describe the warm-up in a result.
     """

@@ -1,7 +1,7 @@
 """Generates the parts of docs/performance.md and README.md that show the results of a run.
 
-A generated part is the text between the lines `<!-- bench: NAME -->` and `<!-- bench: end -->`. NAME is "about",
-"summary", "shortfalls", the name of a curve, or a list of sections.
+A generated part is the text between the lines `<!-- bench: NAME -->` and `<!-- bench: end -->`. NAME is
+"about", "summary", "shortfalls", the name of a curve, or a list of sections.
 """
 
 import json
@@ -20,8 +20,8 @@ RESULTS = "docs/performance.json"
 PAGES = ("docs/performance.md", "README.md")
 PART = re.compile(r"(<!-- bench: (?!end )(.+?) -->\n).*?(<!-- bench: end -->)", re.DOTALL)
 _END_TO_END = f"Producer to consumer (p99), three brokers at {LIGHT_RECORDS_PER_S} records/s"
-# The rows of the README, as (benchmark, key, title). A latency belongs here only if its load saturates neither
-# broker. Rows without a result are omitted.
+# The rows of the README, as (benchmark, key, title). A latency belongs here only if its load saturates
+# neither broker. Rows without a result are omitted.
 SUMMARY = [
     ("produce-100", "mb_per_s", "Peak produce throughput of one broker, 100 B records"),
     ("produce-1k", "mb_per_s", "Peak produce throughput of one broker, 1 KiB records"),
@@ -45,7 +45,10 @@ def plot_path(benchmark):
 
 def _about(results):
     about = results.about
-    text = about.get("note") or f"The results come from one run on {about['date']}, on a machine with {about['machine']}."
+    text = (
+        about.get("note")
+        or f"The results come from one run on {about['date']}, on a machine with {about['machine']}."
+    )
     later = about.get("later", {})
     for origin in dict.fromkeys(later.values()):
         names = ", ".join(f"`{name}`" for name in later if later[name] == origin)
@@ -54,20 +57,37 @@ def _about(results):
 
 
 def _summary(results, benchmarks):
-    measured = {(benchmark.name, row.key): (benchmark, row, values) for benchmark, row, values in tables.measured_rows(results, benchmarks)}
+    measured = {
+        (benchmark.name, row.key): (benchmark, row, values)
+        for benchmark, row, values in tables.measured_rows(results, benchmarks)
+    }
     lines = [["Measured on the same two cores", "Dohle", f"Apache Kafka {packages.KAFKA_VERSION}"]]
     for name, key, title in SUMMARY:
         if (name, key) in measured:
             benchmark, row, values = measured[name, key]
-            lines.append([title, *(tables.cell(results, benchmark, kind, values.get(kind), row.unit) for kind in ("dohle", "apache"))])
+            lines.append(
+                [
+                    title,
+                    *(
+                        tables.cell(results, benchmark, kind, values.get(kind), row.unit)
+                        for kind in ("dohle", "apache")
+                    ),
+                ]
+            )
     table = tables.as_markdown(lines)
-    footnote = f"\n\n{tables.UNSTABLE} Apache Kafka's warm-up reached its time limit, so a longer one might improve this value."
+    footnote = (
+        f"\n\n{tables.UNSTABLE} Apache Kafka's warm-up reached its time limit, so a longer one might "
+        "improve this value."
+    )
     return table + (footnote if tables.UNSTABLE in table else "")
 
 
 def _shortfalls(results, benchmarks):
-    rows = [(benchmark, row, values) for benchmark, row, values in tables.measured_rows(results, benchmarks)
-            if verdicts.is_behind(row, values)]
+    rows = [
+        (benchmark, row, values)
+        for benchmark, row, values in tables.measured_rows(results, benchmarks)
+        if verdicts.is_behind(row, values)
+    ]
     return tables.as_markdown(tables.comparison(results, rows)) if rows else "This run has no such row."
 
 
@@ -86,8 +106,12 @@ def _curve(results, benchmark):
 def _sections(results, benchmarks):
     rows = tables.measured_rows(results, benchmarks)
     missing = [benchmark for benchmark in benchmarks if not tables.measured_rows(results, [benchmark])]
-    return "\n\n".join([*([tables.as_markdown(tables.comparison(results, rows))] if rows else []),
-                        *([_not_measured(missing)] if missing else [])])
+    return "\n\n".join(
+        [
+            *([tables.as_markdown(tables.comparison(results, rows))] if rows else []),
+            *([_not_measured(missing)] if missing else []),
+        ]
+    )
 
 
 def _part(name, results, benchmarks):
@@ -115,19 +139,34 @@ def _draw(results, benchmarks, docs):
     for benchmark in (benchmark for benchmark in benchmarks if benchmark.axis):
         path, points = docs / plot_path(benchmark), results.points(benchmark.name)
         path.unlink(missing_ok=True)
-        panels = [{"title": f"{row.title} ({row.unit})",
-                   "series": {name: [results.median(benchmark.name, kind, row.key, x) for x in points]
-                              for kind, name in tables.NAMES.items() if results.of(benchmark.name, kind)}} for row in benchmark.rows]
+        panels = [
+            {
+                "title": f"{row.title} ({row.unit})",
+                "series": {
+                    name: [results.median(benchmark.name, kind, row.key, x) for x in points]
+                    for kind, name in tables.NAMES.items()
+                    if results.of(benchmark.name, kind)
+                },
+            }
+            for row in benchmark.rows
+        ]
         if points:
             plots.append({"path": str(path), "axis": benchmark.axis, "points": points, "panels": panels})
     if plots:
-        run([packages.python_venv(HERE / "requirements.txt"), HERE / "plots.py"], stdin=json.dumps(plots), timeout_s=300)
+        run(
+            [packages.python_venv(HERE / "requirements.txt"), HERE / "plots.py"],
+            stdin=json.dumps(plots),
+            timeout_s=300,
+        )
 
 
 def publish(results, benchmarks, root=packages.ROOT):
     """Writes the results, the plots and the generated parts of the pages below `root`."""
     if results.about["changes"] or results.failures():
-        raise Failure("The documentation shows only runs with the default loads and settings, and without failed measurements.")
+        raise Failure(
+            "The documentation shows only runs with the default loads and settings, and without failed "
+            "measurements."
+        )
     results.write(root / RESULTS)
     for page in PAGES:
         (root / page).write_text(update((root / page).read_text(), results, benchmarks))

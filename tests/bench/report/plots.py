@@ -1,4 +1,7 @@
-"""Draws the plots that pages.py describes in JSON on standard input. It needs the packages of requirements.txt."""
+"""Draws the plots that pages.py describes in JSON on standard input.
+
+It needs the packages of requirements.txt.
+"""
 
 import json
 import sys
@@ -8,7 +11,12 @@ from matplotlib import ticker
 from matplotlib.figure import Figure
 
 # People with impaired colour vision can distinguish these colours and markers.
-STYLES = {"Dohle": ("#0072B2", "o"), "Apache Kafka": ("#D55E00", "s"), "Bare loop": ("#777777", "^"), "Baseline": ("#009E73", "v")}
+STYLES = {
+    "Dohle": ("#0072B2", "o"),
+    "Apache Kafka": ("#D55E00", "s"),
+    "Bare loop": ("#777777", "^"),
+    "Baseline": ("#009E73", "v"),
+}
 PLAIN_NUMBERS = ticker.FuncFormatter(lambda value, _: f"{value:,.0f}" if value >= 1000 else f"{value:g}")
 
 
@@ -43,7 +51,9 @@ def draw(plot):
         axes.yaxis.set_major_formatter(PLAIN_NUMBERS)
         axes.grid(axis="y", color="#dddddd")
         axes.spines[["top", "right"]].set_visible(False)
-    figure.legend(*axes.get_legend_handles_labels(), loc="outside lower center", ncols=len(STYLES), frameon=False)
+    figure.legend(
+        *axes.get_legend_handles_labels(), loc="outside lower center", ncols=len(STYLES), frameon=False
+    )
     figure.savefig(plot["path"], metadata={"Date": None})
 
 

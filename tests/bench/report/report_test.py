@@ -31,20 +31,38 @@ class VerdictTest(unittest.TestCase):
         self.assertIsNone(verdicts.meets_target(row, {"dohle": 5, "apache": 10}))
 
     def test_numbers_have_three_digits_and_no_exponent(self):
-        self.assertEqual([verdicts.number(v) for v in (0, 0.00001234, 0.7, 10, 99.96, 12345.6)], ["0", "0.000012", "0.7", "10", "100", "12,346"])
+        self.assertEqual(
+            [verdicts.number(v) for v in (0, 0.00001234, 0.7, 10, 99.96, 12345.6)],
+            ["0", "0.000012", "0.7", "10", "100", "12,346"],
+        )
 
 
 class PageTest(unittest.TestCase):
     def setUp(self):
-        self.benchmarks = [Benchmark("b", None, "everyday", [Row("Latency", "ms", "ms", limit=1), Row("Rate", "rate", "", higher_is_better=True)])]
+        self.benchmarks = [
+            Benchmark(
+                "b",
+                None,
+                "everyday",
+                [Row("Latency", "ms", "ms", limit=1), Row("Rate", "rate", "", higher_is_better=True)],
+            )
+        ]
         self.results = Results({"changes": {}})
         self.results.add("b", "dohle", [{"ms": ms, "rate": 9} for ms in (3, 90, 4)], 1)
         self.results.add("b", "apache", [{"ms": 2, "rate": 5, "stable": False}], 1)
 
     def test_the_shortfalls_replace_only_the_generated_part(self):
-        page = pages.update("Before\n<!-- bench: shortfalls -->\nold\n<!-- bench: end -->\nAfter", self.results, self.benchmarks)
-        self.assertEqual(page, "Before\n<!-- bench: shortfalls -->\n\n| Measurement | Dohle | Apache Kafka | Benchmark |\n|---|---|---|---|\n"
-                               "| Latency | 4 ms | 2 ms † | `b` |\n\n<!-- bench: end -->\nAfter")
+        page = pages.update(
+            "Before\n<!-- bench: shortfalls -->\nold\n<!-- bench: end -->\nAfter",
+            self.results,
+            self.benchmarks,
+        )
+        self.assertEqual(
+            page,
+            "Before\n<!-- bench: shortfalls -->\n\n| Measurement | Dohle | Apache Kafka | Benchmark |\n"
+            "|---|---|---|---|\n"
+            "| Latency | 4 ms | 2 ms † | `b` |\n\n<!-- bench: end -->\nAfter",
+        )
 
     def test_a_quick_run_is_not_published(self):
         self.results.about["changes"] = {"quick": True}
@@ -60,12 +78,26 @@ class DocumentationTest(unittest.TestCase):
         for page in pages.PAGES:
             text = (ROOT / page).read_text()
             self.assertRegex(text, pages.PART)
-            self.assertEqual(text, pages.update(text, self.results, self.benchmarks),
-                             f"{page} is outdated. Run `tests/bench/run --publish --json {pages.RESULTS}`.")
+            self.assertEqual(
+                text,
+                pages.update(text, self.results, self.benchmarks),
+                f"{page} is outdated. Run `tests/bench/run --publish --json {pages.RESULTS}`.",
+            )
 
     def test_every_benchmark_of_the_broker_has_a_place_on_the_page(self):
-        parts = {name for match in pages.PART.finditer((ROOT / pages.PAGES[0]).read_text()) for name in match[2].split()}
-        self.assertEqual([b.name for b in self.benchmarks if b.section != "operator" and (b.name if b.axis else b.section) not in parts], [])
+        parts = {
+            name
+            for match in pages.PART.finditer((ROOT / pages.PAGES[0]).read_text())
+            for name in match[2].split()
+        }
+        self.assertEqual(
+            [
+                b.name
+                for b in self.benchmarks
+                if b.section != "operator" and (b.name if b.axis else b.section) not in parts
+            ],
+            [],
+        )
 
     def test_every_row_of_the_readme_belongs_to_a_benchmark(self):
         known = {(benchmark.name, row.key) for benchmark in self.benchmarks for row in benchmark.rows}

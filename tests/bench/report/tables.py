@@ -1,4 +1,7 @@
-"""Builds the tables of a run. A table is a list of lines, each a list of cells, and starts with its header."""
+"""Builds the tables of a run.
+
+A table is a list of lines, each a list of cells, and starts with its header.
+"""
 
 from bench.report import verdicts
 
@@ -14,18 +17,28 @@ def values_of(results, benchmark, row, x=None):
 
 def measured_rows(results, benchmarks):
     """Returns (benchmark, row, values) for each row that has a value. Curves are not included."""
-    return [(benchmark, row, values) for benchmark in benchmarks if not benchmark.axis
-            for row in benchmark.rows if (values := values_of(results, benchmark, row))]
+    return [
+        (benchmark, row, values)
+        for benchmark in benchmarks
+        if not benchmark.axis
+        for row in benchmark.rows
+        if (values := values_of(results, benchmark, row))
+    ]
 
 
 def missed_targets(results, benchmarks):
-    return [(benchmark, row, values) for benchmark, row, values in measured_rows(results, benchmarks)
-            if verdicts.meets_target(row, values) is False]
+    return [
+        (benchmark, row, values)
+        for benchmark, row, values in measured_rows(results, benchmarks)
+        if verdicts.meets_target(row, values) is False
+    ]
 
 
 def cell(results, benchmark, kind, value, unit, x=None):
     """Formats a value, and marks it if the server's warm-up reached its time limit."""
-    unstable = any(result.get("stable") is False and result.get("x") == x for result in results.of(benchmark.name, kind))
+    unstable = any(
+        result.get("stable") is False and result.get("x") == x for result in results.of(benchmark.name, kind)
+    )
     return verdicts.with_unit(value, unit) + (f" {UNSTABLE}" if unstable and value is not None else "")
 
 
@@ -34,8 +47,14 @@ def comparison(results, rows, with_targets=False):
     lines = [["Measurement", *NAMES.values(), "Target", "Benchmark"]]
     for benchmark, row, values in rows:
         verdict = {True: ": met", False: ": **missed**", None: ""}[verdicts.meets_target(row, values)]
-        lines.append([row.title, *(cell(results, benchmark, kind, values.get(kind), row.unit) for kind in NAMES),
-                      verdicts.describe_target(row) + verdict if with_targets else "", f"`{benchmark.name}`"])
+        lines.append(
+            [
+                row.title,
+                *(cell(results, benchmark, kind, values.get(kind), row.unit) for kind in NAMES),
+                verdicts.describe_target(row) + verdict if with_targets else "",
+                f"`{benchmark.name}`",
+            ]
+        )
     return _without_empty_columns(lines)
 
 
@@ -49,7 +68,10 @@ def curve(results, benchmark):
     lines = [[benchmark.axis, *map(point_label, points)]]
     for row in benchmark.rows:
         for kind, name in NAMES.items():
-            cells = [cell(results, benchmark, kind, results.median(benchmark.name, kind, row.key, x), "", x) for x in points]
+            cells = [
+                cell(results, benchmark, kind, results.median(benchmark.name, kind, row.key, x), "", x)
+                for x in points
+            ]
             if any(cells):
                 lines.append([f"{row.title} in {row.unit}: {name}", *cells])
     return lines
@@ -67,4 +89,6 @@ def as_markdown(lines):
 def as_text(lines):
     plain = [[text.replace("`", "").replace("**", "") for text in line] for line in lines]
     widths = [max(map(len, column)) for column in zip(*plain)]
-    return "\n".join("  ".join(text.ljust(width) for text, width in zip(line, widths)).rstrip() for line in plain)
+    return "\n".join(
+        "  ".join(text.ljust(width) for text, width in zip(line, widths)).rstrip() for line in plain
+    )

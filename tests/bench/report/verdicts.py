@@ -15,8 +15,11 @@ def with_unit(value, unit):
 def _limits(row, values):
     """Returns (description, limit) for each target. The limit is None if its server was not measured."""
     relative = ((row.to_apache, "apache", "Apache Kafka"), (row.to_bare, "bare", "the bare loop"))
-    limits = [(f"{factor:.3g} × {name}", None if values.get(kind) is None else factor * values[kind])
-              for factor, kind, name in relative if factor]
+    limits = [
+        (f"{factor:.3g} × {name}", None if values.get(kind) is None else factor * values[kind])
+        for factor, kind, name in relative
+        if factor
+    ]
     return limits + ([] if row.limit is None else [(with_unit(row.limit, row.unit), row.limit)])
 
 

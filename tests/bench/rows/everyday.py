@@ -38,8 +38,10 @@ class _Load:
 
     def __init__(self, command, topic, properties, directory, pids, rate):
         self._pids = pids
-        self._child = Child([*command, topic, rate, records.write(directory), *map("=".join, properties.items())],
-                            directory / "clients.log")
+        self._child = Child(
+            [*command, topic, rate, records.write(directory), *map("=".join, properties.items())],
+            directory / "clients.log",
+        )
 
     def _line(self):
         line = self._child.next_line(120)
@@ -49,7 +51,12 @@ class _Load:
 
     def _sample(self):
         self._child.send("report")
-        return json.loads(self._line()), time.monotonic(), machine.cpu_s(self._pids), machine.cpu_s([self._child.process.pid])
+        return (
+            json.loads(self._line()),
+            time.monotonic(),
+            machine.cpu_s(self._pids),
+            machine.cpu_s([self._child.process.pid]),
+        )
 
     def await_start(self):
         self._line()
@@ -60,8 +67,13 @@ class _Load:
         time.sleep(seconds)
         result, *after = self._sample()
         elapsed_s, cpu_s, client_cpu_s = (b - a for a, b in zip(before, after))
-        return {**result, "cores": cpu_s / elapsed_s, "client_cores": client_cpu_s / elapsed_s,
-                "records_per_s": result["records"] / elapsed_s, "mib": machine.resident_mib(self._pids)}
+        return {
+            **result,
+            "cores": cpu_s / elapsed_s,
+            "client_cores": client_cpu_s / elapsed_s,
+            "records_per_s": result["records"] / elapsed_s,
+            "mib": machine.resident_mib(self._pids),
+        }
 
     def finish(self):
         self._child.process.stdin.close()
@@ -91,8 +103,15 @@ def _on_cluster(trial, cluster, command, properties, warmup_limit_s, rate=RECORD
     topic = trial.new_name()
     cluster.state.create_topic(topic, PARTITIONS, 3)
     cluster.await_whole(topic)
-    results = _measure(trial, command, topic, {"bootstrap.servers": cluster.bootstrap, **properties}, clusters.pids_of(cluster),
-                       warmup_limit_s, rate)
+    results = _measure(
+        trial,
+        command,
+        topic,
+        {"bootstrap.servers": cluster.bootstrap, **properties},
+        clusters.pids_of(cluster),
+        warmup_limit_s,
+        rate,
+    )
     cluster.state.delete_topic(topic)
     return results
 
@@ -111,11 +130,15 @@ def _with_java(trial):
 
 def _light(trial, command):
     """Measures the light load, and fails if its latency would mostly show the wait for a core."""
-    results = _on_cluster(trial, trial.cluster, command, {}, trial.sizes.cluster_warmup_s, LIGHT_RECORDS_PER_S)
+    results = _on_cluster(
+        trial, trial.cluster, command, {}, trial.sizes.cluster_warmup_s, LIGHT_RECORDS_PER_S
+    )
     cores = statistics.median(result["cores"] + result["client_cores"] for result in results)
     if cores > MAX_LIGHT_UTILIZATION * len(os.sched_getaffinity(0)) and not trial.sizes.quick:
-        raise Failure(f"The brokers and the clients used {cores:.2f} cores, which is too close to saturation. "
-                      "Use a larger machine, or lower LIGHT_RECORDS_PER_S.")
+        raise Failure(
+            f"The brokers and the clients used {cores:.2f} cores, which is too close to saturation. "
+            "Use a larger machine, or lower LIGHT_RECORDS_PER_S."
+        )
     return results
 
 
@@ -125,13 +148,19 @@ def _with_tls(trial):
 
 def _with_mutual_tls(trial):
     authority = certificates.Authority(trial.directory / "authority")
-    with trial.new_cluster(configure=lambda cluster: certificates.secure_cluster(cluster, authority)) as cluster:
-        return _on_cluster(trial, cluster, _librdkafka(), authority.issue("client").librdkafka(), trial.sizes.first_warmup_s)
+    with trial.new_cluster(
+        configure=lambda cluster: certificates.secure_cluster(cluster, authority)
+    ) as cluster:
+        return _on_cluster(
+            trial, cluster, _librdkafka(), authority.issue("client").librdkafka(), trial.sizes.first_warmup_s
+        )
 
 
 def _variant(name):
-    return [Row(f"{name}: CPU use of the three brokers", "cores", "cores"),
-            Row(f"{name}: p99 from produce to consume", "p99_ms", "ms")]
+    return [
+        Row(f"{name}: CPU use of the three brokers", "cores", "cores"),
+        Row(f"{name}: p99 from produce to consume", "p99_ms", "ms"),
+    ]
 
 
 def _light_rows(client):
@@ -140,16 +169,50 @@ def _light_rows(client):
 
 
 BENCHMARKS = [
-    Benchmark("everyday", _plain, "everyday",
-              [Row("librdkafka: CPU use of the three brokers", "cores", "cores", to_apache=0.15, to_bare=1.3, either=True),
-               Row("librdkafka: p50 from produce to consume", "p50_ms", "ms"),
-               Row("librdkafka: p99 from produce to consume", "p99_ms", "ms", limit=7.6),
-               Row("librdkafka: resident memory of the three brokers", "mib", "MiB")],
-              uses=CLUSTER, servers=WITH_BARE_LOOP),
-    Benchmark("everyday-java", _with_java, "everyday", [*_variant("Java clients"), Row("Java clients: resident memory of the three brokers", "mib", "MiB")], uses=CLUSTER),
+    Benchmark(
+        "everyday",
+        _plain,
+        "everyday",
+        [
+            Row(
+                "librdkafka: CPU use of the three brokers",
+                "cores",
+                "cores",
+                to_apache=0.15,
+                to_bare=1.3,
+                either=True,
+            ),
+            Row("librdkafka: p50 from produce to consume", "p50_ms", "ms"),
+            Row("librdkafka: p99 from produce to consume", "p99_ms", "ms", limit=7.6),
+            Row("librdkafka: resident memory of the three brokers", "mib", "MiB"),
+        ],
+        uses=CLUSTER,
+        servers=WITH_BARE_LOOP,
+    ),
+    Benchmark(
+        "everyday-java",
+        _with_java,
+        "everyday",
+        [*_variant("Java clients"), Row("Java clients: resident memory of the three brokers", "mib", "MiB")],
+        uses=CLUSTER,
+    ),
     Benchmark("everyday-tls", _with_tls, "everyday", _variant("librdkafka with TLS"), uses=CLUSTER),
-    Benchmark("everyday-mutual-tls", _with_mutual_tls, "everyday", _variant("Mutual TLS, also between the nodes"), slow=True),
+    Benchmark(
+        "everyday-mutual-tls",
+        _with_mutual_tls,
+        "everyday",
+        _variant("Mutual TLS, also between the nodes"),
+        slow=True,
+    ),
     # These benchmarks follow the heavier ones on the same cluster, which warm up Apache Kafka sooner.
-    Benchmark("light-librdkafka", lambda trial: _light(trial, _librdkafka()), "light", _light_rows("librdkafka"), uses=CLUSTER),
-    Benchmark("light-java", lambda trial: _light(trial, _java()), "light", _light_rows("Java clients"), uses=CLUSTER),
+    Benchmark(
+        "light-librdkafka",
+        lambda trial: _light(trial, _librdkafka()),
+        "light",
+        _light_rows("librdkafka"),
+        uses=CLUSTER,
+    ),
+    Benchmark(
+        "light-java", lambda trial: _light(trial, _java()), "light", _light_rows("Java clients"), uses=CLUSTER
+    ),
 ]

@@ -15,8 +15,20 @@ class Streams:
 
     def __init__(self, cluster, topic, partitions, rate=RATE, **options):
         self._cluster = cluster
-        self._all = {client: history.Stream(stream_argv(client), cluster.bootstrap, topic, partitions, client, cluster.directory / f"{client}.log",
-                                            rate=rate, idempotent=client == "java", **options) for client in ("librdkafka", "java")}
+        self._all = {
+            client: history.Stream(
+                stream_argv(client),
+                cluster.bootstrap,
+                topic,
+                partitions,
+                client,
+                cluster.directory / f"{client}.log",
+                rate=rate,
+                idempotent=client == "java",
+                **options,
+            )
+            for client in ("librdkafka", "java")
+        }
 
     def __enter__(self):
         self.progress("at first")
@@ -31,7 +43,10 @@ class Streams:
             stream.await_progress(what, 120)
 
     def gaps(self, since_us):
-        return {f"{client}_ms": history.longest_gap_ms(stream.acks(), since_us) for client, stream in self._all.items()}
+        return {
+            f"{client}_ms": history.longest_gap_ms(stream.acks(), since_us)
+            for client, stream in self._all.items()
+        }
 
     def drain(self):
         for stream in self._all.values():
@@ -66,7 +81,11 @@ def _kill(trial, role):
         began_us = time.monotonic_ns() // 1000
         victim.kill()
         # Keep measuring until the cluster has noticed the failure and further records have been acknowledged.
-        eventually(lambda: victim.node_id not in cluster.state.partitions(topic)[0].isr, "the killed node leaves the ISR", 60)
+        eventually(
+            lambda: victim.node_id not in cluster.state.partitions(topic)[0].isr,
+            "the killed node leaves the ISR",
+            60,
+        )
         streams.progress("without the node")
         streams.progress("without the node")
         gaps = streams.gaps(began_us)
@@ -81,8 +100,13 @@ def _failover(role, subject, limit_ms, slow=False):
     def measure(trial):
         # Apache Kafka's pause is its session timeout, and each restart takes long, so one round is enough.
         return [_kill(trial, role) for _ in range(1 if trial.kind == "apache" else trial.sizes.failovers)]
-    rows = [Row(f"{subject} is killed: pause of a {client} producer", f"{client.lower()}_ms", "ms", limit=limit_ms)
-            for client in ("librdkafka", "Java")]
+
+    rows = [
+        Row(
+            f"{subject} is killed: pause of a {client} producer", f"{client.lower()}_ms", "ms", limit=limit_ms
+        )
+        for client in ("librdkafka", "Java")
+    ]
     return Benchmark(f"killed-{role}", measure, "failover", rows, uses=CLUSTER, slow=slow)
 
 
@@ -114,7 +138,15 @@ BENCHMARKS = [
     _failover("follower", "A follower", 500, slow=True),
     _failover("controller", "The active controller", 2000, slow=True),
     _failover("both", "A leader that is also the active controller", 2000),
-    Benchmark("rolling-restart", _rolling_restart, "failover",
-              [Row("Rolling restart: p99 of produce", "p99_ms", "ms", to_apache=1 / 3),
-               Row("Rolling restart: failed records", "errors", "", limit=0)], uses=CLUSTER, slow=True),
+    Benchmark(
+        "rolling-restart",
+        _rolling_restart,
+        "failover",
+        [
+            Row("Rolling restart: p99 of produce", "p99_ms", "ms", to_apache=1 / 3),
+            Row("Rolling restart: failed records", "errors", "", limit=0),
+        ],
+        uses=CLUSTER,
+        slow=True,
+    ),
 ]

@@ -1,7 +1,7 @@
 """Measures a consumer group (KIP-848) with 1,000 members and 2,000 partitions on a single node.
 
-Both brokers have their default settings. Each simulated member has its own connection, and behaves like the Java
-client: it waits for the interval in the last response, but acknowledges a new assignment at once.
+Both brokers have their default settings. Each simulated member has its own connection, and behaves like the
+Java client: it waits for the interval in the last response, but acknowledges a new assignment at once.
 """
 
 import contextlib
@@ -20,8 +20,9 @@ from harness.process import Failure
 
 GROUP = TOPIC = "bench"
 MEMBERS, PARTITIONS = 1000, 2000
-# This many further members join one by one. Any member can give up a partition for them. In a slightly smaller group,
-# only the few members with three partitions could, and a join would take up to one heartbeat interval.
+# This many further members join one by one. Any member can give up a partition for them. In a slightly
+# smaller group, only the few members with three partitions could, and a join would take up to one heartbeat
+# interval.
 TIMED_JOINS = 3
 INTERVAL_S = 5
 IN_FLIGHT = 50  # The number of members that send a heartbeat at the same time while its cost is measured.
@@ -39,7 +40,12 @@ class Member:
 
     def request(self):
         """Returns the next heartbeat with its size prefix."""
-        body = {"groupId": GROUP, "memberId": self._id, "memberEpoch": self.epoch, "topicPartitions": self.unacknowledged}
+        body = {
+            "groupId": GROUP,
+            "memberId": self._id,
+            "memberEpoch": self.epoch,
+            "topicPartitions": self.unacknowledged,
+        }
         if self.epoch == 0:
             body.update(rebalanceTimeoutMs=300_000, subscribedTopicNames=[TOPIC], topicPartitions=[])
         data = self._protocol.request("ConsumerGroupHeartbeat", 1, body)
@@ -78,7 +84,8 @@ class Group:
         self._numbers = itertools.count()
         self._random = random.Random(1)
         self.members = []
-        with contextlib.closing(wire.Connection(server.port, 60)) as connection:  # This creates __consumer_offsets.
+        # This creates __consumer_offsets.
+        with contextlib.closing(wire.Connection(server.port, 60)) as connection:
             connection.send(self._protocol.request("FindCoordinator", 3, {"key": GROUP}))
             connection.receive()
 
@@ -98,7 +105,10 @@ class Group:
         return member
 
     def _run_until(self, done, idle=True):
-        """Runs until done() is true. With `idle`, it also waits for a moment at which no request is in flight."""
+        """Runs until done() is true.
+
+        With `idle`, it also waits for a moment at which no request is in flight.
+        """
         deadline = time.monotonic() + DEADLINE_S
         while (idle and len(self._due) < len(self.members)) or not done():
             if time.monotonic() > deadline:
@@ -106,14 +116,22 @@ class Group:
             while self._due and self._due[0][0] <= time.monotonic():
                 member = heapq.heappop(self._due)[2]
                 member.socket.sendall(member.request())
-            for key, _ in self._selector.select(max(0, self._due[0][0] - time.monotonic()) if self._due else 1):
+            for key, _ in self._selector.select(
+                max(0, self._due[0][0] - time.monotonic()) if self._due else 1
+            ):
                 self._schedule(key.data, key.data.handle(key.data.receive()))
 
     def settle(self):
         """Waits until all members have the same epoch and have acknowledged all partitions."""
         members = self.members
-        self._run_until(lambda: all(m.epoch == members[0].epoch and m.partitions and m.unacknowledged is None for m in members)
-                        and sum(m.partitions for m in members) == PARTITIONS)
+        self._run_until(
+            lambda: (
+                all(
+                    m.epoch == members[0].epoch and m.partitions and m.unacknowledged is None for m in members
+                )
+                and sum(m.partitions for m in members) == PARTITIONS
+            )
+        )
 
     def spread(self):
         """Distributes the heartbeats evenly over the interval, and lets each member send one."""
@@ -137,14 +155,17 @@ class Group:
         count, began, cpu_s = 0, time.monotonic(), self._server.cpu_s()
         while time.monotonic() < began + seconds:
             for first in range(0, len(requests), IN_FLIGHT):
-                for member, request in requests[first:first + IN_FLIGHT]:
+                for member, request in requests[first : first + IN_FLIGHT]:
                     member.socket.sendall(request)
-                for member, _ in requests[first:first + IN_FLIGHT]:
+                for member, _ in requests[first : first + IN_FLIGHT]:
                     data = member.receive()
                     if data[9:11] != b"\0\0":  # The error code follows the header and the throttle time.
                         member.handle(data)
             count += len(requests)
-        return {"cpu_us": (self._server.cpu_s() - cpu_s) * 1e6 / count, "per_s": count / (time.monotonic() - began)}
+        return {
+            "cpu_us": (self._server.cpu_s() - cpu_s) * 1e6 / count,
+            "per_s": count / (time.monotonic() - began),
+        }
 
 
 def _large_group(trial):
@@ -154,13 +175,28 @@ def _large_group(trial):
             for index in range(MEMBERS):
                 group.add(index * INTERVAL_S / MEMBERS)
             group.settle()
-            warmup = trial.warm_up(lambda: group.timed_heartbeats(2)["cpu_us"], [node.pid], 6 if trial.sizes.quick else 30)
+            warmup = trial.warm_up(
+                lambda: group.timed_heartbeats(2)["cpu_us"], [node.pid], 6 if trial.sizes.quick else 30
+            )
             group.spread()
             joins = [group.timed_join() for _ in range(TIMED_JOINS)]
             return [{**join, **group.timed_heartbeats(2), **warmup} for join in joins]
 
 
-BENCHMARKS = [Benchmark("large-group", _large_group, "groups", [
-    Row("A group of 1,000 members: CPU time of a heartbeat", "cpu_us", "µs", to_apache=1 / 4),
-    Row("A group of 1,000 members: time until a new member has its partitions", "join_ms", "ms", to_apache=1 / 2),
-    Row("A group of 1,000 members: CPU time of the rebalance after a join", "rebalance_cpu_s", "s")])]
+BENCHMARKS = [
+    Benchmark(
+        "large-group",
+        _large_group,
+        "groups",
+        [
+            Row("A group of 1,000 members: CPU time of a heartbeat", "cpu_us", "µs", to_apache=1 / 4),
+            Row(
+                "A group of 1,000 members: time until a new member has its partitions",
+                "join_ms",
+                "ms",
+                to_apache=1 / 2,
+            ),
+            Row("A group of 1,000 members: CPU time of the rebalance after a join", "rebalance_cpu_s", "s"),
+        ],
+    )
+]

@@ -82,7 +82,13 @@ class Bench:
         self.operator.write(self.cluster + more)
 
     def ready_topics(self):
-        return len(re.findall(r'^dohle_topic_condition\{.*condition="Ready"\} 1$', self.operator.get("/metrics"), re.MULTILINE))
+        return len(
+            re.findall(
+                r'^dohle_topic_condition\{.*condition="Ready"\} 1$',
+                self.operator.get("/metrics"),
+                re.MULTILINE,
+            )
+        )
 
     def broker_metrics(self):
         host = self.operator.find("Pod", "bench-broker-0")["status"]["podIP"]
@@ -90,6 +96,7 @@ class Bench:
         def get():
             with urllib.request.urlopen(f"http://{host}:9404/metrics", timeout=5) as response:
                 return response.read().decode()
+
         return get
 
 
@@ -105,9 +112,21 @@ def first_record(base):
 
     kcat exits when it cannot connect, so it is started repeatedly.
     """
-    produce = [packages.command("kcat", "kcat"), "-P", "-t", "topic-0", "-X", "acks=all", "-X", "topic.metadata.refresh.fast.interval.ms=20"]
+    produce = [
+        packages.command("kcat", "kcat"),
+        "-P",
+        "-t",
+        "topic-0",
+        "-X",
+        "acks=all",
+        "-X",
+        "topic.metadata.refresh.fast.interval.ms=20",
+    ]
     with Bench(base, topics(1)) as bench:
-        until(lambda: run([*produce, "-b", f"localhost:{bench.port}"], stdin="record\n", check=False)[0] == 0, 30)
+        until(
+            lambda: run([*produce, "-b", f"localhost:{bench.port}"], stdin="record\n", check=False)[0] == 0,
+            30,
+        )
         return {"ms": (time.monotonic() - bench.began) * 1000}
 
 
@@ -161,7 +180,9 @@ def as_pods_start(folder, seconds):
     program.parent.mkdir(parents=True)
     shutil.copy(PROGRAM, program)
     broker = program.with_name("dohle-broker")
-    broker.write_text(f'#!/bin/sh\nsleep {seconds}\nexec {pathlib.Path(PROGRAM).with_name("dohle-broker")} "$@"\n')
+    broker.write_text(
+        f'#!/bin/sh\nsleep {seconds}\nexec {pathlib.Path(PROGRAM).with_name("dohle-broker")} "$@"\n'
+    )
     broker.chmod(0o755)
     return program
 
@@ -175,25 +196,48 @@ def roll(base, start_s=0):
     folder = base / f"operator-{time.monotonic_ns()}"
     state = ClusterState(Door(port))
     program = as_pods_start(folder, start_s) if start_s else PROGRAM
-    operator = LocalOperator(folder / "manifests", ROLLED.format(requests=400, width="33%", port=port), program=program)
+    operator = LocalOperator(
+        folder / "manifests", ROLLED.format(requests=400, width="33%", port=port), program=program
+    )
     try:
         before = ready_generation(operator.until("Cluster", "bench", ready_generation, 300))
         racks = [[rack + 3 * i for i in range(3)] for rack in range(3)]
         assignment = {p: [racks[(p + i) % 3][p // 3 ** (i + 1) % 3] for i in range(3)] for p in range(300)}
-        state.create_topic("rolled", len(assignment), assignment=assignment, configs={"min.insync.replicas": 2})
+        state.create_topic(
+            "rolled", len(assignment), assignment=assignment, configs={"min.insync.replicas": 2}
+        )
         until(lambda: state.whole(["rolled"]), 60, 0.5)
         # Write to every partition. The log of an empty partition is only created when its broker stops, which
         # would slow down the first rolling restart.
-        run([packages.command("kcat", "kcat"), "-P", "-b", f"localhost:{port}", "-t", "rolled", "-X", "sticky.partitioning.linger.ms=0"],
-            stdin="record\n" * 20 * len(assignment))
+        run(
+            [
+                packages.command("kcat", "kcat"),
+                "-P",
+                "-b",
+                f"localhost:{port}",
+                "-t",
+                "rolled",
+                "-X",
+                "sticky.partitioning.linger.ms=0",
+            ],
+            stdin="record\n" * 20 * len(assignment),
+        )
         result = {}
         errors = 0
         for requests, width, figure in ((401, "33%", "wide_s"), (402, "1", "serial_s")):
-            producer = NumberedProducer([packages.command("kcat", "kcat")], f"localhost:{port}", "rolled", folder / f"{figure}.producer.err",
-                                        "-X", "message.timeout.ms=60000")
+            producer = NumberedProducer(
+                [packages.command("kcat", "kcat")],
+                f"localhost:{port}",
+                "rolled",
+                folder / f"{figure}.producer.err",
+                "-X",
+                "message.timeout.ms=60000",
+            )
             began = time.monotonic()
             operator.write(ROLLED.format(requests=requests, width=width, port=port))
-            before = ready_generation(operator.until("Cluster", "bench", lambda c, past=before: ready_generation(c) > past, 600))
+            before = ready_generation(
+                operator.until("Cluster", "bench", lambda c, past=before: ready_generation(c) > past, 600)
+            )
             result[figure] = time.monotonic() - began
             try:
                 producer.end()
@@ -206,27 +250,64 @@ def roll(base, start_s=0):
 
 
 def operator_benchmark(name, measure, rows, repeat=False):
-    """Returns a benchmark of the operator. `measure` receives a directory and the Sizes, and returns one result."""
+    """Returns a benchmark of the operator.
+
+    `measure` receives a directory and the Sizes, and returns one result.
+    """
+
     def results(trial):
         return [measure(trial.directory, trial.sizes) for _ in range(trial.sizes.starts if repeat else 1)]
+
     return Benchmark(f"operator-{name}", results, "operator", rows, servers=("dohle",), slow=True)
 
 
 CLIENT_ERRORS = Row("Client errors", "errors", "", limit=0)
-_ROLL_DETAILS = [Row("Restart in waves", "wide_s", "s"), Row("Restart one at a time", "serial_s", "s"), CLIENT_ERRORS]
+_ROLL_DETAILS = [
+    Row("Restart in waves", "wide_s", "s"),
+    Row("Restart one at a time", "serial_s", "s"),
+    CLIENT_ERRORS,
+]
 BENCHMARKS = [
-    operator_benchmark("start", lambda base, _: start(base),
-                       [Row("Time from the start to the first reconciliation", "ms", "ms", limit=200)], repeat=True),
-    operator_benchmark("record", lambda base, _: first_record(base),
-                       [Row("Time from the start to the first acknowledged record", "ms", "ms", limit=1000)], repeat=True),
-    operator_benchmark("change", lambda base, _: change(base),
-                       [Row("Time from a changed file to the new partition", "ms", "ms", limit=1000)], repeat=True),
-    operator_benchmark("idle", lambda base, _: idle(base), [Row("Resident memory when idle", "mib", "MiB", limit=20)]),
-    operator_benchmark("topics", lambda base, sizes: many(base, sizes.many_partitions),
-                       [Row("Time until 10,000 new Topics are ready", "s", "s", limit=60),
-                        Row("Resident memory with 10,000 Topics", "mib", "MiB", limit=64)]),
-    operator_benchmark("roll", lambda base, _: roll(base),
-                       [Row("Restart nine brokers in waves, relative to one at a time", "share", "", limit=1 / 3), *_ROLL_DETAILS]),
-    operator_benchmark("roll-pods", lambda base, _: roll(base, POD_START_S),
-                       [Row("The same restart with brokers that take 5 s to start", "share", "", limit=0.4), *_ROLL_DETAILS]),
+    operator_benchmark(
+        "start",
+        lambda base, _: start(base),
+        [Row("Time from the start to the first reconciliation", "ms", "ms", limit=200)],
+        repeat=True,
+    ),
+    operator_benchmark(
+        "record",
+        lambda base, _: first_record(base),
+        [Row("Time from the start to the first acknowledged record", "ms", "ms", limit=1000)],
+        repeat=True,
+    ),
+    operator_benchmark(
+        "change",
+        lambda base, _: change(base),
+        [Row("Time from a changed file to the new partition", "ms", "ms", limit=1000)],
+        repeat=True,
+    ),
+    operator_benchmark(
+        "idle", lambda base, _: idle(base), [Row("Resident memory when idle", "mib", "MiB", limit=20)]
+    ),
+    operator_benchmark(
+        "topics",
+        lambda base, sizes: many(base, sizes.many_partitions),
+        [
+            Row("Time until 10,000 new Topics are ready", "s", "s", limit=60),
+            Row("Resident memory with 10,000 Topics", "mib", "MiB", limit=64),
+        ],
+    ),
+    operator_benchmark(
+        "roll",
+        lambda base, _: roll(base),
+        [
+            Row("Restart nine brokers in waves, relative to one at a time", "share", "", limit=1 / 3),
+            *_ROLL_DETAILS,
+        ],
+    ),
+    operator_benchmark(
+        "roll-pods",
+        lambda base, _: roll(base, POD_START_S),
+        [Row("The same restart with brokers that take 5 s to start", "share", "", limit=0.4), *_ROLL_DETAILS],
+    ),
 ]

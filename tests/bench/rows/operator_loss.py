@@ -49,11 +49,21 @@ class _Three:
         shutil.rmtree(self._folder, ignore_errors=True)
 
     def whole(self):
-        """Returns True if a broker reports all replicas of the topics in sync, and raises Failure otherwise."""
+        """Returns True if a broker reports all replicas of the topics in sync, and raises Failure
+        otherwise.
+        """
         return self.state.whole(self.topics)
 
     def stream(self, topic, partitions):
-        stream = history.Stream(stream_argv("librdkafka"), f"localhost:{self.port}", topic, partitions, topic, self._folder / "stream.log", rate=200)
+        stream = history.Stream(
+            stream_argv("librdkafka"),
+            f"localhost:{self.port}",
+            topic,
+            partitions,
+            topic,
+            self._folder / "stream.log",
+            rate=200,
+        )
         stream.await_progress("at first", LONG_S)
         return stream
 
@@ -90,11 +100,21 @@ def refill(base, replica_bytes):
             began = time.monotonic()
             os.kill(pid, signal.SIGKILL)
             detected = until(lambda: _lacks(three), LONG_S, 0.05)
-            up = until(lambda: three.pid(LOST) not in (None, pid) and any(three.volume(LOST).glob("**/*-0")), LONG_S, 0.05)
+            up = until(
+                lambda: three.pid(LOST) not in (None, pid) and any(three.volume(LOST).glob("**/*-0")),
+                LONG_S,
+                0.05,
+            )
             until(lambda: _is_whole(three), LONG_S, 0.1)
             total = time.monotonic() - began
             refill_s = total - detected - up
-            return {"share": refill_s / (held / (THROTTLE_MB * MB)), "refill_s": refill_s, "total_s": total, "gb": held / 1e9, **_end(stream)}
+            return {
+                "share": refill_s / (held / (THROTTLE_MB * MB)),
+                "refill_s": refill_s,
+                "total_s": total,
+                "gb": held / 1e9,
+                **_end(stream),
+            }
 
 
 def _is_whole(three):
@@ -123,21 +143,42 @@ def broker_loss(base):
             until(lambda: _led_by_others(three), LONG_S, 0.01)
             led_s = time.monotonic() - began
             until(lambda: _is_whole(three), LONG_S, 0.1)
-            return {"led_s": led_s, "led_before": len(led), "whole_s": time.monotonic() - began, **_end(stream)}
+            return {
+                "led_s": led_s,
+                "led_before": len(led),
+                "whole_s": time.monotonic() - began,
+                **_end(stream),
+            }
 
 
 def _led_by_others(three):
     with contextlib.suppress(Failure):
         topics = three.state.topics(three.topics)
-        return all(p.leader >= 0 and LOST not in p.isr and p.leader != LOST for partitions in topics.values() for p in partitions.values())
+        return all(
+            p.leader >= 0 and LOST not in p.isr and p.leader != LOST
+            for partitions in topics.values()
+            for p in partitions.values()
+        )
     return False
 
 
 _PRODUCER = [Row("The producer's longest pause", "gap_ms", "ms"), CLIENT_ERRORS]
 BENCHMARKS = [
-    operator_benchmark("refill", lambda base, sizes: refill(base, sizes.refilled_bytes),
-                       [Row("Refill a lost disk of 1 GB, relative to a copy at the throttle", "share", "", limit=1.5),
-                        Row("Time from the kill until the disk is refilled", "total_s", "s"), *_PRODUCER]),
-    operator_benchmark("loss", lambda base, _: broker_loss(base),
-                       [Row("Time until 300 partitions have leaders after a broker is killed", "led_s", "s", limit=1), *_PRODUCER]),
+    operator_benchmark(
+        "refill",
+        lambda base, sizes: refill(base, sizes.refilled_bytes),
+        [
+            Row("Refill a lost disk of 1 GB, relative to a copy at the throttle", "share", "", limit=1.5),
+            Row("Time from the kill until the disk is refilled", "total_s", "s"),
+            *_PRODUCER,
+        ],
+    ),
+    operator_benchmark(
+        "loss",
+        lambda base, _: broker_loss(base),
+        [
+            Row("Time until 300 partitions have leaders after a broker is killed", "led_s", "s", limit=1),
+            *_PRODUCER,
+        ],
+    ),
 ]

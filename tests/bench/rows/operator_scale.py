@@ -57,8 +57,23 @@ def now_us():
 
 def fill(port, topic, size):
     """Writes `size` bytes to the topic, as random records of 1 KiB that are spread over the partitions."""
-    kcat = subprocess.Popen([packages.command("kcat", "kcat"), "-P", "-b", f"localhost:{port}", "-t", topic, "-X", "acks=all", "-X", "linger.ms=20",
-                             "-X", "batch.size=1000000"], stdin=subprocess.PIPE)
+    kcat = subprocess.Popen(
+        [
+            packages.command("kcat", "kcat"),
+            "-P",
+            "-b",
+            f"localhost:{port}",
+            "-t",
+            topic,
+            "-X",
+            "acks=all",
+            "-X",
+            "linger.ms=20",
+            "-X",
+            "batch.size=1000000",
+        ],
+        stdin=subprocess.PIPE,
+    )
     lines = b"".join(base64.b64encode(os.urandom(765)) + b"\n" for _ in range(1024))
     for _ in range(size // len(lines)):
         kcat.stdin.write(lines)
@@ -76,11 +91,18 @@ class Brokers:
     def _sum(self, broker, family):
         host = self._operator.find("Pod", f"bench-broker-{broker}")["status"]["podIP"]
         with urllib.request.urlopen(f"http://{host}:9404/metrics", timeout=5) as response:
-            return sum(float(value) for value in re.findall(rf"^{family}(?:{{.*}})? (\S+)$", response.read().decode(), re.MULTILINE))
+            return sum(
+                float(value)
+                for value in re.findall(
+                    rf"^{family}(?:{{.*}})? (\S+)$", response.read().decode(), re.MULTILINE
+                )
+            )
 
     def fetched(self, ids):
         """Returns the bytes that these brokers have replicated from others since they started."""
-        return sum(self._sum(broker, "kafka_server_brokertopicmetrics_replicationbytesin_total") for broker in ids)
+        return sum(
+            self._sum(broker, "kafka_server_brokertopicmetrics_replicationbytesin_total") for broker in ids
+        )
 
     def held(self, ids):
         return sum(self._sum(broker, "kafka_log_log_size") for broker in ids)
@@ -88,6 +110,7 @@ class Brokers:
     def settled(self, ids):
         def there(cluster):
             return ready(cluster) and [b["id"] for b in cluster["status"].get("brokers", [])] == ids
+
         self._operator.until("Cluster", "bench", there, LONG_S)
 
 
@@ -103,6 +126,7 @@ def grow_and_shrink(base, replica_bytes):
 
     def cluster(brokers):
         return CLUSTER.format(name="bench", brokers=brokers, port=port, more=BALANCE)
+
     operator = LocalOperator(folder / "manifests", cluster(3))
     brokers = Brokers(operator)
     stream = None
@@ -113,15 +137,27 @@ def grow_and_shrink(base, replica_bytes):
             state.create_topic(topic, partitions, 3, configs={"min.insync.replicas": 2})
         eventually(lambda: state.whole(["filled", "timed"]), "all replicas are in sync", LONG_S)
         fill(port, "filled", replica_bytes // 3)
-        stream = history.Stream(stream_argv("librdkafka"), f"localhost:{port}", "timed", 6, "timed", folder / "stream.log", rate=RATE)
+        stream = history.Stream(
+            stream_argv("librdkafka"),
+            f"localhost:{port}",
+            "timed",
+            6,
+            "timed",
+            folder / "stream.log",
+            rate=RATE,
+        )
         stream.await_progress("at first", LONG_S)
         calm_us = now_us()
         time.sleep(SETTLE_S)
         begin_us, began = now_us(), time.monotonic()
         operator.write(cluster(6))
         brokers.settled(list(range(6)))
-        eventually(lambda: len({i for p in state.topics(["filled"])["filled"].values() for i in p.replicas}) == 6,
-                   "all six brokers have replicas", LONG_S, 1)
+        eventually(
+            lambda: len({i for p in state.topics(["filled"])["filled"].values() for i in p.replicas}) == 6,
+            "all six brokers have replicas",
+            LONG_S,
+            1,
+        )
         _await_peace(operator)
         eventually(lambda: state.whole(["filled"]), "all replicas are in sync", LONG_S)
         out_s, out_us = time.monotonic() - began, now_us()
@@ -138,8 +174,16 @@ def grow_and_shrink(base, replica_bytes):
         acks, refused = stream.acks(), stream.refused()
         calm = _p99(acks, calm_us, begin_us)
         slow = max(_p99(acks, begin_us, out_us), _p99(acks, out_us, in_us))
-        return {"p99_share": slow / calm, "p99_ms": slow, "calm_p99_ms": calm, "out_s": out_s, "in_s": in_s, "moved_out": moved_out,
-                "moved_in": moved_in, "errors": len(refused)}
+        return {
+            "p99_share": slow / calm,
+            "p99_ms": slow,
+            "calm_p99_ms": calm,
+            "out_s": out_s,
+            "in_s": in_s,
+            "moved_out": moved_out,
+            "moved_in": moved_in,
+            "errors": len(refused),
+        }
     finally:
         if stream:
             stream.kill()
@@ -157,7 +201,8 @@ spec:
   partitions: 4
   autoscaling: {maxPartitions: 64, targetBytesPerSecondPerPartition: 200k, keyOrder: Relaxed}
 """
-CALM, BURST = 700, 3600  # The rates in records of 1 kB per second. They need almost 4 partitions and 18 partitions.
+# The rates in records of 1 kB per second. They need almost 4 partitions and 18 partitions.
+CALM, BURST = 700, 3600
 
 
 def burst(base):
@@ -169,16 +214,28 @@ def burst(base):
     """
     port = free_port()
     folder = base / f"operator-{time.monotonic_ns()}"
-    operator = LocalOperator(folder / "manifests", CLUSTER.format(name="bench", brokers=1, port=port, more="") + BURST_TOPIC)
+    operator = LocalOperator(
+        folder / "manifests", CLUSTER.format(name="bench", brokers=1, port=port, more="") + BURST_TOPIC
+    )
     load = None
     try:
         operator.until("Topic", "bursting", timeout_s=LONG_S)
-        load = NumberedProducer([packages.command("kcat", "kcat")], f"localhost:{port}", "bursting", folder / "producer.err",
-                                "-X", "topic.metadata.refresh.interval.ms=2000", "-X", "sticky.partitioning.linger.ms=0",
-                                rate=CALM, record=lambda number: f"{number:08d}".ljust(1000, "x"))
+        load = NumberedProducer(
+            [packages.command("kcat", "kcat")],
+            f"localhost:{port}",
+            "bursting",
+            folder / "producer.err",
+            "-X",
+            "topic.metadata.refresh.interval.ms=2000",
+            "-X",
+            "sticky.partitioning.linger.ms=0",
+            rate=CALM,
+            record=lambda number: f"{number:08d}".ljust(1000, "x"),
+        )
 
         def calm(topic):
             return (topic["status"].get("autoscaling") or {}).get("reason") == "WithinTargets"
+
         operator.until("Topic", "bursting", calm, LONG_S)
         time.sleep(SETTLE_S)
         load.rate = BURST
@@ -199,28 +256,45 @@ def burst(base):
 
 def _all_used(port, partitions):
     queries = [word for p in range(4, partitions) for word in ("-t", f"bursting:{p}:-1")]
-    ends = re.findall(r"offset (\d+)", run([packages.command("kcat", "kcat"), "-b", f"localhost:{port}", "-Q", *queries])[1])
+    ends = re.findall(
+        r"offset (\d+)", run([packages.command("kcat", "kcat"), "-b", f"localhost:{port}", "-Q", *queries])[1]
+    )
     return len(ends) == partitions - 4 and all(int(end) > 0 for end in ends)
 
 
 def _await_peace(operator):
     """Waits until the Cluster is Ready and has no planned steps."""
-    operator.until("Cluster", "bench", lambda cluster: ready(cluster) and not cluster["status"].get("plan"), LONG_S)
+    operator.until(
+        "Cluster", "bench", lambda cluster: ready(cluster) and not cluster["status"].get("plan"), LONG_S
+    )
 
 
 def crowd(base, clusters, count):
     """Measures the CPU usage and memory of an idle operator with many single-broker Clusters and Topics."""
     folder = base / f"operator-{time.monotonic_ns()}"
-    text = "".join(CLUSTER.format(name=f"bench-{i}", brokers=1, port=free_port(), more="") for i in range(clusters))
-    text += "".join(TOPIC.format(name=f"topic-{i}", partitions=1).replace("cluster: bench", f"cluster: bench-{i % clusters}") for i in range(count))
+    text = "".join(
+        CLUSTER.format(name=f"bench-{i}", brokers=1, port=free_port(), more="") for i in range(clusters)
+    )
+    text += "".join(
+        TOPIC.format(name=f"topic-{i}", partitions=1).replace(
+            "cluster: bench", f"cluster: bench-{i % clusters}"
+        )
+        for i in range(count)
+    )
     operator = LocalOperator(folder / "manifests", text)
     pids = [operator.process.pid]
     try:
-        took = until(lambda: operator.get("/metrics").count('condition="Ready"} 1\n') == clusters + count, LONG_S, 1)
+        took = until(
+            lambda: operator.get("/metrics").count('condition="Ready"} 1\n') == clusters + count, LONG_S, 1
+        )
         time.sleep(SETTLE_S)
         began, cpu = time.monotonic(), machine.cpu_s(pids)
         time.sleep(WATCH_S)
-        return {"core": (machine.cpu_s(pids) - cpu) / (time.monotonic() - began), "mib": machine.resident_mib(pids), "ready_s": took}
+        return {
+            "core": (machine.cpu_s(pids) - cpu) / (time.monotonic() - began),
+            "mib": machine.resident_mib(pids),
+            "ready_s": took,
+        }
     finally:
         operator.stop()
         shutil.rmtree(folder, ignore_errors=True)
@@ -233,18 +307,45 @@ def plan(brokers=100, partitions=100_000):
 
 
 BENCHMARKS = [
-    operator_benchmark("scale", lambda base, sizes: grow_and_shrink(base, sizes.scaled_bytes),
-                       [Row("Scale from three to six brokers and back: p99 of produce relative to before", "p99_share", "", limit=2),
-                        Row("Time to scale out", "out_s", "s"), Row("Time to scale in", "in_s", "s"),
-                        Row("Bytes copied to scale out, relative to the minimum", "moved_out", "", limit=1.05),
-                        Row("Bytes copied to scale in, relative to the minimum", "moved_in", "", limit=1.05), CLIENT_ERRORS]),
-    operator_benchmark("burst", lambda base, _: burst(base),
-                       [Row("Time to detect a burst", "detected_s", "s"),
-                        Row("Time from then until producers use the new partitions", "used_s", "s", limit=10)]),
-    operator_benchmark("crowd", lambda base, sizes: crowd(base, sizes.clusters, sizes.many_partitions),
-                       [Row("CPU use with 20 idle Clusters and 10,000 Topics", "core", "cores", limit=0.01),
-                        Row("Resident memory with the same resources", "mib", "MiB", limit=128)]),
-    operator_benchmark("plan", lambda *_: plan(),
-                       [Row("A balancing plan for 100 brokers and 100,000 partitions", "cpu_s", "CPU-s", limit=1),
-                        Row("Resident memory for that plan", "resident_mib", "MiB", limit=200)]),
+    operator_benchmark(
+        "scale",
+        lambda base, sizes: grow_and_shrink(base, sizes.scaled_bytes),
+        [
+            Row(
+                "Scale from three to six brokers and back: p99 of produce relative to before",
+                "p99_share",
+                "",
+                limit=2,
+            ),
+            Row("Time to scale out", "out_s", "s"),
+            Row("Time to scale in", "in_s", "s"),
+            Row("Bytes copied to scale out, relative to the minimum", "moved_out", "", limit=1.05),
+            Row("Bytes copied to scale in, relative to the minimum", "moved_in", "", limit=1.05),
+            CLIENT_ERRORS,
+        ],
+    ),
+    operator_benchmark(
+        "burst",
+        lambda base, _: burst(base),
+        [
+            Row("Time to detect a burst", "detected_s", "s"),
+            Row("Time from then until producers use the new partitions", "used_s", "s", limit=10),
+        ],
+    ),
+    operator_benchmark(
+        "crowd",
+        lambda base, sizes: crowd(base, sizes.clusters, sizes.many_partitions),
+        [
+            Row("CPU use with 20 idle Clusters and 10,000 Topics", "core", "cores", limit=0.01),
+            Row("Resident memory with the same resources", "mib", "MiB", limit=128),
+        ],
+    ),
+    operator_benchmark(
+        "plan",
+        lambda *_: plan(),
+        [
+            Row("A balancing plan for 100 brokers and 100,000 partitions", "cpu_s", "CPU-s", limit=1),
+            Row("Resident memory for that plan", "resident_mib", "MiB", limit=200),
+        ],
+    ),
 ]

@@ -1,4 +1,6 @@
-"""Measures the time until a partition accepts records again after its leader has frozen or has been cut off."""
+"""Measures the time until a partition accepts records again after its leader has frozen or has been
+cut off.
+"""
 
 import time
 
@@ -40,12 +42,23 @@ def _cut_off_leader(trial):
 
 
 def _benchmark(name, measure, failure, **options):
-    return Benchmark(name, measure, "failover", [Row(f"{failure}: time until a new leader serves", "led_s", "s", limit=2)], **options)
+    return Benchmark(
+        name,
+        measure,
+        "failover",
+        [Row(f"{failure}: time until a new leader serves", "led_s", "s", limit=2)],
+        **options,
+    )
 
 
 BENCHMARKS = [
     _benchmark("frozen-leader", _frozen_leader, "The leader is frozen", uses=CLUSTER),
-    _benchmark("frozen-controller", _frozen_controller, "The leader is frozen, and it is the active controller", uses=CLUSTER),
+    _benchmark(
+        "frozen-controller",
+        _frozen_controller,
+        "The leader is frozen, and it is the active controller",
+        uses=CLUSTER,
+    ),
     # A cluster of Apache Kafka in namespaces would take a minute longer, and it treats both failures alike.
     _benchmark("cut-off-leader", _cut_off_leader, "The leader is cut off", servers=("dohle",)),
 ]

@@ -29,7 +29,9 @@ def query(name, title):
 
 
 def health():
-    """Returns the query of the overview's panel "Cluster health", and {value: the state that the panel shows}."""
+    """Returns the query of the overview's panel "Cluster health", and {value: the state that the panel
+    shows}.
+    """
     panel = next(panel for panel in panels(load("cluster-overview")) if panel["title"] == "Cluster health")
     words = panel["fieldConfig"]["defaults"]["mappings"][0]["options"]
     return panel["targets"][0]["expr"], {int(value): result["text"] for value, result in words.items()}

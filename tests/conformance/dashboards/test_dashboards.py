@@ -1,7 +1,7 @@
 """Runs the queries of the dashboards on a real Prometheus.
 
-One Prometheus scrapes a single broker under a small load, and another one scrapes `dohle-operator --local` with its
-broker. DOHLE_BROKER and DOHLE_OPERATOR name other executables than those in build/bin.
+One Prometheus scrapes a single broker under a small load, and another one scrapes `dohle-operator --local`
+with its broker. DOHLE_BROKER and DOHLE_OPERATOR name other executables than those in build/bin.
 """
 
 import contextlib
@@ -26,7 +26,12 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
 TOPIC, GROUP = "dashboards", "dashboards.group"
 # The labels that service discovery would add to every series.
-PLACE = {"namespace": "kafka", "strimzi_io_cluster": "one", "strimzi_io_name": "one-kafka", "kubernetes_pod_name": "one-0"}
+PLACE = {
+    "namespace": "kafka",
+    "strimzi_io_cluster": "one",
+    "strimzi_io_name": "one-kafka",
+    "kubernetes_pod_name": "one-0",
+}
 
 
 def lines_of(name):
@@ -40,12 +45,20 @@ class Load:
         self._kcat = [packages.command("kcat", "kcat"), "-b", bootstrap]
         self.produce(30)
         run([*self._kcat, "-G", GROUP, "-c", "5", "-q", "-X", "auto.offset.reset=earliest", TOPIC])
-        self._member = subprocess.Popen([*self._kcat, "-G", GROUP + ".live", "-q", "-X", "auto.offset.reset=earliest", TOPIC], stdin=subprocess.DEVNULL,
-                                        stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+        self._member = subprocess.Popen(
+            [*self._kcat, "-G", GROUP + ".live", "-q", "-X", "auto.offset.reset=earliest", TOPIC],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+            preexec_fn=die_with_parent,
+        )
 
     def produce(self, count):
         """Produces `count` records, each in its own request."""
-        run([*self._kcat, "-P", "-t", TOPIC, "-X", "batch.num.messages=1", "-X", "acks=all"], stdin="".join(f"value {i}\n" for i in range(count)))
+        run(
+            [*self._kcat, "-P", "-t", TOPIC, "-X", "batch.num.messages=1", "-X", "acks=all"],
+            stdin="".join(f"value {i}\n" for i in range(count)),
+        )
 
     def close(self):
         self._member.kill()
@@ -63,9 +76,13 @@ def broker(tmp_path_factory):
 def prometheus(broker, tmp_path_factory):
     """Yields a Prometheus that has scraped the broker before and after some traffic."""
     logged = re.compile(r"metrics and health on http://(localhost:\d+)/metrics")
-    address = eventually(lambda: logged.findall(broker.log_path.read_text()), "the broker logs the address of its metrics")[-1]
-    with (contextlib.closing(Load(broker.bootstrap)) as load,
-          Prometheus(tmp_path_factory.mktemp("prometheus"), [Target(address, PLACE)]) as started):
+    address = eventually(
+        lambda: logged.findall(broker.log_path.read_text()), "the broker logs the address of its metrics"
+    )[-1]
+    with (
+        contextlib.closing(Load(broker.bootstrap)) as load,
+        Prometheus(tmp_path_factory.mktemp("prometheus"), [Target(address, PLACE)]) as started,
+    ):
         started.await_scrapes(1)
         load.produce(30)
         started.await_scrapes(2)
@@ -81,7 +98,10 @@ def page(prometheus):
 
 
 def await_live_member(prometheus):
-    eventually(lambda: has_data(prometheus, f'kafka_consumergroup_members{{consumergroup="{GROUP}.live"}}', True), "the group has a member")
+    eventually(
+        lambda: has_data(prometheus, f'kafka_consumergroup_members{{consumergroup="{GROUP}.live"}}', True),
+        "the group has a member",
+    )
 
 
 def documented_families(heading):
@@ -89,7 +109,10 @@ def documented_families(heading):
     section = (ROOT / "docs/metrics.md").read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     rows = re.findall(r"^\| `(\w+)` \| (\w+) \| ([\w, ]*) \| .+ \|$", section, re.MULTILINE)
     check(len(rows) == len({row[0] for row in rows}), "a metric is documented twice")
-    return {name: (kind, frozenset(label.strip() for label in labels.split(",") if label.strip())) for name, kind, labels in rows}
+    return {
+        name: (kind, frozenset(label.strip() for label in labels.split(",") if label.strip()))
+        for name, kind, labels in rows
+    }
 
 
 def shown_families(text, documented):
@@ -114,42 +137,76 @@ def shown_families(text, documented):
 # These families have no series in these tests, because the broker has no follower replicas and no rolling
 # restart runs. A unit test checks the labels of the fetcher metrics, and tests/local checks the
 # canary.
-WITHOUT_SERIES = {"kafka_server_fetcherlagmetrics_consumerlag", "kafka_server_fetcherstats_bytes_total", "kafka_server_fetcherstats_requests_total",
-                  "dohle_cluster_canary_seconds"}
+WITHOUT_SERIES = {
+    "kafka_server_fetcherlagmetrics_consumerlag",
+    "kafka_server_fetcherstats_bytes_total",
+    "kafka_server_fetcherstats_requests_total",
+    "dohle_cluster_canary_seconds",
+}
 # These families and rules need a limit by size, an autoscaler, an operation or a group that is far behind.
 # test_estimates.py, test_work_metrics.py and test_demo.py in tests/local check them.
-WITHOUT_SERIES |= {name for name in re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/metrics.md").read_text(), re.MULTILINE)
-                   if re.search(r"_retention_\w+_records$|_autoscaler_|_remaining_seconds$", name)}
+WITHOUT_SERIES |= {
+    name
+    for name in re.findall(r"^\| `(\w+)` \|", (ROOT / "docs/metrics.md").read_text(), re.MULTILINE)
+    if re.search(r"_retention_\w+_records$|_autoscaler_|_remaining_seconds$", name)
+}
 # These families need a User. tests/local/test_users.py checks them.
-WITHOUT_SERIES |= {"dohle_user_ready", "dohle_user_certificate_expiry_timestamp_seconds", "dohle_cluster_pending_revocations"}
+WITHOUT_SERIES |= {
+    "dohle_user_ready",
+    "dohle_user_certificate_expiry_timestamp_seconds",
+    "dohle_cluster_pending_revocations",
+}
 # This family needs a deleted Topic. tests/local/test_topic_deletion.py checks it.
 WITHOUT_SERIES |= {"dohle_topic_deletion_timestamp_seconds"}
-RULES_WITHOUT_SERIES = {"dohle_broker:restarted:recent", "dohle_cluster:scaled:recent", "dohle_topic:grown:recent",
-                        "dohle_consumergroup_partition:time_to_limit:seconds"}
+RULES_WITHOUT_SERIES = {
+    "dohle_broker:restarted:recent",
+    "dohle_cluster:scaled:recent",
+    "dohle_topic:grown:recent",
+    "dohle_consumergroup_partition:time_to_limit:seconds",
+}
 
 
 def differences(text, described, without_series=WITHOUT_SERIES):
     shown = shown_families(text, described)
-    wrong = [f"{name} is served, but docs/metrics.md doesn't list it" for name in sorted(shown.keys() - described.keys())]
+    wrong = [
+        f"{name} is served, but docs/metrics.md doesn't list it"
+        for name in sorted(shown.keys() - described.keys())
+    ]
     # The families of quotas exist only while a client has a quota. tests/interop/test_quotas.py checks them.
-    of_quotas = {name for name, (_, labels) in described.items() if set(labels) in ({"user", "client_id"}, {"ip"})}
-    wrong += [f"{name} is in docs/metrics.md, but isn't served" for name in sorted(described.keys() - shown.keys() - of_quotas)]
+    of_quotas = {
+        name for name, (_, labels) in described.items() if set(labels) in ({"user", "client_id"}, {"ip"})
+    }
+    wrong += [
+        f"{name} is in docs/metrics.md, but isn't served"
+        for name in sorted(described.keys() - shown.keys() - of_quotas)
+    ]
     for name in sorted(shown.keys() & described.keys()):
         if name in without_series and shown[name] == (described[name][0], frozenset()):
             continue
         if shown[name] != described[name]:
-            wrong.append(f"{name}: served as {shown[name][0]} with labels {sorted(shown[name][1])}, documented as {described[name][0]} "
-                         f"with {sorted(described[name][1])}")
+            wrong.append(
+                f"{name}: served as {shown[name][0]} with labels {sorted(shown[name][1])}, documented as "
+                f"{described[name][0]} with {sorted(described[name][1])}"
+            )
     return wrong
 
 
 def test_documented_metrics_are_the_served_ones(page):
-    """docs/metrics.md and the catalogue list exactly the families, types and labels that the broker serves."""
+    """docs/metrics.md and the catalogue list exactly the families, types and labels that the broker
+    serves.
+    """
     described = documented_families("Metrics of the broker")
     # These families exist only on a node with a TLS listener. tests/interop/test_tls.py checks them.
-    wrong = differences(page, {name: family for name, family in described.items() if not name.startswith("dohle_tls_")})
-    known = set(re.findall(r'^\{"(\w+)"', (ROOT / "broker/server/metrics/catalogue.inc").read_text(), re.MULTILINE))
-    wrong += [f"{name} is in the catalogue or in docs/metrics.md, but not in both" for name in sorted(known ^ described.keys())]
+    wrong = differences(
+        page, {name: family for name, family in described.items() if not name.startswith("dohle_tls_")}
+    )
+    known = set(
+        re.findall(r'^\{"(\w+)"', (ROOT / "broker/server/metrics/catalogue.inc").read_text(), re.MULTILINE)
+    )
+    wrong += [
+        f"{name} is in the catalogue or in docs/metrics.md, but not in both"
+        for name in sorted(known ^ described.keys())
+    ]
     check(len(described) > 100, f"only {len(described)} families are documented")
     check(not wrong, "\n".join(wrong))
 
@@ -166,7 +223,9 @@ def has_data(prometheus, expression, positive=False):
 
 def expression_of(name, labels):
     """Returns a typical panel query for one cluster, grouped by `labels` and with rate() for counters."""
-    selector = ", ".join(['namespace="kafka"', 'strimzi_io_cluster="one"', *(f'{label}!=""' for label in labels)])
+    selector = ", ".join(
+        ['namespace="kafka"', 'strimzi_io_cluster="one"', *(f'{label}!=""' for label in labels)]
+    )
     series = f"{name}{{{selector}}}"
     if name.endswith("_total"):
         series = f"rate({series}[1m])"
@@ -187,7 +246,11 @@ def test_metrics_of_public_dashboards_are_served(prometheus):
 
 def test_queries_of_typical_panels_have_data(prometheus):
     """The typical panels in queries.txt have data."""
-    silent = [line for line in lines_of("queries.txt") if not has_data(prometheus, line.removeprefix("> "), line.startswith("> "))]
+    silent = [
+        line
+        for line in lines_of("queries.txt")
+        if not has_data(prometheus, line.removeprefix("> "), line.startswith("> "))
+    ]
     check(not silent, "these queries returned no value above 0:\n" + "\n".join(silent))
 
 
@@ -217,15 +280,20 @@ spec:
 """
 # The values of the dashboards' variables when the user selects one item of each.
 CHOICES = {"namespace": "default", "cluster": CLUSTER, "broker": "0", "topic": TOPIC, "group": GROUP}
-NEEDS_SCENARIO = re.compile(r"ALERTS|:recent|_autoscaler_|_remaining_seconds|_planned_bytes|requestmetrics_errors_total")
+NEEDS_SCENARIO = re.compile(
+    r"ALERTS|:recent|_autoscaler_|_remaining_seconds|_planned_bytes|requestmetrics_errors_total"
+)
 # The kubelet provides these metrics, and this test has no kubelet.
 FOREIGN = ("kubelet_",)
 
 
 def manifests(port, partitions):
     """Returns the manifests. The last Topic refers to a missing Cluster, so that it is never Ready."""
-    return (OPERATOR_CLUSTER.format(port=port) + OPERATOR_TOPIC.format(name=TOPIC, cluster=CLUSTER, partitions=partitions)
-            + OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1))
+    return (
+        OPERATOR_CLUSTER.format(port=port)
+        + OPERATOR_TOPIC.format(name=TOPIC, cluster=CLUSTER, partitions=partitions)
+        + OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1)
+    )
 
 
 @pytest.fixture(scope="module")
@@ -244,17 +312,23 @@ def operator(port, tmp_path_factory):
 def operator_prometheus(operator, port, tmp_path_factory):
     """Yields a Prometheus with Dohle's rules that has scraped the operator and its broker under load."""
     broker = operator.find("Pod", f"{CLUSTER}-broker-0")["status"]["podIP"]
-    targets = [Target(operator.address, honor_labels=True),
-               Target(f"{broker}:9404", {"namespace": "default", "dohle_cluster": CLUSTER, "dohle_broker": "0"})]
+    targets = [
+        Target(operator.address, honor_labels=True),
+        Target(f"{broker}:9404", {"namespace": "default", "dohle_cluster": CLUSTER, "dohle_broker": "0"}),
+    ]
     files = [f for f in (ROOT / "dashboards/rules").glob("*.yaml") if not f.name.endswith("_test.yaml")]
-    with (contextlib.closing(Load(f"localhost:{port}")) as load,
-          Prometheus(tmp_path_factory.mktemp("prometheus"), targets, files) as started):
+    with (
+        contextlib.closing(Load(f"localhost:{port}")) as load,
+        Prometheus(tmp_path_factory.mktemp("prometheus"), targets, files) as started,
+    ):
         started.await_scrapes(1)
         operator.write(manifests(port, 3))  # This makes the operator reconcile between two scrapes.
         load.produce(30)
         operator.until("Topic", TOPIC, lambda topic: topic["status"].get("partitions") == 3)
-        eventually(lambda: has_data(started, f'dohle_topic_largest_lag_seconds{{topic="{TOPIC}"}}', True),
-                   "the operator publishes a lag")
+        eventually(
+            lambda: has_data(started, f'dohle_topic_largest_lag_seconds{{topic="{TOPIC}"}}', True),
+            "the operator publishes a lag",
+        )
         await_live_member(started)
         load.produce(30)
         started.await_scrapes(2)
@@ -264,39 +338,78 @@ def operator_prometheus(operator, port, tmp_path_factory):
 def test_boards_have_working_queries(operator_prometheus):
     """Every query and variable of dashboards/*.json runs, both with all items selected and with one.
 
-    A query must also have data, unless it needs an event or a setting that only tests/local/test_demo.py provides.
+    A query must also have data, unless it needs an event or a setting that only tests/local/test_demo.py
+    provides.
     """
     prometheus = operator_prometheus
-    eventually(lambda: has_data(prometheus, "dohle_consumergroup:time_to_loss:seconds") and has_data(prometheus, "dohle_volume:time_to_full:seconds")
-               and has_data(prometheus, "dohle_cluster:traffic_imbalance:ratio"), "the recording rules are evaluated")
+    eventually(
+        lambda: (
+            has_data(prometheus, "dohle_consumergroup:time_to_loss:seconds")
+            and has_data(prometheus, "dohle_volume:time_to_full:seconds")
+            and has_data(prometheus, "dohle_cluster:traffic_imbalance:ratio")
+        ),
+        "the recording rules are evaluated",
+    )
     silent = []
     for dashboard in map(boards.load, boards.NAMES):
         for choices in ({"namespace": "default", "cluster": CLUSTER}, CHOICES):
-            silent += [f"{place}, with {choices}: {query}" for place, query in boards.queries(dashboard)
-                       if not has_data(prometheus, boards.expand(query, dashboard, choices)) and not NEEDS_SCENARIO.search(query)]
+            silent += [
+                f"{place}, with {choices}: {query}"
+                for place, query in boards.queries(dashboard)
+                if not has_data(prometheus, boards.expand(query, dashboard, choices))
+                and not NEEDS_SCENARIO.search(query)
+            ]
         for variable in dashboard["templating"]["list"]:
             if variable["type"] == "query":
                 series, label = re.fullmatch(r"label_values\((.*), (\w+)\)", variable["query"]).groups()
-                found = prometheus.get(f"label/{label}/values", **{"match[]": boards.expand(series, dashboard, CHOICES)})
-                check(CHOICES[variable["name"]] in found, f"the variable ${variable['name']} of {dashboard['title']} offers only {found}")
+                found = prometheus.get(
+                    f"label/{label}/values", **{"match[]": boards.expand(series, dashboard, CHOICES)}
+                )
+                check(
+                    CHOICES[variable["name"]] in found,
+                    f"the variable ${variable['name']} of {dashboard['title']} offers only {found}",
+                )
     check(not silent, "these queries returned no data:\n" + "\n".join(silent))
 
 
 def test_alerts_use_existing_metrics(operator_prometheus):
     """Every rule is evaluated, the recording rules have data, and the alerts use only metrics that exist."""
     prometheus = operator_prometheus
-    eventually(lambda: all(rule["health"] != "unknown" for group in prometheus.get("rules")["groups"] for rule in group["rules"]), "all rules are evaluated")
+    eventually(
+        lambda: all(
+            rule["health"] != "unknown"
+            for group in prometheus.get("rules")["groups"]
+            for rule in group["rules"]
+        ),
+        "all rules are evaluated",
+    )
     rules = [rule for group in prometheus.get("rules")["groups"] for rule in group["rules"]]
-    check({rule["type"] for rule in rules} == {"alerting", "recording"},
-          "Prometheus has not loaded both alerting and recording rules")
+    check(
+        {rule["type"] for rule in rules} == {"alerting", "recording"},
+        "Prometheus has not loaded both alerting and recording rules",
+    )
     wrong = [f"{rule['name']}: {rule['lastError']}" for rule in rules if rule["health"] != "ok"]
     for rule in rules:
-        if rule["type"] == "recording" and rule["name"] not in RULES_WITHOUT_SERIES and not has_data(prometheus, rule["name"]):
+        if (
+            rule["type"] == "recording"
+            and rule["name"] not in RULES_WITHOUT_SERIES
+            and not has_data(prometheus, rule["name"])
+        ):
             wrong.append(f"{rule['name']} has no data: {rule['query']}")
-        names = set(re.findall(r"\b(?:up|(?:dohle|kafka|kubelet|process)_[\w:]+)(?=[{\[) ]|$)", re.sub(r"(by|on) \(.*?\)|\{.*?\}", "", rule["query"])))
+        names = set(
+            re.findall(
+                r"\b(?:up|(?:dohle|kafka|kubelet|process)_[\w:]+)(?=[{\[) ]|$)",
+                re.sub(r"(by|on) \(.*?\)|\{.*?\}", "", rule["query"]),
+            )
+        )
         prometheus.query(rule["query"])
-        wrong += [f"{rule['name']} queries the metric {name}, which does not exist" for name in names
-                  if not name.startswith(FOREIGN) and name not in WITHOUT_SERIES | RULES_WITHOUT_SERIES and not has_data(prometheus, name)]
+        wrong += [
+            f"{rule['name']} queries the metric {name}, which does not exist"
+            for name in names
+            if not name.startswith(FOREIGN)
+            and name not in WITHOUT_SERIES | RULES_WITHOUT_SERIES
+            and not has_data(prometheus, name)
+        ]
         check(names, f"no metric name was found in the query of {rule['name']}: {rule['query']}")
     check(not wrong, "\n".join(wrong))
 
@@ -319,7 +432,8 @@ def test_operator_metrics_are_documented(operator):
     """docs/metrics.md lists exactly the operator's families."""
     text = operator.get("/metrics")
     described = documented_families("Metrics of the operator")
-    # The brokers of a Cluster publish these families. tests/local checks them for a cluster that the operator does not run.
+    # The brokers of a Cluster publish these families. tests/local checks them for a cluster that the operator
+    # does not run.
     from_brokers = described.keys() & documented_families("Metrics of the broker").keys()
     repeated = [name for name in from_brokers if re.search(rf"^{name}\{{", text, re.MULTILINE)]
     check(not repeated, f"the operator repeats series of the brokers: {repeated}")
@@ -330,9 +444,15 @@ def test_operator_metrics_are_documented(operator):
 
 def test_operator_can_omit_partition_metrics(tmp_path):
     """--partition-metrics=false omits the kafka_* families, including their headers."""
-    with LocalOperator(tmp_path / "manifests", OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1), "--partition-metrics=false") as operator:
+    with LocalOperator(
+        tmp_path / "manifests",
+        OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1),
+        "--partition-metrics=false",
+    ) as operator:
         operator.until("Topic", "lost", lambda topic: topic.get("status", {}).get("conditions"))
         text = operator.get("/metrics")
-    check("dohle_topic_largest_lag_records" in text and "dohle_topic_condition" in text,
-          "the option also removed the dohle_topic_* families")
+    check(
+        "dohle_topic_largest_lag_records" in text and "dohle_topic_condition" in text,
+        "the option also removed the dohle_topic_* families",
+    )
     check("kafka_consumergroup_" not in text, "the page still has a kafka_consumergroup_* family")

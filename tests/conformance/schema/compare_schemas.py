@@ -7,6 +7,7 @@ The script has its own parsers for both formats and shares no code with kafka_ge
 message, field, type, version range, nullability, tag, default, map key, ignorability, entity type and
 listener. It prints every difference, and exits with 1 if there are any.
 """
+
 import json
 import pathlib
 import re
@@ -15,8 +16,11 @@ import zipfile
 
 LAST = 32767
 # Dohle adds these tagged fields, which Apache Kafka skips.
-EXTENSIONS = {("BrokerHeartbeatRequest", "leaderless_logs"), ("ListOffsetsRequest", "history_format"),
-              ("ListOffsetsResponse", "history")}
+EXTENSIONS = {
+    ("BrokerHeartbeatRequest", "leaderless_logs"),
+    ("ListOffsetsRequest", "history_format"),
+    ("ListOffsetsResponse", "history"),
+}
 JARS = {  # For each jar, maps Kafka's message types to their names in Dohle's schemas.
     "kafka-clients": {},
     "kafka-metadata": {"metadata": "metadata_record"},
@@ -24,9 +28,25 @@ JARS = {  # For each jar, maps Kafka's message types to their names in Dohle's s
     "kafka-storage": {"metadata": "remote_log_record"},
     "kafka-group-coordinator": {"coordinator-key": "group_key", "coordinator-value": "group_value"},
     "kafka-share-coordinator": {"coordinator-key": "share_key", "coordinator-value": "share_value"},
-    "kafka-transaction-coordinator": {"coordinator-key": "transaction_key", "coordinator-value": "transaction_value"},
+    "kafka-transaction-coordinator": {
+        "coordinator-key": "transaction_key",
+        "coordinator-value": "transaction_value",
+    },
 }
-BASES = {"bool", "int8", "int16", "uint16", "int32", "uint32", "int64", "float64", "uuid", "string", "bytes", "records"}
+BASES = {
+    "bool",
+    "int8",
+    "int16",
+    "uint16",
+    "int32",
+    "uint32",
+    "int64",
+    "float64",
+    "uuid",
+    "string",
+    "bytes",
+    "records",
+}
 ZERO = {"bool": "false", "string": '""', "float64": "0", **{t: "0" for t in BASES if "int" in t}}
 
 
@@ -67,6 +87,7 @@ class Message:
 
 # --- Apache Kafka's definitions
 
+
 def without_comments(text):
     """Removes the // comments from Kafka's JSON, but keeps a // inside a string."""
     return re.sub(r'("(?:\\.|[^"\\])*")|//[^\n]*', lambda match: match.group(1) or "", text)
@@ -96,23 +117,35 @@ def add_kafka_fields(message, prefix, fields, outer):
             continue
         path = prefix + snake_case(field["name"])
         message.add(
-            path, type=field["type"], versions=versions, nullable=parse_range(field.get("nullableVersions", "none"), versions),
-            default=kafka_default(field), tag=field.get("tag"),
+            path,
+            type=field["type"],
+            versions=versions,
+            nullable=parse_range(field.get("nullableVersions", "none"), versions),
+            default=kafka_default(field),
+            tag=field.get("tag"),
             tagged=parse_range(field["taggedVersions"], versions) if "tag" in field else None,
-            key=bool(field.get("mapKey", False)), ignorable=str(field.get("ignorable", False)).lower() == "true",
+            key=bool(field.get("mapKey", False)),
+            ignorable=str(field.get("ignorable", False)).lower() == "true",
             entity=snake_case(field["entityType"]) if "entityType" in field else None,
-            inflexible=field.get("flexibleVersions") == "none")
+            inflexible=field.get("flexibleVersions") == "none",
+        )
         add_kafka_fields(message, path + ".", field.get("fields", []), versions)
 
 
 def read_kafka(jar_directory):
     messages = {}
     for prefix, kinds in JARS.items():
-        found = [jar for jar in jar_directory.glob(prefix + "-*.jar") if re.fullmatch(prefix + r"-[\d.]+\.jar", jar.name)]
+        found = [
+            jar
+            for jar in jar_directory.glob(prefix + "-*.jar")
+            if re.fullmatch(prefix + r"-[\d.]+\.jar", jar.name)
+        ]
         if len(found) != 1:
             raise SystemExit(f"expected one {prefix} jar in {jar_directory}, found {len(found)}")
         with zipfile.ZipFile(found[0]) as jar:
-            entries = [e for e in jar.namelist() if re.fullmatch(r"(common/)?(message|metadata)/\w+\.json", e)]
+            entries = [
+                e for e in jar.namelist() if re.fullmatch(r"(common/)?(message|metadata)/\w+\.json", e)
+            ]
             if not entries:
                 raise SystemExit(f"{found[0]} holds no message definitions")
             for entry in entries:
@@ -142,6 +175,7 @@ def kafka_message(spec, kinds, where):
 
 
 # --- Dohle's schemas
+
 
 def read_ours(schema_directory):
     messages = {}
@@ -173,7 +207,7 @@ def parse_schema(path):
     for line in lines:
         depth = (len(line) - len(line.lstrip(" "))) // 2
         words = line.split()
-        del scopes[depth + 1:]
+        del scopes[depth + 1 :]
         prefix, outer = scopes[depth]
         if words[0] == "struct" and depth == 0:
             versions = parse_range(words[2] if len(words) > 2 else None, outer)
@@ -191,8 +225,18 @@ def parse_field(words, outer):
     words = words[1:]
     kind, _, null = words.pop(0).partition("?") if "?" in words[0] else (words.pop(0), None, "none")
     versions = parse_range(words.pop(0), outer) if words and words[0][0].isdigit() else outer
-    facts = dict(type=kind, versions=versions, nullable=parse_range(null or None, versions), default=ZERO.get(kind, ""), tag=None,
-                 tagged=None, key=False, ignorable=False, entity=None, inflexible=False)
+    facts = dict(
+        type=kind,
+        versions=versions,
+        nullable=parse_range(null or None, versions),
+        default=ZERO.get(kind, ""),
+        tag=None,
+        tagged=None,
+        key=False,
+        ignorable=False,
+        entity=None,
+        inflexible=False,
+    )
     while words:
         word = words.pop(0)
         if word == "=":

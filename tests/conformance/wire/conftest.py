@@ -14,8 +14,11 @@ def record(pytestconfig, broker_kind):
     """Returns whether the transcripts are recorded instead of compared."""
     recording = pytestconfig.getoption("record_transcripts")
     if recording and broker_kind != "apache":
-        pytest.exit("--record-transcripts requires --broker apache, because only Apache Kafka defines the expected responses.",
-                    pytest.ExitCode.USAGE_ERROR)
+        pytest.exit(
+            "--record-transcripts requires --broker apache, because only Apache Kafka defines the expected "
+            "responses.",
+            pytest.ExitCode.USAGE_ERROR,
+        )
     return recording
 
 

@@ -15,39 +15,73 @@ NOT_FINALIZED = {
     "streams.version": STREAMS,
 }
 
-# The harness sets these keys only for Dohle. DescribeConfigs must not return any other key that Apache Kafka lacks.
+# The harness sets these keys only for Dohle. DescribeConfigs must not return any other key that Apache Kafka
+# lacks.
 OWN_CONFIGS = ("metrics.port", "dohle.event.loops")
 
 # Maps (scenario, prefix of the request) to (pattern in Apache Kafka's response, replacement, reason).
 ANSWERS = {
-    ("metadata_auto_creation", 'Metadata 9 {"topics": [{"name": "metadata.made"}], "allowAutoTopicCreation": true}'): (
+    (
+        "metadata_auto_creation",
+        'Metadata 9 {"topics": [{"name": "metadata.made"}], "allowAutoTopicCreation": true}',
+    ): (
         r'"errorCode": 3, "name": "metadata.made", "isInternal": false, "partitions": \[\]',
-        '"errorCode": 0, "name": "metadata.made", "isInternal": false, "partitions": [{"errorCode": 0, "partitionIndex": 0, "leaderId": 1, '
-        '"leaderEpoch": 0, "replicaNodes": [1], "isrNodes": [1], "offlineReplicas": []}]',
-        "a topic that is made automatically is made before the answer, so that no client must ask twice"),
+        '"errorCode": 0, "name": "metadata.made", "isInternal": false, "partitions": [{"errorCode": 0, '
+        '"partitionIndex": 0, "leaderId": 1, "leaderEpoch": 0, "replicaNodes": [1], "isrNodes": [1], '
+        '"offlineReplicas": []}]',
+        "a topic that is made automatically is made before the answer, so that no client must ask twice",
+    ),
     ("produce_wrong_offset_deltas", "Produce"): (
-        r'"errorCode": 0, "baseOffset": [02],', '"errorCode": 87, "baseOffset": -1,',
-        "such a batch would give two records one offset, or one record none: every later reader of the log would have to bear it"),
-    ("consumer_groups/join_move_and_leave", 'ConsumerGroupHeartbeat 1 {"groupId": "move", "memberId": "<member 1>", "memberEpoch": 2, "rackId": null}'): (
+        r'"errorCode": 0, "baseOffset": [02],',
+        '"errorCode": 87, "baseOffset": -1,',
+        "such a batch would give two records one offset, or one record none: every later reader of the log "
+        "would have to bear it",
+    ),
+    (
+        "consumer_groups/join_move_and_leave",
+        'ConsumerGroupHeartbeat 1 {"groupId": "move", "memberId": "<member 1>", "memberEpoch": 2, '
+        '"rackId": null}',
+    ): (
         r'"errorCode": 110, .*',
-        '"errorCode": 0, "errorMessage": null, "memberId": "<member 1>", "memberEpoch": 3, "heartbeatIntervalMs": 5000, '
-        '"assignment": {"topicPartitions": [{"topicId": "<topic id 1>", "partitions": [0, 1]}]}}',
-        "a member whose response was lost must not lose its partitions (KAFKA-19222)"),
-    ("consumer_groups/invalid_heartbeats",
-     'ConsumerGroupHeartbeat 1 {"groupId": "invalid", "memberId": "<member 1>", "memberEpoch": 0, "topicPartitions": null'): (
+        '"errorCode": 0, "errorMessage": null, "memberId": "<member 1>", "memberEpoch": 3, '
+        '"heartbeatIntervalMs": 5000, "assignment": {"topicPartitions": [{"topicId": "<topic id 1>", '
+        '"partitions": [0, 1]}]}}',
+        "a member whose response was lost must not lose its partitions (KAFKA-19222)",
+    ),
+    (
+        "consumer_groups/invalid_heartbeats",
+        'ConsumerGroupHeartbeat 1 {"groupId": "invalid", "memberId": "<member 1>", "memberEpoch": 0, '
+        '"topicPartitions": null',
+    ): (
         r'"errorCode": 42, .*',
-        '"errorCode": 0, "errorMessage": null, "memberId": "<member 1>", "memberEpoch": 2, "heartbeatIntervalMs": 5000, '
-        '"assignment": {"topicPartitions": [{"topicId": "<topic id 1>", "partitions": [0, 1, 2, 3]}]}}',
-        "librdkafka can rejoin with a null list of partitions, and the error would be fatal for it"),
-    ("consumer_group_heartbeat_refusals",
-     'ConsumerGroupHeartbeat 1 {"groupId": "modern", "memberId": "<member 1>", "memberEpoch": 0, "rebalanceTimeoutMs": 5000}'): (
-        "TopicPartitions must be empty", "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null",
-        "a null list of partitions is accepted, so the next check fails"),
-    **{(f"transactions/{name}", request): (
-        '"errorCode": 48', '"errorCode": 90', "a commit after an abort by the coordinator must not kill Kafka Streams (KAFKA-20785)")
-       for name, request in (("timeout", 'EndTxn 5 {"committed": true'), *(
-           (f"state_{state}", "EndTxn that commits, previous epoch, versions 5")
-           for state in ("complete_abort_v1", "complete_abort_v2", "fenced_v1", "fenced_v2")))},
+        '"errorCode": 0, "errorMessage": null, "memberId": "<member 1>", "memberEpoch": 2, '
+        '"heartbeatIntervalMs": 5000, "assignment": {"topicPartitions": [{"topicId": "<topic id 1>", '
+        '"partitions": [0, 1, 2, 3]}]}}',
+        "librdkafka can rejoin with a null list of partitions, and the error would be fatal for it",
+    ),
+    (
+        "consumer_group_heartbeat_refusals",
+        'ConsumerGroupHeartbeat 1 {"groupId": "modern", "memberId": "<member 1>", "memberEpoch": 0, '
+        '"rebalanceTimeoutMs": 5000}',
+    ): (
+        "TopicPartitions must be empty",
+        "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null",
+        "a null list of partitions is accepted, so the next check fails",
+    ),
+    **{
+        (f"transactions/{name}", request): (
+            '"errorCode": 48',
+            '"errorCode": 90',
+            "a commit after an abort by the coordinator must not kill Kafka Streams (KAFKA-20785)",
+        )
+        for name, request in (
+            ("timeout", 'EndTxn 5 {"committed": true'),
+            *(
+                (f"state_{state}", "EndTxn that commits, previous epoch, versions 5")
+                for state in ("complete_abort_v1", "complete_abort_v2", "fenced_v1", "fenced_v2")
+            ),
+        )
+    },
 }
 
 _KEYS = {str(key) for key, _ in NOT_ANNOUNCED}
@@ -59,7 +93,9 @@ _RANGE = re.compile(r'\{"apiKey": (\d+), "minVersion": \d+, "maxVersion": \d+\}(
 def _announced(line):
     """Removes the APIs and features that Dohle does not support from an ApiVersions response."""
     ranges = {match[1] for match in _RANGE.finditer(line)}
-    assert len(ranges) < 2 or _KEYS <= ranges, f"Apache Kafka does not announce {sorted(_KEYS - ranges)} either"
+    assert len(ranges) < 2 or _KEYS <= ranges, (
+        f"Apache Kafka does not announce {sorted(_KEYS - ranges)} either"
+    )
     line = _RANGE.sub(lambda match: "" if match[1] in _KEYS else match[0], line)
     line = _LEVEL.sub(lambda match: "" if match[1] in NOT_FINALIZED else match[0], line)
     return line.replace("}, ]", "}]")
@@ -71,9 +107,14 @@ def _without_abort_by_old_epoch(lines):
     Apache Kafka aborts the open transaction first, so that a fenced producer can stop its successor.
     """
     old, other = "> InitProducerId with ids, previous epoch", "> InitProducerId with ids, other producer id"
-    refusals = [text for i, line in enumerate(lines) if line.startswith(other) for text in (line.replace(other, old), lines[i + 1])]
+    refusals = [
+        text
+        for i, line in enumerate(lines)
+        if line.startswith(other)
+        for text in (line.replace(other, old), lines[i + 1])
+    ]
     [at] = [i for i, line in enumerate(lines) if line.startswith(old)]
-    return lines[:at] + refusals + lines[at + 2:]
+    return lines[:at] + refusals + lines[at + 2 :]
 
 
 def expected(scenario, lines):
@@ -92,7 +133,9 @@ def expected(scenario, lines):
                 line = _announced(line)
             for (name, begin), (found, instead, _) in ANSWERS.items():
                 if name == scenario and request.startswith(begin):
-                    assert re.search(found, line), f"Apache Kafka's response to {begin} does not contain {found}"
+                    assert re.search(found, line), (
+                        f"Apache Kafka's response to {begin} does not contain {found}"
+                    )
                     line = re.sub(found, lambda _, instead=instead: instead, line, count=1)
         result.append(line)
     return result
@@ -103,5 +146,7 @@ def comparable(scenario, lines):
     if scenario != "describe_all_broker_configs":
         return lines
     own = [f"{{'name': '{name}'," for name in OWN_CONFIGS]
-    assert all(any(line.startswith(begin) for line in lines) for begin in own), "a Dohle-specific configuration key is missing"
+    assert all(any(line.startswith(begin) for line in lines) for begin in own), (
+        "a Dohle-specific configuration key is missing"
+    )
     return [line for line in lines if not line.startswith(tuple(own))]

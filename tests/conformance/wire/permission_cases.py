@@ -1,7 +1,8 @@
 """Lists the requests with which test_permissions.py examines the permissions of each API.
 
-Every request is sent with many sets of permissions, so it must not change the broker's state, or its effect must be
-hidden. The permissions cover the names that start with "acl.". No client has any permission for the name "secret".
+Every request is sent with many sets of permissions, so it must not change the broker's state, or its effect
+must be hidden. The permissions cover the names that start with "acl.". No client has any permission for the
+name "secret".
 """
 
 import collections
@@ -17,32 +18,58 @@ TRANSACTIONAL_IDS = ["acl.open", "secret", "acl.missing"]  # The first two have 
 CONSUMER_GROUPS = {"acl.consumers": "acl.topic", "acl.secret.consumers": "secret"}
 UNKNOWN_ID = "1" * 32
 _METADATA_LOG = "__cluster_metadata"
-_OTHER_CLUSTER = "AAAAAAAAAAAAAAAAAAAAAQ"  # Nodes reject quorum requests with this cluster id after authorizing them.
+# Nodes reject quorum requests with this cluster id after authorizing them.
+_OTHER_CLUSTER = "AAAAAAAAAAAAAAAAAAAAAQ"
 
-# `body` is the request, or a function of the version that returns it. `hide` names the response fields that are
-# not compared. `first_version` is the oldest version that can express the request.
+# `body` is the request, or a function of the version that returns it. `hide` names the response fields that
+# are not compared. `first_version` is the oldest version that can express the request.
 Case = collections.namedtuple("Case", "api name body hide first_version", defaults=((), 0))
 
 
 def envelope(protocol, api, version, body, user, address):
-    """Returns an Envelope request that carries a request of `user` from the IPv4 or IPv6 `address` in bytes."""
+    """Returns an Envelope request that carries a request of `user` from the IPv4 or IPv6 `address`
+    in bytes.
+    """
     principal = struct.pack(">h", 0) + b"\5User" + wire.varint(len(user) + 1) + user.encode() + b"\0\0"
-    return {"requestData": protocol.request(api, version, body), "requestPrincipal": principal, "clientHostAddress": address}
+    return {
+        "requestData": protocol.request(api, version, body),
+        "requestPrincipal": principal,
+        "clientHostAddress": address,
+    }
 
 
 def _records(ids):
     def produce(attributes, **fields):
         batch = wire.batch([wire.record(0, b"k", b"v")], RECORD_TIME, attributes)
-        return {"acks": 1, "timeoutMs": 10000, **fields,
-                "topicData": [{"name": t, "topicId": ids[t], "partitionData": [{"index": 1, "records": batch}]} for t in TOPICS]}
+        return {
+            "acks": 1,
+            "timeoutMs": 10000,
+            **fields,
+            "topicData": [
+                {"name": t, "topicId": ids[t], "partitionData": [{"index": 1, "records": batch}]}
+                for t in TOPICS
+            ],
+        }
 
     def fetch(replica):
-        topics = [{"topic": t, "topicId": ids[t], "partitions": [{"partition": 0, "partitionMaxBytes": 1000}]} for t in TOPICS]
-        return {"replicaId": replica, "replicaState": {"replicaId": replica, "replicaEpoch": -1}, "clusterId": _OTHER_CLUSTER,
-                "maxBytes": 1000, "sessionEpoch": -1, "topics": topics}
+        topics = [
+            {"topic": t, "topicId": ids[t], "partitions": [{"partition": 0, "partitionMaxBytes": 1000}]}
+            for t in TOPICS
+        ]
+        return {
+            "replicaId": replica,
+            "replicaState": {"replicaId": replica, "replicaEpoch": -1},
+            "clusterId": _OTHER_CLUSTER,
+            "maxBytes": 1000,
+            "sessionEpoch": -1,
+            "topics": topics,
+        }
 
     def offsets(replica):
-        return {"replicaId": replica, "topics": [{"name": t, "partitions": [{"partitionIndex": 0, "timestamp": -1}]} for t in TOPICS]}
+        return {
+            "replicaId": replica,
+            "topics": [{"name": t, "partitions": [{"partitionIndex": 0, "timestamp": -1}]} for t in TOPICS],
+        }
 
     return [
         Case("Produce", "records", produce(0), hide=("baseOffset",)),
@@ -50,11 +77,28 @@ def _records(ids):
         Case("Fetch", "follower", fetch(7)),
         Case("ListOffsets", "consumer", offsets(-1)),
         Case("ListOffsets", "follower", offsets(7)),
-        Case("OffsetForLeaderEpoch", "topics", {"topics": [{"topic": t, "partitions": [{"partition": 0}]} for t in TOPICS]}),
-        Case("DeleteRecords", "topics", {"timeoutMs": 10000, "topics": [{"name": t, "partitions": [{"partitionIndex": 0}]} for t in TOPICS]}),
-        Case("DescribeProducers", "topics", {"topics": [{"name": t, "partitionIndexes": [0]} for t in TOPICS]}),
+        Case(
+            "OffsetForLeaderEpoch",
+            "topics",
+            {"topics": [{"topic": t, "partitions": [{"partition": 0}]} for t in TOPICS]},
+        ),
+        Case(
+            "DeleteRecords",
+            "topics",
+            {
+                "timeoutMs": 10000,
+                "topics": [{"name": t, "partitions": [{"partitionIndex": 0}]} for t in TOPICS],
+            },
+        ),
+        Case(
+            "DescribeProducers", "topics", {"topics": [{"name": t, "partitionIndexes": [0]} for t in TOPICS]}
+        ),
         Case("InitProducerId", "idempotent", {"transactionalId": None}, hide=("producerId",)),
-        Case("WriteTxnMarkers", "marker", {"markers": [{"producerId": 5, "topics": [{"name": "acl.missing", "partitionIndexes": [0]}]}]}),
+        Case(
+            "WriteTxnMarkers",
+            "marker",
+            {"markers": [{"producerId": 5, "topics": [{"name": "acl.missing", "partitionIndexes": [0]}]}]},
+        ),
     ]
 
 
@@ -66,13 +110,36 @@ def _transactions(ids):
 
     def add_partitions(names):
         topics = [{"name": t, "partitions": [0]} for t in names]
-        return {"transactions": [{**producer, "topics": topics}], "v3AndBelowTransactionalId": "acl.missing", "v3AndBelowTopics": topics}
+        return {
+            "transactions": [{**producer, "topics": topics}],
+            "v3AndBelowTransactionalId": "acl.missing",
+            "v3AndBelowTopics": topics,
+        }
 
     return [
-        Case("FindCoordinator", "transactions", {"key": "acl.open", "coordinatorKeys": TRANSACTIONAL_IDS, "keyType": 1}, first_version=1),
-        Case("InitProducerId", "transactional", {"transactionalId": "acl.missing", "transactionTimeoutMs": 0}),
-        Case("Produce", "transactional", {"transactionalId": "acl.missing", "acks": -1, "timeoutMs": 10000, "topicData": [
-            {"name": t, "topicId": ids[t], "partitionData": [{"index": 1, "records": batch}]} for t in TOPICS]}, hide=("errorMessage",)),
+        Case(
+            "FindCoordinator",
+            "transactions",
+            {"key": "acl.open", "coordinatorKeys": TRANSACTIONAL_IDS, "keyType": 1},
+            first_version=1,
+        ),
+        Case(
+            "InitProducerId", "transactional", {"transactionalId": "acl.missing", "transactionTimeoutMs": 0}
+        ),
+        Case(
+            "Produce",
+            "transactional",
+            {
+                "transactionalId": "acl.missing",
+                "acks": -1,
+                "timeoutMs": 10000,
+                "topicData": [
+                    {"name": t, "topicId": ids[t], "partitionData": [{"index": 1, "records": batch}]}
+                    for t in TOPICS
+                ],
+            },
+            hide=("errorMessage",),
+        ),
         Case("AddPartitionsToTxn", "one topic", add_partitions(TOPICS[:1])),
         Case("AddPartitionsToTxn", "topics", add_partitions([*TOPICS, "__consumer_offsets"])),
         Case("AddOffsetsToTxn", "group", {**producer, "groupId": "acl.group"}),
@@ -87,17 +154,45 @@ def _metadata(ids):
     operations = {"includeClusterAuthorizedOperations": True, "includeTopicAuthorizedOperations": True}
     named = [{"name": t} for t in TOPICS]
     return [
-        Case("ApiVersions", "any", {"clientSoftwareName": "a", "clientSoftwareVersion": "1"},
-             hide=("apiKeys", "supportedFeatures", "finalizedFeatures", "finalizedFeaturesEpoch")),
+        Case(
+            "ApiVersions",
+            "any",
+            {"clientSoftwareName": "a", "clientSoftwareVersion": "1"},
+            hide=("apiKeys", "supportedFeatures", "finalizedFeatures", "finalizedFeaturesEpoch"),
+        ),
         Case("Metadata", "all topics", lambda version: {"topics": None if version else [], **operations}),
-        Case("Metadata", "by name", {"topics": named, "allowAutoTopicCreation": False, **operations}, first_version=4),
-        Case("Metadata", "by id", {"topics": [{"topicId": ids[t], "name": None} for t in TOPICS], **operations}, first_version=12),
+        Case(
+            "Metadata",
+            "by name",
+            {"topics": named, "allowAutoTopicCreation": False, **operations},
+            first_version=4,
+        ),
+        Case(
+            "Metadata",
+            "by id",
+            {"topics": [{"topicId": ids[t], "name": None} for t in TOPICS], **operations},
+            first_version=12,
+        ),
         # The name is invalid, so no client can create the topic.
-        Case("Metadata", "automatic creation", {"topics": [{"name": "acl.in valid"}], "allowAutoTopicCreation": True}),
+        Case(
+            "Metadata",
+            "automatic creation",
+            {"topics": [{"name": "acl.in valid"}], "allowAutoTopicCreation": True},
+        ),
         Case("DescribeTopicPartitions", "all topics", {"topics": []}),
         Case("DescribeTopicPartitions", "by name", {"topics": named}),
-        Case("DescribeCluster", "brokers", {"includeClusterAuthorizedOperations": True, "endpointType": 1}, first_version=1),
-        Case("DescribeCluster", "controllers", {"includeClusterAuthorizedOperations": True, "endpointType": 2}, first_version=1),
+        Case(
+            "DescribeCluster",
+            "brokers",
+            {"includeClusterAuthorizedOperations": True, "endpointType": 1},
+            first_version=1,
+        ),
+        Case(
+            "DescribeCluster",
+            "controllers",
+            {"includeClusterAuthorizedOperations": True, "endpointType": 2},
+            first_version=1,
+        ),
     ]
 
 
@@ -105,23 +200,81 @@ def _groups(ids):
     member = {"groupId": "acl.missing", "memberId": "nobody", "generationId": 1}
     topics = [{"name": t, "topicId": ids[t], "partitionIndexes": [0]} for t in TOPICS]
     named = [{"name": t, "partitionIndexes": [0]} for t in TOPICS]
-    commit = [{"name": t, "topicId": ids[t], "partitions": [{"partitionIndex": 0, "committedOffset": 1}]} for t in TOPICS]
+    commit = [
+        {"name": t, "topicId": ids[t], "partitions": [{"partitionIndex": 0, "committedOffset": 1}]}
+        for t in TOPICS
+    ]
     return [
         Case("FindCoordinator", "groups", {"key": "acl.group", "coordinatorKeys": GROUPS, "keyType": 0}),
-        Case("JoinGroup", "unknown member", {"groupId": "acl.missing", "memberId": "nobody", "sessionTimeoutMs": 10000, "protocolType": "c",
-                                             "protocols": [{"name": "p"}]}),
+        Case(
+            "JoinGroup",
+            "unknown member",
+            {
+                "groupId": "acl.missing",
+                "memberId": "nobody",
+                "sessionTimeoutMs": 10000,
+                "protocolType": "c",
+                "protocols": [{"name": "p"}],
+            },
+        ),
         Case("SyncGroup", "unknown member", {**member, "protocolType": "c", "protocolName": "p"}),
         Case("Heartbeat", "unknown member", member),
-        Case("LeaveGroup", "unknown member", {"groupId": "acl.missing", "memberId": "nobody", "members": [{"memberId": "nobody"}]}),
+        Case(
+            "LeaveGroup",
+            "unknown member",
+            {"groupId": "acl.missing", "memberId": "nobody", "members": [{"memberId": "nobody"}]},
+        ),
         Case("OffsetCommit", "topics", {"groupId": "acl.group", "topics": commit}),
-        Case("OffsetFetch", "by name", {"groupId": "acl.group", "topics": named, "groups": [{"groupId": g, "topics": topics} for g in GROUPS]}),
-        Case("OffsetFetch", "all topics", {"groupId": "acl.group", "topics": None, "groups": [{"groupId": g, "topics": None} for g in GROUPS]},
-             first_version=2),
-        Case("OffsetDelete", "topics", {"groupId": "acl.group", "topics": [{"name": t, "partitions": [{"partitionIndex": 1}]} for t in TOPICS]}),
+        Case(
+            "OffsetFetch",
+            "by name",
+            {
+                "groupId": "acl.group",
+                "topics": named,
+                "groups": [{"groupId": g, "topics": topics} for g in GROUPS],
+            },
+        ),
+        Case(
+            "OffsetFetch",
+            "all topics",
+            {
+                "groupId": "acl.group",
+                "topics": None,
+                "groups": [{"groupId": g, "topics": None} for g in GROUPS],
+            },
+            first_version=2,
+        ),
+        Case(
+            "OffsetDelete",
+            "topics",
+            {
+                "groupId": "acl.group",
+                "topics": [{"name": t, "partitions": [{"partitionIndex": 1}]} for t in TOPICS],
+            },
+        ),
         Case("DescribeGroups", "groups", {"groups": GROUPS, "includeAuthorizedOperations": True}),
-        *(Case("ConsumerGroupHeartbeat", name, {"groupId": "acl.missing", "memberId": "nobody", "memberEpoch": 1, "subscribedTopicNames": names})
-          for name, names in (("unchanged subscription", None), ("one topic", TOPICS[:1]), ("topics", TOPICS))),
-        Case("ConsumerGroupDescribe", "groups", {"groupIds": [*CONSUMER_GROUPS, *GROUPS], "includeAuthorizedOperations": True}),
+        *(
+            Case(
+                "ConsumerGroupHeartbeat",
+                name,
+                {
+                    "groupId": "acl.missing",
+                    "memberId": "nobody",
+                    "memberEpoch": 1,
+                    "subscribedTopicNames": names,
+                },
+            )
+            for name, names in (
+                ("unchanged subscription", None),
+                ("one topic", TOPICS[:1]),
+                ("topics", TOPICS),
+            )
+        ),
+        Case(
+            "ConsumerGroupDescribe",
+            "groups",
+            {"groupIds": [*CONSUMER_GROUPS, *GROUPS], "includeAuthorizedOperations": True},
+        ),
         Case("ListGroups", "all", {}),
         Case("DeleteGroups", "groups", {"groupsNames": GROUPS[1:]}),
     ]
@@ -129,17 +282,58 @@ def _groups(ids):
 
 def _topics_and_configs(ids):
     new = [{"name": t, "numPartitions": 1, "replicationFactor": 1} for t in TOPICS]
-    resources = [{"resourceType": kind, "resourceName": name}
-                 for kind, name in ((2, "acl.topic"), (2, "secret"), (2, "acl.missing"), (4, "1"), (4, ""), (16, "acl.metrics"), (32, "acl.group"))]
+    resources = [
+        {"resourceType": kind, "resourceName": name}
+        for kind, name in (
+            (2, "acl.topic"),
+            (2, "secret"),
+            (2, "acl.missing"),
+            (4, "1"),
+            (4, ""),
+            (16, "acl.metrics"),
+            (32, "acl.group"),
+        )
+    ]
     logger = {"resourceType": 8, "resourceName": "1"}
     return [
-        Case("CreateTopics", "topics", {"topics": new, "validateOnly": True, "timeoutMs": 10000}, hide=("topicId", "configs")),
-        Case("CreatePartitions", "topics", {"topics": [{"name": t, "count": 3, "assignments": None} for t in TOPICS], "validateOnly": True,
-                                            "timeoutMs": 10000}),
-        Case("DeleteTopics", "by name", lambda version: {"timeoutMs": 10000, **(
-            {"topics": [{"name": t} for t in TOPICS[1:]]} if version >= 6 else {"topicNames": TOPICS[1:]})}),
-        Case("DeleteTopics", "by id", {"timeoutMs": 10000, "topics": [{"name": None, "topicId": ids[t]} for t in TOPICS[1:]]}, first_version=6),
-        Case("DescribeConfigs", "resources", {"resources": [{**r, "configurationKeys": ["retention.ms"]} for r in [*resources, logger]]}),
+        Case(
+            "CreateTopics",
+            "topics",
+            {"topics": new, "validateOnly": True, "timeoutMs": 10000},
+            hide=("topicId", "configs"),
+        ),
+        Case(
+            "CreatePartitions",
+            "topics",
+            {
+                "topics": [{"name": t, "count": 3, "assignments": None} for t in TOPICS],
+                "validateOnly": True,
+                "timeoutMs": 10000,
+            },
+        ),
+        Case(
+            "DeleteTopics",
+            "by name",
+            lambda version: {
+                "timeoutMs": 10000,
+                **(
+                    {"topics": [{"name": t} for t in TOPICS[1:]]}
+                    if version >= 6
+                    else {"topicNames": TOPICS[1:]}
+                ),
+            },
+        ),
+        Case(
+            "DeleteTopics",
+            "by id",
+            {"timeoutMs": 10000, "topics": [{"name": None, "topicId": ids[t]} for t in TOPICS[1:]]},
+            first_version=6,
+        ),
+        Case(
+            "DescribeConfigs",
+            "resources",
+            {"resources": [{**r, "configurationKeys": ["retention.ms"]} for r in [*resources, logger]]},
+        ),
         Case("AlterConfigs", "resources", {"resources": resources, "validateOnly": True}),
         Case("IncrementalAlterConfigs", "resources", {"resources": resources, "validateOnly": True}),
         Case("ListConfigResources", "topics", {"resourceTypes": [2]}),
@@ -153,11 +347,28 @@ def _administration():
     return [
         Case("ElectLeaders", "partition", {"topicPartitions": [{"topic": "acl.topic", "partitions": [0]}]}),
         Case("AlterPartitionReassignments", "partition", {"topics": reassignment}),
-        Case("ListPartitionReassignments", "partition", {"topics": [{"name": "acl.topic", "partitionIndexes": [0]}]}),
+        Case(
+            "ListPartitionReassignments",
+            "partition",
+            {"topics": [{"name": "acl.topic", "partitionIndexes": [0]}]},
+        ),
         Case("DescribeLogDirs", "no topics", {"topics": []}),
-        Case("AlterReplicaLogDirs", "partition", {"dirs": [{"path": "/nowhere", "topics": [{"name": "acl.topic", "partitions": [0]}]}]}),
-        Case("DescribeQuorum", "log", {"topics": [{"topicName": _METADATA_LOG, "partitions": [{}]}]}, hide=("partitions", "listeners")),
-        Case("UpdateFeatures", "unknown feature", {"featureUpdates": [{"feature": "unknown", "maxVersionLevel": 1}]}),
+        Case(
+            "AlterReplicaLogDirs",
+            "partition",
+            {"dirs": [{"path": "/nowhere", "topics": [{"name": "acl.topic", "partitions": [0]}]}]},
+        ),
+        Case(
+            "DescribeQuorum",
+            "log",
+            {"topics": [{"topicName": _METADATA_LOG, "partitions": [{}]}]},
+            hide=("partitions", "listeners"),
+        ),
+        Case(
+            "UpdateFeatures",
+            "unknown feature",
+            {"featureUpdates": [{"feature": "unknown", "maxVersionLevel": 1}]},
+        ),
         Case("UnregisterBroker", "unknown broker", {"brokerId": 9}),
         Case("AddRaftVoter", "other cluster", {**voter, "timeoutMs": 1000}),
         Case("RemoveRaftVoter", "other cluster", voter),
@@ -165,8 +376,19 @@ def _administration():
         Case("CreateAcls", "one ACL", {"creations": [ghost]}),
         Case("DeleteAcls", "no match", {"filters": [acls.acl_filter(principalFilter="User:nobody")]}),
         Case("DescribeClientQuotas", "all", {}),
-        Case("AlterClientQuotas", "user", {"validateOnly": True, "entries": [
-            {"entity": [{"entityType": "user", "entityName": "u"}], "ops": [{"key": "producer_byte_rate", "value": 1000.0}]}]}),
+        Case(
+            "AlterClientQuotas",
+            "user",
+            {
+                "validateOnly": True,
+                "entries": [
+                    {
+                        "entity": [{"entityType": "user", "entityName": "u"}],
+                        "ops": [{"key": "producer_byte_rate", "value": 1000.0}],
+                    }
+                ],
+            },
+        ),
         Case("DescribeUserScramCredentials", "user", {"users": [{"name": "u"}]}),
         Case("AlterUserScramCredentials", "user", {"deletions": [{"name": "u", "mechanism": 1}]}),
         Case("SaslHandshake", "plaintext", {"mechanism": "PLAIN"}),
@@ -182,12 +404,25 @@ def _between_nodes(protocol):
     quorum = {"clusterId": _OTHER_CLUSTER, "topics": [{"topicName": _METADATA_LOG, "partitions": [{}]}]}
     stale = {"brokerId": 9, "brokerEpoch": 1}
     return [
-        Case("Envelope", "DescribeQuorum", envelope(protocol, "DescribeQuorum", 0, {"topics": []}, "ANONYMOUS", bytes([127, 0, 0, 1]))),
+        Case(
+            "Envelope",
+            "DescribeQuorum",
+            envelope(protocol, "DescribeQuorum", 0, {"topics": []}, "ANONYMOUS", bytes([127, 0, 0, 1])),
+        ),
         Case("Vote", "other cluster", quorum),
         Case("BeginQuorumEpoch", "other cluster", quorum),
         Case("EndQuorumEpoch", "other cluster", quorum),
-        Case("FetchSnapshot", "other cluster", {"clusterId": _OTHER_CLUSTER, "topics": [{"name": _METADATA_LOG, "partitions": [{}]}]}),
-        Case("UpdateRaftVoter", "other cluster", {"clusterId": _OTHER_CLUSTER, "voterId": 9}, hide=("currentLeader",)),
+        Case(
+            "FetchSnapshot",
+            "other cluster",
+            {"clusterId": _OTHER_CLUSTER, "topics": [{"name": _METADATA_LOG, "partitions": [{}]}]},
+        ),
+        Case(
+            "UpdateRaftVoter",
+            "other cluster",
+            {"clusterId": _OTHER_CLUSTER, "voterId": 9},
+            hide=("currentLeader",),
+        ),
         Case("AlterPartition", "unknown broker", stale),
         Case("AllocateProducerIds", "unknown broker", stale),
         Case("AssignReplicasToDirs", "unknown broker", stale),
@@ -199,5 +434,12 @@ def _between_nodes(protocol):
 
 def all_cases(protocol, ids):
     """Returns the cases. `ids` maps each of TOPICS to its topic id."""
-    return [*_records(ids), *_transactions(ids), *_metadata(ids), *_groups(ids), *_topics_and_configs(ids), *_administration(),
-            *_between_nodes(protocol)]
+    return [
+        *_records(ids),
+        *_transactions(ids),
+        *_metadata(ids),
+        *_groups(ids),
+        *_topics_and_configs(ids),
+        *_administration(),
+        *_between_nodes(protocol),
+    ]

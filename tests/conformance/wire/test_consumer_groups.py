@@ -1,4 +1,6 @@
-"""Compares Dohle's consumer groups (KIP-848) with those of Apache Kafka, whose responses are in expected/consumer_groups/."""
+"""Compares Dohle's consumer groups (KIP-848) with those of Apache Kafka, whose responses are in
+expected/consumer_groups/.
+"""
 
 import contextlib
 
@@ -12,10 +14,16 @@ from harness.scenario import eventually
 TRANSCRIPTS = "consumer_groups"
 FOUR, TWO = "t1", "t2"  # The topics have four and two partitions.
 ALL = [0, 1, 2, 3]
-CONFIG = {"auto.create.topics.enable": "false", "group.consumer.max.size": "3",
-          **dict.fromkeys(f"group.consumer.{name}.ms" for name in ("session.timeout", "min.session.timeout", "heartbeat.interval",
-                                                                   "min.heartbeat.interval"))}
-# By default, Apache Kafka computes at most one target assignment in a second. Dohle's default must act like this setting.
+CONFIG = {
+    "auto.create.topics.enable": "false",
+    "group.consumer.max.size": "3",
+    **dict.fromkeys(
+        f"group.consumer.{name}.ms"
+        for name in ("session.timeout", "min.session.timeout", "heartbeat.interval", "min.heartbeat.interval")
+    ),
+}
+# By default, Apache Kafka computes at most one target assignment in a second. Dohle's default must act like
+# this setting.
 APACHE_CONFIG = {"group.consumer.assignment.interval.ms": "0"}
 _GROUP_RESOURCE = 32
 _UPGRADE, _SAFE_DOWNGRADE = 1, 2
@@ -23,7 +31,10 @@ _UPGRADE, _SAFE_DOWNGRADE = 1, 2
 
 @pytest.fixture(scope="module")
 def broker(protocol, broker_kind, tmp_path_factory):
-    started = KINDS[broker_kind](tmp_path_factory.mktemp("consumer-groups"), {**CONFIG, **(APACHE_CONFIG if broker_kind == "apache" else {})})
+    started = KINDS[broker_kind](
+        tmp_path_factory.mktemp("consumer-groups"),
+        {**CONFIG, **(APACHE_CONFIG if broker_kind == "apache" else {})},
+    )
     with contextlib.closing(Transcript(protocol, started.start())) as transcript:
         started.topic_ids = {FOUR: transcript.topic(FOUR, 4), TWO: transcript.topic(TWO, 2)}
     yield started
@@ -50,12 +61,20 @@ def _describe(t, group):
 def _describe_as_both_types(t, group):
     _describe(t, group)
     t.ask("DescribeGroups", 6, groups=[group])
-    t.note("listed as " + t.text([entry for entry in t.ask("ListGroups", 5, quiet=True)["groups"] if entry["groupId"] == group]))
+    t.note(
+        "listed as "
+        + t.text(
+            [entry for entry in t.ask("ListGroups", 5, quiet=True)["groups"] if entry["groupId"] == group]
+        )
+    )
 
 
 def _await_partitions(member, count):
     """Sends unrecorded heartbeats until the member has acknowledged `count` partitions."""
-    eventually(lambda: member.acknowledge(quiet=True) and len(member.partitions()) == count, f"{member.id} has {count} partitions")
+    eventually(
+        lambda: member.acknowledge(quiet=True) and len(member.partitions()) == count,
+        f"{member.id} has {count} partitions",
+    )
     member.acknowledge(quiet=True)
 
 
@@ -71,31 +90,63 @@ def _share(first, second):
 def _commit(t, group, member_id, epoch, partitions=(0,), version=9, topic_id=None):
     """Commits offsets of the topic FOUR, and records only the error codes."""
     topic = {"topicId": topic_id} if version >= 10 else {"name": FOUR}
-    response = t.ask("OffsetCommit", version, quiet=True, groupId=group, memberId=member_id, generationIdOrMemberEpoch=epoch,
-                     topics=[{**topic, "partitions": [{"partitionIndex": index, "committedOffset": 1} for index in partitions]}])
-    t.lines += [f"> OffsetCommit {version} {t.text({'memberId': member_id, 'epoch': epoch, 'partitions': list(partitions)})}",
-                f"< {[partition['errorCode'] for partition in response['topics'][0]['partitions']]}"]
+    response = t.ask(
+        "OffsetCommit",
+        version,
+        quiet=True,
+        groupId=group,
+        memberId=member_id,
+        generationIdOrMemberEpoch=epoch,
+        topics=[
+            {**topic, "partitions": [{"partitionIndex": index, "committedOffset": 1} for index in partitions]}
+        ],
+    )
+    t.lines += [
+        f"> OffsetCommit {version} "
+        f"{t.text({'memberId': member_id, 'epoch': epoch, 'partitions': list(partitions)})}",
+        f"< {[partition['errorCode'] for partition in response['topics'][0]['partitions']]}",
+    ]
 
 
 def _configure(t, group, validate_only=False, **settings):
-    configs = [{"name": name.replace("_", "."), "configOperation": 0, "value": str(value)} for name, value in settings.items()]
-    t.ask("IncrementalAlterConfigs", 1, validateOnly=validate_only,
-          resources=[{"resourceType": _GROUP_RESOURCE, "resourceName": group, "configs": configs}])
+    configs = [
+        {"name": name.replace("_", "."), "configOperation": 0, "value": str(value)}
+        for name, value in settings.items()
+    ]
+    t.ask(
+        "IncrementalAlterConfigs",
+        1,
+        validateOnly=validate_only,
+        resources=[{"resourceType": _GROUP_RESOURCE, "resourceName": group, "configs": configs}],
+    )
 
 
 def _await_setting(t, group, name, value):
-    t.settle("DescribeConfigs", 4, lambda response: response["results"][0]["configs"][0]["value"] == str(value),
-             resources=[{"resourceType": _GROUP_RESOURCE, "resourceName": group, "configurationKeys": [name]}])
+    t.settle(
+        "DescribeConfigs",
+        4,
+        lambda response: response["results"][0]["configs"][0]["value"] == str(value),
+        resources=[{"resourceType": _GROUP_RESOURCE, "resourceName": group, "configurationKeys": [name]}],
+    )
 
 
 def test_matches_apache_kafka_on_invalid_heartbeats(t, verify):
     [a] = _members(t, "invalid", "a")
     a.heartbeat(memberEpoch=5)
     a.leave()
-    for fields in ({"memberId": ""}, {"subscribedTopicNames": None}, {"topicPartitions": None}, {"serverAssignor": "sticky"},
-                   {"groupId": " "}, {"instanceId": ""}, {"rackId": ""}, {"memberEpoch": -3}, {"rebalanceTimeoutMs": -1},
-                   {"subscribedTopicNames": None, "subscribedTopicRegex": "t[*"},
-                   {"subscribedTopicNames": None, "subscribedTopicRegex": "(?!x)t.*"}):
+    for fields in (
+        {"memberId": ""},
+        {"subscribedTopicNames": None},
+        {"topicPartitions": None},
+        {"serverAssignor": "sticky"},
+        {"groupId": " "},
+        {"instanceId": ""},
+        {"rackId": ""},
+        {"memberEpoch": -3},
+        {"rebalanceTimeoutMs": -1},
+        {"subscribedTopicNames": None, "subscribedTopicRegex": "t[*"},
+        {"subscribedTopicNames": None, "subscribedTopicRegex": "(?!x)t.*"},
+    ):
         a.join(**fields)
     t.note("In version 0, the coordinator chooses the member id.")
     a.join(version=0, groupId="invalid.v0", memberId="")
@@ -122,7 +173,8 @@ def test_matches_apache_kafka_on_join_move_and_leave(t, verify):
     a.acknowledge()
     t.note("The members repeat requests whose responses were lost.")
     a.acknowledge(memberEpoch=old_epoch)
-    a.heartbeat(memberEpoch=old_epoch, rackId=None)  # The explicit default lets deliberate.py identify this request.
+    # The explicit default lets deliberate.py identify this request.
+    a.heartbeat(memberEpoch=old_epoch, rackId=None)
     b.heartbeat()
     b.heartbeat()
     b.acknowledge(topicPartitions=[])
@@ -206,12 +258,19 @@ def test_matches_apache_kafka_on_commits_of_members(t, verify, broker):
         for epoch in (a.epoch, a.epoch - 1, a.epoch + 1, -1):
             for member_id in (a.id, "nobody", ""):
                 _commit(t, "commits", member_id, epoch, version=version, topic_id=broker.topic_ids[FOUR])
-    t.note("An older epoch is valid for the partitions that the member had at that epoch and still has (KIP-1251).")
+    t.note(
+        "An older epoch is valid for the partitions that the member had at that epoch and still has "
+        "(KIP-1251)."
+    )
     _share(a, b)
     for member, partitions in ((a, a.partitions()), (a, b.partitions()), (a, ALL), (b, b.partitions())):
         _commit(t, "commits", member.id, first_epoch, partitions)
     for member_id, epoch in ((a.id, a.epoch), (a.id, first_epoch), ("nobody", a.epoch), (None, -1)):
-        t.ask("OffsetFetch", 9, groups=[{"groupId": "commits", "memberId": member_id, "memberEpoch": epoch, "topics": None}])
+        t.ask(
+            "OffsetFetch",
+            9,
+            groups=[{"groupId": "commits", "memberId": member_id, "memberEpoch": epoch, "topics": None}],
+        )
     _commit(t, "commits.unknown", a.id, 1)
     verify(t.lines)
 
@@ -221,7 +280,12 @@ def test_matches_apache_kafka_on_deletion(t, verify):
     a.join()
     _commit(t, "deletion", a.id, a.epoch)
     for _ in range(2):
-        t.ask("OffsetDelete", 0, groupId="deletion", topics=[{"name": name, "partitions": [{"partitionIndex": 0}]} for name in (FOUR, TWO)])
+        t.ask(
+            "OffsetDelete",
+            0,
+            groupId="deletion",
+            topics=[{"name": name, "partitions": [{"partitionIndex": 0}]} for name in (FOUR, TWO)],
+        )
         t.ask("DeleteGroups", 2, groupsNames=["deletion"])
         a.leave()
     _describe_as_both_types(t, "deletion")
@@ -299,15 +363,27 @@ def test_matches_apache_kafka_on_refused_upgrades(t, verify):
 
 
 def test_matches_apache_kafka_on_group_configuration(t, verify):
-    for settings in ({"consumer_session_timeout_ms": 1000}, {"consumer_session_timeout_ms": 61000}, {"consumer_heartbeat_interval_ms": 100},
-                     {"consumer_heartbeat_interval_ms": "soon"}, {"consumer_assignment_interval_ms": 16000}, {"unknown": 1}):
+    for settings in (
+        {"consumer_session_timeout_ms": 1000},
+        {"consumer_session_timeout_ms": 61000},
+        {"consumer_heartbeat_interval_ms": 100},
+        {"consumer_heartbeat_interval_ms": "soon"},
+        {"consumer_assignment_interval_ms": 16000},
+        {"unknown": 1},
+    ):
         _configure(t, "configured", **settings)
     _configure(t, "configured", validate_only=True, consumer_session_timeout_ms=50000)
     _configure(t, "configured", consumer_heartbeat_interval_ms=7000, consumer_assignment_interval_ms=15000)
     _await_setting(t, "configured", "consumer.heartbeat.interval.ms", 7000)
     for keys in (None, ["consumer.heartbeat.interval.ms", "consumer.session.timeout.ms"]):
-        t.ask("DescribeConfigs", 4, includeSynonyms=bool(keys),
-              resources=[{"resourceType": _GROUP_RESOURCE, "resourceName": "configured", "configurationKeys": keys}])
+        t.ask(
+            "DescribeConfigs",
+            4,
+            includeSynonyms=bool(keys),
+            resources=[
+                {"resourceType": _GROUP_RESOURCE, "resourceName": "configured", "configurationKeys": keys}
+            ],
+        )
     t.ask("ListConfigResources", 1, resourceTypes=[_GROUP_RESOURCE])
     a, b = _members(t, "configured", "ab")
     a.join()
@@ -334,9 +410,27 @@ def test_matches_apache_kafka_on_restart(t, verify, broker):
 
 def test_matches_apache_kafka_on_feature_level_0(t, verify):
     def set_level(level, upgrade_type):
-        t.ask("UpdateFeatures", 2, timeoutMs=10000, featureUpdates=[{"feature": "group.version", "maxVersionLevel": level, "upgradeType": upgrade_type}])
-        t.settle("ApiVersions", 4, lambda response: any(f["name"] == "group.version" and f["maxVersionLevel"] for f in response["finalizedFeatures"]) == level,
-                 clientSoftwareName="wire", clientSoftwareVersion="1")
+        t.ask(
+            "UpdateFeatures",
+            2,
+            timeoutMs=10000,
+            featureUpdates=[
+                {"feature": "group.version", "maxVersionLevel": level, "upgradeType": upgrade_type}
+            ],
+        )
+        t.settle(
+            "ApiVersions",
+            4,
+            lambda response: (
+                any(
+                    f["name"] == "group.version" and f["maxVersionLevel"]
+                    for f in response["finalizedFeatures"]
+                )
+                == level
+            ),
+            clientSoftwareName="wire",
+            clientSoftwareVersion="1",
+        )
 
     [a] = _members(t, "disabled", "a")
     set_level(0, _SAFE_DOWNGRADE)

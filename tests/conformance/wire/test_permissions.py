@@ -1,8 +1,9 @@
-"""Compares Dohle's authorization with that of Apache Kafka's StandardAuthorizer, whose responses are in expected/.
+"""Compares Dohle's authorization with that of Apache Kafka's StandardAuthorizer, whose responses are in
+expected/.
 
-test_every_api_is_guarded sends each case of permission_cases.py to each listener that serves its API. It does that with no
-permission, with all permissions, with each single permission, and with each single permission denied. Every set of
-permissions belongs to its own client address.
+test_every_api_is_guarded sends each case of permission_cases.py to each listener that serves its API. It does
+that with no permission, with all permissions, with each single permission, and with each single permission
+denied. Every set of permissions belongs to its own client address.
 """
 
 import collections
@@ -27,18 +28,27 @@ from harness.unserved import NOT_ANNOUNCED
 pytestmark = pytest.mark.quick
 
 _COMMON = ["DESCRIBE", "DESCRIBE_CONFIGS", "ALTER_CONFIGS"]
-_PERMISSIONS = {f"{label}:{operation}": (kind, operation) for label, kind, operations in (
-    ("topic", TOPIC, ["READ", "WRITE", "CREATE", "DELETE", "ALTER", *_COMMON]),
-    ("group", GROUP, ["READ", "DELETE", *_COMMON]),
-    ("transaction", TRANSACTIONAL_ID, ["WRITE", "DESCRIBE"]),
-    ("cluster", CLUSTER, ["CREATE", "ALTER", "CLUSTER_ACTION", "IDEMPOTENT_WRITE", *_COMMON])) for operation in operations}
+_PERMISSIONS = {
+    f"{label}:{operation}": (kind, operation)
+    for label, kind, operations in (
+        ("topic", TOPIC, ["READ", "WRITE", "CREATE", "DELETE", "ALTER", *_COMMON]),
+        ("group", GROUP, ["READ", "DELETE", *_COMMON]),
+        ("transaction", TRANSACTIONAL_ID, ["WRITE", "DESCRIBE"]),
+        ("cluster", CLUSTER, ["CREATE", "ALTER", "CLUSTER_ACTION", "IDEMPOTENT_WRITE", *_COMMON]),
+    )
+    for operation in operations
+}
 _CLIENTS = ["none", "all", *_PERMISSIONS, *(f"-{name}" for name in _PERMISSIONS)]
 _ADDRESSES = {client: f"127.0.1.{i + 1}" for i, client in enumerate(_CLIENTS)}
 # Older versions only change the shape of a refusal, so these clients are enough for them.
 _CLIENTS_OF_OLD_VERSIONS = ["none", "all", "group:READ"]
 # Apache Kafka's message for a refused request is a dump of its internal state.
-_REQUEST_DUMP = re.compile(r'"(?:Request|Principal) (?:[^"\\]|\\.)*(?:needs \w+ permission\.|is not authorized\.|does not have required CLUSTER_ACTION[^"]*)"')
-# An authorized follower without a replica is rejected by both brokers, but they give it different hints about the leader.
+_REQUEST_DUMP = re.compile(
+    r'"(?:Request|Principal) (?:[^"\\]|\\.)*(?:needs \w+ permission\.|is not authorized\.|does not have '
+    r'required CLUSTER_ACTION[^"]*)"'
+)
+# An authorized follower without a replica is rejected by both brokers, but they give it different hints about
+# the leader.
 _LEADER_HINT = re.compile(r', "currentLeader": \{[^}]*\}|, "nodeEndpoints": \[[^]]*\]')
 _LOG_AUDIT_LINES = {"JAVA_TOOL_OPTIONS": "-Dorg.slf4j.simpleLogger.log.kafka.authorizer.logger=info"}
 
@@ -55,11 +65,17 @@ def _acls_of(client):
         return [one(*_PERMISSIONS[client])]
     denied = [one(*_PERMISSIONS[client[1:]], acls.DENY)] if client != "all" else []
     # With DELETE on the cluster, a client could delete the topic "secret".
-    return [*(one(kind, "ALL") for kind in (TOPIC, GROUP, TRANSACTIONAL_ID, CLUSTER)), one(CLUSTER, "DELETE", acls.DENY), *denied]
+    return [
+        *(one(kind, "ALL") for kind in (TOPIC, GROUP, TRANSACTIONAL_ID, CLUSTER)),
+        one(CLUSTER, "DELETE", acls.DENY),
+        *denied,
+    ]
 
 
 class Session:
-    """Holds a broker with an authorizer, and a transcript of its administrator, whose address is 127.0.0.1."""
+    """Holds a broker with an authorizer, and a transcript of its administrator, whose address is
+    127.0.0.1.
+    """
 
     def __init__(self, schemas, broker):
         self.protocol, self.broker = schemas, broker
@@ -67,7 +83,10 @@ class Session:
         self.admin.await_group_coordinator()
         self.ids = {name: self.admin.topic(name, 2) for name in permission_cases.TOPICS[:2]}
         self.ids[permission_cases.TOPICS[2]] = permission_cases.UNKNOWN_ID
-        offsets = [{"name": name, "partitions": [{"partitionIndex": 0, "committedOffset": 1}]} for name in permission_cases.TOPICS[:2]]
+        offsets = [
+            {"name": name, "partitions": [{"partitionIndex": 0, "committedOffset": 1}]}
+            for name in permission_cases.TOPICS[:2]
+        ]
         for group in permission_cases.GROUPS[:2]:
             self.admin.ask("OffsetCommit", 8, groupId=group, topics=offsets)
         for group, topic in permission_cases.CONSUMER_GROUPS.items():
@@ -82,30 +101,56 @@ class Session:
     def create(self, entries):
         """Creates ACLs, and waits until the broker has them."""
         self.admin.ask("CreateAcls", 3, quiet=True, creations=entries)
-        last = acl_filter(hostFilter=entries[-1]["host"], principalFilter=entries[-1]["principal"], operation=entries[-1]["operation"])
+        last = acl_filter(
+            hostFilter=entries[-1]["host"],
+            principalFilter=entries[-1]["principal"],
+            operation=entries[-1]["operation"],
+        )
         self.admin.settle("DescribeAcls", 3, lambda response: response["resources"], **last)
 
     def client(self, source=None, port=None):
         """Returns a context manager for a transcript of a client with the address `source`."""
         transcript = Transcript(self.protocol, self.broker, port, source)
         transcript.name_topic_ids(self.ids.values())
-        transcript.unordered = transcript.unordered | {"resources", "acls", "matchingAcls", "coordinators", "configResources",
-                                                       "resultsByTopicV3AndBelow", "topicResults", "transactionStates"}
+        transcript.unordered = transcript.unordered | {
+            "resources",
+            "acls",
+            "matchingAcls",
+            "coordinators",
+            "configResources",
+            "resultsByTopicV3AndBelow",
+            "topicResults",
+            "transactionStates",
+        }
         return contextlib.closing(transcript)
 
     def served_apis(self, port):
         """Returns {API name: versions} for a listener, without the APIs that only Apache Kafka serves."""
         with self.client(port=port) as client:
             announced = {api["apiKey"]: api for api in client.ask("ApiVersions", 0)["apiKeys"]}
-        return {name: [v for v in message.versions if announced[message.key]["minVersion"] <= v <= announced[message.key]["maxVersion"]]
-                for name, message in self.protocol.requests.items() if message.key in announced and (message.key, name) not in NOT_ANNOUNCED}
+        return {
+            name: [
+                v
+                for v in message.versions
+                if announced[message.key]["minVersion"] <= v <= announced[message.key]["maxVersion"]
+            ]
+            for name, message in self.protocol.requests.items()
+            if message.key in announced and (message.key, name) not in NOT_ANNOUNCED
+        }
 
 
 @pytest.fixture(scope="module")
 def session(protocol, broker_kind, tmp_path_factory):
-    broker = KINDS[broker_kind](tmp_path_factory.mktemp("permissions"),
-                                {**acls.AUTHORIZER, "allow.everyone.if.no.acl.found": "true", "log.retention.ms": "-1",
-                                 "group.consumer.session.timeout.ms": "3600000", "group.consumer.max.session.timeout.ms": "3600000"})
+    broker = KINDS[broker_kind](
+        tmp_path_factory.mktemp("permissions"),
+        {
+            **acls.AUTHORIZER,
+            "allow.everyone.if.no.acl.found": "true",
+            "log.retention.ms": "-1",
+            "group.consumer.session.timeout.ms": "3600000",
+            "group.consumer.max.session.timeout.ms": "3600000",
+        },
+    )
     broker.environment = _LOG_AUDIT_LINES
     try:
         yield Session(protocol, broker.start())
@@ -132,8 +177,14 @@ def test_audit_log_matches_apache_kafka(session, record):
         client.ask("InitProducerId", 4, transactionalId="payments")
         client.ask("CreateTopics", 7, topics=[{"name": "new"}])
         client.ask("DescribeAcls", 3, **acl_filter())
-    eventually(lambda: "request = DescribeAcls" in session.broker.log_path.read_text(), "the last denial is logged")
-    _check("permissions_audit_log", re.findall(rf"Principal = .* host = {source} .*", session.broker.log_path.read_text()), record)
+    eventually(
+        lambda: "request = DescribeAcls" in session.broker.log_path.read_text(), "the last denial is logged"
+    )
+    _check(
+        "permissions_audit_log",
+        re.findall(rf"Principal = .* host = {source} .*", session.broker.log_path.read_text()),
+        record,
+    )
 
 
 def test_acl_apis_match_apache_kafka(session, record):
@@ -142,32 +193,86 @@ def test_acl_apis_match_apache_kafka(session, record):
 
     with session.client() as admin:
         admin.unordered = admin.unordered - {"results"}
-        valid = [mine("orders"), mine("orders"), mine("ord", pattern=acls.PREFIXED), mine("*", "WRITE", permission=acls.DENY),
-                 mine("other", host="not an address"), {**mine("orders"), "resourceType": GROUP}, mine("last", "ALTER", host="::1")]
+        valid = [
+            mine("orders"),
+            mine("orders"),
+            mine("ord", pattern=acls.PREFIXED),
+            mine("*", "WRITE", permission=acls.DENY),
+            mine("other", host="not an address"),
+            {**mine("orders"), "resourceType": GROUP},
+            mine("last", "ALTER", host="::1"),
+        ]
         admin.ask("CreateAcls", 3, creations=valid)
-        admin.settle("DescribeAcls", 3, lambda response: response["resources"], **acl_filter(hostFilter="::1"))
-        for invalid in ({"resourceName": ""}, {"principal": "a"}, {"resourceType": CLUSTER}, {"resourceType": 99}, {"operation": 99},
-                        {"permissionType": 99}, {"resourcePatternType": 99}):
+        admin.settle(
+            "DescribeAcls", 3, lambda response: response["resources"], **acl_filter(hostFilter="::1")
+        )
+        for invalid in (
+            {"resourceName": ""},
+            {"principal": "a"},
+            {"resourceType": CLUSTER},
+            {"resourceType": 99},
+            {"operation": 99},
+            {"permissionType": 99},
+            {"resourcePatternType": 99},
+        ):
             admin.ask("CreateAcls", 1, creations=[{**mine("x"), **invalid}, mine("orders")])
-        for fields in ({}, {"resourceTypeFilter": GROUP}, {"operation": acls.OPERATIONS["WRITE"]}, {"permissionType": acls.DENY},
-                       {"hostFilter": "*"}, {"operation": 99}, {"patternTypeFilter": acls.MATCH},
-                       *({"resourceNameFilter": name, "patternTypeFilter": pattern} for name in ("orders", "ord") for pattern in (1, 2, 3, 4))):
+        for fields in (
+            {},
+            {"resourceTypeFilter": GROUP},
+            {"operation": acls.OPERATIONS["WRITE"]},
+            {"permissionType": acls.DENY},
+            {"hostFilter": "*"},
+            {"operation": 99},
+            {"patternTypeFilter": acls.MATCH},
+            *(
+                {"resourceNameFilter": name, "patternTypeFilter": pattern}
+                for name in ("orders", "ord")
+                for pattern in (1, 2, 3, 4)
+            ),
+        ):
             admin.ask("DescribeAcls", 3, **acl_filter(principalFilter="User:a", **fields))
-        filters = [{"resourceNameFilter": "orders", "patternTypeFilter": acls.MATCH}, {"resourceNameFilter": "orders"}, {"operation": 99}]
-        admin.ask("DeleteAcls", 3, filters=[acl_filter(principalFilter="User:a", **fields) for fields in filters])
+        filters = [
+            {"resourceNameFilter": "orders", "patternTypeFilter": acls.MATCH},
+            {"resourceNameFilter": "orders"},
+            {"operation": 99},
+        ]
+        admin.ask(
+            "DeleteAcls", 3, filters=[acl_filter(principalFilter="User:a", **fields) for fields in filters]
+        )
         admin.ask("DeleteAcls", 1, filters=[acl_filter(principalFilter="User:a")])
         _check("permissions_acl_apis", admin.lines, record)
 
 
 def test_envelope_carries_the_client(session, record):
-    session.create([acl(TOPIC, "enveloped", "CREATE", host, principal="User:alice") for host in ("10.0.0.1", "0:0:0:0:0:0:0:1")])
-    request = {"topics": [{"name": "enveloped", "numPartitions": 1, "replicationFactor": 1}], "validateOnly": True, "timeoutMs": 10000}
+    session.create(
+        [
+            acl(TOPIC, "enveloped", "CREATE", host, principal="User:alice")
+            for host in ("10.0.0.1", "0:0:0:0:0:0:0:1")
+        ]
+    )
+    request = {
+        "topics": [{"name": "enveloped", "numPartitions": 1, "replicationFactor": 1}],
+        "validateOnly": True,
+        "timeoutMs": 10000,
+    }
     lines = []
     with session.client(port=session.broker.controller_port) as node:
-        for user, host in (("alice", "10.0.0.1"), ("alice", "::1"), ("alice", "10.0.0.2"), ("bob", "10.0.0.1")):
+        for user, host in (
+            ("alice", "10.0.0.1"),
+            ("alice", "::1"),
+            ("alice", "10.0.0.2"),
+            ("bob", "10.0.0.1"),
+        ):
             address = socket.inet_pton(socket.AF_INET6 if ":" in host else socket.AF_INET, host)
-            response = node.ask("Envelope", 0, **permission_cases.envelope(session.protocol, "CreateTopics", 5, request, user, address))
-            lines.append(f"{user} from {host}: {json.dumps(session.protocol.response('CreateTopics', 5, response['responseData'])[1])}")
+            response = node.ask(
+                "Envelope",
+                0,
+                **permission_cases.envelope(session.protocol, "CreateTopics", 5, request, user, address),
+            )
+            lines.append(
+                f"{user} from {host}: "
+                f"{json.dumps(session.protocol.response('CreateTopics', 5, response['responseData'])[1])}"
+            )
     _check("permissions_envelope", lines, record)
 
 
@@ -176,21 +281,52 @@ def test_deletion_and_automatic_creation(session, record):
     lines = []
     addresses = {**_ADDRESSES, "cluster:DELETE": "127.0.2.2"}
     session.create([acl(CLUSTER, acls.CLUSTER_NAME, "DELETE", addresses["cluster:DELETE"])])
-    for i, name in enumerate(("none", "topic:DESCRIBE", "topic:CREATE", "-topic:CREATE", "-cluster:CREATE", "topic:DELETE", "cluster:DELETE")):
+    for i, name in enumerate(
+        (
+            "none",
+            "topic:DESCRIBE",
+            "topic:CREATE",
+            "-topic:CREATE",
+            "-cluster:CREATE",
+            "topic:DELETE",
+            "cluster:DELETE",
+        )
+    ):
         with session.client(addresses[name]) as client:
             client.note(name)
             topic = f"acl.automatic.{i}"
-            refused = client.ask("Metadata", 12, quiet=True, topics=[{"name": topic}], allowAutoTopicCreation=True)["topics"][0]["errorCode"] == 29
+            refused = (
+                client.ask("Metadata", 12, quiet=True, topics=[{"name": topic}], allowAutoTopicCreation=True)[
+                    "topics"
+                ][0]["errorCode"]
+                == 29
+            )
             client.note(f"automatic creation is {'refused' if refused else 'allowed'}")
             if not refused:
-                client.settle("Metadata", 12, lambda response: response["topics"][0]["errorCode"] == 0, topics=[{"name": topic}],
-                              allowAutoTopicCreation=False)
+                client.settle(
+                    "Metadata",
+                    12,
+                    lambda response: response["topics"][0]["errorCode"] == 0,
+                    topics=[{"name": topic}],
+                    allowAutoTopicCreation=False,
+                )
             topic_id = session.admin.topic(topic)
-            client.ask("DeleteTopics", 6, hide=("topicId",), timeoutMs=10000, topics=[{"name": None, "topicId": topic_id}])
+            client.ask(
+                "DeleteTopics",
+                6,
+                hide=("topicId",),
+                timeoutMs=10000,
+                topics=[{"name": None, "topicId": topic_id}],
+            )
             client.ask("DeleteTopics", 5, timeoutMs=10000, topicNames=[topic])
             session.admin.ask("DeleteTopics", 5, timeoutMs=10000, topicNames=[topic])
-            session.admin.settle("Metadata", 12, lambda response: response["topics"][0]["errorCode"] == 3, topics=[{"name": topic}],
-                                 allowAutoTopicCreation=False)
+            session.admin.settle(
+                "Metadata",
+                12,
+                lambda response: response["topics"][0]["errorCode"] == 3,
+                topics=[{"name": topic}],
+                allowAutoTopicCreation=False,
+            )
             lines += client.lines
     _check("permissions_topic_changes", lines, record)
 
@@ -199,11 +335,21 @@ def _responses(clients, case, version):
     """Sends a case from each client, and returns lines that list the clients for each distinct response."""
     senders = collections.defaultdict(list)
     for name, client in clients.items():
-        client.ask(case.api, version, hide=case.hide, body=case.body(version) if callable(case.body) else case.body)
-        senders[_LEADER_HINT.sub("", _REQUEST_DUMP.sub('"Cluster authorization failed."', client.lines[-1]))].append(name)
+        client.ask(
+            case.api, version, hide=case.hide, body=case.body(version) if callable(case.body) else case.body
+        )
+        senders[
+            _LEADER_HINT.sub("", _REQUEST_DUMP.sub('"Cluster authorization failed."', client.lines[-1]))
+        ].append(name)
     largest = max(senders, key=lambda response: len(senders[response]))
-    return [line for response, names in senders.items()
-            for line in (f"  {'all other clients' if response == largest else ' '.join(names)}", f"    {response}")]
+    return [
+        line
+        for response, names in senders.items()
+        for line in (
+            f"  {'all other clients' if response == largest else ' '.join(names)}",
+            f"    {response}",
+        )
+    ]
 
 
 @pytest.mark.parametrize("listener", ["broker", "controller"])
@@ -211,17 +357,28 @@ def test_every_api_is_guarded(session, listener, record):
     port = session.broker.port if listener == "broker" else session.broker.controller_port
     served = session.served_apis(port)
     cases = permission_cases.all_cases(session.protocol, session.ids)
-    equal(set(), set(served) - {case.api for case in cases}, "the served APIs without a case in permission_cases.py")
+    equal(
+        set(),
+        set(served) - {case.api for case in cases},
+        "the served APIs without a case in permission_cases.py",
+    )
     if listener == "controller":
-        # Apache Kafka announces these APIs there, but fails on every request. Their rows are tested on the other listener.
+        # Apache Kafka announces these APIs there, but fails on every request. Their rows are tested on the
+        # other listener.
         del served["DescribeUserScramCredentials"], served["DescribeDelegationToken"]
     lines = []
     with contextlib.ExitStack() as stack:
-        clients = {name: stack.enter_context(session.client(address, port)) for name, address in _ADDRESSES.items()}
+        clients = {
+            name: stack.enter_context(session.client(address, port)) for name, address in _ADDRESSES.items()
+        }
         for case in cases:
             versions = [version for version in served.get(case.api, []) if version >= case.first_version]
             for version in versions:
-                senders = clients if version == versions[-1] else {name: clients[name] for name in _CLIENTS_OF_OLD_VERSIONS}
+                senders = (
+                    clients
+                    if version == versions[-1]
+                    else {name: clients[name] for name in _CLIENTS_OF_OLD_VERSIONS}
+                )
                 lines += [f"{case.api} {version}: {case.name}", *_responses(senders, case, version)]
     _check(f"permissions_of_{listener}_apis", lines, record)
 
@@ -232,4 +389,8 @@ def test_regular_expression_omits_forbidden_topics(session):
         member = ConsumerMember(client, "acl.regex", "a")
         member.join(subscribedTopicRegex="acl[.]topic|secret")
         eventually(lambda: member.heartbeat() and member.assignment, "the expression is resolved")
-        equal([session.ids["acl.topic"]], [topic["topicId"] for topic in member.assignment], "the assigned topics")
+        equal(
+            [session.ids["acl.topic"]],
+            [topic["topicId"] for topic in member.assignment],
+            "the assigned topics",
+        )

@@ -1,4 +1,6 @@
-"""Runs SASL exchanges and delegation token requests, and compares the responses with Apache Kafka's in expected/sasl/."""
+"""Runs SASL exchanges and delegation token requests, and compares the responses with Apache Kafka's in
+expected/sasl/.
+"""
 
 import contextlib
 import struct
@@ -24,11 +26,15 @@ def scenario(listener="UNLIMITED"):
     def register(function):
         SCENARIOS[function.__name__] = (function, listener)
         return function
+
     return register
 
 
 class SaslTranscript(Transcript):
-    """Adds the steps of an authentication. Tokens with nonces are not recorded, because they differ in each run."""
+    """Adds the steps of an authentication.
+
+    Tokens with nonces are not recorded, because they differ in each run.
+    """
 
     def __init__(self, schemas, broker, listener):
         self.port = broker.sasl_ports[listener]
@@ -40,7 +46,12 @@ class SaslTranscript(Transcript):
         self.note(title)
 
     def handshake(self, mechanism, version=1):
-        return self.ask("SaslHandshake", version, mechanism=mechanism, hide=["mechanisms"] if mechanism in sasl.MECHANISMS else [])
+        return self.ask(
+            "SaslHandshake",
+            version,
+            mechanism=mechanism,
+            hide=["mechanisms"] if mechanism in sasl.MECHANISMS else [],
+        )
 
     def token(self, token, version=2):
         return self.ask("SaslAuthenticate", version, authBytes=token)
@@ -51,8 +62,12 @@ class SaslTranscript(Transcript):
         else:
             lifetime = response.get("sessionLifetimeMs", 0)
             # The lifetime of a token depends on the time.
-            shown = lifetime if lifetime in LISTENERS.values() else f"about {round(lifetime / 3_600_000)} hours"
-            self.lines.append(f"< error {response['errorCode']}, message {response.get('errorMessage')!r}, lifetime {shown}")
+            shown = (
+                lifetime if lifetime in LISTENERS.values() else f"about {round(lifetime / 3_600_000)} hours"
+            )
+            self.lines.append(
+                f"< error {response['errorCode']}, message {response.get('errorMessage')!r}, lifetime {shown}"
+            )
         return response
 
     def unrecorded(self, api, version, **fields):
@@ -60,7 +75,9 @@ class SaslTranscript(Transcript):
 
     def log_in(self, mechanism, user, password=None, extensions=""):
         self.lines.append(f"> log in with {mechanism} as {'a token' if extensions == TOKEN else user}")
-        return self.summarize(sasl.log_in(self.unrecorded, mechanism, user, password or USERS[user], extensions))
+        return self.summarize(
+            sasl.log_in(self.unrecorded, mechanism, user, password or USERS[user], extensions)
+        )
 
     def probe(self):
         """Records whether the connection serves ordinary requests."""
@@ -85,15 +102,22 @@ def before_the_handshake(t):
     for mechanism in ("NOPE", "plain", "GSSAPI", ""):
         t.case("a mechanism that is not enabled")
         response = t.unrecorded("SaslHandshake", 1, mechanism=mechanism)
-        t.lines.append(f"< {mechanism!r}: error {response['errorCode']} with {sorted(response['mechanisms'])}")
+        t.lines.append(
+            f"< {mechanism!r}: error {response['errorCode']} with {sorted(response['mechanisms'])}"
+        )
         t.probe()
 
 
 @scenario()
 def between_the_handshake_and_the_token(t):
-    requests = [("SaslHandshake", 1, {"mechanism": PLAIN}), ("ApiVersions", 0, {}), ("ListGroups", 2, {}),
-                ("Heartbeat", 4, {"groupId": "g", "generationId": 1, "memberId": "m"}),
-                ("Metadata", 1, {"topics": [{"name": "t"}]}), ("Metadata", 13, {"topics": [{"name": "t"}]})]
+    requests = [
+        ("SaslHandshake", 1, {"mechanism": PLAIN}),
+        ("ApiVersions", 0, {}),
+        ("ListGroups", 2, {}),
+        ("Heartbeat", 4, {"groupId": "g", "generationId": 1, "memberId": "m"}),
+        ("Metadata", 1, {"topics": [{"name": "t"}]}),
+        ("Metadata", 13, {"topics": [{"name": "t"}]}),
+    ]
     for api, version, body in requests:
         t.case(api)
         t.handshake(PLAIN)
@@ -110,8 +134,17 @@ def plain(t):
         t.token(b"again", version)
         t.ask("SaslHandshake", 1, mechanism=PLAIN)
         t.probe()
-    for token in (b"\0alice\0wrong", b"\0nobody\0wrong", b"bob\0alice\0alice-secret", b"\0\0x", b"\0alice\0", b"alice\0alice-secret",
-                  b"\0alice\0alice-secret\0", b"\0\0\0\0\0", b""):
+    for token in (
+        b"\0alice\0wrong",
+        b"\0nobody\0wrong",
+        b"bob\0alice\0alice-secret",
+        b"\0\0x",
+        b"\0alice\0",
+        b"alice\0alice-secret",
+        b"\0alice\0alice-secret\0",
+        b"\0\0\0\0\0",
+        b"",
+    ):
         t.case("failure")
         t.handshake(PLAIN)
         t.token(token)
@@ -139,13 +172,26 @@ def bare_tokens(t):
 @scenario()
 def scram(t):
     for mechanism in (SCRAM_256, SCRAM_512):
-        for user, password, extensions in (("alice", None, ""), ("alice", None, ",colour=blue"), ("alice", "wrong", ""), ("nobody", "wrong", ""),
-                                           ("alice", USERS["alice"], TOKEN)):
+        for user, password, extensions in (
+            ("alice", None, ""),
+            ("alice", None, ",colour=blue"),
+            ("alice", "wrong", ""),
+            ("nobody", "wrong", ""),
+            ("alice", USERS["alice"], TOKEN),
+        ):
             t.case(f"password {password}, extensions {extensions!r}")
             t.log_in(mechanism, user, password, extensions)
             t.probe()
-    for first in (b"y,,n=alice,r=abc", b"p=tls-unique,,n=alice,r=abc", b"n,a=bob,n=alice,r=abc", "n,,n=müller,r=abc".encode(), b"n,,n=a=b,r=abc",
-                  b"n,,n=alice", b"n,,n=alice,r=", b""):
+    for first in (
+        b"y,,n=alice,r=abc",
+        b"p=tls-unique,,n=alice,r=abc",
+        b"n,a=bob,n=alice,r=abc",
+        "n,,n=müller,r=abc".encode(),
+        b"n,,n=a=b,r=abc",
+        b"n,,n=alice",
+        b"n,,n=alice,r=",
+        b"",
+    ):
         t.case("an invalid first message")
         t.handshake(SCRAM_256)
         t.token(first)
@@ -160,7 +206,11 @@ def scram(t):
 @scenario("LIMITED")
 def reauthentication(t):
     for mechanism in (PLAIN, SCRAM_256):
-        for title, user, password in (("the same user", "alice", None), ("another user", "bob", None), ("a wrong password", "alice", "wrong")):
+        for title, user, password in (
+            ("the same user", "alice", None),
+            ("another user", "bob", None),
+            ("a wrong password", "alice", "wrong"),
+        ):
             t.case(title)
             t.log_in(mechanism, "alice")
             t.log_in(mechanism, user, password)
@@ -168,8 +218,13 @@ def reauthentication(t):
     t.case("two handshakes within a second, which are sent together")
     t.log_in(PLAIN, "alice")
     handshake = t.protocol.request("SaslHandshake", 1, {"mechanism": PLAIN})
-    token = t.protocol.request("SaslAuthenticate", 2, {"authBytes": sasl.plain_token("alice", USERS["alice"])})
-    t.exchange(b"".join(struct.pack(">i", len(frame)) + frame for frame in (handshake, token, handshake)), frame=False)
+    token = t.protocol.request(
+        "SaslAuthenticate", 2, {"authBytes": sasl.plain_token("alice", USERS["alice"])}
+    )
+    t.exchange(
+        b"".join(struct.pack(">i", len(frame)) + frame for frame in (handshake, token, handshake)),
+        frame=False,
+    )
     t.raw("the response to the token", b"", frame=False)
     t.raw("the response to the second handshake", b"", frame=False)
     t.probe()
@@ -201,11 +256,23 @@ def expired_sessions(t):
 
 def _create_token(t, version=3, **fields):
     fields = {"renewers": [{"principalType": "User", "principalName": "bob"}], "maxLifetimeMs": -1, **fields}
-    token = t.ask("CreateDelegationToken", version, hide=["tokenId", "hmac", "expiryTimestampMs", "maxTimestampMs"], body=fields)
-    t.note(f"it expires after {token['expiryTimestampMs'] - token['issueTimestampMs']} ms, "
-           f"and at the latest after {token['maxTimestampMs'] - token['issueTimestampMs']} ms")
+    token = t.ask(
+        "CreateDelegationToken",
+        version,
+        hide=["tokenId", "hmac", "expiryTimestampMs", "maxTimestampMs"],
+        body=fields,
+    )
+    t.note(
+        f"it expires after {token['expiryTimestampMs'] - token['issueTimestampMs']} ms, "
+        f"and at the latest after {token['maxTimestampMs'] - token['issueTimestampMs']} ms"
+    )
     if token["errorCode"] == 0:
-        t.settle("DescribeDelegationToken", 3, lambda r: any(x["tokenId"] == token["tokenId"] for x in r["tokens"]), owners=None)
+        t.settle(
+            "DescribeDelegationToken",
+            3,
+            lambda r: any(x["tokenId"] == token["tokenId"] for x in r["tokens"]),
+            owners=None,
+        )
     return token
 
 
@@ -213,7 +280,9 @@ def _change_token(t, api, token, period_ms):
     field = "renewPeriodMs" if api.startswith("Renew") else "expiryTimePeriodMs"
     response = t.unrecorded(api, 2, hmac=token["hmac"], **{field: period_ms})
     expiry = response["expiryTimestampMs"]
-    shown = expiry if expiry <= 0 else f"after {round((expiry - token['issueTimestampMs']) / 3_600_000)} hours"
+    shown = (
+        expiry if expiry <= 0 else f"after {round((expiry - token['issueTimestampMs']) / 3_600_000)} hours"
+    )
     t.lines.append(f"> {api} by {period_ms} ms\n< error {response['errorCode']}, expiry {shown}")
 
 
@@ -224,7 +293,12 @@ def delegation_tokens(t):
     token = _create_token(t)
     _create_token(t, renewers=[{"principalType": "Group", "principalName": "g"}])
     for owners in (None, [], *([{"principalType": "User", "principalName": name}] for name in USERS)):
-        t.ask("DescribeDelegationToken", 3, hide=["tokenId", "hmac", "expiryTimestamp", "maxTimestamp"], owners=owners)
+        t.ask(
+            "DescribeDelegationToken",
+            3,
+            hide=["tokenId", "hmac", "expiryTimestamp", "maxTimestamp"],
+            owners=owners,
+        )
     for mechanism in (SCRAM_256, SCRAM_512):
         t.case("a login with the token")
         t.log_in(mechanism, token["tokenId"], sasl.token_password(token), TOKEN)
@@ -256,13 +330,26 @@ def broker(broker_kind, tmp_path_factory):
     node = KINDS[broker_kind](tmp_path_factory.mktemp("sasl"))
     node.port, node.controller_port = free_port(), free_port()
     node.sasl_ports = {name: free_port() for name in LISTENERS}
-    advertised = ",".join(f"{name}://localhost:{port}" for name, port in {"PLAINTEXT": node.port, **node.sasl_ports}.items())
-    node.overrides.update({
-        "listeners": f"{advertised},CONTROLLER://localhost:{node.controller_port}", "advertised.listeners": advertised,
-        "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT," + ",".join(f"{name}:SASL_PLAINTEXT" for name in LISTENERS),
-        "delegation.token.secret.key": "conformance", "connection.failed.authentication.delay.ms": "0"})
+    advertised = ",".join(
+        f"{name}://localhost:{port}" for name, port in {"PLAINTEXT": node.port, **node.sasl_ports}.items()
+    )
+    node.overrides.update(
+        {
+            "listeners": f"{advertised},CONTROLLER://localhost:{node.controller_port}",
+            "advertised.listeners": advertised,
+            "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,"
+            + ",".join(f"{name}:SASL_PLAINTEXT" for name in LISTENERS),
+            "delegation.token.secret.key": "conformance",
+            "connection.failed.authentication.delay.ms": "0",
+        }
+    )
     for name, lifetime_ms in LISTENERS.items():
-        node.overrides.update({**sasl.listener_properties(name, USERS), f"listener.name.{name.lower()}.connections.max.reauth.ms": lifetime_ms})
+        node.overrides.update(
+            {
+                **sasl.listener_properties(name, USERS),
+                f"listener.name.{name.lower()}.connections.max.reauth.ms": lifetime_ms,
+            }
+        )
     node.format(node.write_properties(), "--standalone", *sasl.add_scram_words(USERS))
     yield node.start(300)
     node.kill()

@@ -27,8 +27,12 @@ from harness.broker import KINDS
 TRANSCRIPTS = "transactions"
 STATE_TOPIC = "__transaction_state"
 # With one partition, a scenario knows where the records of every transactional id are.
-CONFIG = {"log.retention.ms": "-1", "auto.create.topics.enable": "false", "transaction.state.log.num.partitions": "1",
-          "transaction.abort.timed.out.transaction.cleanup.interval.ms": "200"}
+CONFIG = {
+    "log.retention.ms": "-1",
+    "auto.create.topics.enable": "false",
+    "transaction.state.log.num.partitions": "1",
+    "transaction.abort.timed.out.transaction.cleanup.interval.ms": "200",
+}
 _UPGRADE, _SAFE_DOWNGRADE = 1, 2
 
 
@@ -40,8 +44,10 @@ def _await_coordinators(t):
 @pytest.fixture(scope="module")
 def broker(protocol, broker_kind, tmp_path_factory):
     started = KINDS[broker_kind](tmp_path_factory.mktemp("transactions"), CONFIG).start()
-    with (contextlib.closing(Transcript(protocol, started)) as transcript,
-          contextlib.closing(Transcript(protocol, started, started.controller_port)) as controller):
+    with (
+        contextlib.closing(Transcript(protocol, started)) as transcript,
+        contextlib.closing(Transcript(protocol, started, started.controller_port)) as controller,
+    ):
         if broker_kind == "apache":
             transcript.topic(transaction_table.TOPIC, 3)
         else:
@@ -53,8 +59,14 @@ def broker(protocol, broker_kind, tmp_path_factory):
 @pytest.fixture
 def t(protocol, broker):
     with contextlib.closing(Transcript(protocol, broker if broker.alive() else broker.start())) as transcript:
-        transcript.unordered = transcript.unordered | {"transactionStates", "resultsByTransaction", "resultsByPartition", "topicResults",
-                                                       "resultsByTopicV3AndBelow", "activeProducers"}
+        transcript.unordered = transcript.unordered | {
+            "transactionStates",
+            "resultsByTransaction",
+            "resultsByPartition",
+            "topicResults",
+            "resultsByTopicV3AndBelow",
+            "activeProducers",
+        }
         _await_coordinators(transcript)
         yield transcript
 
@@ -67,8 +79,13 @@ def _producers(t, name, count=1, versions=NEW, partitions=2):
 
 def _fetch_offsets(producer, all_topics=False):
     for stable in (False, True):
-        producer.t.ask("OffsetFetch", 7, groupId=producer.group, requireStable=stable,
-                       topics=None if all_topics else [{"name": producer.topic, "partitionIndexes": [0, 1]}])
+        producer.t.ask(
+            "OffsetFetch",
+            7,
+            groupId=producer.group,
+            requireStable=stable,
+            topics=None if all_topics else [{"name": producer.topic, "partitionIndexes": [0, 1]}],
+        )
 
 
 def _restart(t, broker, topic):
@@ -86,34 +103,67 @@ def test_matches_apache_kafka_on_state(t, verify, state):
 def test_matches_apache_kafka_on_invalid_arguments(t, verify):
     producer, other = _producers(t, "invalid", 2)
     for version in range(1, 7):
-        t.ask("FindCoordinator", version, keyType=1, **({"key": "a"} if version < 4 else {"coordinatorKeys": ["a"]}))
+        t.ask(
+            "FindCoordinator",
+            version,
+            keyType=1,
+            **({"key": "a"} if version < 4 else {"coordinatorKeys": ["a"]}),
+        )
     for timeout_ms in (-1, 0, MAX_TIMEOUT_MS + 1):
         producer.init(timeout_ms=timeout_ms)
     for ids in ({"producerId": 5}, {"producerEpoch": 5}):
         producer.init(**ids)
     nameless = copy.copy(producer)
     nameless.id = ""
-    for send in (nameless.init, nameless.add_partitions, nameless.add_offsets, nameless.describe, lambda: nameless.end(True)):
+    for send in (
+        nameless.init,
+        nameless.add_partitions,
+        nameless.add_offsets,
+        nameless.describe,
+        lambda: nameless.end(True),
+    ):
         send()
     t.note("One unknown partition prevents the addition of the others.")
     for version in (0, 3, 5):
         producer.add_partitions(version, [0, 9])
     producer.describe()
     t.note("A broker can combine several ids in one request.")
-    t.ask("AddPartitionsToTxn", 5, transactions=[producer.addition(), other.addition(verify_only=True),
-                                                 {**other.addition(), "transactionalId": "invalid.unknown"}])
+    t.ask(
+        "AddPartitionsToTxn",
+        5,
+        transactions=[
+            producer.addition(),
+            other.addition(verify_only=True),
+            {**other.addition(), "transactionalId": "invalid.unknown"},
+        ],
+    )
     t.note("A transactional batch needs a transactional id, and a partition that exists.")
     producer.produce(transactionalId=None)
     producer.produce(partition=9)
     t.note("All batches of a request must have the same producer id.")
-    t.ask("Produce", 12, hide=("errorMessage",), hide_request=("records",), transactionalId=producer.id, acks=-1, timeoutMs=30000, topicData=[
-        {"name": "invalid", "partitionData": [{"index": i, "records": sender.batch()} for i, sender in enumerate((producer, other))]}])
+    t.ask(
+        "Produce",
+        12,
+        hide=("errorMessage",),
+        hide_request=("records",),
+        transactionalId=producer.id,
+        acks=-1,
+        timeoutMs=30000,
+        topicData=[
+            {
+                "name": "invalid",
+                "partitionData": [
+                    {"index": i, "records": sender.batch()} for i, sender in enumerate((producer, other))
+                ],
+            }
+        ],
+    )
     verify(t.lines)
 
 
 @pytest.mark.parametrize("protocol_name", ["v1", "v2"])
 def test_matches_apache_kafka_on_sequences_and_late_records(t, verify, protocol_name):
-    producer, = _producers(t, f"late.{protocol_name}", versions=OLD if protocol_name == "v1" else NEW)
+    (producer,) = _producers(t, f"late.{protocol_name}", versions=OLD if protocol_name == "v1" else NEW)
     producer.write()
     t.note("These are a duplicate, a gap, and a batch outside the open transaction.")
     producer.produce()
@@ -128,12 +178,17 @@ def test_matches_apache_kafka_on_sequences_and_late_records(t, verify, protocol_
     late.produce(sequence=1)
     for partition in (0, 1):
         read(t, producer.topic, partition)
-        t.ask("DescribeProducers", 0, hide=("lastTimestamp",), topics=[{"name": producer.topic, "partitionIndexes": [partition]}])
+        t.ask(
+            "DescribeProducers",
+            0,
+            hide=("lastTimestamp",),
+            topics=[{"name": producer.topic, "partitionIndexes": [partition]}],
+        )
     verify(t.lines)
 
 
 def test_matches_apache_kafka_on_markers_of_version_2(t, verify):
-    producer, = _producers(t, "markers")
+    (producer,) = _producers(t, "markers")
     producer.write()
     t.note("The marker must have a higher epoch than the open transaction, and it can be repeated.")
     producer.write_marker(True, transaction_version=2)
@@ -160,16 +215,26 @@ def test_matches_apache_kafka_on_read_committed(t, verify):
     read(t, "isolation", isolation_level=0)
     for isolation_level in (0, 1):
         for timestamp in (-1, -2, 0):
-            t.ask("ListOffsets", 7, replicaId=-1, isolationLevel=isolation_level,
-                  topics=[{"name": "isolation", "partitions": [{"partitionIndex": 0, "timestamp": timestamp}]}])
+            t.ask(
+                "ListOffsets",
+                7,
+                replicaId=-1,
+                isolationLevel=isolation_level,
+                topics=[{"name": "isolation", "partitions": [{"partitionIndex": 0, "timestamp": timestamp}]}],
+            )
     t.note("The last stable offset follows the start of the log past an open transaction.")
-    t.ask("DeleteRecords", 2, timeoutMs=30000, topics=[{"name": "isolation", "partitions": [{"partitionIndex": 0, "offset": 11}]}])
+    t.ask(
+        "DeleteRecords",
+        2,
+        timeoutMs=30000,
+        topics=[{"name": "isolation", "partitions": [{"partitionIndex": 0, "offset": 11}]}],
+    )
     read(t, "isolation", offset=11)
     verify(t.lines)
 
 
 def test_matches_apache_kafka_on_pending_offsets(t, verify):
-    producer, = _producers(t, "pending")
+    (producer,) = _producers(t, "pending")
     for version in t.versions("TxnOffsetCommit"):
         for commit in (False, True):
             producer.add_offsets(quiet=True)
@@ -181,7 +246,12 @@ def test_matches_apache_kafka_on_pending_offsets(t, verify):
     producer.commit_offset(offset=7)
     producer.commit_offset(offset=8, partition=1)
     _fetch_offsets(producer, all_topics=True)
-    t.ask("OffsetCommit", 8, groupId=producer.group, topics=[{"name": "pending", "partitions": [{"partitionIndex": 0, "committedOffset": 9}]}])
+    t.ask(
+        "OffsetCommit",
+        8,
+        groupId=producer.group,
+        topics=[{"name": "pending", "partitions": [{"partitionIndex": 0, "committedOffset": 9}]}],
+    )
     producer.finish(True)
     _fetch_offsets(producer)
     t.note("Refused offsets do not become pending.")
@@ -189,8 +259,10 @@ def test_matches_apache_kafka_on_pending_offsets(t, verify):
     producer.commit_offset(partition=9)
     _fetch_offsets(producer)
     t.note("Deleting an offset or the group also deletes the pending offsets.")
-    for api, version, body in (("OffsetDelete", 0, {"groupId": producer.group, "topics": [{"name": "pending", "partitions": [{}]}]}),
-                               ("DeleteGroups", 2, {"groupsNames": [producer.group]})):
+    for api, version, body in (
+        ("OffsetDelete", 0, {"groupId": producer.group, "topics": [{"name": "pending", "partitions": [{}]}]}),
+        ("DeleteGroups", 2, {"groupsNames": [producer.group]}),
+    ):
         producer.commit_offset()
         t.ask(api, version, body=body)
         producer.finish(True)
@@ -199,17 +271,35 @@ def test_matches_apache_kafka_on_pending_offsets(t, verify):
 
 
 def test_matches_apache_kafka_on_offsets_are_fenced_by_the_group(t, verify):
-    producer, = _producers(t, "members")
+    (producer,) = _producers(t, "members")
     producer.commit_offset(generationId=1, memberId="stranger")
-    member = t.ask("JoinGroup", 5, groupId=producer.group, sessionTimeoutMs=600_000, rebalanceTimeoutMs=600_000, groupInstanceId="static",
-                   protocolType="c", protocols=[{"name": "p"}])["memberId"]
+    member = t.ask(
+        "JoinGroup",
+        5,
+        groupId=producer.group,
+        sessionTimeoutMs=600_000,
+        rebalanceTimeoutMs=600_000,
+        groupInstanceId="static",
+        protocolType="c",
+        protocols=[{"name": "p"}],
+    )["memberId"]
     t.note("The group is still waiting for its assignment.")
     producer.commit_offset(generationId=1, memberId=member)
     t.ask("SyncGroup", 3, groupId=producer.group, generationId=1, memberId=member, groupInstanceId="static")
     for version in (3, 4, 5):
-        for generation, member_id, instance in ((1, member, "static"), (1, member, None), (2, member, None), (1, "stranger", None),
-                                                (1, "stranger", "static"), (1, member, "other"), (-1, "", None), (1, "", None)):
-            producer.commit_offset(version, generationId=generation, memberId=member_id, groupInstanceId=instance)
+        for generation, member_id, instance in (
+            (1, member, "static"),
+            (1, member, None),
+            (2, member, None),
+            (1, "stranger", None),
+            (1, "stranger", "static"),
+            (1, member, "other"),
+            (-1, "", None),
+            (1, "", None),
+        ):
+            producer.commit_offset(
+                version, generationId=generation, memberId=member_id, groupInstanceId=instance
+            )
     producer.commit_offset(2)
     verify(t.lines)
 
@@ -221,13 +311,29 @@ def test_matches_apache_kafka_on_list_and_describe(t, verify):
     ongoing.write().commit_offset()
     committed.write().finish(True)
     aborted.write().finish(False)
-    t.ask("DescribeTransactions", 0, transactionalIds=[*(producer.id for producer in producers), "listed.unknown"])
+    t.ask(
+        "DescribeTransactions",
+        0,
+        transactionalIds=[*(producer.id for producer in producers), "listed.unknown"],
+    )
     ours = [producer.producer_id for producer in producers]
-    for version, filters in ((0, {}), (0, {"stateFilters": ["Ongoing", "Empty", "ongoing"]}), (0, {"stateFilters": ["Sleeping"]}),
-                             (1, {"durationFilter": 3_600_000}), (2, {"transactionalIdPattern": r"listed\.[01]"}),
-                             (2, {"transactionalIdPattern": "listed"}), (2, {"transactionalIdPattern": ""}),
-                             (2, {"transactionalIdPattern": "("})):
-        t.ask("ListTransactions", version, hide_request=("producerIdFilters",), producerIdFilters=ours, **filters)
+    for version, filters in (
+        (0, {}),
+        (0, {"stateFilters": ["Ongoing", "Empty", "ongoing"]}),
+        (0, {"stateFilters": ["Sleeping"]}),
+        (1, {"durationFilter": 3_600_000}),
+        (2, {"transactionalIdPattern": r"listed\.[01]"}),
+        (2, {"transactionalIdPattern": "listed"}),
+        (2, {"transactionalIdPattern": ""}),
+        (2, {"transactionalIdPattern": "("}),
+    ):
+        t.ask(
+            "ListTransactions",
+            version,
+            hide_request=("producerIdFilters",),
+            producerIdFilters=ours,
+            **filters,
+        )
     t.ask("ListTransactions", 0, hide_request=("producerIdFilters",), producerIdFilters=[empty.producer_id])
     verify(t.lines)
 
@@ -255,25 +361,60 @@ def test_matches_apache_kafka_on_timeout(t, verify):
 
 
 def test_matches_apache_kafka_on_deleted_topic(t, verify):
-    producer, = _producers(t, "deleted")
+    (producer,) = _producers(t, "deleted")
     producer.write()
     t.ask("DeleteTopics", 5, timeoutMs=30000, topicNames=["deleted"])
-    t.settle("Metadata", 12, lambda response: response["topics"][0]["errorCode"] == 3, topics=[{"name": "deleted"}])
+    t.settle(
+        "Metadata", 12, lambda response: response["topics"][0]["errorCode"] == 3, topics=[{"name": "deleted"}]
+    )
     producer.finish(True).describe()
     verify(t.lines)
 
 
 def _set_level(t, level, direction):
-    t.ask("UpdateFeatures", 2, timeoutMs=30000, featureUpdates=[{"feature": "transaction.version", "maxVersionLevel": level, "upgradeType": direction}])
-    t.settle("ApiVersions", 3, lambda response: level == next(
-        (feature["maxVersionLevel"] for feature in response["finalizedFeatures"] if feature["name"] == "transaction.version"), 0),
-        clientSoftwareName="a", clientSoftwareVersion="1")
+    t.ask(
+        "UpdateFeatures",
+        2,
+        timeoutMs=30000,
+        featureUpdates=[
+            {"feature": "transaction.version", "maxVersionLevel": level, "upgradeType": direction}
+        ],
+    )
+    t.settle(
+        "ApiVersions",
+        3,
+        lambda response: (
+            level
+            == next(
+                (
+                    feature["maxVersionLevel"]
+                    for feature in response["finalizedFeatures"]
+                    if feature["name"] == "transaction.version"
+                ),
+                0,
+            )
+        ),
+        clientSoftwareName="a",
+        clientSoftwareVersion="1",
+    )
 
 
 def _note_state_records(t, producer, offset):
-    """Records the bytes that the coordinator has written for a producer since `offset`, without ids and times."""
-    response = t.ask("Fetch", 12, quiet=True, maxBytes=1_000_000, topics=[
-        {"topic": STATE_TOPIC, "partitions": [{"partition": 0, "fetchOffset": offset, "partitionMaxBytes": 1_000_000}]}])
+    """Records the bytes that the coordinator has written for a producer since `offset`, without ids and
+    times.
+    """
+    response = t.ask(
+        "Fetch",
+        12,
+        quiet=True,
+        maxBytes=1_000_000,
+        topics=[
+            {
+                "topic": STATE_TOPIC,
+                "partitions": [{"partition": 0, "fetchOffset": offset, "partitionMaxBytes": 1_000_000}],
+            }
+        ],
+    )
     recent_time = "|".join(f"{(int(time.time() * 1000) >> 24) - age:010x}" for age in (0, 1))
     for batch in batches(response["responses"][0]["partitions"][0]["records"]):
         if producer.id.encode() in batch["records"]:
@@ -290,9 +431,16 @@ def test_matches_apache_kafka_on_feature_level(t, verify, level):
         # Producer ids below 256 could be confused with other numbers in the bytes of a record.
         while t.ask("InitProducerId", 4, quiet=True, transactionalId=None)["producerId"] < 300:
             pass
-        offset = t.ask("ListOffsets", 7, quiet=True, replicaId=-1, topics=[
-            {"name": STATE_TOPIC, "partitions": [{"timestamp": -1}]}])["topics"][0]["partitions"][0]["offset"]
-        producer = TransactionalProducer(t, f"level.{level}", f"level.{level}", NEW if level == 2 else OLD).start()
+        offset = t.ask(
+            "ListOffsets",
+            7,
+            quiet=True,
+            replicaId=-1,
+            topics=[{"name": STATE_TOPIC, "partitions": [{"timestamp": -1}]}],
+        )["topics"][0]["partitions"][0]["offset"]
+        producer = TransactionalProducer(
+            t, f"level.{level}", f"level.{level}", NEW if level == 2 else OLD
+        ).start()
         producer.write().finish(True).write(partition=1)
         producer.init(with_ids=True)
         producer.await_state("CompleteAbort")
@@ -324,16 +472,36 @@ def test_matches_apache_kafka_on_restart(t, verify, broker):
     ongoing.produce(sequence=1)
     ongoing.finish(True)
     _fetch_offsets(ongoing)
-    t.ask("ListOffsets", 7, replicaId=-1, isolationLevel=1, topics=[{"name": "restart", "partitions": [{"timestamp": -1}]}])
+    t.ask(
+        "ListOffsets",
+        7,
+        replicaId=-1,
+        isolationLevel=1,
+        topics=[{"name": "restart", "partitions": [{"timestamp": -1}]}],
+    )
     verify(t.lines)
 
 
 def _store_epoch(producer, epoch):
     """Writes a record of version 0 with the state Empty, which the coordinator loads when it restarts."""
     key = struct.pack(">hh", 0, len(producer.id)) + producer.id.encode()
-    value = struct.pack(">hqhibiqq", 0, producer.producer_id, epoch, MAX_TIMEOUT_MS, 0, -1, int(time.time() * 1000), -1)
-    producer.t.ask("Produce", 9, quiet=True, client_id="__admin_client", acks=-1, timeoutMs=30000, topicData=[
-        {"name": STATE_TOPIC, "partitionData": [{"records": wire.batch([wire.record(0, key, value)], producer.t.now)}]}])
+    value = struct.pack(
+        ">hqhibiqq", 0, producer.producer_id, epoch, MAX_TIMEOUT_MS, 0, -1, int(time.time() * 1000), -1
+    )
+    producer.t.ask(
+        "Produce",
+        9,
+        quiet=True,
+        client_id="__admin_client",
+        acks=-1,
+        timeoutMs=30000,
+        topicData=[
+            {
+                "name": STATE_TOPIC,
+                "partitionData": [{"records": wire.batch([wire.record(0, key, value)], producer.t.now)}],
+            }
+        ],
+    )
     producer.epoch = epoch
 
 
@@ -357,13 +525,24 @@ def test_matches_apache_kafka_on_epoch_exhaustion(t, verify, broker):
     fenced.await_state("CompleteAbort")
     fenced.describe()
     fenced.init()
-    t.ask("DescribeProducers", 0, hide=("lastTimestamp", "coordinatorEpoch"), topics=[{"name": "exhausted", "partitionIndexes": [0]}])
+    t.ask(
+        "DescribeProducers",
+        0,
+        hide=("lastTimestamp", "coordinatorEpoch"),
+        topics=[{"name": "exhausted", "partitionIndexes": [0]}],
+    )
     verify(t.lines)
 
 
 def test_matches_apache_kafka_on_id_expiry(protocol, broker_kind, tmp_path, verify):
-    expiring = KINDS[broker_kind](tmp_path, {**CONFIG, "transactional.id.expiration.ms": "3000",
-                                             "transaction.remove.expired.transaction.cleanup.interval.ms": "200"}).start()
+    expiring = KINDS[broker_kind](
+        tmp_path,
+        {
+            **CONFIG,
+            "transactional.id.expiration.ms": "3000",
+            "transaction.remove.expired.transaction.cleanup.interval.ms": "200",
+        },
+    ).start()
     with contextlib.ExitStack() as stack:
         stack.callback(expiring.kill)
         transcript = stack.enter_context(contextlib.closing(Transcript(protocol, expiring)))

@@ -28,7 +28,10 @@ def broker(broker_kind, tmp_path_factory):
 def compare(expected, actual):
     if expected != actual:
         diff = list(difflib.unified_diff(expected, actual, "Apache Kafka", "this broker", n=1, lineterm=""))
-        shown = [line if len(line) < MAX_LINE_LENGTH else line[:MAX_LINE_LENGTH] + "…" for line in diff[:MAX_DIFF_LINES]]
+        shown = [
+            line if len(line) < MAX_LINE_LENGTH else line[:MAX_LINE_LENGTH] + "…"
+            for line in diff[:MAX_DIFF_LINES]
+        ]
         if len(diff) > MAX_DIFF_LINES:
             shown.append(f"… and {len(diff) - MAX_DIFF_LINES} more lines")
         raise Failure("\n".join(shown))
@@ -46,4 +49,7 @@ def test_transcript_matches_apache_kafka(name, record, protocol, broker, broker_
     elif broker_kind == "apache":
         compare(path.read_text().splitlines(), transcript.lines)
     else:
-        compare(deliberate.expected(name, path.read_text().splitlines()), deliberate.comparable(name, transcript.lines))
+        compare(
+            deliberate.expected(name, path.read_text().splitlines()),
+            deliberate.comparable(name, transcript.lines),
+        )

@@ -15,21 +15,47 @@ _PARTITION_OF_STUCK_MARKERS = 2
 
 
 def create_topic_without_last_leader(t, controller):
-    """Creates TOPIC. Its last partition has no leader, because it is on a broker that was only registered briefly.
+    """Creates TOPIC.
+
+    Its last partition has no leader, because it is on a broker that was only registered briefly.
 
     `t` and `controller` are the Transcripts of the node's two listeners.
     """
-    features = [{"name": feature["name"], "minSupportedVersion": feature["minVersion"], "maxSupportedVersion": feature["maxVersion"]}
-                for feature in t.ask("ApiVersions", 4, clientSoftwareName="wire", clientSoftwareVersion="1")["supportedFeatures"]]
-    epoch = controller.ask("BrokerRegistration", 4, brokerId=2, clusterId=t.ask("Metadata", 12, topics=[])["clusterId"], features=features,
-                           incarnationId="1" * 32, logDirs=["2" * 32], rack=None,
-                           listeners=[{"name": "UNUSED", "host": "localhost", "port": 1}])["brokerEpoch"]
+    features = [
+        {
+            "name": feature["name"],
+            "minSupportedVersion": feature["minVersion"],
+            "maxSupportedVersion": feature["maxVersion"],
+        }
+        for feature in t.ask("ApiVersions", 4, clientSoftwareName="wire", clientSoftwareVersion="1")[
+            "supportedFeatures"
+        ]
+    ]
+    epoch = controller.ask(
+        "BrokerRegistration",
+        4,
+        brokerId=2,
+        clusterId=t.ask("Metadata", 12, topics=[])["clusterId"],
+        features=features,
+        incarnationId="1" * 32,
+        logDirs=["2" * 32],
+        rack=None,
+        listeners=[{"name": "UNUSED", "host": "localhost", "port": 1}],
+    )["brokerEpoch"]
     assignments = [{"partitionIndex": index, "brokerIds": [broker]} for index, broker in enumerate((1, 1, 2))]
 
     def create():
         controller.ask("BrokerHeartbeat", 1, brokerId=2, brokerEpoch=epoch, currentMetadataOffset=epoch)
-        return not has_error(t.ask("CreateTopics", 7, timeoutMs=10000, topics=[
-            {"name": TOPIC, "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}]))
+        return not has_error(
+            t.ask(
+                "CreateTopics",
+                7,
+                timeoutMs=10000,
+                topics=[
+                    {"name": TOPIC, "numPartitions": -1, "replicationFactor": -1, "assignments": assignments}
+                ],
+            )
+        )
 
     eventually(create, f"the topic {TOPIC} is created")
     check(not has_error(t.ask("UnregisterBroker", 0, brokerId=2)), "the second broker cannot be unregistered")
@@ -53,20 +79,25 @@ def _complete(commit):
     def reach(producer):
         _ongoing(producer)
         producer.finish(commit)
+
     return reach
 
 
 def _prepared(commit):
     """The transaction cannot complete, because its marker cannot be written.
 
-    Apache Kafka gets stuck if the partition has seen a newer coordinator, but it skips a partition without a leader.
-    Dohle does the opposite, so its partition has no leader.
+    Apache Kafka gets stuck if the partition has seen a newer coordinator, but it skips a partition without a
+    leader. Dohle does the opposite, so its partition has no leader.
     """
+
     def reach(producer):
         _empty(producer)
-        producer.add_partitions(3 if producer.versions is OLD else 5, [_PARTITION_OF_STUCK_MARKERS], quiet=True)
+        producer.add_partitions(
+            3 if producer.versions is OLD else 5, [_PARTITION_OF_STUCK_MARKERS], quiet=True
+        )
         producer.write_marker(False, _PARTITION_OF_STUCK_MARKERS, coordinator_epoch=1000, quiet=True)
         producer.end(commit, quiet=True)
+
     return reach
 
 
@@ -78,24 +109,53 @@ def _aborted_by_the_coordinator(producer):
 
 
 # Maps the name of a state to the function that reaches it and to the versions that this function uses.
-STATES = {"unknown": (_unknown, NEW), "empty": (_empty, NEW), **{
-    f"{name}_{protocol}": (reach, versions) for protocol, versions in (("v1", OLD), ("v2", NEW)) for name, reach in (
-        ("ongoing", _ongoing), ("prepare_commit", _prepared(True)), ("prepare_abort", _prepared(False)),
-        ("complete_commit", _complete(True)), ("complete_abort", _complete(False)), ("fenced", _aborted_by_the_coordinator))}}
+STATES = {
+    "unknown": (_unknown, NEW),
+    "empty": (_empty, NEW),
+    **{
+        f"{name}_{protocol}": (reach, versions)
+        for protocol, versions in (("v1", OLD), ("v2", NEW))
+        for name, reach in (
+            ("ongoing", _ongoing),
+            ("prepare_commit", _prepared(True)),
+            ("prepare_abort", _prepared(False)),
+            ("complete_commit", _complete(True)),
+            ("complete_abort", _complete(False)),
+            ("fenced", _aborted_by_the_coordinator),
+        )
+    },
+}
 
 # These are the differences from the producer id and the epoch that the coordinator has stored.
-_SENDERS = {"current epoch": (0, 0), "previous epoch": (0, -1), "next epoch": (0, 1), "other producer id": (1 << 32, 0)}
+_SENDERS = {
+    "current epoch": (0, 0),
+    "previous epoch": (0, -1),
+    "next epoch": (0, 1),
+    "other producer id": (1 << 32, 0),
+}
 
 # Each entry has a name, the versions, and a function of the producer and the version that sends the request.
 _REQUESTS = [
     ("InitProducerId with ids", range(3, 6), lambda p, v: p.init(v, with_ids=True)),
     ("AddPartitionsToTxn", range(6), lambda p, v: p.add_partitions(v, [0, 1])),
-    ("AddPartitionsToTxn that verifies", range(4, 6), lambda p, v: p.add_partitions(v, [0, 1], verify_only=True)),
+    (
+        "AddPartitionsToTxn that verifies",
+        range(4, 6),
+        lambda p, v: p.add_partitions(v, [0, 1], verify_only=True),
+    ),
     ("AddOffsetsToTxn", range(5), lambda p, v: p.add_offsets(v)),
     ("EndTxn that commits", range(6), lambda p, v: p.end(True, v)),
     ("EndTxn that aborts", range(6), lambda p, v: p.end(False, v)),
-    ("Produce to a new partition", range(3, 14), lambda p, v: p.produce(v, partition=1, hide=("baseOffset",))),
-    ("Produce to the first partition", range(9, 14), lambda p, v: p.produce(v, sequence=1, hide=("baseOffset",))),
+    (
+        "Produce to a new partition",
+        range(3, 14),
+        lambda p, v: p.produce(v, partition=1, hide=("baseOffset",)),
+    ),
+    (
+        "Produce to the first partition",
+        range(9, 14),
+        lambda p, v: p.produce(v, sequence=1, hide=("baseOffset",)),
+    ),
     ("TxnOffsetCommit", range(6), lambda p, v: p.commit_offset(v)),
 ]
 
@@ -113,7 +173,8 @@ def record_state(t, state):
     for name, versions, send, (id_difference, epoch_difference) in _cases():
         outcomes = collections.defaultdict(list)
         for version in versions:
-            # Apache Kafka remembers the protocol of a refused Produce request, and would apply it to the newer one.
+            # Apache Kafka remembers the protocol of a refused Produce request, and would apply it to the
+            # newer one.
             if producer is None or version == NEW["Produce"]:
                 producer = TransactionalProducer(t, f"{state}.{next(numbers)}", TOPIC, protocol_versions)
                 reach(producer)
@@ -139,7 +200,13 @@ def record_state(t, state):
 def _summary(t, description):
     if description["errorCode"] != 0:
         return f"error {description['errorCode']}"
-    # The partition of __consumer_offsets depends on the name of the id, and thus on the number of earlier cases.
-    topics = {topic["topic"]: sorted(topic["partitions"]) if topic["topic"] == TOPIC else len(topic["partitions"])
-              for topic in sorted(description["topics"], key=lambda topic: topic["topic"])}
-    return f"{description['transactionState']} {t.text({key: description[key] for key in ('producerId', 'producerEpoch')})} {topics}"
+    # The partition of __consumer_offsets depends on the name of the id, and thus on the number of earlier
+    # cases.
+    topics = {
+        topic["topic"]: sorted(topic["partitions"]) if topic["topic"] == TOPIC else len(topic["partitions"])
+        for topic in sorted(description["topics"], key=lambda topic: topic["topic"])
+    }
+    return (
+        f"{description['transactionState']} "
+        f"{t.text({key: description[key] for key in ('producerId', 'producerEpoch')})} {topics}"
+    )

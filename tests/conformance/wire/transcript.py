@@ -1,4 +1,6 @@
-"""Sends requests to a broker and records the exchange as text, masking the values that differ between runs."""
+"""Sends requests to a broker and records the exchange as text, masking the values that differ
+between runs.
+"""
 
 import json
 import re
@@ -12,11 +14,28 @@ _TIMEOUT_S = 60 * PATIENCE  # No scenario expects silence, so this timeout only 
 _TRANSACTIONAL_ID_NOT_FOUND = 105
 
 # These numbers depend on the time or on the order of the scenarios.
-_HIDDEN_NUMBERS = {"port": "<port>", "throttleTimeMs": "<ms>", "finalizedFeaturesEpoch": "<epoch>", "logAppendTimeMs": "<time>",
-                   "brokerEpoch": "<epoch>", "highWatermarkTime": "<time>", "totalBytes": "<bytes>", "usableBytes": "<bytes>",
-                   "lastFetchTimestamp": "<time>", "lastCaughtUpTimestamp": "<time>", "sessionId": "<session>"}
-_NAMED = {"topicId": "topic id", "memberId": "member", "leader": "member", "producerId": "producer", "clusterId": "cluster",
-          "replicaDirectoryId": "directory", "voterDirectoryId": "directory"}
+_HIDDEN_NUMBERS = {
+    "port": "<port>",
+    "throttleTimeMs": "<ms>",
+    "finalizedFeaturesEpoch": "<epoch>",
+    "logAppendTimeMs": "<time>",
+    "brokerEpoch": "<epoch>",
+    "highWatermarkTime": "<time>",
+    "totalBytes": "<bytes>",
+    "usableBytes": "<bytes>",
+    "lastFetchTimestamp": "<time>",
+    "lastCaughtUpTimestamp": "<time>",
+    "sessionId": "<session>",
+}
+_NAMED = {
+    "topicId": "topic id",
+    "memberId": "member",
+    "leader": "member",
+    "producerId": "producer",
+    "clusterId": "cluster",
+    "replicaDirectoryId": "directory",
+    "voterDirectoryId": "directory",
+}
 
 
 # The timestamp of all produced records. A fixed value makes their bytes and checksums the same in every run.
@@ -34,7 +53,8 @@ class Transcript:
         self.unordered = _UNORDERED  # The names of the lists that are sorted before they are recorded.
         self._log_directory = str(broker.data)
         self._connection = None
-        self._names = {}  # For each kind of id, maps a value to the placeholder that it got when it first appeared.
+        # For each kind of id, maps a value to the placeholder that it got when it first appeared.
+        self._names = {}
         self._correlation_id = 0
         self.now = RECORD_TIME
         self._clock = int(time.time() * 1000)
@@ -45,7 +65,9 @@ class Transcript:
             self._connection = None
 
     def name_topic_ids(self, ids):
-        """Assigns the placeholders of these topic ids now, so that they do not depend on the later responses."""
+        """Assigns the placeholders of these topic ids now, so that they do not depend on the later
+        responses.
+        """
         for topic_id in ids:
             self._name("topic id", topic_id)
 
@@ -119,7 +141,10 @@ class Transcript:
         self.lines.append(f"> {api} {version} {self.text(fields, ())} (no answer)")
 
     def raw(self, what, data, frame=True):
-        """Sends bytes that are not a valid request. Records the description `what` and the response's bytes."""
+        """Sends bytes that are not a valid request.
+
+        Records the description `what` and the response's bytes.
+        """
         self.lines.append(f"> {what}")
         answer = self.exchange(data, frame)
         port = struct.pack(">i", self._port).hex()
@@ -147,23 +172,53 @@ class Transcript:
             self.settle("OffsetFetch", 7, lambda a: a["errorCode"] == 0, groupId=group, topics=None)
 
     def await_transaction_coordinator(self):
-        """Makes the broker create __transaction_state, and waits until it has loaded it and has producer ids."""
+        """Makes the broker create __transaction_state, and waits until it has loaded it and has
+        producer ids.
+        """
         for key in ("a", "b", "c"):  # Each of these names belongs to a different partition.
             self.settle("FindCoordinator", 3, lambda a: a["errorCode"] == 0, key=key, keyType=1)
-            self.settle("DescribeTransactions", 0, lambda a: a["transactionStates"][0]["errorCode"] == _TRANSACTIONAL_ID_NOT_FOUND,
-                        transactionalIds=[key])
+            self.settle(
+                "DescribeTransactions",
+                0,
+                lambda a: a["transactionStates"][0]["errorCode"] == _TRANSACTIONAL_ID_NOT_FOUND,
+                transactionalIds=[key],
+            )
         self.settle("InitProducerId", 4, lambda a: a["errorCode"] == 0, transactionalId=None)
 
     def await_leaders(self, name, partitions):
-        self.settle("ListOffsets", 7, lambda a: all(p["errorCode"] == 0 for t in a["topics"] for p in t["partitions"]), replicaId=-1,
-                    topics=[{"name": name, "partitions": [{"partitionIndex": p, "timestamp": -1} for p in range(partitions)]}])
+        self.settle(
+            "ListOffsets",
+            7,
+            lambda a: all(p["errorCode"] == 0 for t in a["topics"] for p in t["partitions"]),
+            replicaId=-1,
+            topics=[
+                {
+                    "name": name,
+                    "partitions": [{"partitionIndex": p, "timestamp": -1} for p in range(partitions)],
+                }
+            ],
+        )
 
     def topic(self, name, partitions=1, configs=()):
         """Creates a topic, waits until its leaders respond, and returns its id."""
-        self.ask("CreateTopics", 7, quiet=True, timeoutMs=10000, topics=[
-            {"name": name, "numPartitions": partitions, "replicationFactor": 1, "configs": [{"name": k, "value": v} for k, v in configs]}])
+        self.ask(
+            "CreateTopics",
+            7,
+            quiet=True,
+            timeoutMs=10000,
+            topics=[
+                {
+                    "name": name,
+                    "numPartitions": partitions,
+                    "replicationFactor": 1,
+                    "configs": [{"name": k, "value": v} for k, v in configs],
+                }
+            ],
+        )
         self.await_leaders(name, partitions)
-        answer = self.settle("Metadata", 12, lambda a: a["topics"][0]["errorCode"] == 0, topics=[{"name": name}])
+        answer = self.settle(
+            "Metadata", 12, lambda a: a["topics"][0]["errorCode"] == 0, topics=[{"name": name}]
+        )
         self.lines.append(f"# topic {name}, {partitions} partitions {dict(configs) or ''}".rstrip())
         return answer["topics"][0]["topicId"]
 
@@ -180,7 +235,11 @@ class Transcript:
             return {k: self._masked(v, hide, k) for k, v in value.items()}
         if isinstance(value, list):
             masked = [self._masked(v, hide, key) for v in value]
-            return sorted(masked, key=str) if all(isinstance(v, dict) for v in value) and key in self.unordered else masked
+            return (
+                sorted(masked, key=str)
+                if all(isinstance(v, dict) for v in value) and key in self.unordered
+                else masked
+            )
         if isinstance(value, bytes):
             return f"{len(value)} bytes {value.hex() if len(value) < 5000 else value[:100].hex() + '…'}"
         if isinstance(value, bool) or value is None:
@@ -214,5 +273,19 @@ class Transcript:
 
 
 # The order of these lists has no meaning, and it differs between runs of the same broker.
-_UNORDERED = {"topics", "partitions", "apiKeys", "supportedFeatures", "finalizedFeatures", "groups", "responses", "configs", "results",
-              "configSynonyms", "synonyms", "partitionResponses", "members", "entity"}
+_UNORDERED = {
+    "topics",
+    "partitions",
+    "apiKeys",
+    "supportedFeatures",
+    "finalizedFeatures",
+    "groups",
+    "responses",
+    "configs",
+    "results",
+    "configSynonyms",
+    "synonyms",
+    "partitionResponses",
+    "members",
+    "entity",
+}

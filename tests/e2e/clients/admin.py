@@ -33,7 +33,11 @@ def config_entries(bootstrap, topic):
 
 
 def describe(bootstrap, topic):
-    return {name: entry.value for name, entry in config_entries(bootstrap, topic).items() if not entry.is_default and entry.source == 1}
+    return {
+        name: entry.value
+        for name, entry in config_entries(bootstrap, topic).items()
+        if not entry.is_default and entry.source == 1
+    }
 
 
 def effective(bootstrap, topic, key):
@@ -41,8 +45,11 @@ def effective(bootstrap, topic, key):
 
 
 def configure(bootstrap, topic, key, value):
-    resource = ConfigResource(ResourceType.TOPIC, topic, incremental_configs=[
-        ConfigEntry(key, value, incremental_operation=AlterConfigOpType.SET)])
+    resource = ConfigResource(
+        ResourceType.TOPIC,
+        topic,
+        incremental_configs=[ConfigEntry(key, value, incremental_operation=AlterConfigOpType.SET)],
+    )
     client = admin(bootstrap)
     client.incremental_alter_configs([resource])[resource].result(20)
     return True
@@ -60,8 +67,14 @@ def racks(bootstrap):
 
 
 def consume(bootstrap, topic, group, count):
-    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": group, "auto.offset.reset": "earliest",
-                         "enable.auto.commit": False})
+    consumer = Consumer(
+        {
+            "bootstrap.servers": bootstrap,
+            "group.id": group,
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+        }
+    )
     consumer.subscribe([topic])
     values = []
     while len(values) < int(count):
@@ -85,8 +98,16 @@ def consume(bootstrap, topic, group, count):
 def keep_producing(bootstrap, topic):
     stopped = threading.Event()
     threading.Thread(target=lambda: (sys.stdin.readline(), stopped.set()), daemon=True).start()
-    producer = Producer({"bootstrap.servers": bootstrap, "acks": "all", "enable.idempotence": True, "linger.ms": 0,
-                         "message.timeout.ms": 120000, "reconnect.backoff.max.ms": 500})
+    producer = Producer(
+        {
+            "bootstrap.servers": bootstrap,
+            "acks": "all",
+            "enable.idempotence": True,
+            "linger.ms": 0,
+            "message.timeout.ms": 120000,
+            "reconnect.backoff.max.ms": 500,
+        }
+    )
 
     def record_delivery(error, message):
         if error is not None:
@@ -104,7 +125,14 @@ def keep_producing(bootstrap, topic):
 
 def main():
     bootstrap, verb, *arguments = sys.argv[1:]
-    verbs = {"describe": describe, "effective": effective, "configure": configure, "delete": delete, "racks": racks, "consume": consume}
+    verbs = {
+        "describe": describe,
+        "effective": effective,
+        "configure": configure,
+        "delete": delete,
+        "racks": racks,
+        "consume": consume,
+    }
     if verb == "keep-producing":
         keep_producing(bootstrap, *arguments)
     else:

@@ -66,13 +66,34 @@ def on_delivery(error, message):
 
 
 def report():
-    print(json.dumps({"time": time.monotonic(), "errors": errors[:5], "topics": {
-        topic: {"sent": sent[topic], "acknowledged": acknowledged[topic], "read": len(read[topic]),
-                "committed": sum(list(committed[topic].values()))} for topic in TOPICS}}), flush=True)
+    print(
+        json.dumps(
+            {
+                "time": time.monotonic(),
+                "errors": errors[:5],
+                "topics": {
+                    topic: {
+                        "sent": sent[topic],
+                        "acknowledged": acknowledged[topic],
+                        "read": len(read[topic]),
+                        "committed": sum(list(committed[topic].values())),
+                    }
+                    for topic in TOPICS
+                },
+            }
+        ),
+        flush=True,
+    )
 
 
 def produce():
-    producer = Producer({"bootstrap.servers": BOOTSTRAP, "enable.idempotence": True, "topic.metadata.refresh.interval.ms": 1000})
+    producer = Producer(
+        {
+            "bootstrap.servers": BOOTSTRAP,
+            "enable.idempotence": True,
+            "topic.metadata.refresh.interval.ms": 1000,
+        }
+    )
     owed = collections.Counter()  # The number of records that are due, by topic and partition.
     last = reported = time.monotonic()
     while not ending.is_set():
@@ -84,7 +105,9 @@ def produce():
                 while owed[topic, partition] >= 1:
                     owed[topic, partition] -= 1
                     sent[topic] += 1
-                    producer.produce(topic, b"%d " % sent[topic] + PADDING, partition=partition, on_delivery=on_delivery)
+                    producer.produce(
+                        topic, b"%d " % sent[topic] + PADDING, partition=partition, on_delivery=on_delivery
+                    )
         last = now
         if now - reported >= REPORT_INTERVAL_S:
             reported = now

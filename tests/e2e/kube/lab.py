@@ -26,10 +26,17 @@ import image
 HERE = pathlib.Path(__file__).resolve().parent
 RUN = "/run/kubelab"  # This path is inside the lab's mount namespace.
 
-# The kubelet changes these kernel settings, which are not namespaced. The lab mounts files over them. The files
-# already hold the values that the kubelet wants, because one kubelet would fail to read a file that another is rewriting.
-_SETTINGS = ["vm/overcommit_memory=1", "vm/panic_on_oom=0", "kernel/panic=10", "kernel/panic_on_oops=1",
-             "kernel/keys/root_maxkeys=1000000", "kernel/keys/root_maxbytes=25000000"]
+# The kubelet changes these kernel settings, which are not namespaced. The lab mounts files over them. The
+# files already hold the values that the kubelet wants, because one kubelet would fail to read a file that
+# another is rewriting.
+_SETTINGS = [
+    "vm/overcommit_memory=1",
+    "vm/panic_on_oom=0",
+    "kernel/panic=10",
+    "kernel/panic_on_oops=1",
+    "kernel/keys/root_maxkeys=1000000",
+    "kernel/keys/root_maxbytes=25000000",
+]
 
 _NAMESPACE_SCRIPT = r"""
 set -e
@@ -57,25 +64,49 @@ def programs():
 
     The first call installs them, and so does the first call after a change to packages.txt or images/."""
     sources = [HERE / "packages.txt", *sorted((HERE / "images").glob("*.*"))]
-    return packages.made_once("kubelab", "".join(source.read_text() for source in sources), _install) / "conda/bin"
+    return (
+        packages.made_once("kubelab", "".join(source.read_text() for source in sources), _install)
+        / "conda/bin"
+    )
 
 
 def _install(directory):
     if not shutil.which("micromamba"):
-        raise Failure("Cannot install Kubernetes and Helm, because micromamba is missing: download that single program as the chapter "
-                      '"Micromamba Installation" of the Mamba documentation describes, and put it on the PATH.')
+        raise Failure(
+            "Cannot install Kubernetes and Helm, because micromamba is missing: download that single "
+            "program as the chapter "
+            '"Micromamba Installation" of the Mamba documentation describes, and put it on the PATH.'
+        )
     print("Installing Kubernetes and Helm from conda-forge.", file=sys.stderr, flush=True)
     # The package cache is temporary, so that deleting Dohle's cache directory frees all the space.
     with tempfile.TemporaryDirectory(dir=directory) as cache:
-        run(["micromamba", "create", "--yes", "--quiet", "--root-prefix", cache, "--prefix", directory / "conda",
-             "--override-channels", "--channel", "conda-forge", "--file", HERE / "packages.txt"],
-            timeout_s=1800, env={**os.environ, "CONDA_PKGS_DIRS": f"{cache}/pkgs", "MAMBA_REGISTER_ENVS": "false"})
+        run(
+            [
+                "micromamba",
+                "create",
+                "--yes",
+                "--quiet",
+                "--root-prefix",
+                cache,
+                "--prefix",
+                directory / "conda",
+                "--override-channels",
+                "--channel",
+                "conda-forge",
+                "--file",
+                HERE / "packages.txt",
+            ],
+            timeout_s=1800,
+            env={**os.environ, "CONDA_PKGS_DIRS": f"{cache}/pkgs", "MAMBA_REGISTER_ENVS": "false"},
+        )
     _make_base_images(directory / "conda/bin")
 
 
 def _make_base_images(directory):
     run(["musl-gcc", "-static", "-Os", "-s", "-o", directory / "pause", HERE / "images/pause.c"])
-    write_image(directory / "pause.tar", "localhost/kubelab/pause:1", {"/pause": directory / "pause"}, "/pause")
+    write_image(
+        directory / "pause.tar", "localhost/kubelab/pause:1", {"/pause": directory / "pause"}, "/pause"
+    )
     write_image(directory / "busybox.tar", "localhost/kubelab/busybox:1", {})
 
 
@@ -83,7 +114,11 @@ def write_image(tar, reference, executables, command="/bin/sh"):
     """Writes an image with BusyBox and `executables`, which maps paths in the image to local files."""
     busybox = packages.command("busybox", "busybox-static")
     files = {
-        "/etc/passwd": (0o644, 0, b"root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/false\n"),
+        "/etc/passwd": (
+            0o644,
+            0,
+            b"root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/false\n",
+        ),
         "/etc/group": (0o644, 0, b"root:x:0:\nnogroup:x:65534:\n"),
         "/tmp": (0o1777, 0, None),
         **dict.fromkeys(["/dev", "/proc", "/root", "/sys", "/var"], (0o755, 0, None)),
@@ -108,7 +143,10 @@ def image_with(program, reference):
 
 
 class Lab:
-    """Controls one named cluster. Labs with different names can run at the same time. Errors raise Failure."""
+    """Controls one named cluster.
+
+    Labs with different names can run at the same time. Errors raise Failure.
+    """
 
     def __init__(self, name="default"):
         self.name = name
@@ -135,19 +173,47 @@ class Lab:
         for i, archive in enumerate(images):
             _link_or_copy(archive, self.state / f"images/{i}.tar")
         self._enter_namespaces(binaries)
-        environment = {**os.environ, "BIN": str(binaries), "STATE": str(self.state), "RUN": RUN, "NODES": str(nodes),
-                       "CGROUP": self.control_group, "PYTHON": sys.executable}
-        done = subprocess.run(self._inside("mnp") + [str(HERE / "up.sh"), mode], env=environment, stdin=subprocess.DEVNULL,
-                              check=False)
+        environment = {
+            **os.environ,
+            "BIN": str(binaries),
+            "STATE": str(self.state),
+            "RUN": RUN,
+            "NODES": str(nodes),
+            "CGROUP": self.control_group,
+            "PYTHON": sys.executable,
+        }
+        done = subprocess.run(
+            self._inside("mnp") + [str(HERE / "up.sh"), mode],
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            check=False,
+        )
         if done.returncode != 0:
             raise Failure(f"the lab did not come up; logs are in {self.state}/logs")
 
     def _enter_namespaces(self, binaries):
         with open(self.state / "logs/namespaces.log", "w") as log:
             holder = subprocess.Popen(
-                ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "bash", "-c", _NAMESPACE_SCRIPT, "kubelab",
-                 binaries / "pause", self.state, *_SETTINGS],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+                [
+                    "unshare",
+                    "--net",
+                    "--mount",
+                    "--pid",
+                    "--fork",
+                    "--kill-child",
+                    "bash",
+                    "-c",
+                    _NAMESPACE_SCRIPT,
+                    "kubelab",
+                    binaries / "pause",
+                    self.state,
+                    *_SETTINGS,
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                start_new_session=True,
+            )
 
         def first_process():
             if holder.poll() is not None:
@@ -171,7 +237,10 @@ class Lab:
         return pid if _is(pid, "/pause") else None
 
     def first_pid(self):
-        """Returns the pid of the lab's init process, as seen from outside. Raises Failure if the lab is down."""
+        """Returns the pid of the lab's init process, as seen from outside.
+
+        Raises Failure if the lab is down.
+        """
         pid = self._pid()
         if pid is None:
             raise Failure(f"the lab {self.name!r} is not up")
@@ -185,8 +254,13 @@ class Lab:
 
         The command sees the machine's file system, not the lab's mounts.
         """
-        return [*self._inside("n"), "env", f"KUBECONFIG={self.kubeconfig}", f"PATH={programs()}:{os.environ['PATH']}",
-                *[str(c) for c in command]]
+        return [
+            *self._inside("n"),
+            "env",
+            f"KUBECONFIG={self.kubeconfig}",
+            f"PATH={programs()}:{os.environ['PATH']}",
+            *[str(c) for c in command],
+        ]
 
     def run(self, *command, **options):
         """Runs a command in the lab's network and returns (exit code, stdout, stderr).
@@ -196,7 +270,9 @@ class Lab:
         return run(self.argv(*command), **options)
 
     def shell(self, script, **options):
-        """Runs a script in all of the lab's namespaces, after sourcing component.sh, and returns its output."""
+        """Runs a script in all of the lab's namespaces, after sourcing component.sh, and returns
+        its output.
+        """
         prefix = f"set -euo pipefail; STATE={self.state} RUN={RUN}; . {HERE}/component.sh; "
         return run([*self._inside("mnp"), "bash", "-c", prefix + script], **options)[1]
 
@@ -220,8 +296,10 @@ class Lab:
     @staticmethod
     def _packets(verb, node):
         bridge = "kubelab" + node.removeprefix("n")
-        return "; ".join(f"iptables -w {verb} {chain} {direction} {bridge} -j DROP" for chain, direction in
-                         (("FORWARD", "-i"), ("FORWARD", "-o"), ("INPUT", "-i"), ("OUTPUT", "-o")))
+        return "; ".join(
+            f"iptables -w {verb} {chain} {direction} {bridge} -j DROP"
+            for chain, direction in (("FORWARD", "-i"), ("FORWARD", "-o"), ("INPUT", "-i"), ("OUTPUT", "-o"))
+        )
 
     def import_image(self, archive):
         for node in self.nodes:
@@ -229,10 +307,22 @@ class Lab:
 
     def ctr(self, node, *arguments):
         """Runs containerd's ctr on a node, in the k8s.io namespace, and returns its output."""
-        return run([*self._inside("mnp"), "ctr", "--address", f"{RUN}/{node}/containerd.sock", "-n", "k8s.io", *arguments])[1]
+        return run(
+            [
+                *self._inside("mnp"),
+                "ctr",
+                "--address",
+                f"{RUN}/{node}/containerd.sock",
+                "-n",
+                "k8s.io",
+                *arguments,
+            ]
+        )[1]
 
     def signal_container(self, node, container, name):
-        """Sends a signal such as "SIGKILL" to a container's main process, without going through the kubelet."""
+        """Sends a signal such as "SIGKILL" to a container's main process, without going through the
+        kubelet.
+        """
         self.ctr(node, "tasks", "kill", "-s", name, container)
 
     def down(self):
@@ -241,14 +331,23 @@ class Lab:
         if pid is not None:
             # Killing the init process of a PID namespace kills all other processes in it.
             os.kill(int(pid), signal.SIGKILL)
-            eventually(lambda: not pathlib.Path(f"/proc/{pid}").exists() or _is_zombie(pid),
-                       "the lab's init process exits", timeout_s=120)
+            eventually(
+                lambda: not pathlib.Path(f"/proc/{pid}").exists() or _is_zombie(pid),
+                "the lab's init process exits",
+                timeout_s=120,
+            )
         eventually(self._without_control_groups, "the lab's control groups are empty", timeout_s=120)
         shutil.rmtree(self.state, ignore_errors=True)
 
     def _without_control_groups(self):
-        roots = [r for r in (pathlib.Path("/sys/fs/cgroup") / self.control_group,
-                             *pathlib.Path("/sys/fs/cgroup").glob(f"*/{self.control_group}")) if r.is_dir()]
+        roots = [
+            r
+            for r in (
+                pathlib.Path("/sys/fs/cgroup") / self.control_group,
+                *pathlib.Path("/sys/fs/cgroup").glob(f"*/{self.control_group}"),
+            )
+            if r.is_dir()
+        ]
         for root in roots:
             for directory, _, _ in os.walk(root, topdown=False):
                 try:
@@ -275,7 +374,9 @@ def _link_or_copy(source, target):
 
 def _is(pid, program_end):
     try:
-        return pathlib.Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")[0].endswith(program_end.encode())
+        return (
+            pathlib.Path(f"/proc/{pid}/cmdline").read_bytes().split(b"\0")[0].endswith(program_end.encode())
+        )
     except (FileNotFoundError, ProcessLookupError):
         return False
 

@@ -2,8 +2,8 @@
 
     provisioner.py API-URL PKI-DIRECTORY VOLUME-DIRECTORY
 
-It follows the protocol of Kubernetes' external provisioners: it creates a PersistentVolume that is reserved for the
-claim, and it deletes the volume and its directory once Kubernetes has released the volume.
+It follows the protocol of Kubernetes' external provisioners: it creates a PersistentVolume that is reserved
+for the claim, and it deletes the volume and its directory once Kubernetes has released the volume.
 """
 
 import http.client
@@ -22,12 +22,18 @@ PROVISIONED_BY = "pv.kubernetes.io/provisioned-by"
 API, PKI, VOLUMES = sys.argv[1], pathlib.Path(sys.argv[2]), pathlib.Path(sys.argv[3])
 TLS = ssl.create_default_context(cafile=PKI / "ca.crt")
 TLS.load_cert_chain(PKI / "admin.crt", PKI / "admin.key")
-OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=TLS))
+OPENER = urllib.request.build_opener(
+    urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=TLS)
+)
 
 
 def request(method, path, body=None):
     data = None if body is None else json.dumps(body).encode()
-    return OPENER.open(urllib.request.Request(f"{API}/api/v1/{path}", data, {"Content-Type": "application/json"}, method=method))
+    return OPENER.open(
+        urllib.request.Request(
+            f"{API}/api/v1/{path}", data, {"Content-Type": "application/json"}, method=method
+        )
+    )
 
 
 def write(method, path, body=None):
@@ -43,24 +49,47 @@ def provision(claim):
     metadata, spec = claim["metadata"], claim["spec"]
     annotations = metadata.get("annotations", {})
     node = annotations.get("volume.kubernetes.io/selected-node")
-    if annotations.get("volume.kubernetes.io/storage-provisioner") != NAME or not node or spec.get("volumeName"):
+    if (
+        annotations.get("volume.kubernetes.io/storage-provisioner") != NAME
+        or not node
+        or spec.get("volumeName")
+    ):
         return
     name = f"pvc-{metadata['uid']}"
     directory = VOLUMES / f"{metadata['namespace']}_{metadata['name']}_{name}"
     directory.mkdir(exist_ok=True)
     directory.chmod(0o777)
     on_node = {"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]}
-    write("POST", "persistentvolumes", {"metadata": {"name": name, "annotations": {PROVISIONED_BY: NAME}}, "spec": {
-        "claimRef": {"apiVersion": "v1", "kind": "PersistentVolumeClaim", **{key: metadata[key] for key in ("namespace", "name", "uid")}},
-        "storageClassName": spec["storageClassName"], "accessModes": spec["accessModes"], "volumeMode": spec["volumeMode"],
-        "capacity": {"storage": spec["resources"]["requests"]["storage"]}, "persistentVolumeReclaimPolicy": "Delete",
-        "hostPath": {"path": str(directory), "type": "Directory"}, "nodeAffinity": {"required": {"nodeSelectorTerms": [on_node]}}}})
+    write(
+        "POST",
+        "persistentvolumes",
+        {
+            "metadata": {"name": name, "annotations": {PROVISIONED_BY: NAME}},
+            "spec": {
+                "claimRef": {
+                    "apiVersion": "v1",
+                    "kind": "PersistentVolumeClaim",
+                    **{key: metadata[key] for key in ("namespace", "name", "uid")},
+                },
+                "storageClassName": spec["storageClassName"],
+                "accessModes": spec["accessModes"],
+                "volumeMode": spec["volumeMode"],
+                "capacity": {"storage": spec["resources"]["requests"]["storage"]},
+                "persistentVolumeReclaimPolicy": "Delete",
+                "hostPath": {"path": str(directory), "type": "Directory"},
+                "nodeAffinity": {"required": {"nodeSelectorTerms": [on_node]}},
+            },
+        },
+    )
 
 
 def reclaim(volume):
     metadata, spec = volume["metadata"], volume["spec"]
-    if (metadata.get("annotations", {}).get(PROVISIONED_BY) == NAME and volume["status"].get("phase") == "Released"
-            and spec["persistentVolumeReclaimPolicy"] == "Delete"):
+    if (
+        metadata.get("annotations", {}).get(PROVISIONED_BY) == NAME
+        and volume["status"].get("phase") == "Released"
+        and spec["persistentVolumeReclaimPolicy"] == "Delete"
+    ):
         shutil.rmtree(VOLUMES / pathlib.Path(spec["hostPath"]["path"]).name, ignore_errors=True)
         write("DELETE", f"persistentvolumes/{metadata['name']}")
 

@@ -61,7 +61,10 @@ _RESERVED_PORTS = []
 
 
 def free_port():
-    """Returns a port for a server that a test starts. It stays reserved until this process ends, so no other test can take it."""
+    """Returns a port for a server that a test starts.
+
+    It stays reserved until this process ends, so no other test can take it.
+    """
     _RESERVED_PORTS.append(held_port())
     return _RESERVED_PORTS[-1].getsockname()[1]
 
@@ -107,7 +110,9 @@ class Broker:
         properties = {
             **_BASE,
             "controller.quorum.bootstrap.servers": f"localhost:{self.controller_port}",
-            "listeners": f"{self.listener}://localhost:{self.port},CONTROLLER://localhost:{self.controller_port}",
+            "listeners": (
+                f"{self.listener}://localhost:{self.port},CONTROLLER://localhost:{self.controller_port}"
+            ),
             "advertised.listeners": f"{self.listener}://localhost:{self.port}",
             "log.dirs": str(self.data),
             **self.overrides,
@@ -126,8 +131,15 @@ class Broker:
     def launch(self, properties):
         """Starts the process without waiting for it."""
         with open(self.log_path, "ab") as log:
-            self.process = subprocess.Popen([*self.prefix, *self.command(properties)], stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.directory,
-                                            env={**os.environ, **self.environment}, preexec_fn=die_with_parent)
+            self.process = subprocess.Popen(
+                [*self.prefix, *self.command(properties)],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                cwd=self.directory,
+                env={**os.environ, **self.environment},
+                preexec_fn=die_with_parent,
+            )
 
     def start(self, timeout_s=120):
         """Starts the broker and waits until it answers requests."""
@@ -145,7 +157,9 @@ class Broker:
         if self.process.poll() is None:
             self.kill()
             raise Failure(f"{self.name} did not respond within {timeout_s} s of starting\n{self.log_tail()}")
-        raise Failure(f"{self.name} ended with code {self.process.returncode} during startup\n{self.log_tail()}")
+        raise Failure(
+            f"{self.name} ended with code {self.process.returncode} during startup\n{self.log_tail()}"
+        )
 
     def stop(self, timeout_s=60):
         """Sends SIGTERM and waits for the broker to exit. Raises Failure unless it exits cleanly in time."""
@@ -154,7 +168,9 @@ class Broker:
             code = self.process.wait(timeout_s * PATIENCE)
         except subprocess.TimeoutExpired:
             self.kill()
-            raise Failure(f"{self.name} did not stop within {timeout_s} s of SIGTERM\n{self.log_tail()}") from None
+            raise Failure(
+                f"{self.name} did not stop within {timeout_s} s of SIGTERM\n{self.log_tail()}"
+            ) from None
         if code not in (0, 143, -signal.SIGTERM):
             raise Failure(f"{self.name} ended with code {code} after SIGTERM\n{self.log_tail()}")
 
@@ -201,9 +217,18 @@ class Apache(Broker):
         super().__init__(directory, {**timeouts, **(overrides or {})})
 
     def _java(self, *options):
-        return ["java", f"-Xmx{self.heap}", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", *options, "-cp",
-                ":".join([*self.class_path, f"{packages.kafka_jars()}/*"]), "-Dorg.slf4j.simpleLogger.showDateTime=true",
-                "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", "-Dorg.slf4j.simpleLogger.log.kafka.server=info"]
+        return [
+            "java",
+            f"-Xmx{self.heap}",
+            "-XX:+UseSerialGC",
+            "-XX:TieredStopAtLevel=1",
+            *options,
+            "-cp",
+            ":".join([*self.class_path, f"{packages.kafka_jars()}/*"]),
+            "-Dorg.slf4j.simpleLogger.showDateTime=true",
+            "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+            "-Dorg.slf4j.simpleLogger.log.kafka.server=info",
+        ]
 
     def format(self, properties, *words):
         run([*self._java(), "kafka.tools.StorageTool", "format", *words, "-t", CLUSTER_ID, "-c", properties])

@@ -1,7 +1,7 @@
 """Finds the tests that a name on the command line of tests/run refers to.
 
-C++ tests and Python unit tests are found by reading their sources, so nothing has to be compiled or imported. The
-scenarios are found by pytest. For them, this module only translates a name into a part of a pytest id.
+C++ tests and Python unit tests are found by reading their sources, so nothing has to be compiled or imported.
+The scenarios are found by pytest. For them, this module only translates a name into a part of a pytest id.
 """
 
 import dataclasses
@@ -12,7 +12,9 @@ import pathlib
 import re
 
 _GTEST_CASE = re.compile(r"^TEST(?:_F|(_P))?\(\s*(\w+),\s*(\w+)\s*\)", re.MULTILINE)
-_GTEST_INSTANCE = re.compile(r"^INSTANTIATE_TEST_SUITE_P\(\s*(\w+),\s*(\w+),(.*?)\);$", re.MULTILINE | re.DOTALL)
+_GTEST_INSTANCE = re.compile(
+    r"^INSTANTIATE_TEST_SUITE_P\(\s*(\w+),\s*(\w+),(.*?)\);$", re.MULTILINE | re.DOTALL
+)
 _UNITTEST_LINE = re.compile(r"^class (\w+)|^    def (test\w*)\(", re.MULTILINE)
 
 
@@ -59,22 +61,32 @@ class Case:
 class Match:
     """Holds the tests that one name refers to."""
 
-    programs: dict = dataclasses.field(default_factory=dict)  # Maps a Program to its filters. None selects all tests.
+    # Maps a Program to its filters. None selects all tests.
+    programs: dict = dataclasses.field(default_factory=dict)
     pytest_name: str | None = None  # A part of a pytest id, or None if pytest does not have to be asked.
-    left_out: list = dataclasses.field(default_factory=list)  # The programs of a directory that are not unit tests.
+    # The programs of a directory that are not unit tests.
+    left_out: list = dataclasses.field(default_factory=list)
 
 
 def parse_programs(text):
     """Parses test_programs.txt, which CMake writes into the build directory."""
     rows = (line.split("\t") for line in text.splitlines() if line)
-    return [Program(name, Kind.GTEST, tuple(labels.split(",")), tuple(sources.split())) for name, labels, sources in rows]
+    return [
+        Program(name, Kind.GTEST, tuple(labels.split(",")), tuple(sources.split()))
+        for name, labels, sources in rows
+    ]
 
 
 def unittest_programs(root):
     """Returns a program for each Python file below `root` whose name ends in _test.py."""
-    tops = (top for top in root.iterdir() if top.is_dir() and not top.name.startswith((".", "build", "dohle-")))
-    return [Program(path.stem, Kind.UNITTEST, ("unit",), (str(path.relative_to(root)),))
-            for top in sorted(tops) for path in sorted(top.rglob("*_test.py"))]
+    tops = (
+        top for top in root.iterdir() if top.is_dir() and not top.name.startswith((".", "build", "dohle-"))
+    )
+    return [
+        Program(path.stem, Kind.UNITTEST, ("unit",), (str(path.relative_to(root)),))
+        for top in sorted(tops)
+        for path in sorted(top.rglob("*_test.py"))
+    ]
 
 
 def merge(matches):
@@ -83,12 +95,17 @@ def merge(matches):
     for match in matches:
         for program, filters in match.programs.items():
             known = merged.get(program, [])
-            merged[program] = None if filters is None or known is None else list(dict.fromkeys(known + filters))
+            merged[program] = (
+                None if filters is None or known is None else list(dict.fromkeys(known + filters))
+            )
     return merged
 
 
 def dependency_groups(scenarios):
-    """Returns the groups of cmake/dependencies.txt that `scenarios` need. It maps pytest ids to marker names."""
+    """Returns the groups of cmake/dependencies.txt that `scenarios` need.
+
+    It maps pytest ids to marker names.
+    """
     groups = {"test"} if scenarios else set()
     for test_id, markers in scenarios.items():
         if test_id.startswith("e2e/"):
@@ -122,7 +139,12 @@ class Catalog:
 
     @functools.cached_property
     def cases(self):
-        return [case for program in self.programs for source in program.sources for case in self._scan(program, source)]
+        return [
+            case
+            for program in self.programs
+            for source in program.sources
+            for case in self._scan(program, source)
+        ]
 
     def find(self, name, all_labels=False):
         """Returns the Match for `name`. An exact name or a path takes precedence over a part of a name."""
@@ -130,8 +152,15 @@ class Catalog:
         whole = {program: None for program in self.programs if program.name == name}
         if whole:
             return Match(whole)
-        return self._find_directory(name, all_labels) or self._find_file(name) or self._find_case(name) or Match(
-            _by_program((case, case.filter()) for case in self.cases if name in case.id), name.removeprefix("tests/"))
+        return (
+            self._find_directory(name, all_labels)
+            or self._find_file(name)
+            or self._find_case(name)
+            or Match(
+                _by_program((case, case.filter()) for case in self.cases if name in case.id),
+                name.removeprefix("tests/"),
+            )
+        )
 
     def close_matches(self, name, pytest_ids=()):
         """Returns up to five names that resemble `name`, the best one first."""
@@ -165,23 +194,39 @@ class Catalog:
                 yield Case(program, source, suite, name)
                 continue
             # The instantiation can be in another source file. Its name is then unknown.
-            own = [(prefix, values) for prefix, instance_suite, values in instances if instance_suite == suite]
+            own = [
+                (prefix, values) for prefix, instance_suite, values in instances if instance_suite == suite
+            ]
             for prefix, values in own or [("*", "")]:
                 yield Case(program, source, suite, name, prefix, tuple(re.findall(r'"(\w+)"', values)))
 
     def _find_directory(self, name, all_labels):
         directory = pathlib.PurePath(name.removesuffix("/..."))
         if not (self._root / directory).is_dir():
-            return Match(pytest_name=f"{directory}/") if _has_scenarios(self._root / "tests" / directory) else None
+            return (
+                Match(pytest_name=f"{directory}/")
+                if _has_scenarios(self._root / "tests" / directory)
+                else None
+            )
         # ctest also runs the Python unit tests, and they must not run twice.
-        candidates = [program for program in self.programs if program.kind is not Kind.CTEST
-                      or not any(source.endswith("_test.py") for source in program.sources)]
-        below = [p for p in candidates if any(pathlib.PurePath(source).is_relative_to(directory) for source in p.sources)]
+        candidates = [
+            program
+            for program in self.programs
+            if program.kind is not Kind.CTEST
+            or not any(source.endswith("_test.py") for source in program.sources)
+        ]
+        below = [
+            p
+            for p in candidates
+            if any(pathlib.PurePath(source).is_relative_to(directory) for source in p.sources)
+        ]
         own = [p for p in below if any(pathlib.PurePath(source).parent == directory for source in p.sources)]
         programs = below if name.endswith("/...") or not own else own
         unit = [program for program in programs if "unit" in program.labels]
         selected = programs if all_labels or not unit else unit
-        match = Match(dict.fromkeys(selected), left_out=[program for program in programs if program not in selected])
+        match = Match(
+            dict.fromkeys(selected), left_out=[program for program in programs if program not in selected]
+        )
         if directory.is_relative_to("tests") and _has_scenarios(self._root / directory):
             match.pytest_name = f"{directory}/".removeprefix("tests/")
         return match if match.programs or match.pytest_name is not None else None
@@ -190,7 +235,9 @@ class Catalog:
         if not name.endswith((".cc", ".h", "_test.py")):
             return None
         test_file = re.sub(r"(_test)?\.(cc|h)$", "_test.cc", name)
-        programs = _by_program((case, case.filter()) for case in self.cases if f"/{case.source}".endswith(f"/{test_file}"))
+        programs = _by_program(
+            (case, case.filter()) for case in self.cases if f"/{case.source}".endswith(f"/{test_file}")
+        )
         return Match(programs) if programs else None
 
     def _find_case(self, name):

@@ -11,9 +11,11 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1]))
 from harness import catalog  # noqa: E402
 
 FILES = {
-    "store/log_test.cc": "TEST(LogTest, Appends) {}\nTEST_F(LogTest,\n       AppendsTwice) {}\n// TEST(Old, Removed)\n",
-    "store/codec_test.cc": 'TEST_P(CodecTest, RoundTrips) {}\n'
-                           'INSTANTIATE_TEST_SUITE_P(\n    All, CodecTest, Values(Codec{"gzip"}));\n',
+    "store/log_test.cc": (
+        "TEST(LogTest, Appends) {}\nTEST_F(LogTest,\n       AppendsTwice) {}\n// TEST(Old, Removed)\n"
+    ),
+    "store/codec_test.cc": "TEST_P(CodecTest, RoundTrips) {}\n"
+    'INSTANTIATE_TEST_SUITE_P(\n    All, CodecTest, Values(Codec{"gzip"}));\n',
     "store/crash_test.cc": "TEST(CrashTest, LosesNothing) {}\n",
     "store/index/index_test.cc": "TEST(IndexTest, Appends) {}\n",
     "tests/sim/sim_test.cc": "TEST(SimTest, Runs) {}\n",
@@ -21,10 +23,12 @@ FILES = {
     "tests/tidy/rules_test.py": "class Rules(unittest.TestCase):\n    def test_layers(self):\n        pass\n",
     "build/generated_test.py": "",
 }
-PROGRAMS = ("store_test\tunit\tstore/log_test.cc store/codec_test.cc\n"
-            "crash_test\tsim,long\tstore/crash_test.cc\n"
-            "index_test\tunit\tstore/index/index_test.cc\n"
-            "sim_test\tsim\ttests/sim/sim_test.cc\n")
+PROGRAMS = (
+    "store_test\tunit\tstore/log_test.cc store/codec_test.cc\n"
+    "crash_test\tsim,long\tstore/crash_test.cc\n"
+    "index_test\tunit\tstore/index/index_test.cc\n"
+    "sim_test\tsim\ttests/sim/sim_test.cc\n"
+)
 
 
 class CatalogTest(unittest.TestCase):
@@ -34,7 +38,9 @@ class CatalogTest(unittest.TestCase):
             (root / name).parent.mkdir(parents=True, exist_ok=True)
             (root / name).write_text(text)
         wrapper = catalog.Program("rules", catalog.Kind.CTEST, ("unit",), ("tests/tidy/rules_test.py",))
-        self.tests = catalog.Catalog(root, [*catalog.parse_programs(PROGRAMS), wrapper, *catalog.unittest_programs(root)])
+        self.tests = catalog.Catalog(
+            root, [*catalog.parse_programs(PROGRAMS), wrapper, *catalog.unittest_programs(root)]
+        )
 
     def check(self, name, programs, pytest_name=None, all_labels=False):
         match = self.tests.find(name, all_labels)
@@ -87,20 +93,27 @@ class CatalogTest(unittest.TestCase):
         self.check("Removed", {}, "Removed")
 
     def test_a_whole_program_includes_its_single_tests(self):
-        for names, filters in ((["LogTest", "store_test"], None), (["store_test", "LogTest"], None),
-                               (["LogTest.Appends", "LogTest"], ["LogTest.Appends", "LogTest.AppendsTwice"])):
+        for names, filters in (
+            (["LogTest", "store_test"], None),
+            (["store_test", "LogTest"], None),
+            (["LogTest.Appends", "LogTest"], ["LogTest.Appends", "LogTest.AppendsTwice"]),
+        ):
             self.assertEqual(list(catalog.merge(map(self.tests.find, names)).values()), [filters])
 
     def test_suggests_close_matches(self):
         self.assertEqual(self.tests.close_matches("LogTest.Apends")[0], "LogTest.Appends")
         self.assertEqual(self.tests.close_matches("crashtest")[0], "CrashTest")
-        self.assertEqual(self.tests.close_matches("test_grwos", ["local/test_topics.py::test_grows"])[0], "test_grows")
+        self.assertEqual(
+            self.tests.close_matches("test_grwos", ["local/test_topics.py::test_grows"])[0], "test_grows"
+        )
         self.assertEqual(self.tests.close_matches("qqqq"), [])
 
     def test_scenarios_need_only_their_own_packages(self):
         self.assertEqual(catalog.dependency_groups({"interop/test_java.py::test_a": ["quick"]}), ["test"])
         self.assertEqual(catalog.dependency_groups({"interop/test_go.py::test_a": []}), ["test", "test-all"])
-        self.assertEqual(catalog.dependency_groups({"interop/test_chaos.py::test_a": []}), ["chaos", "test", "test-all"])
+        self.assertEqual(
+            catalog.dependency_groups({"interop/test_chaos.py::test_a": []}), ["chaos", "test", "test-all"]
+        )
         self.assertEqual(catalog.dependency_groups({"e2e/test_faults.py::test_a": ["ci"]}), ["e2e", "test"])
 
 

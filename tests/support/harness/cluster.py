@@ -29,9 +29,11 @@ _SETTINGS = {
     "share.coordinator.state.topic.replication.factor": "3",
     "share.coordinator.state.topic.min.isr": "2",
     "auto.create.topics.enable": "false",
-    "auto.leader.rebalance.enable": "false",  # Preferred leaders are elected only when a scenario requests it.
+    # Preferred leaders are elected only when a scenario requests it.
+    "auto.leader.rebalance.enable": "false",
     "controlled.shutdown.enable": "true",
-    # All nodes detect failures as they do in production. Any explicit session timeout turns Dohle's pings off.
+    # All nodes detect failures as they do in production. Any explicit session timeout turns Dohle's pings
+    # off.
     "broker.session.timeout.ms": None,
     "broker.heartbeat.interval.ms": None,
 }
@@ -57,7 +59,8 @@ class Node:
         self.directory = cluster.directory / f"node-{node_id}"
         self.directory_id = random_uuid()
         self.paused = False
-        self.apart = False  # True while the node is cut off from the network. The harness then sends it no requests.
+        # True while the node is cut off from the network. The harness then sends it no requests.
+        self.apart = False
         self.host, self.port, self.controller_port, self._prefix = cluster.network.place(node_id)
         self.environment = {}  # Additional environment variables of the node's process.
         self._formatted = False
@@ -120,18 +123,20 @@ class Node:
     def write_properties(self):
         listeners = [f"{self.cluster.listener}://{self.bootstrap}"] if self.is_broker() else []
         listeners += [f"CONTROLLER://{self.controller_address}"] if self.is_controller() else []
-        self.program.overrides.update({
-            **_SETTINGS,
-            # One node has a single event loop, which is the default on two cores. The others have two.
-            **({"dohle.event.loops": "1"} if self.node_id == 2 and self.kind == DOHLE else {}),
-            **self.cluster.quorum_properties(),
-            "process.roles": self.roles,
-            "node.id": str(self.node_id),
-            "listeners": ",".join(listeners),
-            "advertised.listeners": listeners[0] if self.is_broker() else None,
-            **self.cluster.overrides,
-            **self.overrides,
-        })
+        self.program.overrides.update(
+            {
+                **_SETTINGS,
+                # One node has a single event loop, which is the default on two cores. The others have two.
+                **({"dohle.event.loops": "1"} if self.node_id == 2 and self.kind == DOHLE else {}),
+                **self.cluster.quorum_properties(),
+                "process.roles": self.roles,
+                "node.id": str(self.node_id),
+                "listeners": ",".join(listeners),
+                "advertised.listeners": listeners[0] if self.is_broker() else None,
+                **self.cluster.overrides,
+                **self.overrides,
+            }
+        )
         return self.program.write_properties()
 
     def launch(self):
@@ -152,14 +157,24 @@ class Node:
         """Returns a description of the exit if the process has exited unexpectedly, and None otherwise."""
         if not self._running or self.alive():
             return None
-        return f"node {self.node_id} ({self.kind}) ended with code {self.program.process.returncode}\n{self.program.log_tail()}"
+        return (
+            f"node {self.node_id} ({self.kind}) ended with code {self.program.process.returncode}\n"
+            f"{self.program.log_tail()}"
+        )
 
     def _answers_or_died(self):
-        return self.death() or brokers.answers(self.port if self.is_broker() else self.controller_port, self.host, self.cluster.tls)
+        return self.death() or brokers.answers(
+            self.port if self.is_broker() else self.controller_port, self.host, self.cluster.tls
+        )
 
     def await_answer(self, timeout_s=90):
         try:
-            answer = eventually(self._answers_or_died, f"node {self.node_id} ({self.kind}) responds to requests", timeout_s, 0.05)
+            answer = eventually(
+                self._answers_or_died,
+                f"node {self.node_id} ({self.kind}) responds to requests",
+                timeout_s,
+                0.05,
+            )
         except Failure as failure:
             raise Failure(f"{failure}\n{self.program.log_tail()}") from None
         if answer is not True:
@@ -200,7 +215,11 @@ class Node:
         return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
     def resident_bytes(self):
-        return next(int(line.split()[1]) * 1024 for line in self._proc("status").splitlines() if line.startswith("VmRSS:"))
+        return next(
+            int(line.split()[1]) * 1024
+            for line in self._proc("status").splitlines()
+            if line.startswith("VmRSS:")
+        )
 
     def _proc(self, name):
         with open(f"/proc/{self.pid}/{name}", encoding="ascii", errors="replace") as file:
@@ -224,7 +243,8 @@ class Cluster:
         self.voters = voters
         self.listener = "PLAINTEXT"  # The name of the brokers' client listener.
         self.tls = None  # The ssl.SSLContext with which the harness connects. See certificates.py.
-        self.release = None  # The release that determines the initial metadata.version. None selects the newest.
+        # The release that determines the initial metadata.version. None selects the newest.
+        self.release = None
         self.overrides = overrides or {}
         self.programs = programs or brokers.KINDS
         self.nodes = {}
@@ -246,7 +266,10 @@ class Cluster:
 
     @property
     def bootstrap(self):
-        """Returns the addresses of all brokers as a bootstrap list. The brokers that are serving come first."""
+        """Returns the addresses of all brokers as a bootstrap list.
+
+        The brokers that are serving come first.
+        """
         return ",".join(node.bootstrap for node in sorted(self.brokers(), key=lambda node: not node.serves()))
 
     @property
@@ -266,7 +289,10 @@ class Cluster:
         if self.voters == "static":
             names = ",".join(f"{node.node_id}@{node.controller_address}" for node in self._initial_voters())
             return {"controller.quorum.voters": names, "controller.quorum.bootstrap.servers": None}
-        return {"controller.quorum.voters": None, "controller.quorum.bootstrap.servers": self.bootstrap_controllers}
+        return {
+            "controller.quorum.voters": None,
+            "controller.quorum.bootstrap.servers": self.bootstrap_controllers,
+        }
 
     def format_words(self, node):
         """Returns the options of the storage tool. Each program enables its own default features."""
@@ -275,7 +301,9 @@ class Cluster:
             return features
         if not node.is_controller() or not node.directory_id:
             return ["--no-initial-controllers", *features]
-        voters = ",".join(f"{n.node_id}@{n.controller_address}:{n.directory_id}" for n in self._initial_voters())
+        voters = ",".join(
+            f"{n.node_id}@{n.controller_address}:{n.directory_id}" for n in self._initial_voters()
+        )
         return ["--initial-controllers", voters, *features]
 
     def start(self, timeout_s=150):
@@ -292,15 +320,25 @@ class Cluster:
         wanted = {node.node_id for node in self.brokers() if node.serves()}
         for node in self.brokers():
             if node.serves():
-                eventually(lambda n=node: self.state.brokers(n) == wanted,
-                           f"node {node.node_id} lists the brokers {sorted(wanted)}", timeout_s)
+                eventually(
+                    lambda n=node: self.state.brokers(n) == wanted,
+                    f"node {node.node_id} lists the brokers {sorted(wanted)}",
+                    timeout_s,
+                )
 
     def await_whole(self, *topics, timeout_s=60):
         """Waits until every partition of `topics` (by default, all topics) has a leader and a full ISR."""
-        eventually(lambda: self.state.whole(topics), f"all replicas of {topics or 'all topics'} are in sync", timeout_s)
+        eventually(
+            lambda: self.state.whole(topics),
+            f"all replicas of {topics or 'all topics'} are in sync",
+            timeout_s,
+        )
         for topic in topics:  # Apache Kafka announces a leader before that broker has created its replica.
-            eventually(lambda t=topic: [self.state.high_watermark(t, p) for p in self.state.partitions(t)],
-                       f"the leaders of {topic} respond to ListOffsets", timeout_s)
+            eventually(
+                lambda t=topic: [self.state.high_watermark(t, p) for p in self.state.partitions(t)],
+                f"the leaders of {topic} respond to ListOffsets",
+                timeout_s,
+            )
 
     def restart(self, node):
         node.stop()

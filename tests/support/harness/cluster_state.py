@@ -22,12 +22,17 @@ class ClusterState:
         self._connections = {}
 
     def ask(self, node, api, version, body):
-        """Sends a request and returns the response. Waits for the request's own timeoutMs, if it has one, plus ten seconds."""
+        """Sends a request and returns the response.
+
+        Waits for the request's own timeoutMs, if it has one, plus ten seconds.
+        """
         if ClusterState._protocol is None:
             ClusterState._protocol = wire.Protocol()
         protocol = ClusterState._protocol
         try:
-            connection = self._connections.get(node) or wire.Connection(node.port, timeout_s=10 * PATIENCE, host=node.host, tls=self._tls())
+            connection = self._connections.get(node) or wire.Connection(
+                node.port, timeout_s=10 * PATIENCE, host=node.host, tls=self._tls()
+            )
             self._connections[node] = connection
             connection.set_timeout(body.get("timeoutMs", 0) / 1000 + 10 * PATIENCE)
             connection.send(protocol.request(api, version, body))
@@ -58,11 +63,18 @@ class ClusterState:
     def metadata(self, topics=None, node=None):
         """Returns the Metadata response for `topics`, or for all topics if it is None."""
         names = None if topics is None else [{"topicId": "0" * 32, "name": name} for name in topics]
-        return self.ask(node or self._serving(), "Metadata", 12, {"topics": names, "allowAutoTopicCreation": False})
+        return self.ask(
+            node or self._serving(), "Metadata", 12, {"topics": names, "allowAutoTopicCreation": False}
+        )
 
     def brokers(self, node=None):
-        """Returns the ids of the unfenced brokers. Dohle's Metadata responses also list a leader that has just failed."""
-        answer = self.ask(node or self._serving(), "DescribeCluster", 0, {"includeClusterAuthorizedOperations": False})
+        """Returns the ids of the unfenced brokers.
+
+        Dohle's Metadata responses also list a leader that has just failed.
+        """
+        answer = self.ask(
+            node or self._serving(), "DescribeCluster", 0, {"includeClusterAuthorizedOperations": False}
+        )
         return {broker["brokerId"] for broker in answer["brokers"]}
 
     def topics(self, names=None, node=None):
@@ -71,8 +83,12 @@ class ClusterState:
         for topic in self.metadata(names, node)["topics"]:
             if topic["errorCode"] not in (0, 5):  # 5 is LEADER_NOT_AVAILABLE, which the partitions also show.
                 raise Failure(f"topic {topic['name']}: error {topic['errorCode']}")
-            found[topic["name"]] = {p["partitionIndex"]: Partition(p["leaderId"], p["leaderEpoch"], p["replicaNodes"], p["isrNodes"],
-                                                                   p["offlineReplicas"]) for p in topic["partitions"]}
+            found[topic["name"]] = {
+                p["partitionIndex"]: Partition(
+                    p["leaderId"], p["leaderEpoch"], p["replicaNodes"], p["isrNodes"], p["offlineReplicas"]
+                )
+                for p in topic["partitions"]
+            }
         return found
 
     def partitions(self, topic, node=None):
@@ -96,7 +112,10 @@ class ClusterState:
         return True
 
     def quorum(self):
-        """Returns the active controller's description of the metadata quorum. A broker forwards the request."""
+        """Returns the active controller's description of the metadata quorum.
+
+        A broker forwards the request.
+        """
         body = {"topics": [{"topicName": "__cluster_metadata", "partitions": [{"partitionIndex": 0}]}]}
         answer = self.ask(self._serving(), "DescribeQuorum", 1, body)
         if answer["errorCode"] != 0:
@@ -104,8 +123,13 @@ class ClusterState:
         p = answer["topics"][0]["partitions"][0]
         if p["errorCode"] != 0 or p["leaderId"] < 0:
             raise Failure(f"DescribeQuorum: {p}")
-        ends = {kind: {r["replicaId"]: r["logEndOffset"] for r in p[kind]} for kind in ("currentVoters", "observers")}
-        return Quorum(p["leaderId"], p["leaderEpoch"], p["highWatermark"], ends["currentVoters"], ends["observers"])
+        ends = {
+            kind: {r["replicaId"]: r["logEndOffset"] for r in p[kind]}
+            for kind in ("currentVoters", "observers")
+        }
+        return Quorum(
+            p["leaderId"], p["leaderEpoch"], p["highWatermark"], ends["currentVoters"], ends["observers"]
+        )
 
     def active_controller(self):
         return self._cluster.nodes[self.quorum().leader]
@@ -126,8 +150,15 @@ class ClusterState:
         return self._cluster.nodes[found["nodeId"]]
 
     def committed_offset(self, group, topic, partition=0):
-        """Returns a group's offset, or -1 if it has none. Raises Failure while a transaction has a pending offset."""
-        body = {"groupId": group, "requireStable": True, "topics": [{"name": topic, "partitionIndexes": [partition]}]}
+        """Returns a group's offset, or -1 if it has none.
+
+        Raises Failure while a transaction has a pending offset.
+        """
+        body = {
+            "groupId": group,
+            "requireStable": True,
+            "topics": [{"name": topic, "partitionIndexes": [partition]}],
+        }
         answer = self.ask(self.group_coordinator(group), "OffsetFetch", 7, body)
         if error := answer["errorCode"] or answer["topics"][0]["partitions"][0]["errorCode"]:
             raise Failure(f"OffsetFetch of {group}: error {error}")
@@ -137,8 +168,16 @@ class ClusterState:
         leader = self.leader(topic, partition)
         if leader is None:
             raise Failure(f"{topic}-{partition} has no leader")
-        body = {"replicaId": -1, "isolationLevel": isolation_level,
-                "topics": [{"name": topic, "partitions": [{"partitionIndex": partition, "currentLeaderEpoch": -1, "timestamp": -1}]}]}
+        body = {
+            "replicaId": -1,
+            "isolationLevel": isolation_level,
+            "topics": [
+                {
+                    "name": topic,
+                    "partitions": [{"partitionIndex": partition, "currentLeaderEpoch": -1, "timestamp": -1}],
+                }
+            ],
+        }
         p = self.ask(leader, "ListOffsets", 7, body)["topics"][0]["partitions"][0]
         if p["errorCode"] != 0:
             raise Failure(f"ListOffsets of {topic}-{partition}: error {p['errorCode']}")
@@ -147,10 +186,31 @@ class ClusterState:
     def fetch(self, node, topic, partition, offset=0, rack=""):
         """Sends one consumer Fetch request to `node`, and returns the partition's entry in the response."""
         ids = {t["name"]: t["topicId"] for t in self.metadata([topic])["topics"]}
-        body = {"maxWaitMs": 500, "minBytes": 1, "maxBytes": 1 << 20, "isolationLevel": 0, "sessionId": 0, "sessionEpoch": -1, "rackId": rack,
-                "forgottenTopicsData": [],
-                "topics": [{"topicId": ids[topic], "partitions": [{"partition": partition, "currentLeaderEpoch": -1, "fetchOffset": offset,
-                                                                  "lastFetchedEpoch": -1, "logStartOffset": -1, "partitionMaxBytes": 1 << 20}]}]}
+        body = {
+            "maxWaitMs": 500,
+            "minBytes": 1,
+            "maxBytes": 1 << 20,
+            "isolationLevel": 0,
+            "sessionId": 0,
+            "sessionEpoch": -1,
+            "rackId": rack,
+            "forgottenTopicsData": [],
+            "topics": [
+                {
+                    "topicId": ids[topic],
+                    "partitions": [
+                        {
+                            "partition": partition,
+                            "currentLeaderEpoch": -1,
+                            "fetchOffset": offset,
+                            "lastFetchedEpoch": -1,
+                            "logStartOffset": -1,
+                            "partitionMaxBytes": 1 << 20,
+                        }
+                    ],
+                }
+            ],
+        }
         answer = self.ask(node, "Fetch", 13, body)
         if answer["errorCode"] != 0 or not answer["responses"]:
             raise Failure(f"Fetch of {topic}-{partition}: error {answer['errorCode']}")
@@ -158,9 +218,13 @@ class ClusterState:
 
     def create_topic(self, name, partitions, replication_factor=-1, assignment=None, configs=None):
         """Creates a topic. If `assignment` ({partition: [node ids]}) is given, it replaces the two counts."""
-        topic = {"name": name, "numPartitions": -1 if assignment else partitions, "replicationFactor": -1 if assignment else replication_factor,
-                 "assignments": [{"partitionIndex": p, "brokerIds": ids} for p, ids in (assignment or {}).items()],
-                 "configs": [{"name": key, "value": str(value)} for key, value in (configs or {}).items()]}
+        topic = {
+            "name": name,
+            "numPartitions": -1 if assignment else partitions,
+            "replicationFactor": -1 if assignment else replication_factor,
+            "assignments": [{"partitionIndex": p, "brokerIds": ids} for p, ids in (assignment or {}).items()],
+            "configs": [{"name": key, "value": str(value)} for key, value in (configs or {}).items()],
+        }
         body = {"topics": [topic], "timeoutMs": 60000, "validateOnly": False}
         answer = self.ask(self._serving(), "CreateTopics", 7, body)["topics"][0]
         if answer["errorCode"] != 0:
@@ -174,7 +238,12 @@ class ClusterState:
 
     def elect_preferred(self):
         """Elects the preferred leader of every partition whose first replica is in sync."""
-        answer = self.ask(self._serving(), "ElectLeaders", 2, {"electionType": 0, "topicPartitions": None, "timeoutMs": 30000})
+        answer = self.ask(
+            self._serving(),
+            "ElectLeaders",
+            2,
+            {"electionType": 0, "topicPartitions": None, "timeoutMs": 30000},
+        )
         if answer["errorCode"] != 0:
             raise Failure(f"ElectLeaders: error {answer['errorCode']}")
 

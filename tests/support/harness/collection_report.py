@@ -7,8 +7,12 @@ import pytest
 
 
 def pytest_addoption(parser):
-    parser.addoption("--collection-report", type=pathlib.Path, metavar="FILE",
-                     help="write the ids of all tests, and the markers of the selected tests, to FILE as JSON")
+    parser.addoption(
+        "--collection-report",
+        type=pathlib.Path,
+        metavar="FILE",
+        help="write the ids of all tests, and the markers of the selected tests, to FILE as JSON",
+    )
 
 
 @pytest.hookimpl(wrapper=True, tryfirst=True)

@@ -1,4 +1,6 @@
-"""Builds small record batches that decompress to hundreds of megabytes, without any compression library but zlib."""
+"""Builds small record batches that decompress to hundreds of megabytes, without any compression library but
+zlib.
+"""
 
 import struct
 import zlib
@@ -11,15 +13,17 @@ CODECS = {"gzip": 1, "snappy": 2, "lz4": 3, "zstd": 4}
 def bomb(codec, value_bytes=0, empty_headers=0, key=b"bomb", first_records=(), timestamp=1000):
     """Returns a valid batch whose last record has a value of zeros, or else many empty headers.
 
-    `first_records` are results of wire.record() that precede it. Its timestamp is `timestamp` + len(first_records).
-    A batch stays below 1 MB for up to 20 MB with snappy, 240 MB with lz4, 1 GB with gzip, and 2 GB with zstd.
+    `first_records` are results of wire.record() that precede it. Its timestamp is `timestamp` +
+    len(first_records). A batch stays below 1 MB for up to 20 MB with snappy, 240 MB with lz4, 1 GB with gzip,
+    and 2 GB with zstd.
     """
     index = len(first_records)
     start = b"\0" + wire.zigzag(index) + wire.zigzag(index) + wire.zigzag(len(key)) + key
     if empty_headers:
         start, zeros = start + wire.zigzag(0) + wire.zigzag(empty_headers), 2 * empty_headers
     else:
-        start, zeros = start + wire.zigzag(value_bytes), value_bytes + 1  # The last zero is the number of headers.
+        # The last zero is the number of headers.
+        start, zeros = start + wire.zigzag(value_bytes), value_bytes + 1
     prefix = b"".join(first_records) + wire.zigzag(len(start) + zeros) + start
     payload = {"gzip": _gzip, "snappy": _snappy, "lz4": _lz4, "zstd": _zstd}[codec](prefix, zeros)
     return wire.batch(payload, timestamp, attributes=CODECS[codec], count=index + 1)
@@ -48,7 +52,13 @@ def _lz4(prefix, zeros):
     block = b"\x1f\x00\x01\x00" + b"\xff" * full + bytes([last]) + b"\x50" + bytes(5)
     literal = prefix + bytes(rest)
     header = b"\x04\x22\x4d\x18\x60\x70\x73"  # The blocks are independent, and may have up to 4 MiB.
-    return header + struct.pack("<I", len(literal) | 1 << 31) + literal + (struct.pack("<I", len(block)) + block) * blocks + bytes(4)
+    return (
+        header
+        + struct.pack("<I", len(literal) | 1 << 31)
+        + literal
+        + (struct.pack("<I", len(block)) + block) * blocks
+        + bytes(4)
+    )
 
 
 def _zstd(prefix, zeros):

@@ -7,7 +7,8 @@ import collections
 
 from .scenario import check, equal
 
-# `kind` is the first word of a member's line, or EXPELLED. `partition` is (topic, index). Only "read" has an offset.
+# `kind` is the first word of a member's line, or EXPELLED. `partition` is (topic, index). Only "read" has an
+# offset.
 Event = collections.namedtuple("Event", "time_us member kind partition offset", defaults=(None, None))
 Move = collections.namedtuple("Move", "source destination duration_ms")
 
@@ -20,7 +21,9 @@ def parse(member, lines):
     events = []
     for kind, time_us, *details in (line.split(" ") for line in lines):
         if kind in ("assigned", "revoked", "lost", "read"):
-            events.append(Event(int(time_us), member, kind, (details[0], int(details[1])), *map(int, details[2:])))
+            events.append(
+                Event(int(time_us), member, kind, (details[0], int(details[1])), *map(int, details[2:]))
+            )
     return events
 
 
@@ -29,22 +32,32 @@ def _in_order(events):
 
 
 def owners(events):
-    """Returns {partition: member} after the events. Fails if two members have owned a partition at the same time.
+    """Returns {partition: member} after the events.
 
-    A member may read only its own partitions. An expelled member may read its former partitions until it notices the loss.
+    Fails if two members have owned a partition at the same time.
+
+    A member may read only its own partitions. An expelled member may read its former partitions until it
+    notices the loss.
     """
     owner, unnoticed = {}, set()
     for event in _in_order(events):
         current = owner.get(event.partition)
         if event.kind == EXPELLED:
-            unnoticed |= {(event.member, partition) for partition, member in owner.items() if member == event.member}
+            unnoticed |= {
+                (event.member, partition) for partition, member in owner.items() if member == event.member
+            }
             owner = {partition: member for partition, member in owner.items() if member != event.member}
         elif event.kind == "assigned":
-            check(current in (None, event.member), f"{event.partition} has two owners, because {current} still owns it at {event}")
+            check(
+                current in (None, event.member),
+                f"{event.partition} has two owners, because {current} still owns it at {event}",
+            )
             owner[event.partition] = event.member
         elif event.kind == "read":
-            check(current == event.member or (event.member, event.partition) in unnoticed,
-                  f"a member has read a partition whose owner is {current}: {event}")
+            check(
+                current == event.member or (event.member, event.partition) in unnoticed,
+                f"a member has read a partition whose owner is {current}: {event}",
+            )
         else:
             unnoticed.discard((event.member, event.partition))
             if current == event.member:
@@ -65,10 +78,16 @@ def check_reads(events, ends, allow_repeats):
 
 
 def check_commits(commits, ends):
-    """Checks that the stored offsets never decrease and reach `ends`. `commits` lists (partition, offset) in log order."""
+    """Checks that the stored offsets never decrease and reach `ends`.
+
+    `commits` lists (partition, offset) in log order.
+    """
     committed = dict.fromkeys(ends, 0)
     for partition, offset in commits:
-        check(offset >= committed[partition], f"the committed offset of {partition} went from {committed[partition]} back to {offset}")
+        check(
+            offset >= committed[partition],
+            f"the committed offset of {partition} went from {committed[partition]} back to {offset}",
+        )
         committed[partition] = offset
     equal(ends, committed, "the last committed offsets")
 
@@ -79,6 +98,10 @@ def moves(events):
     for event in _in_order(events):
         if event.kind == "revoked":
             revocations[event.partition] = event
-        elif event.kind == "assigned" and (before := revocations.pop(event.partition, None)) and before.member != event.member:
+        elif (
+            event.kind == "assigned"
+            and (before := revocations.pop(event.partition, None))
+            and before.member != event.member
+        ):
             found.append(Move(before.member, event.member, (event.time_us - before.time_us) / 1000))
     return found

@@ -27,7 +27,9 @@ class GroupHistoryTest(unittest.TestCase):
 
     def test_detects_two_owners(self):
         self.assertRaisesRegex(Failure, "two owners", group_history.owners, _events(FIRST_OWNER[:2]))
-        self.assertRaisesRegex(Failure, "whose owner is b", group_history.owners, _events([*FIRST_OWNER, "read 7000 t 0 1"]))
+        self.assertRaisesRegex(
+            Failure, "whose owner is b", group_history.owners, _events([*FIRST_OWNER, "read 7000 t 0 1"])
+        )
 
     def test_expelled_member_may_read_until_it_notices(self):
         expelled = [group_history.Event(3000, "a", group_history.EXPELLED)]
@@ -38,10 +40,18 @@ class GroupHistoryTest(unittest.TestCase):
     def test_detects_skipped_repeated_and_unread_records(self):
         for offset, end, message in ((2, 3, "skipped"), (0, 1, "twice"), (1, 3, "has reached")):
             events = _events(second=[f"read 6000 t 0 {offset}"])
-            self.assertRaisesRegex(Failure, message, group_history.check_reads, events, {PARTITION: end}, allow_repeats=False)
+            self.assertRaisesRegex(
+                Failure, message, group_history.check_reads, events, {PARTITION: end}, allow_repeats=False
+            )
 
     def test_detects_commits_that_decrease_or_are_missing(self):
-        self.assertRaisesRegex(Failure, "back to 1", group_history.check_commits, [(PARTITION, 2), (PARTITION, 1)], {PARTITION: 1})
+        self.assertRaisesRegex(
+            Failure,
+            "back to 1",
+            group_history.check_commits,
+            [(PARTITION, 2), (PARTITION, 1)],
+            {PARTITION: 1},
+        )
         self.assertRaisesRegex(Failure, "last committed", group_history.check_commits, [], {PARTITION: 1})
 
 

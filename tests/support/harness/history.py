@@ -20,9 +20,36 @@ class Stream:
     second. `hasty` selects short client timeouts.
     """
 
-    def __init__(self, argv, bootstrap, topic, partitions, name, log_path, rate=100, group=None, idempotent=True, hasty=False):
-        self.name, self.topic, self.partitions, self.group, self.idempotent = name, topic, partitions, group, idempotent
-        words = [bootstrap, topic, partitions, name, rate, group or "-", "idempotent" if idempotent else "plain", "hasty" if hasty else "default"]
+    def __init__(
+        self,
+        argv,
+        bootstrap,
+        topic,
+        partitions,
+        name,
+        log_path,
+        rate=100,
+        group=None,
+        idempotent=True,
+        hasty=False,
+    ):
+        self.name, self.topic, self.partitions, self.group, self.idempotent = (
+            name,
+            topic,
+            partitions,
+            group,
+            idempotent,
+        )
+        words = [
+            bootstrap,
+            topic,
+            partitions,
+            name,
+            rate,
+            group or "-",
+            "idempotent" if idempotent else "plain",
+            "hasty" if hasty else "default",
+        ]
         self.child = Child([*argv, *words], log_path)
         self._seen, self._counts = 0, collections.Counter()
 
@@ -30,7 +57,7 @@ class Stream:
         """Counts the output lines so far that start with `word`, optionally for one partition."""
         lines = self.child.lines
         end = len(lines)
-        for line in lines[self._seen:end]:
+        for line in lines[self._seen : end]:
             first, _, rest = line.partition(" ")
             self._counts[first] += 1
             self._counts[first, rest.partition(" ")[0]] += 1
@@ -43,7 +70,9 @@ class Stream:
         With a group, it also waits for new reads and commits.
         """
         goals = [("acked", 10), ("read", 10), ("committed", 1)] if self.group else [("acked", 10)]
-        wanted = {(word, p): self.count(word, p) + more for word, more in goals for p in range(self.partitions)}
+        wanted = {
+            (word, p): self.count(word, p) + more for word, more in goals for p in range(self.partitions)
+        }
 
         def missing():
             return {goal: self.count(*goal) for goal, least in wanted.items() if self.count(*goal) < least}
@@ -51,12 +80,18 @@ class Stream:
         try:
             self.child.wait_for(lambda _: not missing(), f"progress {what}", timeout_s)
         except Failure as failure:
-            raise Failure(f"{self.name}: no progress {what}: expected {wanted}, got {missing()}\n{failure}") from None
+            raise Failure(
+                f"{self.name}: no progress {what}: expected {wanted}, got {missing()}\n{failure}"
+            ) from None
 
     def drain(self, timeout_s=120):
         """Stops producing, and waits until every record has been acknowledged or rejected."""
         self.child.send("drain")
-        self.child.wait_for(lambda _: self.count("drained"), f"{self.name}: every sent record is acknowledged or has failed", timeout_s)
+        self.child.wait_for(
+            lambda _: self.count("drained"),
+            f"{self.name}: every sent record is acknowledged or has failed",
+            timeout_s,
+        )
 
     def end(self, timeout_s=60):
         self.child.process.stdin.close()
@@ -117,7 +152,11 @@ def check_history(streams, logs, repeating=()):
 def check_producers(streams, logs, repeating=()):
     """Performs the checks of check_history() that also apply to producers that were killed."""
     for partition, found in logs.items():
-        equal(list(range(found[0][0] if found else 0, (found[-1][0] if found else -1) + 1)), [o for o, _ in found], f"offsets of partition {partition}")
+        equal(
+            list(range(found[0][0] if found else 0, (found[-1][0] if found else -1) + 1)),
+            [o for o, _ in found],
+            f"offsets of partition {partition}",
+        )
     at = _values_by_position(logs)
     for stream in streams:
         _check_acknowledged(stream, at)
@@ -131,10 +170,24 @@ def _values_by_position(logs):
 
 def _check_acknowledged(stream, at):
     there = {(partition, value) for (partition, _), value in at.items()}
-    lost = [ack for ack in stream.acks()
-            if ((ack.partition, ack.value) not in there if ack.offset < 0 else at.get((ack.partition, ack.offset)) != ack.value)]
-    check(not lost, f"{stream.name}: {len(lost)} of {len(stream.acks())} acknowledged records are missing from their offsets, starting with: "
-                    + "; ".join(f"{a.value} in partition {a.partition} at {a.offset}: {at.get((a.partition, a.offset))}" for a in lost[:5]))
+    lost = [
+        ack
+        for ack in stream.acks()
+        if (
+            (ack.partition, ack.value) not in there
+            if ack.offset < 0
+            else at.get((ack.partition, ack.offset)) != ack.value
+        )
+    ]
+    check(
+        not lost,
+        f"{stream.name}: {len(lost)} of {len(stream.acks())} acknowledged records are missing from their "
+        "offsets, starting with: "
+        + "; ".join(
+            f"{a.value} in partition {a.partition} at {a.offset}: {at.get((a.partition, a.offset))}"
+            for a in lost[:5]
+        ),
+    )
 
 
 def _check_order(stream, logs):
@@ -143,9 +196,16 @@ def _check_order(stream, logs):
     The check does not apply to other producers, because their retries can duplicate and reorder records.
     """
     for partition, found in logs.items():
-        mine = [(int(value.rpartition("-")[2]), offset) for offset, value in found if value.rpartition("-")[0] == stream.name]
+        mine = [
+            (int(value.rpartition("-")[2]), offset)
+            for offset, value in found
+            if value.rpartition("-")[0] == stream.name
+        ]
         for (before, _), (after, offset) in zip(mine, mine[1:]):
-            check(after > before, f"{stream.name}: {after} at offset {offset} of partition {partition} comes after {before}")
+            check(
+                after > before,
+                f"{stream.name}: {after} at offset {offset} of partition {partition} comes after {before}",
+            )
 
 
 def _check_reads(stream, logs, at):
@@ -155,13 +215,26 @@ def _check_reads(stream, logs, at):
         words = line.split(" ")
         if words[0] == "committed":
             p, o = int(words[1]), int(words[2])
-            check(o >= committed.get(p, 0), f"{stream.name}: the commit of partition {p} went from {committed.get(p)} back to {o}")
+            check(
+                o >= committed.get(p, 0),
+                f"{stream.name}: the commit of partition {p} went from {committed.get(p)} back to {o}",
+            )
             committed[p] = o
         elif words[0] == "read":
             p, o = int(words[1]), int(words[2])
-            check(at.get((p, o)) == words[3], f"{stream.name}: read {words[3]} in partition {p} at {o}, but the log contains {at.get((p, o))}")
-            check(o <= following.get(p, 0), f"{stream.name}: partition {p} was read up to {following.get(p, 0)}, then at {o}")
-            check(o >= committed.get(p, 0), f"{stream.name}: partition {p} was committed at {committed.get(p)}, then read again at {o}")
+            check(
+                at.get((p, o)) == words[3],
+                f"{stream.name}: read {words[3]} in partition {p} at {o}, but the log contains "
+                f"{at.get((p, o))}",
+            )
+            check(
+                o <= following.get(p, 0),
+                f"{stream.name}: partition {p} was read up to {following.get(p, 0)}, then at {o}",
+            )
+            check(
+                o >= committed.get(p, 0),
+                f"{stream.name}: partition {p} was committed at {committed.get(p)}, then read again at {o}",
+            )
             following[p] = o + 1
     ends = {p: found[-1][0] + 1 for p, found in logs.items() if found}
     equal(ends, following, f"{stream.name}: the offsets that the consumer reached")

@@ -47,12 +47,19 @@ class HistoryTest(unittest.TestCase):
         history.check_history([stream(GOOD)], {**LOGS, 1: [(0, "p-1")]})
 
     def test_lost_record_is_detected(self):
-        self.fails("1 of 3 acknowledged records are missing from their offsets", logs={0: [(0, "p-0")], 1: [(0, "p-1")]})
+        self.fails(
+            "1 of 3 acknowledged records are missing from their offsets",
+            logs={0: [(0, "p-0")], 1: [(0, "p-1")]},
+        )
 
     def test_lost_without_an_offset(self):
         text = GOOD.replace("acked 0 1 p-2", "acked 0 -1 p-2")
         history.check_history([stream(text)], LOGS)
-        self.fails("1 of 3 acknowledged records are missing from their offsets", text, {0: [(0, "p-0"), (1, "p-3")], 1: [(0, "p-1")]})
+        self.fails(
+            "1 of 3 acknowledged records are missing from their offsets",
+            text,
+            {0: [(0, "p-0"), (1, "p-3")], 1: [(0, "p-1")]},
+        )
 
     def test_another_in_its_place(self):
         self.fails("acknowledged records are missing", logs={0: [(0, "p-0"), (1, "p-3")], 1: [(0, "p-1")]})
@@ -65,12 +72,23 @@ class HistoryTest(unittest.TestCase):
         history.check_history([stream(text)], doubled, {"p"})
 
     def test_out_of_order_record_is_detected(self):
-        self.fails("0 at offset 1 of partition 0 comes after 2", GOOD.replace("acked 0 0 p-0 10 20\n", "").replace("acked 0 1 p-2 20 40\n", ""),
-                   {0: [(0, "p-2"), (1, "p-0")], 1: [(0, "p-1")]})
+        self.fails(
+            "0 at offset 1 of partition 0 comes after 2",
+            GOOD.replace("acked 0 0 p-0 10 20\n", "").replace("acked 0 1 p-2 20 40\n", ""),
+            {0: [(0, "p-2"), (1, "p-0")], 1: [(0, "p-1")]},
+        )
 
     def test_unsent_record_is_detected(self):
-        self.fails("p-4 at .* was never sent", GOOD.replace("ended", "read 1 1 p-4\nended"), {**LOGS, 1: [(0, "p-1"), (1, "p-4")]})
-        self.fails("q-0 at .* was never sent", GOOD.replace("ended", "read 1 1 q-0\nended"), {**LOGS, 1: [(0, "p-1"), (1, "q-0")]})
+        self.fails(
+            "p-4 at .* was never sent",
+            GOOD.replace("ended", "read 1 1 p-4\nended"),
+            {**LOGS, 1: [(0, "p-1"), (1, "p-4")]},
+        )
+        self.fails(
+            "q-0 at .* was never sent",
+            GOOD.replace("ended", "read 1 1 q-0\nended"),
+            {**LOGS, 1: [(0, "p-1"), (1, "q-0")]},
+        )
 
     def test_hole_in_the_offsets(self):
         self.fails("offsets of partition 0", logs={**LOGS, 0: [(0, "p-0"), (2, "p-2")]})
@@ -101,7 +119,9 @@ class HistoryTest(unittest.TestCase):
 
 
 def batch(base, count, payload=b"x" * 20):
-    header = struct.pack(">qiibIhi", base, 49 + len(payload), 0, 2, 0, 0, count - 1) + bytes(8 + 8 + 8 + 2 + 4 + 4)
+    header = struct.pack(">qiibIhi", base, 49 + len(payload), 0, 2, 0, 0, count - 1) + bytes(
+        8 + 8 + 8 + 2 + 4 + 4
+    )
     return header + payload
 
 

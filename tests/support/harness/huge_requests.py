@@ -22,7 +22,8 @@ from .broker import CLUSTER_ID
 EQUAL = "equal"
 # The elements differ in their first identifying field. Numbers count from 0, so the first partitions exist.
 DISTINCT = "distinct"
-# The elements name the same thing, but differ in their last field. This defeats a comparison of whole elements.
+# The elements name the same thing, but differ in their last field. This defeats a comparison of whole
+# elements.
 SIMILAR = "similar"
 
 _INT32_MAX = 2**31 - 1
@@ -35,7 +36,10 @@ _TOPIC_RESOURCE = 2
 
 @dataclasses.dataclass
 class Names:
-    """Names the objects that the requests refer to. Requests for a missing object only reach an error path."""
+    """Names the objects that the requests refer to.
+
+    Requests for a missing object only reach an error path.
+    """
 
     topic: str = "huge"
     topic_id: str = "1" * 32
@@ -49,13 +53,19 @@ class Names:
 
 
 def served_apis(protocol, connection):
-    """Returns {API name: range of versions} for the APIs that the listener announces and the schemas describe."""
+    """Returns {API name: range of versions} for the APIs that the listener announces and the schemas
+    describe.
+    """
     connection.send(protocol.request("ApiVersions", 0, {}))
-    announced = {api["apiKey"]: api for api in protocol.response("ApiVersions", 0, connection.receive())[1]["apiKeys"]}
+    announced = {
+        api["apiKey"]: api for api in protocol.response("ApiVersions", 0, connection.receive())[1]["apiKeys"]
+    }
     served = {}
     for name, message in sorted(protocol.requests.items()):
         if (api := announced.get(message.key)) and message.versions:
-            served[name] = range(max(api["minVersion"], message.versions[0]), min(api["maxVersion"], message.versions[-1]) + 1)
+            served[name] = range(
+                max(api["minVersion"], message.versions[0]), min(api["maxVersion"], message.versions[-1]) + 1
+            )
     return served
 
 
@@ -83,7 +93,10 @@ class HugeRequests:
         return list(below(self._protocol.requests[api].struct, ()))
 
     def with_array(self, api, version, path, kind, count=100_000):
-        """Returns a request whose array at `path` has `count` elements of `kind`. Other arrays have one or none."""
+        """Returns a request whose array at `path` has `count` elements of `kind`.
+
+        Other arrays have one or none.
+        """
         body = self._body(api, version, path)
         parent, message_struct = body, self._protocol.requests[api].struct
         for name in path[:-1]:
@@ -94,9 +107,14 @@ class HugeRequests:
         return self._protocol.request(api, version, body)
 
     def with_extreme_values(self, api, version):
-        """Yields (field name, request) for the longest and the empty string, and for the limits of each integer."""
+        """Yields (field name, request) for the longest and the empty string, and for the limits of each
+        integer.
+        """
         longest = "x" * 32767
-        extremes = {"string": ("", longest), **{f"int{bits}": (-2**(bits - 1), 2**(bits - 1) - 1) for bits in (8, 16, 32, 64)}}
+        extremes = {
+            "string": ("", longest),
+            **{f"int{bits}": (-(2 ** (bits - 1)), 2 ** (bits - 1) - 1) for bits in (8, 16, 32, 64)},
+        }
 
         def below(message_struct, path):
             for field in _fields(message_struct, version):
@@ -109,11 +127,17 @@ class HugeRequests:
                     parent[field.name] = [value] if field.array else value
                     yield field.name, self._protocol.request(api, version, body)
 
-        yield "clientId", self._protocol.request(api, version, self._body(api, version, ()), client_id=longest)
+        yield (
+            "clientId",
+            self._protocol.request(api, version, self._body(api, version, ()), client_id=longest),
+        )
         yield from below(self._protocol.requests[api].struct, ())
 
     def for_everything(self, api, version):
-        """Returns requests that ask for all objects. Depending on the API, a null or an empty array means "all"."""
+        """Returns requests that ask for all objects.
+
+        Depending on the API, a null or an empty array means "all".
+        """
         bodies = [self._body(api, version, ())]
         for field in _fields(self._protocol.requests[api].struct, version):
             if field.array:
@@ -133,20 +157,28 @@ class HugeRequests:
                 value[field.name] = None if field.nullable(version) else field.default()
                 continue
             if field.struct:
-                element = self._struct_value(api, version, field.struct, path[1:] if on_path else (), field.name)
+                element = self._struct_value(
+                    api, version, field.struct, path[1:] if on_path else (), field.name
+                )
             else:
                 element = self._scalar(api, field, parent)
             value[field.name] = [element] if field.array else element
         return value
 
     def _scalar(self, api, field, parent):
-        """Returns a value that passes the broker's early checks, so that the request reaches the expensive code."""
+        """Returns a value that passes the broker's early checks, so that the request reaches the expensive
+        code.
+        """
         names = self._names
         reads_metadata_log = api in _QUORUM_APIS or (api == "Fetch" and self._for_controller)
-        topic = _METADATA_TOPIC if reads_metadata_log else "new-topic" if api == "CreateTopics" else names.topic
+        topic = (
+            _METADATA_TOPIC if reads_metadata_log else "new-topic" if api == "CreateTopics" else names.topic
+        )
         group = names.joined_group if api in _MEMBER_APIS else names.group
         if field.name == "name":
-            return {"configs": "retention.ms", "listeners": "CONTROLLER", "features": "metadata.version"}.get(parent, topic)
+            return {"configs": "retention.ms", "listeners": "CONTROLLER", "features": "metadata.version"}.get(
+                parent, topic
+            )
         known = {
             **dict.fromkeys(("topic", "topicName", "topicNames", "resourceName"), topic),
             **dict.fromkeys(("groupId", "groups", "groupsNames", "coordinatorKeys"), group),
@@ -157,14 +189,30 @@ class HugeRequests:
             "brokerId": names.broker_id + 1000 if api == "BrokerRegistration" else names.broker_id,
             "topicId": _METADATA_TOPIC_ID if reads_metadata_log else names.topic_id,
             "memberId": names.member_id if api in _MEMBER_APIS else "",
-            "acks": -1, "brokerEpoch": names.broker_epoch, "clusterId": names.cluster_id, "configurationKeys": "retention.ms",
-            "feature": "metadata.version", "generationId": 1, "host": "localhost", "path": names.log_dir, "port": 1,
-            "records": self._batch, "resourceType": _TOPIC_RESOURCE, "resourceTypes": _TOPIC_RESOURCE,
-            "sessionTimeoutMs": 60_000, "statesFilter": "Empty", "typesFilter": "classic", "value": "86400000",
-            "clientSoftwareName": "huge", "clientSoftwareVersion": "1", "protocolType": "huge",
+            "acks": -1,
+            "brokerEpoch": names.broker_epoch,
+            "clusterId": names.cluster_id,
+            "configurationKeys": "retention.ms",
+            "feature": "metadata.version",
+            "generationId": 1,
+            "host": "localhost",
+            "path": names.log_dir,
+            "port": 1,
+            "records": self._batch,
+            "resourceType": _TOPIC_RESOURCE,
+            "resourceTypes": _TOPIC_RESOURCE,
+            "sessionTimeoutMs": 60_000,
+            "statesFilter": "Empty",
+            "typesFilter": "classic",
+            "value": "86400000",
+            "clientSoftwareName": "huge",
+            "clientSoftwareVersion": "1",
+            "protocolType": "huge",
         }
         value = known.get(field.name)
-        if value is not None and isinstance(value, (str, bytes)) == (field.element in ("string", "uuid", "records")):
+        if value is not None and isinstance(value, (str, bytes)) == (
+            field.element in ("string", "uuid", "records")
+        ):
             return value
         if field.element == "bool" and field.name.startswith("include"):
             return True
@@ -182,20 +230,36 @@ def _field(message_struct, name):
 def _is_better_left_out(field, version, parent):
     """Returns whether a value in this field would narrow the response or make the request fail early."""
     if field.array:
-        return field.name.endswith(("Filter", "Filters")) or (parent is not None and field.name in ("configurationKeys", "assignments"))
-    return (field.struct is not None and field.nullable(version)) or field.name in ("transactionalId", "groupInstanceId")
+        return field.name.endswith(("Filter", "Filters")) or (
+            parent is not None and field.name in ("configurationKeys", "assignments")
+        )
+    return (field.struct is not None and field.nullable(version)) or field.name in (
+        "transactionalId",
+        "groupInstanceId",
+    )
 
 
 def _repeat(field, version, element, kind, count):
-    """Returns `count` variations of `element`. Only two are encoded from the schema, and the others are spliced."""
+    """Returns `count` variations of `element`.
+
+    Only two are encoded from the schema, and the others are spliced.
+    """
     varied = field
     if field.struct:
-        candidates = [inner for inner in _fields(field.struct, version)
-                      if inner.type in _VARIABLE_TYPES and not inner.tagged(version)]
+        candidates = [
+            inner
+            for inner in _fields(field.struct, version)
+            if inner.type in _VARIABLE_TYPES and not inner.tagged(version)
+        ]
         if kind == SIMILAR:
             candidates = candidates[1:][-1:]
         varied = candidates[0] if candidates else None
-    if kind == EQUAL or (kind == SIMILAR and not field.struct) or varied is None or varied.element not in _VARIABLE_TYPES:
+    if (
+        kind == EQUAL
+        or (kind == SIMILAR and not field.struct)
+        or varied is None
+        or varied.element not in _VARIABLE_TYPES
+    ):
         return wire.EncodedArray(count, field.write_element(element, version) * count)
 
     # The two probes differ in every byte of the variable part, which shows where that part is.
@@ -205,7 +269,10 @@ def _repeat(field, version, element, kind, count):
         "int32": ((0, -1), struct.Struct(">i").pack),
         "int64": ((0, -1), struct.Struct(">q").pack),
     }[varied.element]
-    first, second = (field.write_element({**element, varied.name: probe} if field.struct else probe, version) for probe in probes)
+    first, second = (
+        field.write_element({**element, varied.name: probe} if field.struct else probe, version)
+        for probe in probes
+    )
     start = next(at for at, (a, b) in enumerate(zip(first, second)) if a != b)
-    before, after = first[:start], first[start + len(encode(0)):]
+    before, after = first[:start], first[start + len(encode(0)) :]
     return wire.EncodedArray(count, before + (after + before).join(map(encode, range(count))) + after)

@@ -36,7 +36,10 @@ def _program(name, package):
 
 
 def jaas(keytab, principal):
-    return f'com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true keyTab="{keytab}" principal="{principal}@{REALM}";'
+    return (
+        "com.sun.security.auth.module.Krb5LoginModule required useKeyTab=true storeKey=true "
+        f'keyTab="{keytab}" principal="{principal}@{REALM}";'
+    )
 
 
 class Kdc:
@@ -48,12 +51,18 @@ class Kdc:
         self.port = free_port()
         self.config = directory / "krb5.conf"
         self.config.write_text(
-            f"[libdefaults]\ndefault_realm = {REALM}\nudp_preference_limit = 1\ndns_lookup_kdc = false\nrdns = false\n"
-            f'dns_canonicalize_hostname = false\nqualify_shortname = ""\n[realms]\n{REALM} = {{\nkdc = 127.0.0.1:{self.port}\n}}\n')
+            f"[libdefaults]\ndefault_realm = {REALM}\nudp_preference_limit = 1\ndns_lookup_kdc = false\n"
+            "rdns = false\n"
+            f'dns_canonicalize_hostname = false\nqualify_shortname = ""\n[realms]\n{REALM} = {{\n'
+            f"kdc = 127.0.0.1:{self.port}\n}}\n"
+        )
         profile = directory / "kdc.conf"
         profile.write_text(
-            f"[kdcdefaults]\nkdc_listen = 127.0.0.1:{self.port}\nkdc_tcp_listen = 127.0.0.1:{self.port}\n[realms]\n{REALM} = {{\n"
-            f"database_name = {directory}/principals\nkey_stash_file = {directory}/stash\n}}\n[logging]\ndefault = FILE:{directory}/kdc.log\n")
+            f"[kdcdefaults]\nkdc_listen = 127.0.0.1:{self.port}\nkdc_tcp_listen = 127.0.0.1:{self.port}\n"
+            f"[realms]\n{REALM} = {{\n"
+            f"database_name = {directory}/principals\nkey_stash_file = {directory}/stash\n}}\n[logging]\n"
+            f"default = FILE:{directory}/kdc.log\n"
+        )
         self._environment = {**os.environ, "KRB5_CONFIG": str(self.config), "KRB5_KDC_PROFILE": str(profile)}
         self._process = None
         run([_program("kdb5_util", "krb5-kdc"), "create", "-s", "-P", "master"], env=self._environment)
@@ -66,8 +75,12 @@ class Kdc:
         self.stop()
 
     def start(self):
-        self._process = subprocess.Popen([_program("krb5kdc", "krb5-kdc"), "-n"], env=self._environment,
-                                         stderr=subprocess.DEVNULL, preexec_fn=die_with_parent)
+        self._process = subprocess.Popen(
+            [_program("krb5kdc", "krb5-kdc"), "-n"],
+            env=self._environment,
+            stderr=subprocess.DEVNULL,
+            preexec_fn=die_with_parent,
+        )
         eventually(self._listens, "the KDC listens")
 
     def _listens(self):

@@ -17,7 +17,10 @@ import urllib.request
 from .process import Failure, die_with_parent
 from .scenario import eventually
 
-PROGRAM = os.environ.get("DOHLE_OPERATOR") or pathlib.Path(__file__).resolve().parents[3] / "build/bin/dohle-operator"
+PROGRAM = (
+    os.environ.get("DOHLE_OPERATOR")
+    or pathlib.Path(__file__).resolve().parents[3] / "build/bin/dohle-operator"
+)
 
 
 def ready_generation(thing):
@@ -27,8 +30,14 @@ def ready_generation(thing):
     its spec. Likewise, a Topic stays Ready while its replicas change.
     """
     found = next((c for c in thing.get("status", {}).get("conditions", []) if c["type"] == "Ready"), {})
-    finished = found.get("status") == "True" and (thing["kind"] != "Cluster" or found["reason"] == "AllBrokersReady")
-    finished = finished and found["reason"] not in ("ReplicasChanging", "ReplicasBlocked", "WaitingForBrokers")
+    finished = found.get("status") == "True" and (
+        thing["kind"] != "Cluster" or found["reason"] == "AllBrokersReady"
+    )
+    finished = finished and found["reason"] not in (
+        "ReplicasChanging",
+        "ReplicasBlocked",
+        "WaitingForBrokers",
+    )
     return found.get("observedGeneration", 0) if finished else 0
 
 
@@ -67,8 +76,13 @@ class LocalOperator:
         self.write(manifests)
         self.log_path = directory.parent / f"{directory.name}.log"
         with open(self.log_path, "wb") as log:
-            self.process = subprocess.Popen([program, "--local", directory, "--metrics-port", "0", "--plain", *flags], stdin=subprocess.DEVNULL,
-                                            stdout=log, stderr=log, preexec_fn=die_with_parent)
+            self.process = subprocess.Popen(
+                [program, "--local", directory, "--metrics-port", "0", "--plain", *flags],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                preexec_fn=die_with_parent,
+            )
 
     def __enter__(self):
         return self
@@ -86,7 +100,10 @@ class LocalOperator:
     def address(self):
         """Returns the host:port of the operator's HTTP server, once that server has started."""
         path = self.directory / ".dohle/http-address"
-        return eventually(lambda: path.exists() and path.read_text(), f"the operator starts its HTTP server\n{self.log_tail()}")
+        return eventually(
+            lambda: path.exists() and path.read_text(),
+            f"the operator starts its HTTP server\n{self.log_tail()}",
+        )
 
     def get(self, path):
         with urllib.request.urlopen(f"http://{self.address}{path}", timeout=20) as response:
@@ -94,16 +111,27 @@ class LocalOperator:
 
     def find(self, kind, name):
         """Returns the current state of the object, or {} if it does not exist."""
-        return next((o for o in json.loads(self.get("/objects")) if o["kind"] == kind and o["metadata"]["name"] == name), {})
+        return next(
+            (
+                o
+                for o in json.loads(self.get("/objects"))
+                if o["kind"] == kind and o["metadata"]["name"] == name
+            ),
+            {},
+        )
 
     def until(self, kind, name, condition=ready, timeout_s=60):
         """Waits until the object exists and satisfies `condition`, and returns the object."""
+
         def matching_object():
             if self.process.poll() is not None:
                 raise Failure(f"the operator has ended\n{self.log_tail()}")
             thing = self.find(kind, name)
             return thing if thing and condition(thing) else None
-        return eventually(matching_object, f"{kind} {name} reaches the expected state\n{self.log_tail()}", timeout_s)
+
+        return eventually(
+            matching_object, f"{kind} {name} reaches the expected state\n{self.log_tail()}", timeout_s
+        )
 
     def log_tail(self):
         return self.log_path.read_text(errors="replace")[-3000:]

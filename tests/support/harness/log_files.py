@@ -10,7 +10,10 @@ _LEAST_BATCH = 61
 
 
 def batches(directory):
-    """Returns (base offset, last offset, bytes) for each batch in log order. Omits an incomplete final batch."""
+    """Returns (base offset, last offset, bytes) for each batch in log order.
+
+    Omits an incomplete final batch.
+    """
     found = []
     for path in sorted(directory.glob("*.log")):
         data, at = path.read_bytes(), 0
@@ -35,16 +38,28 @@ def check_equal_below(directories, high_watermark, what):
     `directories` maps the name of each replica to its partition directory. The comparison starts at the first
     offset that all replicas still have.
     """
-    starts = {who: min((base for base, _, _ in batches(path)), default=0) for who, path in directories.items()}
+    starts = {
+        who: min((base for base, _, _ in batches(path)), default=0) for who, path in directories.items()
+    }
     start = max(starts.values())
     held = {who: below(path, high_watermark, start) for who, path in directories.items()}
     first, *others = held
     for who, found in held.items():
         end = found[-1][1] + 1 if found else start
-        check(end == high_watermark, f"{what}: the log of {who} ends at {end}, the high watermark is {high_watermark}")
+        check(
+            end == high_watermark,
+            f"{what}: the log of {who} ends at {end}, the high watermark is {high_watermark}",
+        )
     for other in others:
         for ours, theirs in zip(held[first], held[other]):
-            check(ours == theirs, f"{what}: the batch at offset {ours[0]} on {first} differs from that at {theirs[0]} on {other}:\n"
-                                  f"{ours[2][:80].hex()}\n{theirs[2][:80].hex()}")
-        check(len(held[first]) == len(held[other]), f"{what}: {len(held[first])} batches on {first}, {len(held[other])} on {other}")
+            check(
+                ours == theirs,
+                f"{what}: the batch at offset {ours[0]} on {first} differs from that at {theirs[0]} on "
+                f"{other}:\n"
+                f"{ours[2][:80].hex()}\n{theirs[2][:80].hex()}",
+            )
+        check(
+            len(held[first]) == len(held[other]),
+            f"{what}: {len(held[first])} batches on {first}, {len(held[other])} on {other}",
+        )
     return sum(len(data) for _, _, data in held[first])

@@ -3,7 +3,8 @@
 import datetime
 import zoneinfo
 
-# The offset of this zone is not a whole number of hours, and it has no daylight saving time that could move a window.
+# The offset of this zone is not a whole number of hours, and it has no daylight saving time that could move a
+# window.
 ZONE = "Asia/Kathmandu"
 HOUR_S = 3600
 
@@ -19,7 +20,14 @@ def minute_after(unix_s):
 
 
 def weekly_window(opens_s, **fields):
-    """Returns a spec.maintenance with one window that opens at the full minute `opens_s` and lasts an hour."""
-    start, end = (datetime.datetime.fromtimestamp(at, zoneinfo.ZoneInfo(ZONE)) for at in (opens_s, opens_s + HOUR_S))
+    """Returns a spec.maintenance with one window that opens at the full minute `opens_s` and lasts
+    an hour.
+    """
+    start, end = (
+        datetime.datetime.fromtimestamp(at, zoneinfo.ZoneInfo(ZONE)) for at in (opens_s, opens_s + HOUR_S)
+    )
     day = ("Mon", "Tue", "Wed", "Thu", "Fri", "Sat", "Sun")[start.weekday()]
-    return {"timeZone": ZONE, "windows": [{"days": day, "start": f"{start:%H:%M}", "end": f"{end:%H:%M}", **fields}]}
+    return {
+        "timeZone": ZONE,
+        "windows": [{"days": day, "start": f"{start:%H:%M}", "end": f"{end:%H:%M}", **fields}],
+    }

@@ -44,7 +44,10 @@ def check_privileges():
     """Raises Failure unless this process may create network and mount namespaces."""
     code, _, error = run(["unshare", "--net", "--mount", "true"], check=False)
     if code != 0:
-        raise Failure(f"Cannot create network namespaces: {error.strip()}. Run this test as root, with CAP_SYS_ADMIN and CAP_NET_ADMIN.")
+        raise Failure(
+            f"Cannot create network namespaces: {error.strip()}. Run this test as root, with CAP_SYS_ADMIN "
+            "and CAP_NET_ADMIN."
+        )
 
 
 def _system_call(name, *arguments):
@@ -68,7 +71,8 @@ def private_namespaces():
             run(["mount", "-t", "tmpfs", "none", _NAMES])
             yield
         finally:
-            # The kernel refuses to change the mount namespace of a thread that shares its working directory with other threads.
+            # The kernel refuses to change the mount namespace of a thread that shares its working directory
+            # with other threads.
             _system_call("unshare", _CLONE_FS)
             _system_call("setns", mounts.fileno(), _CLONE_NEWNS)
             _system_call("setns", network.fileno(), _CLONE_NEWNET)
@@ -107,13 +111,30 @@ class Namespaces:
         run(["ip", "netns", "add", name])
         run(["ip", "link", "add", outer, "type", "veth", "peer", "name", "eth0", "netns", name])
         run(["ip", "link", "set", outer, "master", self._bridge, "up"])
-        for words in (["link", "set", "lo", "up"], ["address", "add", f"{self._host(node_id)}/24", "dev", "eth0"], ["link", "set", "eth0", "up"]):
+        for words in (
+            ["link", "set", "lo", "up"],
+            ["address", "add", f"{self._host(node_id)}/24", "dev", "eth0"],
+            ["link", "set", "eth0", "up"],
+        ):
             run(["ip", "-n", name, *words])
         self._nodes.append(node_id)
         return Place(self._host(node_id), 9092, 9093, tuple(self._within(node_id)))
 
     def _drop(self, source, target, *match):
-        run([*self._within(target), "iptables", "-w", "-A", "INPUT", "-s", self._host(source), *match, "-j", "DROP"])
+        run(
+            [
+                *self._within(target),
+                "iptables",
+                "-w",
+                "-A",
+                "INPUT",
+                "-s",
+                self._host(source),
+                *match,
+                "-j",
+                "DROP",
+            ]
+        )
 
     def cut(self, source, target):
         """Drops all packets from `source` to `target`. The other direction is not affected."""

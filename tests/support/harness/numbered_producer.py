@@ -1,4 +1,6 @@
-"""Produces consecutive numbers, so that a test can compare the consumed records with the acknowledged ones."""
+"""Produces consecutive numbers, so that a test can compare the consumed records with the
+acknowledged ones.
+"""
 
 import threading
 import time
@@ -17,8 +19,24 @@ class NumberedProducer:
     """
 
     def __init__(self, kcat, bootstrap, topic, log_path, *options, rate=100, record=str):
-        self._child = Child([*kcat, "-b", bootstrap, "-P", "-t", topic, "-X", "acks=all", "-X", "enable.idempotence=true",
-                             "-X", "linger.ms=5", *options], log_path)
+        self._child = Child(
+            [
+                *kcat,
+                "-b",
+                bootstrap,
+                "-P",
+                "-t",
+                topic,
+                "-X",
+                "acks=all",
+                "-X",
+                "enable.idempotence=true",
+                "-X",
+                "linger.ms=5",
+                *options,
+            ],
+            log_path,
+        )
         self.sent = 0
         self.rate = rate
         self._record = record
@@ -54,6 +72,8 @@ class NumberedProducer:
         self._thread.join()
         self._child.process.stdin.close()
         equal(0, self._child.finish(timeout_s), f"the producer's exit code\n{self._child.log_tail()}")
-        check("Delivery failed" not in self._child.log_path.read_text(),
-              f"some records were not acknowledged\n{self._child.log_tail()}")
+        check(
+            "Delivery failed" not in self._child.log_path.read_text(),
+            f"some records were not acknowledged\n{self._child.log_tail()}",
+        )
         return self.sent

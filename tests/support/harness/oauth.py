@@ -17,7 +17,11 @@ ISSUER, AUDIENCE, SECRET = "https://issuer.example", "kafka", "client-secret"
 
 def encode(value):
     """Returns the base64url form of bytes, or of a value as JSON."""
-    return base64.urlsafe_b64encode(value if isinstance(value, bytes) else json.dumps(value).encode()).decode().rstrip("=")
+    return (
+        base64.urlsafe_b64encode(value if isinstance(value, bytes) else json.dumps(value).encode())
+        .decode()
+        .rstrip("=")
+    )
 
 
 def claims(subject="alice", lifetime_s=3600, **changes):
@@ -32,21 +36,36 @@ def message(token, authorization_id=""):
 
 
 def jaas(**options):
-    return PACKAGE + "OAuthBearerLoginModule required" + "".join(f' {key}="{value}"' for key, value in options.items()) + ";"
+    return (
+        PACKAGE
+        + "OAuthBearerLoginModule required"
+        + "".join(f' {key}="{value}"' for key, value in options.items())
+        + ";"
+    )
 
 
 class Key:
     """Holds a private key for the algorithm RS256, PS256, ES256, Ed25519 or Ed448 in `directory`."""
 
     def __init__(self, directory, name, algorithm="RS256"):
-        self.name, self.algorithm, self._path, self._lock = name, algorithm, directory / f"{name}.key", threading.Lock()
+        self.name, self.algorithm, self._path, self._lock = (
+            name,
+            algorithm,
+            directory / f"{name}.key",
+            threading.Lock(),
+        )
         elliptic, edwards = algorithm == "ES256", algorithm.startswith("Ed")
-        kind = ["EC", "-pkeyopt", "ec_paramgen_curve:P-256"] if elliptic else [algorithm if edwards else "RSA"]
+        kind = (
+            ["EC", "-pkeyopt", "ec_paramgen_curve:P-256"] if elliptic else [algorithm if edwards else "RSA"]
+        )
         self._path.write_bytes(self._openssl("genpkey", [], "-algorithm", *kind))
         self.public = self._openssl("pkey", [], "-in", self._path, "-pubout", "-outform", "DER")
         # The numbers are at fixed distances from the end of the DER encoding.
-        numbers = ({"kty": "EC", "crv": "P-256", "x": encode(self.public[-64:-32]), "y": encode(self.public[-32:])} if elliptic else
-                   {"kty": "RSA", "n": encode(self.public[-261:-5]), "e": "AQAB"})
+        numbers = (
+            {"kty": "EC", "crv": "P-256", "x": encode(self.public[-64:-32]), "y": encode(self.public[-32:])}
+            if elliptic
+            else {"kty": "RSA", "n": encode(self.public[-261:-5]), "e": "AQAB"}
+        )
         if edwards:
             self.algorithm, numbers = "EdDSA", {"kty": "OKP", "crv": algorithm, "x": encode(self.public[12:])}
         self.jwk = {"kid": name, "use": "sig", **numbers}
@@ -58,9 +77,17 @@ class Key:
 
     def sign(self, payload, **header):
         """Returns a token. A header field with the value None is omitted."""
-        header = {name: value for name, value in {"alg": self.algorithm, "kid": self.name, **header}.items() if value is not None}
+        header = {
+            name: value
+            for name, value in {"alg": self.algorithm, "kid": self.name, **header}.items()
+            if value is not None
+        }
         signed = f"{encode(header)}.{encode(payload)}"
-        padding = ["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:32"] if self.algorithm == "PS256" else []
+        padding = (
+            ["-sigopt", "rsa_padding_mode:pss", "-sigopt", "rsa_pss_saltlen:32"]
+            if self.algorithm == "PS256"
+            else []
+        )
         with self._lock:
             text = self._path.with_suffix(".in")
             text.write_text(signed)
@@ -70,7 +97,10 @@ class Key:
                 signature = self._openssl("dgst", [text], "-sha256", "-sign", self._path, *padding)
         if self.algorithm == "ES256":
             r_end = 4 + signature[3]
-            signature = b"".join(int.from_bytes(n, "big").to_bytes(32, "big") for n in (signature[4:r_end], signature[r_end + 2:]))
+            signature = b"".join(
+                int.from_bytes(n, "big").to_bytes(32, "big")
+                for n in (signature[4:r_end], signature[r_end + 2 :])
+            )
         return f"{signed}.{encode(signature)}"
 
 
@@ -102,7 +132,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
 
 
 class Provider:
-    """Serves `keys` for each GET, and a token signed by the first key for each POST. With an `identity`, it uses HTTPS."""
+    """Serves `keys` for each GET, and a token signed by the first key for each POST.
+
+    With an `identity`, it uses HTTPS.
+    """
 
     def __init__(self, keys, identity=None):
         self.keys, self.available, self.key_fetches, self.scopes, self.lifetimes_s = keys, True, 0, {}, {}
@@ -111,7 +144,9 @@ class Provider:
         if identity:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(identity.pem)
-            self._server.socket = context.wrap_socket(self._server.socket, server_side=True, do_handshake_on_connect=False)
+            self._server.socket = context.wrap_socket(
+                self._server.socket, server_side=True, do_handshake_on_connect=False
+            )
         self.url = f"{'https' if identity else 'http'}://localhost:{self._server.server_port}"
         threading.Thread(target=self._server.serve_forever, daemon=True).start()
 

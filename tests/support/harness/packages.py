@@ -58,8 +58,12 @@ def made_once(name, key, make):
 @functools.cache
 def kafka_jars():
     """Returns the directory with the jars of the Apache Kafka broker and tools."""
-    code, out, err = run([ROOT / "tests/support/kafka_jars.sh", "--dir"], timeout_s=900, check=False,
-                         env={**os.environ, "DOHLE_KAFKA_VERSION": KAFKA_VERSION, "DOHLE_CACHE": str(CACHE)})
+    code, out, err = run(
+        [ROOT / "tests/support/kafka_jars.sh", "--dir"],
+        timeout_s=900,
+        check=False,
+        env={**os.environ, "DOHLE_KAFKA_VERSION": KAFKA_VERSION, "DOHLE_CACHE": str(CACHE)},
+    )
     if code != 0:
         raise Failure(f"Apache Kafka {KAFKA_VERSION} cannot be downloaded: {err}")
     return pathlib.Path(out.strip())
@@ -70,22 +74,42 @@ def maven_jars(name, coordinates):
 
     def make(directory):
         dependencies = "".join(
-            "<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></dependency>".format(
-                *c.split(":")) for c in coordinates)
+            "<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></"
+            "dependency>".format(*c.split(":"))
+            for c in coordinates
+        )
         (directory / "pom.xml").write_text(
-            '<project><modelVersion>4.0.0</modelVersion><groupId>dohle</groupId>'
-            f"<artifactId>{name}</artifactId><version>1</version><dependencies>{dependencies}</dependencies></project>")
+            "<project><modelVersion>4.0.0</modelVersion><groupId>dohle</groupId>"
+            f"<artifactId>{name}</artifactId><version>1</version><dependencies>{dependencies}</"
+            "dependencies></project>"
+        )
         # Maven runs only briefly, so the optimizing compiler of the JVM costs more time than it saves.
-        environment = {**os.environ, "MAVEN_OPTS": f"-XX:TieredStopAtLevel=1 {os.environ.get('MAVEN_OPTS', '')}"}
-        _fetch(["mvn", "-q", "-B", "-f", directory / "pom.xml", "dependency:copy-dependencies",
-                f"-DoutputDirectory={directory}/jars"], ", ".join(coordinates), env=environment)
+        environment = {
+            **os.environ,
+            "MAVEN_OPTS": f"-XX:TieredStopAtLevel=1 {os.environ.get('MAVEN_OPTS', '')}",
+        }
+        _fetch(
+            [
+                "mvn",
+                "-q",
+                "-B",
+                "-f",
+                directory / "pom.xml",
+                "dependency:copy-dependencies",
+                f"-DoutputDirectory={directory}/jars",
+            ],
+            ", ".join(coordinates),
+            env=environment,
+        )
 
     return made_once(name, "\n".join(coordinates), make) / "jars"
 
 
 def java_clients(version):
-    return maven_jars(f"kafka-clients-{version}",
-                      [f"org.apache.kafka:kafka-clients:{version}", "org.slf4j:slf4j-simple:1.7.36"])
+    return maven_jars(
+        f"kafka-clients-{version}",
+        [f"org.apache.kafka:kafka-clients:{version}", "org.slf4j:slf4j-simple:1.7.36"],
+    )
 
 
 def javac(name, class_path, sources):
@@ -94,7 +118,20 @@ def javac(name, class_path, sources):
     key = class_path + "".join(s.read_text() for s in sources)
 
     def make(directory):
-        run(["javac", "-nowarn", "-proc:none", "-Xlint:-options", "-cp", class_path, "-d", directory, *sources], timeout_s=300)
+        run(
+            [
+                "javac",
+                "-nowarn",
+                "-proc:none",
+                "-Xlint:-options",
+                "-cp",
+                class_path,
+                "-d",
+                directory,
+                *sources,
+            ],
+            timeout_s=300,
+        )
 
     return made_once(name, key, make)
 
@@ -104,8 +141,10 @@ def python_venv(requirements):
 
     def make(directory):
         _fetch([sys.executable, "-m", "venv", directory], "a Python virtual environment (python3-venv)")
-        _fetch([directory / "bin/pip", "install", "--quiet", "--disable-pip-version-check", "-r", requirements],
-               f"the packages of {requirements.name}")
+        _fetch(
+            [directory / "bin/pip", "install", "--quiet", "--disable-pip-version-check", "-r", requirements],
+            f"the packages of {requirements.name}",
+        )
 
     return made_once("python", requirements.read_text() + sys.version, make) / "bin/python3"
 
@@ -117,7 +156,11 @@ def node_modules(source):
     def make(directory):
         for file in files:
             shutil.copy(file, directory)
-        _fetch(["npm", "ci", "--no-audit", "--no-fund", "--loglevel=error"], f"the packages of {source.name}", cwd=directory)
+        _fetch(
+            ["npm", "ci", "--no-audit", "--no-fund", "--loglevel=error"],
+            f"the packages of {source.name}",
+            cwd=directory,
+        )
 
     return made_once(f"node-{source.name}", "".join(f.read_text() for f in files), make)
 
@@ -129,16 +172,31 @@ def go():
     """
     go = shutil.which("go")
     if go:
-        words = subprocess.run([go, "env", "GOVERSION"], capture_output=True, text=True).stdout.strip()[2:].split(".")
-        if len(words) >= 2 and words[0].isdigit() and words[1].isdigit() and (int(words[0]), int(words[1])) >= GO_VERSION:
+        words = (
+            subprocess.run([go, "env", "GOVERSION"], capture_output=True, text=True)
+            .stdout.strip()[2:]
+            .split(".")
+        )
+        if (
+            len(words) >= 2
+            and words[0].isdigit()
+            and words[1].isdigit()
+            and (int(words[0]), int(words[1])) >= GO_VERSION
+        ):
             return go
     requirements = ROOT / "tests/interop/clients/go-requirements.txt"
     return str(python_venv(requirements).parent / "go")
 
 
 def _go_environment():
-    return {**os.environ, "GOFLAGS": "-mod=readonly -modcacherw", "GOTOOLCHAIN": "local", "GOPATH": str(CACHE / "go"),
-            "GOMODCACHE": str(CACHE / "go/pkg/mod"), "CGO_ENABLED": "0"}
+    return {
+        **os.environ,
+        "GOFLAGS": "-mod=readonly -modcacherw",
+        "GOTOOLCHAIN": "local",
+        "GOPATH": str(CACHE / "go"),
+        "GOMODCACHE": str(CACHE / "go/pkg/mod"),
+        "CGO_ENABLED": "0",
+    }
 
 
 def go_program(source, package=".", optimize=True):
@@ -150,8 +208,12 @@ def go_program(source, package=".", optimize=True):
     files = sorted(f for f in source.iterdir() if f.is_file())
 
     def make(directory):
-        _fetch([go(), "build", *flags, "-o", directory / "program", package], f"the packages of {source.name}", env=_go_environment(),
-               cwd=source)
+        _fetch(
+            [go(), "build", *flags, "-o", directory / "program", package],
+            f"the packages of {source.name}",
+            env=_go_environment(),
+            cwd=source,
+        )
 
     return made_once(f"go-{source.name}", "".join(f.read_text() for f in files), make) / "program"
 
@@ -160,28 +222,62 @@ def go_module_files(module, version, subdirectory):
     """Returns a directory that holds a copy of one subdirectory of a Go module."""
 
     def make(directory):
-        _fetch([go(), "mod", "download", f"{module}@{version}"], f"{module} {version}", env=_go_environment(), cwd=directory)
+        _fetch(
+            [go(), "mod", "download", f"{module}@{version}"],
+            f"{module} {version}",
+            env=_go_environment(),
+            cwd=directory,
+        )
         shutil.copytree(CACHE / f"go/pkg/mod/{module}@{version}" / subdirectory, directory / "files")
 
     return made_once(f"go-{module.rpartition('/')[2]}", f"{module} {version} {subdirectory}", make) / "files"
 
 
 def conda_program(name, version):
-    """Installs a package of conda-forge with micromamba, and returns the path of its program of the same name."""
+    """Installs a package of conda-forge with micromamba, and returns the path of its program of the same
+    name.
+    """
 
     def make(directory):
         with tempfile.TemporaryDirectory(dir=directory) as cache:
-            _fetch(["micromamba", "create", "--yes", "--quiet", "--root-prefix", cache, "--prefix", directory / "conda",
-                    "--override-channels", "--channel", "conda-forge", f"{name}={version}"], f"{name} {version}",
-                   env={**os.environ, "CONDA_PKGS_DIRS": f"{cache}/pkgs", "MAMBA_REGISTER_ENVS": "false"})
+            _fetch(
+                [
+                    "micromamba",
+                    "create",
+                    "--yes",
+                    "--quiet",
+                    "--root-prefix",
+                    cache,
+                    "--prefix",
+                    directory / "conda",
+                    "--override-channels",
+                    "--channel",
+                    "conda-forge",
+                    f"{name}={version}",
+                ],
+                f"{name} {version}",
+                env={**os.environ, "CONDA_PKGS_DIRS": f"{cache}/pkgs", "MAMBA_REGISTER_ENVS": "false"},
+            )
 
     return made_once(name, version, make) / "conda/bin" / name
 
 
 def c_program(source, libraries):
     def make(directory):
-        run(["cc", "-std=c11", "-O1", "-Wall", "-Wextra", "-Werror", "-o", directory / "program", source,
-             *[f"-l{x}" for x in libraries]])
+        run(
+            [
+                "cc",
+                "-std=c11",
+                "-O1",
+                "-Wall",
+                "-Wextra",
+                "-Werror",
+                "-o",
+                directory / "program",
+                source,
+                *[f"-l{x}" for x in libraries],
+            ]
+        )
 
     return made_once(f"c-{source.stem}", source.read_text(), make) / "program"
 

@@ -13,17 +13,36 @@ import shlex
 import pytest
 
 SEED_VARIABLE = "DOHLE_FIRST_SEED"
-_SCENARIO_OPTIONS = ("--broker", "--cluster-", "--chaos-seconds", "--kills", "--lab-nodes", "--accident-rounds")
+_SCENARIO_OPTIONS = (
+    "--broker",
+    "--cluster-",
+    "--chaos-seconds",
+    "--kills",
+    "--lab-nodes",
+    "--accident-rounds",
+)
 _FAILED_STEPS = pytest.StashKey[dict]()
 
 
 def pytest_addoption(parser):
-    parser.addoption("--only", action="append", default=[], metavar="NAME",
-                     help="run the tests whose ids contain NAME, and the earlier steps of their stories")
-    parser.addoption("--broker", choices=["dohle", "apache"], default="dohle",
-                     help="the broker that the wire and interop suites run against (default: dohle)")
-    parser.addoption("--record-transcripts", action="store_true",
-                     help="with --broker apache, write the expected transcripts of the wire suite")
+    parser.addoption(
+        "--only",
+        action="append",
+        default=[],
+        metavar="NAME",
+        help="run the tests whose ids contain NAME, and the earlier steps of their stories",
+    )
+    parser.addoption(
+        "--broker",
+        choices=["dohle", "apache"],
+        default="dohle",
+        help="the broker that the wire and interop suites run against (default: dohle)",
+    )
+    parser.addoption(
+        "--record-transcripts",
+        action="store_true",
+        help="with --broker apache, write the expected transcripts of the wire suite",
+    )
 
 
 def pytest_configure(config):
@@ -71,7 +90,9 @@ def pytest_collection_modifyitems(config, items):
         elif story in stories:
             selected.add(item)
     items[:] = [item for item in collected if item in selected]
-    config.hook.pytest_deselected(items=[item for item in collected if item not in named and item not in selected])
+    config.hook.pytest_deselected(
+        items=[item for item in collected if item not in named and item not in selected]
+    )
     return result
 
 
@@ -98,7 +119,11 @@ def pytest_runtest_makereport(item):
 def _scenario_options(arguments):
     """Returns the options, with their values, that change what a scenario does."""
     words = iter(arguments)
-    return [word if "=" in word else f"{word}={next(words)}" for word in words if word.startswith(_SCENARIO_OPTIONS)]
+    return [
+        word if "=" in word else f"{word}={next(words)}"
+        for word in words
+        if word.startswith(_SCENARIO_OPTIONS)
+    ]
 
 
 def pytest_terminal_summary(terminalreporter):

@@ -29,14 +29,23 @@ def run(argv, timeout_s=120, stdin=None, env=None, cwd=None, check=True):
     """
     timeout_s *= PATIENCE
     process = subprocess.Popen(
-        [str(a) for a in argv], stdin=subprocess.PIPE if stdin is not None else subprocess.DEVNULL,
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, env=env, cwd=cwd, preexec_fn=die_with_parent)
+        [str(a) for a in argv],
+        stdin=subprocess.PIPE if stdin is not None else subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+        env=env,
+        cwd=cwd,
+        preexec_fn=die_with_parent,
+    )
     try:
         out, err = process.communicate(stdin, timeout=timeout_s)
     except subprocess.TimeoutExpired:
         process.kill()
         out, err = process.communicate()
-        raise Failure(f"{_short(argv)} did not exit within {timeout_s} s\n{_tail(out)}\n{_tail(err)}") from None
+        raise Failure(
+            f"{_short(argv)} did not exit within {timeout_s} s\n{_tail(out)}\n{_tail(err)}"
+        ) from None
     if check and process.returncode != 0:
         raise Failure(f"{_short(argv)}: exit code {process.returncode}\n{_tail(out)}\n{_tail(err)}")
     return process.returncode, out, err
@@ -61,8 +70,16 @@ class Child:
         self.lines = []  # All lines of standard output so far.
         self._queue = queue.Queue()
         self.process = subprocess.Popen(
-            self.argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self._log, text=True, bufsize=1, env=env,
-            cwd=cwd, preexec_fn=die_with_parent)
+            self.argv,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=self._log,
+            text=True,
+            bufsize=1,
+            env=env,
+            cwd=cwd,
+            preexec_fn=die_with_parent,
+        )
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
 
@@ -91,7 +108,9 @@ class Child:
             except queue.Empty:
                 meanwhile()
                 if time.monotonic() > end:
-                    raise Failure(f"{_short(self.argv)} printed nothing for {timeout_s} s\n{self.log_tail()}") from None
+                    raise Failure(
+                        f"{_short(self.argv)} printed nothing for {timeout_s} s\n{self.log_tail()}"
+                    ) from None
         if line is None:
             self._queue.put(None)
         return line
@@ -110,19 +129,31 @@ class Child:
             if value:
                 return value
             if ended:
-                raise Failure(f"{_short(self.argv)} exited while the test was waiting for this condition: {what}\n{self.output_tail()}\n{self.log_tail()}")
+                raise Failure(
+                    f"{_short(self.argv)} exited while the test was waiting for this condition: {what}\n"
+                    f"{self.output_tail()}\n{self.log_tail()}"
+                )
             if time.monotonic() > end:
-                raise Failure(f"{_short(self.argv)}: timed out after {timeout_s} s waiting for this condition: {what}\n{self.output_tail()}\n{self.log_tail()}")
+                raise Failure(
+                    f"{_short(self.argv)}: timed out after {timeout_s} s waiting for this condition: "
+                    f"{what}\n{self.output_tail()}\n{self.log_tail()}"
+                )
             time.sleep(0.02)
 
     def finish(self, timeout_s=60):
-        """Waits for the process to exit and returns its exit code. On a timeout, kills it and raises Failure."""
+        """Waits for the process to exit and returns its exit code.
+
+        On a timeout, kills it and raises Failure.
+        """
         timeout_s *= PATIENCE
         try:
             code = self.process.wait(timeout_s)
         except subprocess.TimeoutExpired:
             self.kill()
-            raise Failure(f"{_short(self.argv)} did not exit within {timeout_s} s\n{self.output_tail()}\n{self.log_tail()}") from None
+            raise Failure(
+                f"{_short(self.argv)} did not exit within {timeout_s} s\n{self.output_tail()}\n"
+                f"{self.log_tail()}"
+            ) from None
         self._reader.join(5)
         self._log.close()
         return code

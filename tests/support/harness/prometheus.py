@@ -35,7 +35,8 @@ class Target:
     job: str = "dohle"
     path: str = "/metrics"
     honor_labels: bool = False  # If true, the labels of the scraped series take precedence over `labels`.
-    scrape_config: dict = dataclasses.field(default_factory=dict)  # Further settings, such as relabel_configs.
+    # Further settings, such as relabel_configs.
+    scrape_config: dict = dataclasses.field(default_factory=dict)
 
 
 @dataclasses.dataclass
@@ -51,14 +52,18 @@ def check_metrics(text):
 
     Raises Failure if the format is invalid.
     """
-    code, out, err = run([packages.command("promtool", "prometheus"), "check", "metrics"], stdin=text, check=False)
+    code, out, err = run(
+        [packages.command("promtool", "prometheus"), "check", "metrics"], stdin=text, check=False
+    )
     if code not in (0, _LINT):
         raise Failure(f"promtool check metrics: exit code {code}\n{out}\n{err}")
     return (out + err).splitlines()
 
 
 def check_rules(path):
-    """Runs `promtool check rules`, and raises Failure if the file of alerting or recording rules is invalid."""
+    """Runs `promtool check rules`, and raises Failure if the file of alerting or recording rules is
+    invalid.
+    """
     run([packages.command("promtool", "prometheus"), "check", "rules", path])
 
 
@@ -68,7 +73,10 @@ def test_rules(path):
 
 
 class Prometheus:
-    """Controls a Prometheus process that writes only below `directory`. It can be used as a context manager."""
+    """Controls a Prometheus process that writes only below `directory`.
+
+    It can be used as a context manager.
+    """
 
     def __init__(self, directory, targets, rule_files=()):
         self.directory = directory
@@ -89,12 +97,27 @@ class Prometheus:
         jobs = []
         for i, target in enumerate(self.targets):
             static = {"targets": [target.address], "labels": {**target.labels, "job": target.job}}
-            jobs.append({"job_name": f"{target.job}-{i}", "metrics_path": target.path, "honor_labels": target.honor_labels, "static_configs": [static],
-                         **target.scrape_config})
-        times = {"scrape_interval": f"{SCRAPE_INTERVAL_S}s", "scrape_timeout": f"{SCRAPE_INTERVAL_S}s",
-                 "evaluation_interval": f"{SCRAPE_INTERVAL_S}s"}
+            jobs.append(
+                {
+                    "job_name": f"{target.job}-{i}",
+                    "metrics_path": target.path,
+                    "honor_labels": target.honor_labels,
+                    "static_configs": [static],
+                    **target.scrape_config,
+                }
+            )
+        times = {
+            "scrape_interval": f"{SCRAPE_INTERVAL_S}s",
+            "scrape_timeout": f"{SCRAPE_INTERVAL_S}s",
+            "evaluation_interval": f"{SCRAPE_INTERVAL_S}s",
+        }
         path = self.directory / "prometheus.yml"
-        path.write_text(json.dumps({"global": times, "scrape_configs": jobs, "rule_files": [str(f) for f in self.rule_files]}, indent=1))
+        path.write_text(
+            json.dumps(
+                {"global": times, "scrape_configs": jobs, "rule_files": [str(f) for f in self.rule_files]},
+                indent=1,
+            )
+        )
         return path
 
     def start(self, timeout_s=60):
@@ -103,9 +126,19 @@ class Prometheus:
         self.port = free_port()
         with open(self._log_path, "wb") as log:
             self.process = subprocess.Popen(
-                [packages.command("prometheus", "prometheus"), f"--config.file={config}", f"--storage.tsdb.path={self.directory / 'data'}",
-                 f"--web.listen-address=127.0.0.1:{self.port}", "--log.level=warn"],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, cwd=self.directory, preexec_fn=die_with_parent)
+                [
+                    packages.command("prometheus", "prometheus"),
+                    f"--config.file={config}",
+                    f"--storage.tsdb.path={self.directory / 'data'}",
+                    f"--web.listen-address=127.0.0.1:{self.port}",
+                    "--log.level=warn",
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                cwd=self.directory,
+                preexec_fn=die_with_parent,
+            )
         eventually(lambda: self.process.poll() is not None or self._ready(), "Prometheus is ready", timeout_s)
         if self.process.poll() is None:
             return self
@@ -145,8 +178,11 @@ class Prometheus:
         Raises Failure if a last scrape failed.
         """
         begin = time.time()
-        eventually(lambda: all(self._scrapes(t, begin) >= count for t in self.targets),
-                   f"each target is scraped {count} times", timeout_s)
+        eventually(
+            lambda: all(self._scrapes(t, begin) >= count for t in self.targets),
+            f"each target is scraped {count} times",
+            timeout_s,
+        )
         for target in self.get("targets", state="active")["activeTargets"]:
             if target["health"] != "up":
                 raise Failure(f"{target['scrapeUrl']}: {target['lastError']}")

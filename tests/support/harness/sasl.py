@@ -11,8 +11,10 @@ from .scenario import check
 
 PLAIN, SCRAM_256, SCRAM_512 = "PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"
 MECHANISMS = (PLAIN, SCRAM_256, SCRAM_512)
-_MODULES = {"plain": "org.apache.kafka.common.security.plain.PlainLoginModule",
-            "scram": "org.apache.kafka.common.security.scram.ScramLoginModule"}
+_MODULES = {
+    "plain": "org.apache.kafka.common.security.plain.PlainLoginModule",
+    "scram": "org.apache.kafka.common.security.scram.ScramLoginModule",
+}
 
 
 def jaas(mechanism, **options):
@@ -22,17 +24,29 @@ def jaas(mechanism, **options):
 
 
 def listener_properties(listener, plain_users, **login):
-    """Returns the properties that enable all mechanisms on a listener. `login` holds the node's username and password."""
+    """Returns the properties that enable all mechanisms on a listener.
+
+    `login` holds the node's username and password.
+    """
     prefix = f"listener.name.{listener.lower()}"
     users = {f"user_{name}": password for name, password in plain_users.items()}
-    return {f"{prefix}.sasl.enabled.mechanisms": ",".join(MECHANISMS),
-            **{f"{prefix}.{m.lower()}.sasl.jaas.config": jaas(m, **login, **(users if m == PLAIN else {})) for m in MECHANISMS}}
+    return {
+        f"{prefix}.sasl.enabled.mechanisms": ",".join(MECHANISMS),
+        **{
+            f"{prefix}.{m.lower()}.sasl.jaas.config": jaas(m, **login, **(users if m == PLAIN else {}))
+            for m in MECHANISMS
+        },
+    }
 
 
 def add_scram_words(users):
     """Returns the options of `storage format` that create the users with both SCRAM mechanisms."""
-    return [word for name, password in users.items() for mechanism in (SCRAM_256, SCRAM_512)
-            for word in ("--add-scram", f"{mechanism}=[name={name},password={password}]")]
+    return [
+        word
+        for name, password in users.items()
+        for mechanism in (SCRAM_256, SCRAM_512)
+        for word in ("--add-scram", f"{mechanism}=[name={name},password={password}]")
+    ]
 
 
 def plain_token(user, password, authorization_id=""):
@@ -59,18 +73,25 @@ class Scram:
 
     def final(self, challenge, nonce_prefix=""):
         fields = dict(field.split("=", 1) for field in challenge.decode().split(","))
-        salted = hashlib.pbkdf2_hmac(self._hash, self._password.encode(), base64.b64decode(fields["s"]), int(fields["i"]))
+        salted = hashlib.pbkdf2_hmac(
+            self._hash, self._password.encode(), base64.b64decode(fields["s"]), int(fields["i"])
+        )
         without_proof = f"c=biws,r={nonce_prefix}{fields['r']}"
         signed = f"{self._bare},{challenge.decode()},{without_proof}".encode()
         client_key = hmac.digest(salted, b"Client Key", self._hash)
         signature = hmac.digest(hashlib.new(self._hash, client_key).digest(), signed, self._hash)
         proof = bytes(a ^ b for a, b in zip(client_key, signature))
-        self.server_final = b"v=" + base64.b64encode(hmac.digest(hmac.digest(salted, b"Server Key", self._hash), signed, self._hash))
+        self.server_final = b"v=" + base64.b64encode(
+            hmac.digest(hmac.digest(salted, b"Server Key", self._hash), signed, self._hash)
+        )
         return f"{without_proof},p={base64.b64encode(proof).decode()}".encode()
 
 
 def log_in(ask, mechanism, user, password, extensions=""):
-    """Authenticates with ask(api, version, **fields). Returns the last response, or None if the connection was closed."""
+    """Authenticates with ask(api, version, **fields).
+
+    Returns the last response, or None if the connection was closed.
+    """
     response = ask("SaslHandshake", 1, mechanism=mechanism)
     if response is None or response["errorCode"] != 0:
         return response
@@ -81,7 +102,10 @@ def log_in(ask, mechanism, user, password, extensions=""):
     if response is None or response["errorCode"] != 0:
         return response
     response = ask("SaslAuthenticate", 2, authBytes=scram.final(response["authBytes"]))
-    check(response is None or response["errorCode"] != 0 or response["authBytes"] == scram.server_final, "the server's signature is wrong")
+    check(
+        response is None or response["errorCode"] != 0 or response["authBytes"] == scram.server_final,
+        "the server's signature is wrong",
+    )
     return response
 
 

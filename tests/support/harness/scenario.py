@@ -46,5 +46,7 @@ def eventually(condition, what, timeout_s=60, interval_s=0.1):
         except Failure as error:
             last = error
         if time.monotonic() > end:
-            raise Failure(f"timed out after {timeout_s} s waiting for this condition: {what} (last result: {last})")
+            raise Failure(
+                f"timed out after {timeout_s} s waiting for this condition: {what} (last result: {last})"
+            )
         time.sleep(interval_s)

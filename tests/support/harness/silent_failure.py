@@ -10,15 +10,23 @@ from .scenario import check, eventually
 
 
 def await_pings(cluster):
-    """Waits until every Dohle controller has received a ping from every other Dohle node since the cluster started.
+    """Waits until every Dohle controller has received a ping from every other Dohle node since the cluster
+    started.
 
     The ping of a broker counts only if the broker had registered before it.
     """
     for voter in cluster.controllers():
         for node in cluster.nodes.values():
             if node is not voter and node.kind == voter.kind == DOHLE:
-                line = f"Broker {node.node_id} will be fenced " if node.is_broker() else f"Watching the pings of node {node.node_id} "
-                eventually(lambda v=voter, text=line: text in v.log_path.read_text(), f"node {voter.node_id} watches node {node.node_id}")
+                line = (
+                    f"Broker {node.node_id} will be fenced "
+                    if node.is_broker()
+                    else f"Watching the pings of node {node.node_id} "
+                )
+                eventually(
+                    lambda v=voter, text=line: text in v.log_path.read_text(),
+                    f"node {voter.node_id} watches node {node.node_id}",
+                )
 
 
 def logged(cluster, text):
@@ -56,10 +64,13 @@ def cut_off(node):
 def place_victim(cluster, topic, leads, is_controller):
     """Creates a topic with one partition on three brokers, and returns the broker that should fail.
 
-    That broker leads the partition if `leads` is true, and is the active controller if `is_controller` is true.
+    That broker leads the partition if `leads` is true, and is the active controller if `is_controller` is
+    true.
     """
     controller = eventually(cluster.state.active_controller, "the quorum has a leader")
-    victim = controller if is_controller else [node for node in cluster.brokers() if node is not controller][-1]
+    victim = (
+        controller if is_controller else [node for node in cluster.brokers() if node is not controller][-1]
+    )
     others = [node.node_id for node in cluster.brokers() if node is not victim][:2]
     replicas = [victim.node_id, *others] if leads else [*others, victim.node_id]
     cluster.state.create_topic(topic, 1, assignment={0: replicas}, configs={"min.insync.replicas": 2})
@@ -71,15 +82,24 @@ def _write(cluster, topic):
     leader = cluster.state.leader(topic)
     check(leader is not None and leader.serves(), "the partition has no working leader")
     records = wire.batch([wire.record(0, None, b"probe")], int(time.time() * 1000))
-    body = {"transactionalId": None, "acks": -1, "timeoutMs": 60000,
-            "topicData": [{"name": topic, "partitionData": [{"index": 0, "records": records}]}]}
-    return cluster.state.ask(leader, "Produce", 9, body)["responses"][0]["partitionResponses"][0]["errorCode"] == 0
+    body = {
+        "transactionalId": None,
+        "acks": -1,
+        "timeoutMs": 60000,
+        "topicData": [{"name": topic, "partitionData": [{"index": 0, "records": records}]}],
+    }
+    return (
+        cluster.state.ask(leader, "Produce", 9, body)["responses"][0]["partitionResponses"][0]["errorCode"]
+        == 0
+    )
 
 
 def seconds_until_served(cluster, topic, failure):
-    """Enters the context manager `failure`, and returns the time until partition 0 acknowledges a record with acks=all.
+    """Enters the context manager `failure`, and returns the time until partition 0 acknowledges a record with
+    acks=all.
 
-    The probe asks a working broker for the leader every 10 ms, so the result excludes the timeouts of a client.
+    The probe asks a working broker for the leader every 10 ms, so the result excludes the timeouts of a
+    client.
     """
     began = time.monotonic()
     with failure:

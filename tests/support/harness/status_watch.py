@@ -15,7 +15,8 @@ class StatusWatch:
         self._get_cluster = get_cluster
         self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._poll, daemon=True)
-        self._seen = {}  # The keys are (type, status, reason, message), in the order in which they first appeared.
+        # The keys are (type, status, reason, message), in the order in which they first appeared.
+        self._seen = {}
 
     def __enter__(self):
         self._thread.start()
@@ -36,7 +37,11 @@ class StatusWatch:
 
     def messages(self, kind, status):
         """Returns the messages with which the condition `kind` has had `status`, each after its reason."""
-        return [f"{reason}: {message}" for found, value, reason, message in list(self._seen) if (found, value) == (kind, status)]
+        return [
+            f"{reason}: {message}"
+            for found, value, reason, message in list(self._seen)
+            if (found, value) == (kind, status)
+        ]
 
     def check_always_ready(self):
         equal([], self.messages("Ready", "False"), "states in which the Cluster was not Ready")

@@ -14,7 +14,15 @@ import zipfile
 
 from . import packages
 
-_FIXED = {"int8": ">b", "int16": ">h", "uint16": ">H", "int32": ">i", "uint32": ">I", "int64": ">q", "float64": ">d"}
+_FIXED = {
+    "int8": ">b",
+    "int16": ">h",
+    "uint16": ">H",
+    "int32": ">i",
+    "uint32": ">I",
+    "int64": ">q",
+    "float64": ">d",
+}
 
 
 class Malformed(Exception):
@@ -36,7 +44,7 @@ class Reader:
         if n < 0 or self.at + n > len(self.data):
             raise Malformed(f"{n} bytes wanted at {self.at} of {len(self.data)}")
         self.at += n
-        return self.data[self.at - n:self.at]
+        return self.data[self.at - n : self.at]
 
     def fixed(self, code):
         return struct.unpack(code, self.take(struct.calcsize(code)))[0]
@@ -110,7 +118,11 @@ class Field:
             return int(str(self._default or "0"), 0)
         if self.type == "bool":
             return str(self._default or "false") == "true"
-        return {"string": self._default or "", "uuid": "0" * 32, "bytes": b"", "records": None}.get(self.type) if not self.struct else {}
+        return (
+            {"string": self._default or "", "uuid": "0" * 32, "bytes": b"", "records": None}.get(self.type)
+            if not self.struct
+            else {}
+        )
 
     def write(self, value, version):
         compact = self.flexible(version)
@@ -124,7 +136,9 @@ class Field:
             return b"\xff\xff" if self.type == "string" else b"\xff\xff\xff\xff"
         if self.array:
             if not isinstance(value, EncodedArray):
-                value = EncodedArray(len(value), b"".join(self._write_one(v, version, compact) for v in value))
+                value = EncodedArray(
+                    len(value), b"".join(self._write_one(v, version, compact) for v in value)
+                )
             return (varint(value.count + 1) if compact else struct.pack(">i", value.count)) + value.data
         head = b"\x01" if self.struct and self.nullable(version) else b""
         return head + self._write_one(value, version, compact)
@@ -198,7 +212,9 @@ class Struct:
             else:
                 out += field.write(given, version)
         if self._flexible(version):
-            out += varint(len(tags)) + b"".join(varint(t) + varint(len(data)) + data for t, data in sorted(tags))
+            out += varint(len(tags)) + b"".join(
+                varint(t) + varint(len(data)) + data for t, data in sorted(tags)
+            )
         return out
 
     def read(self, reader, version):
@@ -247,7 +263,9 @@ class Protocol:
                     continue
                 lines = archive.read(name).decode().splitlines()
                 spec = json.loads("\n".join(re.sub(r"(^|\s)//.*$", "", line) for line in lines))
-                (self.requests if match.group(2) == "Request" else self.responses)[match.group(1)] = Message(spec)
+                (self.requests if match.group(2) == "Request" else self.responses)[match.group(1)] = Message(
+                    spec
+                )
 
     def versions(self, api):
         return self.requests[api].versions
@@ -280,11 +298,19 @@ class Protocol:
 
 
 class Connection:
-    """Sends and receives length-prefixed messages on one connection to a broker. `tls` is an ssl.SSLContext or None."""
+    """Sends and receives length-prefixed messages on one connection to a broker.
+
+    `tls` is an ssl.SSLContext or None.
+    """
 
     def __init__(self, port, timeout_s=15, host="localhost", tls=None, source=None):
-        """`source` is the client's own address. Any address in 127.0.0.0/8 works for a broker on localhost."""
-        self._socket = socket.create_connection((host, port), timeout=timeout_s, source_address=source and (source, 0))
+        """`source` is the client's own address.
+
+        Any address in 127.0.0.0/8 works for a broker on localhost.
+        """
+        self._socket = socket.create_connection(
+            (host, port), timeout=timeout_s, source_address=source and (source, 0)
+        )
         if tls:
             self._socket = tls.wrap_socket(self._socket, server_hostname=host)
 
@@ -339,18 +365,50 @@ def record(offset_delta, key, value, timestamp_delta=0, headers=()):
     def sized(data):
         return zigzag(-1) if data is None else zigzag(len(data)) + data
 
-    body = b"\0" + zigzag(timestamp_delta) + zigzag(offset_delta) + sized(key) + sized(value) + zigzag(len(headers))
+    body = (
+        b"\0"
+        + zigzag(timestamp_delta)
+        + zigzag(offset_delta)
+        + sized(key)
+        + sized(value)
+        + zigzag(len(headers))
+    )
     for name, content in headers:
         body += sized(name) + sized(content)
     return zigzag(len(body)) + body
 
 
-def batch(records, timestamp, attributes=0, producer_id=-1, producer_epoch=-1, base_sequence=-1, base_offset=0, magic=2, crc=None,
-          count=None, last_offset_delta=None, leader_epoch=-1):
+def batch(
+    records,
+    timestamp,
+    attributes=0,
+    producer_id=-1,
+    producer_epoch=-1,
+    base_sequence=-1,
+    base_offset=0,
+    magic=2,
+    crc=None,
+    count=None,
+    last_offset_delta=None,
+    leader_epoch=-1,
+):
     """Returns an encoded record batch. The arguments allow a test to put invalid values into the header."""
     payload = records if isinstance(records, bytes) else b"".join(records)
     count = count if count is not None else len(records)
     last = last_offset_delta if last_offset_delta is not None else count - 1
-    checked = struct.pack(">hiqqqhii", attributes, last, timestamp, timestamp, producer_id, producer_epoch, base_sequence, count) + payload
+    checked = (
+        struct.pack(
+            ">hiqqqhii",
+            attributes,
+            last,
+            timestamp,
+            timestamp,
+            producer_id,
+            producer_epoch,
+            base_sequence,
+            count,
+        )
+        + payload
+    )
     crc = crc32c(checked) if crc is None else crc
     return struct.pack(">qiibI", base_offset, 4 + 1 + 4 + len(checked), leader_epoch, magic, crc) + checked

@@ -14,7 +14,10 @@ def api_versions(t):
 @scenario
 def api_versions_unknown_version(t):
     for version in (5, 99, 32767):
-        t.raw(f"ApiVersions {version}, body of version 3", struct.pack(">hhih", 18, version, 7, 1) + b"w" + b"\0" + b"\x05wire\x041.0\0")
+        t.raw(
+            f"ApiVersions {version}, body of version 3",
+            struct.pack(">hhih", 18, version, 7, 1) + b"w" + b"\0" + b"\x05wire\x041.0\0",
+        )
     t.raw("ApiVersions -1", struct.pack(">hhih", 18, -1, 7, -1))
     t.note("the connection still serves")
     t.ask("ApiVersions", 0)
@@ -29,7 +32,18 @@ def api_versions_bad_software_name(t):
 
 @scenario
 def unsupported_versions_of_other_apis(t):
-    for key, version in ((0, 99), (0, 2), (3, 14), (1, 3), (19, 1), (19, 8), (10, 7), (4, 0), (999, 0), (-1, 0)):
+    for key, version in (
+        (0, 99),
+        (0, 2),
+        (3, 14),
+        (1, 3),
+        (19, 1),
+        (19, 8),
+        (10, 7),
+        (4, 0),
+        (999, 0),
+        (-1, 0),
+    ):
         t.raw(f"API {key} version {version}", struct.pack(">hhih", key, version, 7, -1) + b"\0" * 20)
 
 
@@ -48,4 +62,6 @@ def frames(t):
 @scenario
 def null_client_id(t):
     answer = t.exchange(struct.pack(">hhih", 18, 0, 42, -1))
-    t.lines.append(f"< correlation id {struct.unpack('>i', answer[:4])[0]}, error {struct.unpack('>h', answer[4:6])[0]}")
+    t.lines.append(
+        f"< correlation id {struct.unpack('>i', answer[:4])[0]}, error {struct.unpack('>h', answer[4:6])[0]}"
+    )

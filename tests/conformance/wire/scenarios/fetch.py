@@ -8,8 +8,19 @@ from harness import wire
 def fetch(t, version, name, topic_id, offset=0, partition=0, **more):
     topic = {"topicId": topic_id} if version >= 13 else {"topic": name}
     fields = {"maxWaitMs": 100, "minBytes": 1, "maxBytes": 1_000_000, **more.pop("fields", {})}
-    return t.ask("Fetch", version, topics=[{**topic, "partitions": [{"partition": partition, "fetchOffset": offset, "partitionMaxBytes": 1_000_000,
-                                                                     **more}]}], **fields)
+    return t.ask(
+        "Fetch",
+        version,
+        topics=[
+            {
+                **topic,
+                "partitions": [
+                    {"partition": partition, "fetchOffset": offset, "partitionMaxBytes": 1_000_000, **more}
+                ],
+            }
+        ],
+        **fields,
+    )
 
 
 @scenario
@@ -48,8 +59,21 @@ def fetch_limits(t):
     t.note("partitionMaxBytes 1: one batch still comes")
     fetch(t, 12, "fetch.limits", topic_id, partitionMaxBytes=1)
     t.note("maxBytes 1: one batch of one partition")
-    t.ask("Fetch", 12, maxWaitMs=100, minBytes=1, maxBytes=1, topics=[{"topic": "fetch.limits", "partitions": [
-        {"partition": p, "fetchOffset": 0, "partitionMaxBytes": 1000} for p in range(2)]}])
+    t.ask(
+        "Fetch",
+        12,
+        maxWaitMs=100,
+        minBytes=1,
+        maxBytes=1,
+        topics=[
+            {
+                "topic": "fetch.limits",
+                "partitions": [
+                    {"partition": p, "fetchOffset": 0, "partitionMaxBytes": 1000} for p in range(2)
+                ],
+            }
+        ],
+    )
     t.note("partitionMaxBytes cuts a batch off behind the first one")
     fetch(t, 12, "fetch.limits", topic_id, partitionMaxBytes=200)
     t.note("minBytes that aren't there: the answer comes after maxWaitMs")
@@ -63,19 +87,51 @@ def fetch_sessions(t):
     produce(t, 9, "fetch.sessions", topic_id, one(t))
 
     def full(**more):
-        return t.ask("Fetch", 12, maxWaitMs=50, minBytes=0, maxBytes=100_000, topics=[{"topic": "fetch.sessions", "partitions": [
-            {"partition": p, "fetchOffset": 0, "partitionMaxBytes": 1000} for p in range(2)]}], **more)
+        return t.ask(
+            "Fetch",
+            12,
+            maxWaitMs=50,
+            minBytes=0,
+            maxBytes=100_000,
+            topics=[
+                {
+                    "topic": "fetch.sessions",
+                    "partitions": [
+                        {"partition": p, "fetchOffset": 0, "partitionMaxBytes": 1000} for p in range(2)
+                    ],
+                }
+            ],
+            **more,
+        )
 
     def next_one(epoch, session, topics=(), forgotten=()):
-        return t.ask("Fetch", 12, maxWaitMs=50, minBytes=0, maxBytes=100_000, sessionId=session, sessionEpoch=epoch, topics=list(topics),
-                     forgottenTopicsData=list(forgotten))
+        return t.ask(
+            "Fetch",
+            12,
+            maxWaitMs=50,
+            minBytes=0,
+            maxBytes=100_000,
+            sessionId=session,
+            sessionEpoch=epoch,
+            topics=list(topics),
+            forgottenTopicsData=list(forgotten),
+        )
 
     t.note("no session")
     full(sessionId=0, sessionEpoch=-1)
     t.note("a new session, then increments")
     session = full(sessionId=0, sessionEpoch=0)["sessionId"]
     next_one(1, session)
-    next_one(2, session, [{"topic": "fetch.sessions", "partitions": [{"partition": 0, "fetchOffset": 1, "partitionMaxBytes": 1000}]}])
+    next_one(
+        2,
+        session,
+        [
+            {
+                "topic": "fetch.sessions",
+                "partitions": [{"partition": 0, "fetchOffset": 1, "partitionMaxBytes": 1000}],
+            }
+        ],
+    )
     next_one(3, session)
     t.note("a partition is forgotten")
     next_one(4, session, forgotten=[{"topic": "fetch.sessions", "partitions": [0]}])
@@ -94,19 +150,62 @@ def list_offsets(t):
         produce(t, 9, "offsets.list", None, records)
     for version in t.versions("ListOffsets"):
         for timestamp in (-1, -2, 0, t.now - 99_000, t.now, -3, -4, -5, -6, -7):
-            t.ask("ListOffsets", version, replicaId=-1, topics=[{"name": "offsets.list", "partitions": [{"partitionIndex": 0, "timestamp": timestamp}]}])
+            t.ask(
+                "ListOffsets",
+                version,
+                replicaId=-1,
+                topics=[
+                    {"name": "offsets.list", "partitions": [{"partitionIndex": 0, "timestamp": timestamp}]}
+                ],
+            )
 
 
 @scenario
 def list_offsets_errors(t):
     t.topic("offsets.errors")
     for version in (1, 4, 7, 9):
-        t.ask("ListOffsets", version, replicaId=-1, topics=[{"name": "offsets.none", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}])
-        t.ask("ListOffsets", version, replicaId=-1, topics=[{"name": "offsets.errors", "partitions": [{"partitionIndex": 4, "timestamp": -1}]}])
-        t.ask("ListOffsets", version, replicaId=-1, topics=[{"name": "offsets.errors", "partitions": [{"partitionIndex": 0, "timestamp": -1}] * 2}])
-    t.ask("ListOffsets", 4, replicaId=-1, topics=[{"name": "offsets.errors", "partitions": [{"partitionIndex": 0, "currentLeaderEpoch": 9, "timestamp": -1}]}])
-    t.ask("ListOffsets", 4, replicaId=-1, topics=[{"name": "offsets.errors", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}], isolationLevel=1)
-    t.ask("ListOffsets", 4, replicaId=7, topics=[{"name": "offsets.errors", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}])
+        t.ask(
+            "ListOffsets",
+            version,
+            replicaId=-1,
+            topics=[{"name": "offsets.none", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}],
+        )
+        t.ask(
+            "ListOffsets",
+            version,
+            replicaId=-1,
+            topics=[{"name": "offsets.errors", "partitions": [{"partitionIndex": 4, "timestamp": -1}]}],
+        )
+        t.ask(
+            "ListOffsets",
+            version,
+            replicaId=-1,
+            topics=[{"name": "offsets.errors", "partitions": [{"partitionIndex": 0, "timestamp": -1}] * 2}],
+        )
+    t.ask(
+        "ListOffsets",
+        4,
+        replicaId=-1,
+        topics=[
+            {
+                "name": "offsets.errors",
+                "partitions": [{"partitionIndex": 0, "currentLeaderEpoch": 9, "timestamp": -1}],
+            }
+        ],
+    )
+    t.ask(
+        "ListOffsets",
+        4,
+        replicaId=-1,
+        topics=[{"name": "offsets.errors", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}],
+        isolationLevel=1,
+    )
+    t.ask(
+        "ListOffsets",
+        4,
+        replicaId=7,
+        topics=[{"name": "offsets.errors", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}],
+    )
 
 
 @scenario
@@ -115,6 +214,20 @@ def offset_for_leader_epoch(t):
     produce(t, 9, "epochs", None, one(t))
     for version in t.versions("OffsetForLeaderEpoch"):
         for epoch, current in ((0, -1), (0, 0), (5, -1), (-1, -1), (0, 9)):
-            t.ask("OffsetForLeaderEpoch", version, replicaId=-1, topics=[{"topic": "epochs", "partitions": [
-                {"partition": 0, "currentLeaderEpoch": current, "leaderEpoch": epoch}]}])
-        t.ask("OffsetForLeaderEpoch", version, replicaId=-1, topics=[{"topic": "none", "partitions": [{"partition": 0, "leaderEpoch": 0}]}])
+            t.ask(
+                "OffsetForLeaderEpoch",
+                version,
+                replicaId=-1,
+                topics=[
+                    {
+                        "topic": "epochs",
+                        "partitions": [{"partition": 0, "currentLeaderEpoch": current, "leaderEpoch": epoch}],
+                    }
+                ],
+            )
+        t.ask(
+            "OffsetForLeaderEpoch",
+            version,
+            replicaId=-1,
+            topics=[{"topic": "none", "partitions": [{"partition": 0, "leaderEpoch": 0}]}],
+        )

@@ -17,12 +17,31 @@ def find_coordinator(t):
     t.ask("FindCoordinator", 4, keyType=0, coordinatorKeys=[""])
 
 
-def _join(t, version, group="g", member="", session=6000, protocol_type="consumer", protocols=("range",), instance=None, **more):
+def _join(
+    t,
+    version,
+    group="g",
+    member="",
+    session=6000,
+    protocol_type="consumer",
+    protocols=("range",),
+    instance=None,
+    **more,
+):
     fields = {"groupInstanceId": instance} if version >= 5 else {}
     if version >= 1:
         fields["rebalanceTimeoutMs"] = 6000
-    return t.ask("JoinGroup", version, groupId=group, sessionTimeoutMs=session, memberId=member, protocolType=protocol_type,
-                 protocols=[{"name": p, "metadata": b"meta"} for p in protocols], **fields, **more)
+    return t.ask(
+        "JoinGroup",
+        version,
+        groupId=group,
+        sessionTimeoutMs=session,
+        memberId=member,
+        protocolType=protocol_type,
+        protocols=[{"name": p, "metadata": b"meta"} for p in protocols],
+        **fields,
+        **more,
+    )
 
 
 @scenario
@@ -52,14 +71,29 @@ def group_life(t):
         generation = answer["generationId"]
         sync = min(version, 5)
         extra = {"protocolType": "consumer", "protocolName": "range"} if sync >= 5 else {}
-        t.ask("SyncGroup", sync, groupId=group, generationId=generation, memberId=member, assignments=[{"memberId": member, "assignment": b"mine"}], **extra)
+        t.ask(
+            "SyncGroup",
+            sync,
+            groupId=group,
+            generationId=generation,
+            memberId=member,
+            assignments=[{"memberId": member, "assignment": b"mine"}],
+            **extra,
+        )
         beat = min(version, 4)
         for g, m in ((generation, member), (generation + 1, member), (generation, "stranger")):
             t.ask("Heartbeat", beat, groupId=group, generationId=g, memberId=m)
         commit = 2 + min(version, 7)
-        topics = [{"name": "group.topic", "partitions": [{"partitionIndex": 0, "committedOffset": 7, "committedMetadata": "note"}]}]
+        topics = [
+            {
+                "name": "group.topic",
+                "partitions": [{"partitionIndex": 0, "committedOffset": 7, "committedMetadata": "note"}],
+            }
+        ]
         for g, m in ((generation, member), (generation + 1, member), (generation, "stranger"), (-1, "")):
-            t.ask("OffsetCommit", commit, groupId=group, generationIdOrMemberEpoch=g, memberId=m, topics=topics)
+            t.ask(
+                "OffsetCommit", commit, groupId=group, generationIdOrMemberEpoch=g, memberId=m, topics=topics
+            )
         if version >= 3:
             t.ask("LeaveGroup", min(version, 5), groupId=group, members=[{"memberId": "stranger"}])
             t.ask("LeaveGroup", min(version, 5), groupId=group, members=[{"memberId": member}])
@@ -74,18 +108,61 @@ def group_life(t):
 def group_static_member(t):
     t.await_group_coordinator()
     first = _join(t, 7, "static", instance="one")
-    t.ask("SyncGroup", 5, groupId="static", generationId=first["generationId"], memberId=first["memberId"], groupInstanceId="one",
-          protocolType="consumer", protocolName="range", assignments=[{"memberId": first["memberId"], "assignment": b"mine"}])
+    t.ask(
+        "SyncGroup",
+        5,
+        groupId="static",
+        generationId=first["generationId"],
+        memberId=first["memberId"],
+        groupInstanceId="one",
+        protocolType="consumer",
+        protocolName="range",
+        assignments=[{"memberId": first["memberId"], "assignment": b"mine"}],
+    )
     t.note("the same instance comes again")
     second = _join(t, 7, "static", instance="one")
-    t.ask("SyncGroup", 5, groupId="static", generationId=second["generationId"], memberId=second["memberId"], groupInstanceId="one",
-          protocolType="consumer", protocolName="range")
+    t.ask(
+        "SyncGroup",
+        5,
+        groupId="static",
+        generationId=second["generationId"],
+        memberId=second["memberId"],
+        groupInstanceId="one",
+        protocolType="consumer",
+        protocolName="range",
+    )
     t.note("the old member id is fenced")
-    t.ask("Heartbeat", 4, groupId="static", generationId=first["generationId"], memberId=first["memberId"], groupInstanceId="one")
-    t.ask("OffsetCommit", 8, groupId="static", generationIdOrMemberEpoch=first["generationId"], memberId=first["memberId"], groupInstanceId="one",
-          topics=[{"name": "x", "partitions": [{"partitionIndex": 0, "committedOffset": 1}]}])
-    t.ask("Heartbeat", 4, groupId="static", generationId=second["generationId"], memberId=second["memberId"], groupInstanceId="one")
-    t.ask("LeaveGroup", 5, groupId="static", members=[{"memberId": "", "groupInstanceId": "one"}, {"memberId": "", "groupInstanceId": "two"}])
+    t.ask(
+        "Heartbeat",
+        4,
+        groupId="static",
+        generationId=first["generationId"],
+        memberId=first["memberId"],
+        groupInstanceId="one",
+    )
+    t.ask(
+        "OffsetCommit",
+        8,
+        groupId="static",
+        generationIdOrMemberEpoch=first["generationId"],
+        memberId=first["memberId"],
+        groupInstanceId="one",
+        topics=[{"name": "x", "partitions": [{"partitionIndex": 0, "committedOffset": 1}]}],
+    )
+    t.ask(
+        "Heartbeat",
+        4,
+        groupId="static",
+        generationId=second["generationId"],
+        memberId=second["memberId"],
+        groupInstanceId="one",
+    )
+    t.ask(
+        "LeaveGroup",
+        5,
+        groupId="static",
+        members=[{"memberId": "", "groupInstanceId": "one"}, {"memberId": "", "groupInstanceId": "two"}],
+    )
 
 
 @scenario
@@ -97,8 +174,24 @@ def group_inconsistent_protocol(t):
     if answer["errorCode"] == 79:
         _join(t, 5, "mixed", answer["memberId"], protocols=("roundrobin",))
     _join(t, 5, "mixed", protocol_type="connect")
-    t.ask("SyncGroup", 5, groupId="mixed", generationId=first["generationId"], memberId=first["memberId"], protocolType="connect", protocolName="range")
-    t.ask("SyncGroup", 5, groupId="mixed", generationId=first["generationId"], memberId=first["memberId"], protocolType="consumer", protocolName="sticky")
+    t.ask(
+        "SyncGroup",
+        5,
+        groupId="mixed",
+        generationId=first["generationId"],
+        memberId=first["memberId"],
+        protocolType="connect",
+        protocolName="range",
+    )
+    t.ask(
+        "SyncGroup",
+        5,
+        groupId="mixed",
+        generationId=first["generationId"],
+        memberId=first["memberId"],
+        protocolType="consumer",
+        protocolName="sticky",
+    )
     t.ask("SyncGroup", 3, groupId="mixed", generationId=99, memberId=first["memberId"])
     t.ask("SyncGroup", 3, groupId="mixed", generationId=1, memberId="stranger")
 
@@ -126,25 +219,74 @@ def offset_commit_and_fetch(t):
     for version in t.versions("OffsetCommit"):
         topic = {"topicId": topic_id} if version >= 10 else {"name": "commits"}
         none = {"topicId": UNKNOWN_ID} if version >= 10 else {"name": "none"}
-        t.ask("OffsetCommit", version, groupId=f"committer-{version}", topics=[
-            {**topic, "partitions": [{"partitionIndex": 0, "committedOffset": 5, "committedMetadata": "note"},
-                                     {"partitionIndex": 1, "committedOffset": 0, "committedMetadata": None},
-                                     {"partitionIndex": 9, "committedOffset": 1}]},
-            {**none, "partitions": [{"partitionIndex": 0, "committedOffset": 1}]}])
-    t.ask("OffsetCommit", 8, groupId="committer-8", topics=[{"name": "commits", "partitions": [
-        {"partitionIndex": 0, "committedOffset": 5, "committedMetadata": "x" * 4097}]}])
-    t.ask("OffsetCommit", 8, groupId="", topics=[{"name": "commits", "partitions": [{"partitionIndex": 0, "committedOffset": 5}]}])
+        t.ask(
+            "OffsetCommit",
+            version,
+            groupId=f"committer-{version}",
+            topics=[
+                {
+                    **topic,
+                    "partitions": [
+                        {"partitionIndex": 0, "committedOffset": 5, "committedMetadata": "note"},
+                        {"partitionIndex": 1, "committedOffset": 0, "committedMetadata": None},
+                        {"partitionIndex": 9, "committedOffset": 1},
+                    ],
+                },
+                {**none, "partitions": [{"partitionIndex": 0, "committedOffset": 1}]},
+            ],
+        )
+    t.ask(
+        "OffsetCommit",
+        8,
+        groupId="committer-8",
+        topics=[
+            {
+                "name": "commits",
+                "partitions": [{"partitionIndex": 0, "committedOffset": 5, "committedMetadata": "x" * 4097}],
+            }
+        ],
+    )
+    t.ask(
+        "OffsetCommit",
+        8,
+        groupId="",
+        topics=[{"name": "commits", "partitions": [{"partitionIndex": 0, "committedOffset": 5}]}],
+    )
     for version in t.versions("OffsetFetch"):
         if version >= 8:
             topic = {"topicId": topic_id} if version >= 10 else {"name": "commits"}
-            t.ask("OffsetFetch", version, groups=[{"groupId": "committer-8", "topics": [{**topic, "partitionIndexes": [0, 1, 9]}]},
-                                                  {"groupId": "nobody", "topics": None}])
-            t.ask("OffsetFetch", version, groups=[{"groupId": "committer-9", "topics": None}], requireStable=True)
+            t.ask(
+                "OffsetFetch",
+                version,
+                groups=[
+                    {"groupId": "committer-8", "topics": [{**topic, "partitionIndexes": [0, 1, 9]}]},
+                    {"groupId": "nobody", "topics": None},
+                ],
+            )
+            t.ask(
+                "OffsetFetch",
+                version,
+                groups=[{"groupId": "committer-9", "topics": None}],
+                requireStable=True,
+            )
         else:
-            t.ask("OffsetFetch", version, groupId="committer-8", topics=[{"name": "commits", "partitionIndexes": [0, 1, 9]}, {"name": "none", "partitionIndexes": [0]}])
+            t.ask(
+                "OffsetFetch",
+                version,
+                groupId="committer-8",
+                topics=[
+                    {"name": "commits", "partitionIndexes": [0, 1, 9]},
+                    {"name": "none", "partitionIndexes": [0]},
+                ],
+            )
             if version >= 2:
                 t.ask("OffsetFetch", version, groupId="committer-3", topics=None)
-                t.ask("OffsetFetch", version, groupId="nobody", topics=[{"name": "commits", "partitionIndexes": [0]}])
+                t.ask(
+                    "OffsetFetch",
+                    version,
+                    groupId="nobody",
+                    topics=[{"name": "commits", "partitionIndexes": [0]}],
+                )
 
 
 @scenario
@@ -165,13 +307,29 @@ def consumer_group_heartbeat_refusals(t):
     t.topic("kip848", 2)
 
     def beat(**fields):
-        return t.ask("ConsumerGroupHeartbeat", 1, hide=("heartbeatIntervalMs",), body={"groupId": "modern", "memberId": "AAAAAAAAAAAAAAAAAAAAAQ", **fields})
+        return t.ask(
+            "ConsumerGroupHeartbeat",
+            1,
+            hide=("heartbeatIntervalMs",),
+            body={"groupId": "modern", "memberId": "AAAAAAAAAAAAAAAAAAAAAQ", **fields},
+        )
 
     beat(groupId="", memberEpoch=0)
     beat(memberEpoch=0)
     beat(memberEpoch=0, rebalanceTimeoutMs=5000)
-    beat(memberEpoch=0, rebalanceTimeoutMs=5000, subscribedTopicNames=["kip848"], serverAssignor="none", topicPartitions=[])
-    beat(memberEpoch=0, rebalanceTimeoutMs=5000, subscribedTopicNames=["kip848"], topicPartitions=[{"topicId": UNKNOWN_ID, "partitions": [0]}])
+    beat(
+        memberEpoch=0,
+        rebalanceTimeoutMs=5000,
+        subscribedTopicNames=["kip848"],
+        serverAssignor="none",
+        topicPartitions=[],
+    )
+    beat(
+        memberEpoch=0,
+        rebalanceTimeoutMs=5000,
+        subscribedTopicNames=["kip848"],
+        topicPartitions=[{"topicId": UNKNOWN_ID, "partitions": [0]}],
+    )
     beat(memberEpoch=5)
     answer = beat(memberEpoch=0, rebalanceTimeoutMs=5000, subscribedTopicNames=["kip848"], topicPartitions=[])
     beat(memberEpoch=answer["memberEpoch"])

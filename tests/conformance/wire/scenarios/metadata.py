@@ -16,7 +16,12 @@ def metadata_unknown_topics(t):
         if version >= 4:
             t.ask("Metadata", version, topics=[{"name": "metadata.unknown"}], allowAutoTopicCreation=False)
         if version >= 10:
-            t.ask("Metadata", version, topics=[{"name": None if version >= 12 else "", "topicId": UNKNOWN_ID}], allowAutoTopicCreation=False)
+            t.ask(
+                "Metadata",
+                version,
+                topics=[{"name": None if version >= 12 else "", "topicId": UNKNOWN_ID}],
+                allowAutoTopicCreation=False,
+            )
 
 
 @scenario
@@ -44,7 +49,13 @@ def metadata_auto_creation(t):
 @scenario
 def metadata_authorized_operations(t):
     t.topic("metadata.operations")
-    t.ask("Metadata", 8, topics=[{"name": "metadata.operations"}], includeTopicAuthorizedOperations=True, includeClusterAuthorizedOperations=True)
+    t.ask(
+        "Metadata",
+        8,
+        topics=[{"name": "metadata.operations"}],
+        includeTopicAuthorizedOperations=True,
+        includeClusterAuthorizedOperations=True,
+    )
     t.ask("Metadata", 12, topics=[{"name": "metadata.operations"}], includeTopicAuthorizedOperations=True)
 
 
@@ -62,6 +73,18 @@ def describe_topic_partitions(t):
     t.topic("dtp.one", 3)
     t.ask("DescribeTopicPartitions", 0, topics=[{"name": "dtp.one"}], responsePartitionLimit=2000)
     t.ask("DescribeTopicPartitions", 0, topics=[{"name": "dtp.one"}], responsePartitionLimit=2)
-    t.ask("DescribeTopicPartitions", 0, topics=[{"name": "dtp.one"}], responsePartitionLimit=2, cursor={"topicName": "dtp.one", "partitionIndex": 1})
+    t.ask(
+        "DescribeTopicPartitions",
+        0,
+        topics=[{"name": "dtp.one"}],
+        responsePartitionLimit=2,
+        cursor={"topicName": "dtp.one", "partitionIndex": 1},
+    )
     t.ask("DescribeTopicPartitions", 0, topics=[{"name": "dtp.none"}])
-    t.ask("DescribeTopicPartitions", 0, topics=[{"name": "dtp.one"}], responsePartitionLimit=10, cursor={"topicName": "dtp.one", "partitionIndex": -1})
+    t.ask(
+        "DescribeTopicPartitions",
+        0,
+        topics=[{"name": "dtp.one"}],
+        responsePartitionLimit=10,
+        cursor={"topicName": "dtp.one", "partitionIndex": -1},
+    )

@@ -8,7 +8,14 @@ from harness import wire
 
 def produce(t, version, name, topic_id, records, acks=-1, partition=0, **more):
     topic = {"topicId": topic_id} if version >= 13 else {"name": name}
-    return t.ask("Produce", version, acks=acks, timeoutMs=5000, topicData=[{**topic, "partitionData": [{"index": partition, "records": records}]}], **more)
+    return t.ask(
+        "Produce",
+        version,
+        acks=acks,
+        timeoutMs=5000,
+        topicData=[{**topic, "partitionData": [{"index": partition, "records": records}]}],
+        **more,
+    )
 
 
 def one(t, value=b"v", **more):
@@ -28,13 +35,30 @@ def produce_acks(t):
     topic_id = t.topic("produce.acks")
     for acks in (2, -2):
         produce(t, 9, "produce.acks", topic_id, one(t), acks)
-    t.send_only("Produce", 9, acks=0, timeoutMs=5000, topicData=[{"name": "produce.acks", "partitionData": [{"index": 0, "records": one(t)}]}])
+    t.send_only(
+        "Produce",
+        9,
+        acks=0,
+        timeoutMs=5000,
+        topicData=[{"name": "produce.acks", "partitionData": [{"index": 0, "records": one(t)}]}],
+    )
     t.note("acks=0 leaves no answer behind: the next answer is the next request's")
-    t.settle("ListOffsets", 7, lambda a: a["topics"][0]["partitions"][0]["offset"] == 1, replicaId=-1,
-             topics=[{"name": "produce.acks", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}])
+    t.settle(
+        "ListOffsets",
+        7,
+        lambda a: a["topics"][0]["partitions"][0]["offset"] == 1,
+        replicaId=-1,
+        topics=[{"name": "produce.acks", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}],
+    )
     produce(t, 9, "produce.acks", topic_id, one(t), 1)
     t.note("an error with acks=0 closes the connection")
-    t.send_only("Produce", 9, acks=0, timeoutMs=5000, topicData=[{"name": "produce.none", "partitionData": [{"index": 0, "records": one(t)}]}])
+    t.send_only(
+        "Produce",
+        9,
+        acks=0,
+        timeoutMs=5000,
+        topicData=[{"name": "produce.none", "partitionData": [{"index": 0, "records": one(t)}]}],
+    )
     t.ask("ApiVersions", 0, hide=("apiKeys",))
 
 
@@ -59,10 +83,15 @@ def produce_internal_topic(t):
         produce(t, 9, "__consumer_offsets", ZERO, tombstone, acks)
     produce(t, 9, "__consumer_offsets", ZERO, tombstone, partition=9999)
     produce(t, 9, "__consumer_offsets", ZERO, tombstone, client_id="__admin_client")
-    # At its next write, Apache Kafka's coordinator finds this foreign record and reloads the partition. The commit makes
-    # that happen now instead of in a later scenario. The group "c" belongs to partition 0.
-    t.settle("OffsetCommit", 8, lambda a: a["topics"][0]["partitions"][0]["errorCode"] == 0, groupId="c",
-             topics=[{"name": "__consumer_offsets", "partitions": [{"partitionIndex": 0, "committedOffset": 0}]}])
+    # At its next write, Apache Kafka's coordinator finds this foreign record and reloads the partition. The
+    # commit makes that happen now instead of in a later scenario. The group "c" belongs to partition 0.
+    t.settle(
+        "OffsetCommit",
+        8,
+        lambda a: a["topics"][0]["partitions"][0]["errorCode"] == 0,
+        groupId="c",
+        topics=[{"name": "__consumer_offsets", "partitions": [{"partitionIndex": 0, "committedOffset": 0}]}],
+    )
 
 
 @scenario
@@ -104,7 +133,12 @@ def produce_bad_batches(t):
         t.note(name)
         produce(t, 9, "produce.bad", topic_id, data)
     # Null records are not tested, because Apache Kafka never responds to them.
-    t.ask("ListOffsets", 7, replicaId=-1, topics=[{"name": "produce.bad", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}])
+    t.ask(
+        "ListOffsets",
+        7,
+        replicaId=-1,
+        topics=[{"name": "produce.bad", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}],
+    )
 
 
 @scenario
@@ -112,13 +146,23 @@ def produce_wrong_offset_deltas(t):
     topic_id = t.topic("produce.deltas")
     for deltas in ((0, 0), (1, 0)):
         t.note(f"offset deltas {deltas}")
-        produce(t, 9, "produce.deltas", topic_id, wire.batch([wire.record(delta, b"k", b"v") for delta in deltas], t.now))
+        produce(
+            t,
+            9,
+            "produce.deltas",
+            topic_id,
+            wire.batch([wire.record(delta, b"k", b"v") for delta in deltas], t.now),
+        )
 
 
 @scenario
 def produce_bad_batches_old_version(t):
     topic_id = t.topic("produce.bad3")
-    for name, data in {"wrong crc": one(t, crc=1), "magic 1": one(t, magic=1), "zstd below version 7": one(t, attributes=4)}.items():
+    for name, data in {
+        "wrong crc": one(t, crc=1),
+        "magic 1": one(t, magic=1),
+        "zstd below version 7": one(t, attributes=4),
+    }.items():
         t.note(name)
         produce(t, 3, "produce.bad3", topic_id, data)
 
@@ -137,12 +181,20 @@ def produce_compacted_without_key(t):
     topic_id = t.topic("produce.compacted", configs=[("cleanup.policy", "compact")])
     produce(t, 9, "produce.compacted", topic_id, wire.batch([wire.record(0, None, b"v")], t.now))
     produce(t, 9, "produce.compacted", topic_id, one(t))
-    produce(t, 9, "produce.compacted", topic_id, wire.batch([wire.record(0, b"k", b"v"), wire.record(1, None, b"v")], t.now))
+    produce(
+        t,
+        9,
+        "produce.compacted",
+        topic_id,
+        wire.batch([wire.record(0, b"k", b"v"), wire.record(1, None, b"v")], t.now),
+    )
 
 
 def producer_id(t):
     """Returns a new producer id. It retries, because a new Apache Kafka broker has no block of ids yet."""
-    answer = t.settle("InitProducerId", 4, lambda a: a["errorCode"] == 0, transactionalId=None, transactionTimeoutMs=60000)
+    answer = t.settle(
+        "InitProducerId", 4, lambda a: a["errorCode"] == 0, transactionalId=None, transactionTimeoutMs=60000
+    )
     return answer["producerId"]
 
 
@@ -153,7 +205,13 @@ def produce_sequences(t):
 
     def send(sequence, epoch=0, count=1):
         records = [wire.record(i, b"k", b"v") for i in range(count)]
-        produce(t, 9, "produce.sequences", topic_id, wire.batch(records, t.now, producer_id=producer, producer_epoch=epoch, base_sequence=sequence))
+        produce(
+            t,
+            9,
+            "produce.sequences",
+            topic_id,
+            wire.batch(records, t.now, producer_id=producer, producer_epoch=epoch, base_sequence=sequence),
+        )
 
     for sequence, count in ((0, 1), (1, 3), (4, 1)):
         send(sequence, count=count)
@@ -173,12 +231,27 @@ def produce_sequences(t):
         send(i, epoch=1)
     t.note("a duplicate that is older than the last five")
     send(1, epoch=1)
-    t.ask("DescribeProducers", 0, hide=("lastTimestamp",), topics=[{"name": "produce.sequences", "partitionIndexes": [0, 5]}])
+    t.ask(
+        "DescribeProducers",
+        0,
+        hide=("lastTimestamp",),
+        topics=[{"name": "produce.sequences", "partitionIndexes": [0, 5]}],
+    )
 
 
 @scenario
 def init_producer_id(t):
     producer_id(t)
-    answers = [t.ask("InitProducerId", version, transactionalId=None, transactionTimeoutMs=60000) for version in t.versions("InitProducerId")]
+    answers = [
+        t.ask("InitProducerId", version, transactionalId=None, transactionTimeoutMs=60000)
+        for version in t.versions("InitProducerId")
+    ]
     t.ask("InitProducerId", 4, transactionalId="", transactionTimeoutMs=60000)
-    t.ask("InitProducerId", 4, transactionalId=None, transactionTimeoutMs=60000, producerId=answers[3]["producerId"], producerEpoch=3)
+    t.ask(
+        "InitProducerId",
+        4,
+        transactionalId=None,
+        transactionTimeoutMs=60000,
+        producerId=answers[3]["producerId"],
+        producerEpoch=3,
+    )

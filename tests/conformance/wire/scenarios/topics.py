@@ -29,8 +29,18 @@ def create_topics_refusals(t):
 @scenario
 def create_topics_assignments(t):
     def assign(*assignments, **more):
-        _create(t, 7, {"name": "assigned", "numPartitions": -1, "replicationFactor": -1, "assignments": [
-            {"partitionIndex": p, "brokerIds": list(ids)} for p, ids in assignments], **more}, validateOnly=True)
+        _create(
+            t,
+            7,
+            {
+                "name": "assigned",
+                "numPartitions": -1,
+                "replicationFactor": -1,
+                "assignments": [{"partitionIndex": p, "brokerIds": list(ids)} for p, ids in assignments],
+                **more,
+            },
+            validateOnly=True,
+        )
 
     assign((0, [1]), (1, [1]))
     assign((0, [1]), (2, [1]))
@@ -46,15 +56,63 @@ def create_topics_assignments(t):
 
 @scenario
 def create_topics_configs(t):
-    bad = {"no.such.config": "1", "retention.ms": "soon", "cleanup.policy": "shred", "segment.bytes": "-1", "min.insync.replicas": "0",
-           "compression.type": "rar", "max.message.bytes": "-2", "segment.ms": "0", "message.timestamp.type": "Never", "min.cleanable.dirty.ratio": "2",
-           "retention.bytes": "x", "unclean.leader.election.enable": "maybe", "compression.gzip.level": "77", "cleanup.policy ": "delete",
-           "follower.replication.throttled.replicas": "zero", "segment.index.bytes": "1", "flush.messages": "0", "local.retention.ms": "99999999999"}
+    bad = {
+        "no.such.config": "1",
+        "retention.ms": "soon",
+        "cleanup.policy": "shred",
+        "segment.bytes": "-1",
+        "min.insync.replicas": "0",
+        "compression.type": "rar",
+        "max.message.bytes": "-2",
+        "segment.ms": "0",
+        "message.timestamp.type": "Never",
+        "min.cleanable.dirty.ratio": "2",
+        "retention.bytes": "x",
+        "unclean.leader.election.enable": "maybe",
+        "compression.gzip.level": "77",
+        "cleanup.policy ": "delete",
+        "follower.replication.throttled.replicas": "zero",
+        "segment.index.bytes": "1",
+        "flush.messages": "0",
+        "local.retention.ms": "99999999999",
+    }
     for name, value in bad.items():
-        _create(t, 7, {"name": "configured", "numPartitions": 1, "replicationFactor": 1, "configs": [{"name": name, "value": value}]}, validateOnly=True)
-    _create(t, 7, {"name": "configured", "numPartitions": 1, "replicationFactor": 1, "configs": [{"name": "retention.ms", "value": None}]}, validateOnly=True)
-    _create(t, 7, {"name": "configured", "numPartitions": 1, "replicationFactor": 1, "configs": [
-        {"name": "retention.ms", "value": "1"}, {"name": "cleanup.policy", "value": "compact,delete"}]}, validateOnly=True)
+        _create(
+            t,
+            7,
+            {
+                "name": "configured",
+                "numPartitions": 1,
+                "replicationFactor": 1,
+                "configs": [{"name": name, "value": value}],
+            },
+            validateOnly=True,
+        )
+    _create(
+        t,
+        7,
+        {
+            "name": "configured",
+            "numPartitions": 1,
+            "replicationFactor": 1,
+            "configs": [{"name": "retention.ms", "value": None}],
+        },
+        validateOnly=True,
+    )
+    _create(
+        t,
+        7,
+        {
+            "name": "configured",
+            "numPartitions": 1,
+            "replicationFactor": 1,
+            "configs": [
+                {"name": "retention.ms", "value": "1"},
+                {"name": "cleanup.policy", "value": "compact,delete"},
+            ],
+        },
+        validateOnly=True,
+    )
 
 
 @scenario
@@ -62,11 +120,22 @@ def create_topics_life(t):
     for version in t.versions("CreateTopics"):
         name = f"life.{version}"
         partitions = -1 if version >= 4 else 2
-        topic = {"name": name, "numPartitions": partitions, "replicationFactor": 1, "configs": [{"name": "retention.ms", "value": "1234567"}]}
+        topic = {
+            "name": name,
+            "numPartitions": partitions,
+            "replicationFactor": 1,
+            "configs": [{"name": "retention.ms", "value": "1234567"}],
+        }
         _create(t, version, topic, validateOnly=True)
         _create(t, version, topic)
         _create(t, version, topic)
-        t.settle("Metadata", 9, lambda a: a["topics"][0]["errorCode"] == 0, topics=[{"name": name}], allowAutoTopicCreation=False)
+        t.settle(
+            "Metadata",
+            9,
+            lambda a: a["topics"][0]["errorCode"] == 0,
+            topics=[{"name": name}],
+            allowAutoTopicCreation=False,
+        )
         if version >= 6:
             continue
         t.ask("DeleteTopics", version, topicNames=[name, "none"], timeoutMs=10000)
@@ -98,7 +167,13 @@ def create_partitions(t):
     t.topic("grown", 2)
 
     def grow(count, name="grown", assignments=None, version=3, validate=True):
-        t.ask("CreatePartitions", version, timeoutMs=10000, validateOnly=validate, topics=[{"name": name, "count": count, "assignments": assignments}])
+        t.ask(
+            "CreatePartitions",
+            version,
+            timeoutMs=10000,
+            validateOnly=validate,
+            topics=[{"name": name, "count": count, "assignments": assignments}],
+        )
 
     for count in (-1, 0, 1, 2, 3, 100_000):
         grow(count)
@@ -107,7 +182,12 @@ def create_partitions(t):
     grow(4, assignments=[{"brokerIds": [1]}, {"brokerIds": [1]}])
     grow(4, assignments=[{"brokerIds": [1]}, {"brokerIds": [5]}])
     grow(4, assignments=[{"brokerIds": [1]}, {"brokerIds": []}])
-    t.ask("CreatePartitions", 3, timeoutMs=10000, topics=[{"name": "grown", "count": 3}, {"name": "grown", "count": 4}])
+    t.ask(
+        "CreatePartitions",
+        3,
+        timeoutMs=10000,
+        topics=[{"name": "grown", "count": 3}, {"name": "grown", "count": 4}],
+    )
     for version in t.versions("CreatePartitions"):
         grow(3 + version, version=version, validate=False)
 
@@ -116,34 +196,108 @@ def create_partitions(t):
 def describe_topic_configs(t):
     t.topic("described", configs=[("retention.ms", "777"), ("cleanup.policy", "compact")])
     for version in t.versions("DescribeConfigs"):
-        t.ask("DescribeConfigs", version, resources=[{"resourceType": 2, "resourceName": "described", "configurationKeys": ["retention.ms", "cleanup.policy",
-              "segment.bytes", "no.such.config"]}], includeSynonyms=True)
+        t.ask(
+            "DescribeConfigs",
+            version,
+            resources=[
+                {
+                    "resourceType": 2,
+                    "resourceName": "described",
+                    "configurationKeys": [
+                        "retention.ms",
+                        "cleanup.policy",
+                        "segment.bytes",
+                        "no.such.config",
+                    ],
+                }
+            ],
+            includeSynonyms=True,
+        )
     t.note("all of them, with documentation")
-    t.ask("DescribeConfigs", 4, resources=[{"resourceType": 2, "resourceName": "described", "configurationKeys": None}], includeSynonyms=True, includeDocumentation=True)
+    t.ask(
+        "DescribeConfigs",
+        4,
+        resources=[{"resourceType": 2, "resourceName": "described", "configurationKeys": None}],
+        includeSynonyms=True,
+        includeDocumentation=True,
+    )
     t.note("an empty list of names")
-    t.ask("DescribeConfigs", 4, resources=[{"resourceType": 2, "resourceName": "described", "configurationKeys": []}])
+    t.ask(
+        "DescribeConfigs",
+        4,
+        resources=[{"resourceType": 2, "resourceName": "described", "configurationKeys": []}],
+    )
 
 
 @scenario
 def describe_configs_refusals(t):
-    for kind, name in ((2, "none"), (2, ""), (2, "a b"), (4, "7"), (4, "x"), (8, "1"), (8, "x"), (8, ""), (0, "x"), (99, "x"), (16, "none"), (32, "none"), (32, "")):
-        t.ask("DescribeConfigs", 4, resources=[{"resourceType": kind, "resourceName": name, "configurationKeys": ["segment.bytes"]}])
+    for kind, name in (
+        (2, "none"),
+        (2, ""),
+        (2, "a b"),
+        (4, "7"),
+        (4, "x"),
+        (8, "1"),
+        (8, "x"),
+        (8, ""),
+        (0, "x"),
+        (99, "x"),
+        (16, "none"),
+        (32, "none"),
+        (32, ""),
+    ):
+        t.ask(
+            "DescribeConfigs",
+            4,
+            resources=[{"resourceType": kind, "resourceName": name, "configurationKeys": ["segment.bytes"]}],
+        )
 
 
 @scenario
 def describe_broker_configs(t):
-    keys = ["node.id", "num.partitions", "log.segment.bytes", "log.retention.hours", "log.retention.ms", "message.max.bytes", "compression.type",
-            "num.network.threads", "auto.create.topics.enable", "log.cleaner.threads", "no.such.config"]
+    keys = [
+        "node.id",
+        "num.partitions",
+        "log.segment.bytes",
+        "log.retention.hours",
+        "log.retention.ms",
+        "message.max.bytes",
+        "compression.type",
+        "num.network.threads",
+        "auto.create.topics.enable",
+        "log.cleaner.threads",
+        "no.such.config",
+    ]
     for name in ("1", ""):
-        t.ask("DescribeConfigs", 4, resources=[{"resourceType": 4, "resourceName": name, "configurationKeys": keys}], includeSynonyms=True)
+        t.ask(
+            "DescribeConfigs",
+            4,
+            resources=[{"resourceType": 4, "resourceName": name, "configurationKeys": keys}],
+            includeSynonyms=True,
+        )
 
 
 @scenario
 def describe_all_broker_configs(t):
-    """Records the name, type, source and flags of every broker config. Masks the values that differ per run."""
-    answer = t.ask("DescribeConfigs", 4, quiet=True, resources=[{"resourceType": 4, "resourceName": "1", "configurationKeys": None}], includeSynonyms=True,
-                   includeDocumentation=True)
-    chosen = {"listeners", "advertised.listeners", "controller.quorum.bootstrap.servers", "log.dirs", "log.dir"}
+    """Records the name, type, source and flags of every broker config.
+
+    Masks the values that differ per run.
+    """
+    answer = t.ask(
+        "DescribeConfigs",
+        4,
+        quiet=True,
+        resources=[{"resourceType": 4, "resourceName": "1", "configurationKeys": None}],
+        includeSynonyms=True,
+        includeDocumentation=True,
+    )
+    chosen = {
+        "listeners",
+        "advertised.listeners",
+        "controller.quorum.bootstrap.servers",
+        "log.dirs",
+        "log.dir",
+    }
     for config in sorted(answer["results"][0]["configs"], key=lambda c: c["name"]):
         if config["name"] in chosen:
             config["value"] = config["synonyms"] = "<chosen>"
@@ -156,8 +310,18 @@ def incremental_alter_configs(t):
     t.topic("altered")
 
     def alter(name, operation, value, kind=2, resource="altered", validate=True, version=1):
-        t.ask("IncrementalAlterConfigs", version, validateOnly=validate, resources=[{"resourceType": kind, "resourceName": resource, "configs": [
-            {"name": name, "configOperation": operation, "value": value}]}])
+        t.ask(
+            "IncrementalAlterConfigs",
+            version,
+            validateOnly=validate,
+            resources=[
+                {
+                    "resourceType": kind,
+                    "resourceName": resource,
+                    "configs": [{"name": name, "configOperation": operation, "value": value}],
+                }
+            ],
+        )
 
     alter("retention.ms", 0, "5")
     alter("retention.ms", 0, "x")
@@ -180,16 +344,48 @@ def incremental_alter_configs(t):
     alter("org.x", 0, "INFO", kind=8, resource="1")
     for version in t.versions("IncrementalAlterConfigs"):
         alter("retention.ms", 0, f"{version + 5}", validate=False, version=version)
-    t.ask("IncrementalAlterConfigs", 1, resources=[{"resourceType": 2, "resourceName": "altered", "configs": [
-        {"name": "retention.ms", "configOperation": 0, "value": "1"}, {"name": "retention.ms", "configOperation": 1, "value": None}]}])
+    t.ask(
+        "IncrementalAlterConfigs",
+        1,
+        resources=[
+            {
+                "resourceType": 2,
+                "resourceName": "altered",
+                "configs": [
+                    {"name": "retention.ms", "configOperation": 0, "value": "1"},
+                    {"name": "retention.ms", "configOperation": 1, "value": None},
+                ],
+            }
+        ],
+    )
 
 
 @scenario
 def alter_configs(t):
     t.topic("altered.old", configs=[("retention.ms", "5")])
     for version in t.versions("AlterConfigs"):
-        t.ask("AlterConfigs", version, resources=[{"resourceType": 2, "resourceName": "altered.old", "configs": [{"name": "segment.bytes", "value": "2000000"}]}])
-        t.ask("AlterConfigs", version, resources=[{"resourceType": 2, "resourceName": "altered.old", "configs": [{"name": "segment.bytes", "value": "x"}]}])
+        t.ask(
+            "AlterConfigs",
+            version,
+            resources=[
+                {
+                    "resourceType": 2,
+                    "resourceName": "altered.old",
+                    "configs": [{"name": "segment.bytes", "value": "2000000"}],
+                }
+            ],
+        )
+        t.ask(
+            "AlterConfigs",
+            version,
+            resources=[
+                {
+                    "resourceType": 2,
+                    "resourceName": "altered.old",
+                    "configs": [{"name": "segment.bytes", "value": "x"}],
+                }
+            ],
+        )
         t.ask("AlterConfigs", version, resources=[{"resourceType": 2, "resourceName": "none", "configs": []}])
 
 
@@ -200,11 +396,31 @@ def delete_records(t):
         produce(t, 9, "cut", None, one(t))
     for version in t.versions("DeleteRecords"):
         for offset in (1, 0, 4, -2, -1):
-            t.ask("DeleteRecords", version, timeoutMs=5000, topics=[{"name": "cut", "partitions": [{"partitionIndex": 0, "offset": offset}]}])
-        t.ask("DeleteRecords", version, timeoutMs=5000, topics=[{"name": "cut", "partitions": [{"partitionIndex": 8, "offset": 0}]}])
-        t.ask("DeleteRecords", version, timeoutMs=5000, topics=[{"name": "none", "partitions": [{"partitionIndex": 0, "offset": 0}]}])
+            t.ask(
+                "DeleteRecords",
+                version,
+                timeoutMs=5000,
+                topics=[{"name": "cut", "partitions": [{"partitionIndex": 0, "offset": offset}]}],
+            )
+        t.ask(
+            "DeleteRecords",
+            version,
+            timeoutMs=5000,
+            topics=[{"name": "cut", "partitions": [{"partitionIndex": 8, "offset": 0}]}],
+        )
+        t.ask(
+            "DeleteRecords",
+            version,
+            timeoutMs=5000,
+            topics=[{"name": "none", "partitions": [{"partitionIndex": 0, "offset": 0}]}],
+        )
     t.topic("cut.compacted", configs=[("cleanup.policy", "compact")])
-    t.ask("DeleteRecords", 2, timeoutMs=5000, topics=[{"name": "cut.compacted", "partitions": [{"partitionIndex": 0, "offset": 0}]}])
+    t.ask(
+        "DeleteRecords",
+        2,
+        timeoutMs=5000,
+        topics=[{"name": "cut.compacted", "partitions": [{"partitionIndex": 0, "offset": 0}]}],
+    )
 
 
 @scenario
@@ -222,8 +438,17 @@ def alter_replica_log_dirs(t):
     here = t.ask("DescribeLogDirs", 4, quiet=True, topics=[])["results"][0]["logDir"]
     for version in t.versions("AlterReplicaLogDirs"):
         for path in (here, here + "/none"):
-            for topic, partitions in (("dirs.altered", [0, 1]), ("dirs.altered", [7]), ("none", [0]), ("long" * 60, [0])):
-                t.ask("AlterReplicaLogDirs", version, dirs=[{"path": path, "topics": [{"name": topic, "partitions": partitions}]}])
+            for topic, partitions in (
+                ("dirs.altered", [0, 1]),
+                ("dirs.altered", [7]),
+                ("none", [0]),
+                ("long" * 60, [0]),
+            ):
+                t.ask(
+                    "AlterReplicaLogDirs",
+                    version,
+                    dirs=[{"path": path, "topics": [{"name": topic, "partitions": partitions}]}],
+                )
         t.ask("AlterReplicaLogDirs", version, dirs=[])
 
 
@@ -232,10 +457,32 @@ def elect_leaders(t):
     t.topic("elected")
     for version in t.versions("ElectLeaders"):
         for kind in (0, 1):
-            t.ask("ElectLeaders", version, electionType=kind, timeoutMs=5000, topicPartitions=[{"topic": "elected", "partitions": [0, 9]}, {"topic": "none", "partitions": [0]}])
-    t.ask("ElectLeaders", 2, electionType=5, timeoutMs=5000, topicPartitions=[{"topic": "elected", "partitions": [0]}])
+            t.ask(
+                "ElectLeaders",
+                version,
+                electionType=kind,
+                timeoutMs=5000,
+                topicPartitions=[
+                    {"topic": "elected", "partitions": [0, 9]},
+                    {"topic": "none", "partitions": [0]},
+                ],
+            )
+    t.ask(
+        "ElectLeaders",
+        2,
+        electionType=5,
+        timeoutMs=5000,
+        topicPartitions=[{"topic": "elected", "partitions": [0]}],
+    )
     t.note("all partitions: those that need no election are left out")
-    answer = t.ask("ElectLeaders", 2, electionType=0, timeoutMs=5000, topicPartitions=None, hide=("replicaElectionResults",))
+    answer = t.ask(
+        "ElectLeaders",
+        2,
+        electionType=0,
+        timeoutMs=5000,
+        topicPartitions=None,
+        hide=("replicaElectionResults",),
+    )
     results = {r["topic"]: r["partitionResult"] for r in answer["replicaElectionResults"]}
     t.note(f"of this topic: {results.get('elected')}, of all: {[r for r in results.values() if r]}")
 
@@ -245,39 +492,124 @@ def reassignments(t):
     t.topic("moved")
 
     def move(replicas, topic="moved", partition=0):
-        t.ask("AlterPartitionReassignments", 0, timeoutMs=5000, topics=[{"name": topic, "partitions": [{"partitionIndex": partition, "replicas": replicas}]}])
+        t.ask(
+            "AlterPartitionReassignments",
+            0,
+            timeoutMs=5000,
+            topics=[{"name": topic, "partitions": [{"partitionIndex": partition, "replicas": replicas}]}],
+        )
 
     for replicas in ([1], [], [1, 1], [9], [-1], None):
         move(replicas)
     move([1], topic="none")
     move([1], partition=5)
     t.ask("ListPartitionReassignments", 0, timeoutMs=5000, topics=None)
-    t.ask("ListPartitionReassignments", 0, timeoutMs=5000, topics=[{"name": "moved", "partitionIndexes": [0, 5]}, {"name": "none", "partitionIndexes": [0]}])
+    t.ask(
+        "ListPartitionReassignments",
+        0,
+        timeoutMs=5000,
+        topics=[{"name": "moved", "partitionIndexes": [0, 5]}, {"name": "none", "partitionIndexes": [0]}],
+    )
 
 
 @scenario
 def quotas_and_users(t):
     t.ask("DescribeClientQuotas", 1, components=[], strict=False)
     t.ask("DescribeClientQuotas", 1, components=[{"entityType": "planet", "matchType": 0, "match": "x"}])
-    t.ask("AlterClientQuotas", 1, entries=[{"entity": [{"entityType": "user", "entityName": "u"}], "ops": [{"key": "no_such", "value": 1.0}]}], validateOnly=True)
-    t.ask("AlterClientQuotas", 1, entries=[{"entity": [], "ops": [{"key": "producer_byte_rate", "value": 1.0}]}], validateOnly=True)
-    t.ask("AlterClientQuotas", 1, entries=[{"entity": [{"entityType": "user", "entityName": "u"}], "ops": [{"key": "producer_byte_rate", "value": -1.0}]}], validateOnly=True)
+    t.ask(
+        "AlterClientQuotas",
+        1,
+        entries=[
+            {"entity": [{"entityType": "user", "entityName": "u"}], "ops": [{"key": "no_such", "value": 1.0}]}
+        ],
+        validateOnly=True,
+    )
+    t.ask(
+        "AlterClientQuotas",
+        1,
+        entries=[{"entity": [], "ops": [{"key": "producer_byte_rate", "value": 1.0}]}],
+        validateOnly=True,
+    )
+    t.ask(
+        "AlterClientQuotas",
+        1,
+        entries=[
+            {
+                "entity": [{"entityType": "user", "entityName": "u"}],
+                "ops": [{"key": "producer_byte_rate", "value": -1.0}],
+            }
+        ],
+        validateOnly=True,
+    )
     t.ask("DescribeUserScramCredentials", 0, users=[{"name": "nobody"}])
     t.ask("DescribeUserScramCredentials", 0, users=None)
     t.ask("AlterUserScramCredentials", 0, deletions=[{"name": "nobody", "mechanism": 1}], upsertions=[])
-    t.ask("DescribeAcls", 3, resourceTypeFilter=1, patternTypeFilter=1, operation=1, permissionType=1, resourceNameFilter=None, principalFilter=None, hostFilter=None)
-    t.ask("CreateAcls", 3, creations=[{"resourceType": 2, "resourceName": "x", "resourcePatternType": 3, "principal": "User:u", "host": "*", "operation": 3, "permissionType": 3}])
+    t.ask(
+        "DescribeAcls",
+        3,
+        resourceTypeFilter=1,
+        patternTypeFilter=1,
+        operation=1,
+        permissionType=1,
+        resourceNameFilter=None,
+        principalFilter=None,
+        hostFilter=None,
+    )
+    t.ask(
+        "CreateAcls",
+        3,
+        creations=[
+            {
+                "resourceType": 2,
+                "resourceName": "x",
+                "resourcePatternType": 3,
+                "principal": "User:u",
+                "host": "*",
+                "operation": 3,
+                "permissionType": 3,
+            }
+        ],
+    )
     t.ask("DescribeDelegationToken", 3, owners=None)
 
 
 @scenario
 def features_and_quorum(t):
-    t.ask("UpdateFeatures", 1, timeoutMs=5000, featureUpdates=[{"feature": "metadata.version", "maxVersionLevel": 99, "upgradeType": 1}], validateOnly=True)
-    t.ask("UpdateFeatures", 1, timeoutMs=5000, featureUpdates=[{"feature": "no.such", "maxVersionLevel": 1, "upgradeType": 1}], validateOnly=True)
-    t.ask("UpdateFeatures", 1, timeoutMs=5000, featureUpdates=[{"feature": "metadata.version", "maxVersionLevel": 29, "upgradeType": 1}], validateOnly=True)
-    t.ask("UpdateFeatures", 2, timeoutMs=5000, featureUpdates=[{"feature": "group.version", "maxVersionLevel": 1, "upgradeType": 1}], validateOnly=True)
+    t.ask(
+        "UpdateFeatures",
+        1,
+        timeoutMs=5000,
+        featureUpdates=[{"feature": "metadata.version", "maxVersionLevel": 99, "upgradeType": 1}],
+        validateOnly=True,
+    )
+    t.ask(
+        "UpdateFeatures",
+        1,
+        timeoutMs=5000,
+        featureUpdates=[{"feature": "no.such", "maxVersionLevel": 1, "upgradeType": 1}],
+        validateOnly=True,
+    )
+    t.ask(
+        "UpdateFeatures",
+        1,
+        timeoutMs=5000,
+        featureUpdates=[{"feature": "metadata.version", "maxVersionLevel": 29, "upgradeType": 1}],
+        validateOnly=True,
+    )
+    t.ask(
+        "UpdateFeatures",
+        2,
+        timeoutMs=5000,
+        featureUpdates=[{"feature": "group.version", "maxVersionLevel": 1, "upgradeType": 1}],
+        validateOnly=True,
+    )
     for version in t.versions("DescribeQuorum"):
-        t.ask("DescribeQuorum", version, hide=("logEndOffset", "highWatermark", "leaderEpoch"), topics=[{"topicName": "__cluster_metadata", "partitions": [{"partitionIndex": 0}]}])
+        t.ask(
+            "DescribeQuorum",
+            version,
+            hide=("logEndOffset", "highWatermark", "leaderEpoch"),
+            topics=[{"topicName": "__cluster_metadata", "partitions": [{"partitionIndex": 0}]}],
+        )
     t.ask("DescribeQuorum", 2, topics=[{"topicName": "other", "partitions": [{"partitionIndex": 0}]}])
 
 
@@ -289,5 +621,18 @@ def sasl_on_a_plaintext_listener(t):
 
 @scenario
 def controller_only_apis_on_the_broker_listener(t):
-    for key, version in ((52, 0), (53, 0), (54, 0), (56, 2), (58, 0), (59, 0), (62, 0), (63, 0), (67, 0), (70, 0), (73, 0), (82, 0)):
+    for key, version in (
+        (52, 0),
+        (53, 0),
+        (54, 0),
+        (56, 2),
+        (58, 0),
+        (59, 0),
+        (62, 0),
+        (63, 0),
+        (67, 0),
+        (70, 0),
+        (73, 0),
+        (82, 0),
+    ):
         t.raw(f"API {key} version {version}", struct.pack(">hhih", key, version, 7, -1) + b"\0" * 40)

@@ -35,8 +35,21 @@ def transaction_markers(t):
 
     def end(coordinator_epoch, epoch=0, partitions=(0,), name="tx.marked", version=1, **more):
         topics = [{"name": name, "partitionIndexes": list(partitions)}]
-        t.ask("WriteTxnMarkers", version, markers=[{"producerId": producer, "producerEpoch": epoch, "transactionResult": False, "topics": topics,
-                                                    "coordinatorEpoch": coordinator_epoch, **more}])
+        t.ask(
+            "WriteTxnMarkers",
+            version,
+            markers=[
+                {
+                    "producerId": producer,
+                    "producerEpoch": epoch,
+                    "transactionResult": False,
+                    "topics": topics,
+                    "coordinatorEpoch": coordinator_epoch,
+                    **more,
+                }
+            ],
+        )
+
     t.note("of a producer that the partition doesn't know; partitions that aren't there")
     end(3, partitions=(0, 5))
     end(3, name="tx.none")
@@ -44,12 +57,27 @@ def transaction_markers(t):
     t.note("an older epoch, then an older coordinator")
     end(3, epoch=0)
     end(2, epoch=1)
-    t.ask("DescribeProducers", 0, hide=("lastTimestamp",), topics=[{"name": "tx.marked", "partitionIndexes": [0]}])
-    t.ask("ListOffsets", 7, replicaId=-1, topics=[{"name": "tx.marked", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}])
+    t.ask(
+        "DescribeProducers",
+        0,
+        hide=("lastTimestamp",),
+        topics=[{"name": "tx.marked", "partitionIndexes": [0]}],
+    )
+    t.ask(
+        "ListOffsets",
+        7,
+        replicaId=-1,
+        topics=[{"name": "tx.marked", "partitions": [{"partitionIndex": 0, "timestamp": -1}]}],
+    )
 
 
 @scenario
 def list_transactions(t):
     """Lists the transactions of a producer that has none."""
     for version in t.versions("ListTransactions"):
-        t.ask("ListTransactions", version, stateFilters=["PrepareEpochFence", "Sleeping"], producerIdFilters=[123456])
+        t.ask(
+            "ListTransactions",
+            version,
+            stateFilters=["PrepareEpochFence", "Sleeping"],
+            producerIdFilters=[123456],
+        )

@@ -28,11 +28,17 @@ def delete(topic):
 
 
 async def produce_all(topic, codec, first, end):
-    producer = AIOKafkaProducer(**common.python_connection(), compression_type=None if codec == "none" else codec,
-                                enable_idempotence=True, linger_ms=5)
+    producer = AIOKafkaProducer(
+        **common.python_connection(),
+        compression_type=None if codec == "none" else codec,
+        enable_idempotence=True,
+        linger_ms=5,
+    )
     await producer.start()
     try:
-        futures = [await producer.send(topic, key=common.key(i), value=common.value(i)) for i in range(first, end)]
+        futures = [
+            await producer.send(topic, key=common.key(i), value=common.value(i)) for i in range(first, end)
+        ]
         for i, future in zip(range(first, end), futures):
             metadata = await future
             common.say("sent", metadata.partition, metadata.offset, common.key(i).decode())
@@ -53,9 +59,16 @@ class Listener(ConsumerRebalanceListener):
 
 
 async def join(topic, group):
-    consumer = AIOKafkaConsumer(**common.python_connection(), group_id=group, auto_offset_reset="earliest",
-                                enable_auto_commit=False, session_timeout_ms=6000, heartbeat_interval_ms=200,
-                                metadata_max_age_ms=1000, isolation_level=common.ISOLATION_LEVEL)
+    consumer = AIOKafkaConsumer(
+        **common.python_connection(),
+        group_id=group,
+        auto_offset_reset="earliest",
+        enable_auto_commit=False,
+        session_timeout_ms=6000,
+        heartbeat_interval_ms=200,
+        metadata_max_age_ms=1000,
+        isolation_level=common.ISOLATION_LEVEL,
+    )
     consumer.subscribe([topic], listener=Listener())
     await consumer.start()
     try:
@@ -75,7 +88,9 @@ def member(topic, group):
 
 
 async def start_transactional_producer(transactional_id, timeout_ms):
-    producer = AIOKafkaProducer(**common.python_connection(), transactional_id=transactional_id, transaction_timeout_ms=timeout_ms)
+    producer = AIOKafkaProducer(
+        **common.python_connection(), transactional_id=transactional_id, transaction_timeout_ms=timeout_ms
+    )
     await producer.start()
     return producer
 
@@ -85,10 +100,15 @@ def transact(source, group, transactional_id, timeout_ms):
     producer = run(start_transactional_producer(transactional_id, timeout_ms))
     common.serve_steps(
         begin=lambda: run(producer.begin_transaction()),
-        send=lambda topic, partition, value: run(producer.send_and_wait(topic, value.encode(), b"k", partition)),
-        offset=lambda offset: run(producer.send_offsets_to_transaction({TopicPartition(source, 0): offset}, group)),
+        send=lambda topic, partition, value: run(
+            producer.send_and_wait(topic, value.encode(), b"k", partition)
+        ),
+        offset=lambda offset: run(
+            producer.send_offsets_to_transaction({TopicPartition(source, 0): offset}, group)
+        ),
         commit=lambda: run(producer.commit_transaction()),
-        abort=lambda: run(producer.abort_transaction()))
+        abort=lambda: run(producer.abort_transaction()),
+    )
 
 
 common.main(create, delete, produce, member, transact)

@@ -35,14 +35,23 @@ def delete_leftovers(admin):
 
 
 def produce(topic, codec):
-    producer = Producer({**SETTINGS, "enable.idempotence": True, "compression.type": codec, "message.timeout.ms": TIMEOUT_S * 1000})
+    producer = Producer(
+        {
+            **SETTINGS,
+            "enable.idempotence": True,
+            "compression.type": codec,
+            "message.timeout.ms": TIMEOUT_S * 1000,
+        }
+    )
     for number in range(RECORDS):
         producer.produce(topic, key=str(number % 100), value=f"{number:0500}")
     producer.flush()
 
 
 def consume(topic):
-    consumer = Consumer({**SETTINGS, "group.id": topic, "auto.offset.reset": "earliest", "session.timeout.ms": 6000})
+    consumer = Consumer(
+        {**SETTINGS, "group.id": topic, "auto.offset.reset": "earliest", "session.timeout.ms": 6000}
+    )
     try:
         consumer.subscribe([topic])
         if not any(message.error() is None for message in consumer.consume(100, TIMEOUT_S)):

@@ -7,21 +7,35 @@ import sys
 
 BOOTSTRAP = os.environ["BOOTSTRAP"]
 _CA, _IDENTITY, _MECHANISM, _USER, _PASSWORD = (
-    os.environ.get(f"DRIVER_{name}") for name in ("CA", "KEY_AND_CERTIFICATE", "MECHANISM", "USER", "PASSWORD"))
+    os.environ.get(f"DRIVER_{name}")
+    for name in ("CA", "KEY_AND_CERTIFICATE", "MECHANISM", "USER", "PASSWORD")
+)
 ISOLATION_LEVEL = os.environ.get("DRIVER_ISOLATION_LEVEL", "read_uncommitted")
 _PROTOCOL = ("SASL_" if _MECHANISM else "") + ("SSL" if _CA else "PLAINTEXT")
 if _MECHANISM == "GSSAPI":
-    sys.path.append("/usr/lib/python3/dist-packages")  # Debian installs python3-gssapi here, and it needs no compiler.
+    # Debian installs python3-gssapi here, and it needs no compiler.
+    sys.path.append("/usr/lib/python3/dist-packages")
 
 
 def librdkafka_connection():
     """Returns the properties with which kcat and confluent-kafka connect."""
-    properties = {"bootstrap.servers": BOOTSTRAP, "security.protocol": _PROTOCOL, "ssl.ca.location": _CA,
-                  "ssl.certificate.location": _IDENTITY, "ssl.key.location": _IDENTITY,
-                  "sasl.mechanism": _MECHANISM, "sasl.username": _USER, "sasl.password": _PASSWORD}
+    properties = {
+        "bootstrap.servers": BOOTSTRAP,
+        "security.protocol": _PROTOCOL,
+        "ssl.ca.location": _CA,
+        "ssl.certificate.location": _IDENTITY,
+        "ssl.key.location": _IDENTITY,
+        "sasl.mechanism": _MECHANISM,
+        "sasl.username": _USER,
+        "sasl.password": _PASSWORD,
+    }
     if _MECHANISM == "OAUTHBEARER":
-        properties |= {"sasl.oauthbearer.method": "oidc", "sasl.oauthbearer.token.endpoint.url": os.environ["DRIVER_TOKEN_URL"],
-                       "sasl.oauthbearer.client.id": _USER, "sasl.oauthbearer.client.secret": _PASSWORD}
+        properties |= {
+            "sasl.oauthbearer.method": "oidc",
+            "sasl.oauthbearer.token.endpoint.url": os.environ["DRIVER_TOKEN_URL"],
+            "sasl.oauthbearer.client.id": _USER,
+            "sasl.oauthbearer.client.secret": _PASSWORD,
+        }
     elif _MECHANISM == "GSSAPI":
         properties["sasl.kerberos.min.time.before.relogin"] = "0"  # The client uses the existing ticket.
     return {name: text for name, text in properties.items() if text}
@@ -36,8 +50,10 @@ def _token_provider():
 
     if "aiokafka" in sys.modules:
         from aiokafka.abc import AbstractTokenProvider
+
         return type("Provider", (AbstractTokenProvider,), {"token": coroutine})()
     from kafka.net.sasl.oauth import AbstractTokenProvider
+
     return type("Provider", (AbstractTokenProvider,), {"token": lambda _: token})()
 
 
@@ -46,9 +62,15 @@ def python_connection():
     context = ssl.create_default_context(cafile=_CA) if _CA else None
     if _IDENTITY:
         context.load_cert_chain(_IDENTITY)
-    arguments = {"bootstrap_servers": BOOTSTRAP, "security_protocol": _PROTOCOL, "ssl_context": context,
-                 "sasl_mechanism": _MECHANISM, "sasl_plain_username": _USER, "sasl_plain_password": _PASSWORD,
-                 "sasl_oauth_token_provider": _MECHANISM == "OAUTHBEARER" and _token_provider()}
+    arguments = {
+        "bootstrap_servers": BOOTSTRAP,
+        "security_protocol": _PROTOCOL,
+        "ssl_context": context,
+        "sasl_mechanism": _MECHANISM,
+        "sasl_plain_username": _USER,
+        "sasl_plain_password": _PASSWORD,
+        "sasl_oauth_token_provider": _MECHANISM == "OAUTHBEARER" and _token_provider(),
+    }
     return {name: argument for name, argument in arguments.items() if argument}
 
 
@@ -75,7 +97,10 @@ def input_ended():
 
 
 def serve_steps(**steps):
-    """Runs the steps of the command `transact` from standard input. Each keyword is the function of one step."""
+    """Runs the steps of the command `transact` from standard input.
+
+    Each keyword is the function of one step.
+    """
     say("ok")
     for line in sys.stdin:
         name, *words = line.split()

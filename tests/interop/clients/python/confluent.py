@@ -17,14 +17,21 @@ def delete(topic):
 
 
 def produce(topic, codec, first, end):
-    producer = Producer({**common.librdkafka_connection(), "compression.type": codec, "enable.idempotence": True,
-                         "linger.ms": 5})
+    producer = Producer(
+        {
+            **common.librdkafka_connection(),
+            "compression.type": codec,
+            "enable.idempotence": True,
+            "linger.ms": 5,
+        }
+    )
     sent = {}
 
     def delivered(i):
         def callback(error, message):
             assert error is None, error
             sent[i] = (message.partition(), message.offset())
+
         return callback
 
     for i in range(first, end):
@@ -35,10 +42,21 @@ def produce(topic, codec, first, end):
 
 
 def member(topic, group):
-    consumer = Consumer({**common.librdkafka_connection(), "group.id": group, "auto.offset.reset": "earliest",
-                         "enable.auto.commit": False, "session.timeout.ms": 6000, "heartbeat.interval.ms": 200,
-                         "topic.metadata.refresh.interval.ms": 1000, "isolation.level": common.ISOLATION_LEVEL})
-    consumer.subscribe([topic], on_assign=lambda _, ps: common.say("assigned", ",".join(str(p.partition) for p in ps)))
+    consumer = Consumer(
+        {
+            **common.librdkafka_connection(),
+            "group.id": group,
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+            "session.timeout.ms": 6000,
+            "heartbeat.interval.ms": 200,
+            "topic.metadata.refresh.interval.ms": 1000,
+            "isolation.level": common.ISOLATION_LEVEL,
+        }
+    )
+    consumer.subscribe(
+        [topic], on_assign=lambda _, ps: common.say("assigned", ",".join(str(p.partition) for p in ps))
+    )
     while not common.input_ended():
         message = consumer.poll(0.1)
         if message is None:
@@ -50,7 +68,13 @@ def member(topic, group):
 
 
 def transact(source, group, transactional_id, timeout_ms):
-    producer = Producer({**common.librdkafka_connection(), "transactional.id": transactional_id, "transaction.timeout.ms": timeout_ms})
+    producer = Producer(
+        {
+            **common.librdkafka_connection(),
+            "transactional.id": transactional_id,
+            "transaction.timeout.ms": timeout_ms,
+        }
+    )
     consumer = Consumer({**common.librdkafka_connection(), "group.id": group})
     producer.init_transactions()
 
@@ -62,8 +86,14 @@ def transact(source, group, transactional_id, timeout_ms):
             raise KafkaException(errors[0])
 
     common.serve_steps(
-        begin=producer.begin_transaction, send=send, commit=producer.commit_transaction, abort=producer.abort_transaction,
-        offset=lambda offset: producer.send_offsets_to_transaction([TopicPartition(source, 0, offset)], consumer.consumer_group_metadata()))
+        begin=producer.begin_transaction,
+        send=send,
+        commit=producer.commit_transaction,
+        abort=producer.abort_transaction,
+        offset=lambda offset: producer.send_offsets_to_transaction(
+            [TopicPartition(source, 0, offset)], consumer.consumer_group_metadata()
+        ),
+    )
 
 
 common.main(create, delete, produce, member, transact)

@@ -25,13 +25,24 @@ def copy(messages, consumer, producer):
     for message in messages:
         producer.produce(TARGET, str(message.offset()), str(message.partition()), message.partition())
     ends = {message.partition(): message.offset() + 1 for message in messages}
-    retry(producer.send_offsets_to_transaction, [TopicPartition(SOURCE, *end) for end in ends.items()], consumer.consumer_group_metadata())
+    retry(
+        producer.send_offsets_to_transaction,
+        [TopicPartition(SOURCE, *end) for end in ends.items()],
+        consumer.consumer_group_metadata(),
+    )
     retry(producer.commit_transaction)
 
 
 def main():
-    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": TARGET, "group.protocol": PROTOCOL, "auto.offset.reset": "earliest",
-                         "enable.auto.commit": False})
+    consumer = Consumer(
+        {
+            "bootstrap.servers": BOOTSTRAP,
+            "group.id": TARGET,
+            "group.protocol": PROTOCOL,
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+        }
+    )
     producer = Producer({"bootstrap.servers": BOOTSTRAP, "transactional.id": TARGET})
     retry(producer.init_transactions)
     messages = []  # The records that were read and are not committed yet.

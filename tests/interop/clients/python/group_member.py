@@ -7,7 +7,11 @@ import time
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 
 BOOTSTRAP, GROUP, PROTOCOL, SUBSCRIPTION, *INSTANCE_ID = sys.argv[1:]
-SETTINGS = {"consumer": {"group.protocol": "consumer"}, "eager": {}, "cooperative": {"partition.assignment.strategy": "cooperative-sticky"}}
+SETTINGS = {
+    "consumer": {"group.protocol": "consumer"},
+    "eager": {},
+    "cooperative": {"partition.assignment.strategy": "cooperative-sticky"},
+}
 MAX_UNCOMMITTED = 10
 
 uncommitted = []  # The messages that were printed after the last commit.
@@ -23,7 +27,9 @@ def commit(consumer):
     if not offsets:
         return
     try:
-        results = consumer.commit(offsets=[TopicPartition(*place, offset) for place, offset in offsets.items()], asynchronous=False)
+        results = consumer.commit(
+            offsets=[TopicPartition(*place, offset) for place, offset in offsets.items()], asynchronous=False
+        )
         errors = [result.error for result in results if result.error]
     except KafkaException as error:
         errors = [error]
@@ -43,13 +49,27 @@ def listener(kind):
 
 
 def main():
-    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": GROUP, "auto.offset.reset": "earliest", "enable.auto.commit": False,
-                         **SETTINGS[PROTOCOL], **({"group.instance.id": INSTANCE_ID[0]} if INSTANCE_ID else {})})
-    consumer.subscribe([SUBSCRIPTION], on_assign=listener("assigned"), on_revoke=listener("revoked"), on_lost=listener("lost"))
+    consumer = Consumer(
+        {
+            "bootstrap.servers": BOOTSTRAP,
+            "group.id": GROUP,
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+            **SETTINGS[PROTOCOL],
+            **({"group.instance.id": INSTANCE_ID[0]} if INSTANCE_ID else {}),
+        }
+    )
+    consumer.subscribe(
+        [SUBSCRIPTION],
+        on_assign=listener("assigned"),
+        on_revoke=listener("revoked"),
+        on_lost=listener("lost"),
+    )
     reading_input = threading.Thread(target=sys.stdin.read, daemon=True)
     reading_input.start()
     while reading_input.is_alive():
-        # consume() is not used, because its result can contain records of a partition that was revoked during the call.
+        # consume() is not used, because its result can contain records of a partition that was revoked during
+        # the call.
         message = consumer.poll(0.05)
         if message is not None and message.error():
             report("error", message.error())

@@ -17,8 +17,13 @@ def delete(topic):
 
 
 def produce(topic, codec, first, end):
-    producer = KafkaProducer(**common.python_connection(), compression_type=None if codec == "none" else codec, acks="all",
-                             enable_idempotence=True, linger_ms=5)
+    producer = KafkaProducer(
+        **common.python_connection(),
+        compression_type=None if codec == "none" else codec,
+        acks="all",
+        enable_idempotence=True,
+        linger_ms=5,
+    )
     futures = [producer.send(topic, key=common.key(i), value=common.value(i)) for i in range(first, end)]
     producer.flush(60)
     for i, future in zip(range(first, end), futures):
@@ -43,9 +48,16 @@ class Listener(ConsumerRebalanceListener):
 
 
 def member(topic, group):
-    consumer = KafkaConsumer(**common.python_connection(), group_id=group, auto_offset_reset="earliest",
-                             enable_auto_commit=False, session_timeout_ms=6000, heartbeat_interval_ms=200,
-                             metadata_max_age_ms=1000, isolation_level=common.ISOLATION_LEVEL)
+    consumer = KafkaConsumer(
+        **common.python_connection(),
+        group_id=group,
+        auto_offset_reset="earliest",
+        enable_auto_commit=False,
+        session_timeout_ms=6000,
+        heartbeat_interval_ms=200,
+        metadata_max_age_ms=1000,
+        isolation_level=common.ISOLATION_LEVEL,
+    )
     # Load the metadata first. A group leader that does not know the topic assigns nothing and never recovers.
     consumer.partitions_for_topic(topic)
     consumer.subscribe([topic], listener=Listener())
@@ -58,12 +70,21 @@ def member(topic, group):
 
 
 def transact(source, group, transactional_id, timeout_ms):
-    producer = KafkaProducer(**common.python_connection(), transactional_id=transactional_id, transaction_timeout_ms=timeout_ms)
+    producer = KafkaProducer(
+        **common.python_connection(), transactional_id=transactional_id, transaction_timeout_ms=timeout_ms
+    )
     producer.init_transactions()
     common.serve_steps(
-        begin=producer.begin_transaction, commit=producer.commit_transaction, abort=producer.abort_transaction,
-        send=lambda topic, partition, value: producer.send(topic, value.encode(), b"k", partition=partition).get(),
-        offset=lambda offset: producer.send_offsets_to_transaction({TopicPartition(source, 0): OffsetAndMetadata(offset, "", -1)}, group))
+        begin=producer.begin_transaction,
+        commit=producer.commit_transaction,
+        abort=producer.abort_transaction,
+        send=lambda topic, partition, value: producer.send(
+            topic, value.encode(), b"k", partition=partition
+        ).get(),
+        offset=lambda offset: producer.send_offsets_to_transaction(
+            {TopicPartition(source, 0): OffsetAndMetadata(offset, "", -1)}, group
+        ),
+    )
 
 
 common.main(create, delete, produce, member, transact)

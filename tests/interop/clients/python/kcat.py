@@ -9,13 +9,21 @@ import threading
 
 import common
 
-KCAT = ["kcat", "-b", common.BOOTSTRAP, *(word for item in common.librdkafka_connection().items() for word in ("-X", "=".join(item)))]
+KCAT = [
+    "kcat",
+    "-b",
+    common.BOOTSTRAP,
+    *(word for item in common.librdkafka_connection().items() for word in ("-X", "=".join(item))),
+]
 
 
 def produce(topic, codec, first, end):
     lines = b"".join(common.key(i) + b":" + common.value(i) + b"\n" for i in range(first, end))
-    subprocess.run([*KCAT, "-P", "-t", topic, "-K:", "-z", codec, "-X", "acks=all", "-X",
-                    "enable.idempotence=true"], input=lines, check=True)
+    subprocess.run(
+        [*KCAT, "-P", "-t", topic, "-K:", "-z", codec, "-X", "acks=all", "-X", "enable.idempotence=true"],
+        input=lines,
+        check=True,
+    )
 
 
 def _report_assignments(stream):
@@ -38,9 +46,28 @@ def member(topic, group):
     # stdbuf makes kcat write whole lines, because the `assigned` lines go to the same pipe. `kcat -u` would
     # write each line in pieces.
     process = subprocess.Popen(
-        ["stdbuf", "-oL", *KCAT, "-G", group, "-X", "auto.offset.reset=earliest", "-X", "session.timeout.ms=6000", "-X",
-         "heartbeat.interval.ms=200", "-X", "topic.metadata.refresh.interval.ms=1000", "-f", "record %p %o %k %s\n", topic],
-        stderr=subprocess.PIPE, text=True, preexec_fn=_die_with_parent)
+        [
+            "stdbuf",
+            "-oL",
+            *KCAT,
+            "-G",
+            group,
+            "-X",
+            "auto.offset.reset=earliest",
+            "-X",
+            "session.timeout.ms=6000",
+            "-X",
+            "heartbeat.interval.ms=200",
+            "-X",
+            "topic.metadata.refresh.interval.ms=1000",
+            "-f",
+            "record %p %o %k %s\n",
+            topic,
+        ],
+        stderr=subprocess.PIPE,
+        text=True,
+        preexec_fn=_die_with_parent,
+    )
     reporter = threading.Thread(target=_report_assignments, args=[process.stderr])
     reporter.start()
     sys.stdin.read()

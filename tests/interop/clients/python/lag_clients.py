@@ -41,8 +41,15 @@ class Clients:
         return Producer({**self.config, "enable.idempotence": True, **config})
 
     def _consumer(self, group, **config):
-        return Consumer({**self.config, "group.id": group, "enable.auto.commit": False,
-                         "auto.offset.reset": "earliest", **config})
+        return Consumer(
+            {
+                **self.config,
+                "group.id": group,
+                "enable.auto.commit": False,
+                "auto.offset.reset": "earliest",
+                **config,
+            }
+        )
 
     def create_topic(self, topic, partitions):
         self.admin.create_topics([NewTopic(topic, partitions)])[topic].result(TIMEOUT_S)
@@ -51,7 +58,9 @@ class Clients:
         self.admin.delete_topics([topic])[topic].result(TIMEOUT_S)
 
     def produce(self, topic, records, compression):
-        """Writes records of [partition, timestamp in ms, bytes]. Returns [partition, offset, arrival in ms] of each."""
+        """Writes records of [partition, timestamp in ms, bytes]. Returns [partition, offset, arrival in ms]
+        of each.
+        """
         producer = self._producer(**{"compression.type": compression, "linger.ms": 50})
         written = []
 
@@ -61,11 +70,16 @@ class Clients:
             written.append([message.partition(), message.offset(), time.time() * 1000])
 
         def find_partitions():
-            if len(producer.list_topics(topic, TIMEOUT_S).topics[topic].partitions) <= max(record[0] for record in records):
+            if len(producer.list_topics(topic, TIMEOUT_S).topics[topic].partitions) <= max(
+                record[0] for record in records
+            ):
                 raise KafkaException("the broker does not know all partitions yet")
+
         retried(find_partitions)
         for partition, timestamp_ms, size in records:
-            producer.produce(topic, b"x" * size, partition=partition, timestamp=timestamp_ms, on_delivery=delivered)
+            producer.produce(
+                topic, b"x" * size, partition=partition, timestamp=timestamp_ms, on_delivery=delivered
+            )
         if producer.flush(TIMEOUT_S):
             raise TimeoutError("some records were not acknowledged")
         return sorted(written)
@@ -79,7 +93,10 @@ class Clients:
             while count:
                 message = consumer.poll(TIMEOUT_S)
                 if message is None:
-                    raise TimeoutError(f"{count} records of {topic}-{partition} did not arrive, and the consumer reported {errors}")
+                    raise TimeoutError(
+                        f"{count} records of {topic}-{partition} did not arrive, and the consumer reported "
+                        f"{errors}"
+                    )
                 if message.error():
                     errors.append(message.error())
                 else:
@@ -96,6 +113,7 @@ class Clients:
         def pause(_, partitions):
             (consumer.assign if protocol == "classic" else consumer.incremental_assign)(partitions)
             consumer.pause(partitions)
+
         consumer.subscribe([topic], on_assign=pause)
         stop = threading.Event()
 
@@ -103,6 +121,7 @@ class Clients:
             while not stop.is_set():
                 consumer.poll(0.2)
             consumer.close()
+
         thread = threading.Thread(target=poll, daemon=True)
         thread.start()
         self.members[group] = stop, thread
@@ -114,10 +133,12 @@ class Clients:
 
     def _administer(self, request):
         """Retries an admin request with new clients, because librdkafka keeps asking a former leader."""
+
         def attempt():
             admin = AdminClient(self.config)
             for future in request(admin).values():
                 future.result(TIMEOUT_S)
+
         retried(attempt)
 
     def delete_group(self, group):
@@ -129,32 +150,44 @@ class Clients:
     def start_offsets(self, topic, partitions):
         consumer = self._consumer("unused")
         try:
-            return [retried(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), TIMEOUT_S))[0] for p in range(partitions)]
+            return [
+                retried(lambda p=p: consumer.get_watermark_offsets(TopicPartition(topic, p), TIMEOUT_S))[0]
+                for p in range(partitions)
+            ]
         finally:
             consumer.close()
 
     def move_leaders(self, topics):
         """Makes the second replica of every partition of these topics its leader."""
+
         def move():
             admin = kafka.KafkaAdminClient(bootstrap_servers=self.config["bootstrap.servers"])
             try:
                 described = self.admin.list_topics(timeout=TIMEOUT_S).topics
-                rotated = {kafka.TopicPartition(topic, index): [*p.replicas[1:], p.replicas[0]]
-                           for topic in topics for index, p in described[topic].partitions.items()}
+                rotated = {
+                    kafka.TopicPartition(topic, index): [*p.replicas[1:], p.replicas[0]]
+                    for topic in topics
+                    for index, p in described[topic].partitions.items()
+                }
                 admin.alter_partition_reassignments(rotated)
-                admin.elect_leaders(0, {topic: list(described[topic].partitions) for topic in topics}, raise_errors=False)
+                admin.elect_leaders(
+                    0, {topic: list(described[topic].partitions) for topic in topics}, raise_errors=False
+                )
             finally:
                 admin.close()
+
         retried(move)
 
     def stream(self, topic, partitions, rate, size):
         """Starts to write `rate` records per second, and to read them, until the program ends."""
+
         def write():
             producer = self._producer(**{"linger.ms": 100})
             began, sent = time.monotonic(), 0
 
             def delivered(error, _):
                 self.streamed["written"] += error is None
+
             while True:
                 while sent < (time.monotonic() - began) * rate:
                     producer.produce(topic, b"x" * size, partition=sent % partitions, on_delivery=delivered)
@@ -166,12 +199,15 @@ class Clients:
             consumer = self._consumer("unused")
             consumer.assign([TopicPartition(topic, p, 0) for p in range(partitions)])
             while True:
-                self.streamed["read"] += sum(message.error() is None for message in consumer.consume(1000, 0.2))
+                self.streamed["read"] += sum(
+                    message.error() is None for message in consumer.consume(1000, 0.2)
+                )
 
         def report():
             while True:
                 print(json.dumps({"time": time.time(), **self.streamed}) + "\n", end="", flush=True)
                 time.sleep(0.5)
+
         for work in (write, read, report):
             threading.Thread(target=work, daemon=True).start()
 

@@ -9,7 +9,9 @@ import sys
 from confluent_kafka import Producer
 
 bootstrap, topic, count = sys.argv[1], sys.argv[2], int(sys.argv[3])
-producer = Producer({"bootstrap.servers": bootstrap, "transactional.id": "left open", "transaction.timeout.ms": 900000})
+producer = Producer(
+    {"bootstrap.servers": bootstrap, "transactional.id": "left open", "transaction.timeout.ms": 900000}
+)
 producer.init_transactions(60)
 producer.begin_transaction()
 for i in range(count):

@@ -16,8 +16,16 @@ ending = threading.Event()
 def read():
     # Prefetching is limited, so that the broker sees the slow read rate. The short refresh interval finds new
     # partitions within seconds.
-    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": GROUP, "auto.offset.reset": "earliest", "queued.min.messages": max(AT_ONCE, 100),
-                         "topic.metadata.refresh.interval.ms": 2000, "group.protocol": os.environ.get("GROUP_PROTOCOL", "classic")})
+    consumer = Consumer(
+        {
+            "bootstrap.servers": BOOTSTRAP,
+            "group.id": GROUP,
+            "auto.offset.reset": "earliest",
+            "queued.min.messages": max(AT_ONCE, 100),
+            "topic.metadata.refresh.interval.ms": 2000,
+            "group.protocol": os.environ.get("GROUP_PROTOCOL", "classic"),
+        }
+    )
     consumer.subscribe([TOPIC])
     while not ending.wait(TICK_S):
         consumer.consume(AT_ONCE, 0)

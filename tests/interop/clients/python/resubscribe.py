@@ -35,7 +35,10 @@ def await_balance(consumers):
 
 def main():
     choices = random.Random(SEED)
-    consumers = [Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": TOPIC, "group.protocol": "consumer"}) for _ in range(3)]
+    consumers = [
+        Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": TOPIC, "group.protocol": "consumer"})
+        for _ in range(3)
+    ]
     for consumer in consumers:
         subscribe(consumer)
     for _ in range(ROUNDS):

@@ -9,11 +9,24 @@ from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 BOOTSTRAP, TOPIC, PARTITIONS, NAME, RATE, GROUP, KIND, PATIENCE = sys.argv[1:]
 HASTY = PATIENCE == "hasty"
-REQUESTS = {"socket.timeout.ms": 5000, "socket.connection.setup.timeout.ms": 5000, "reconnect.backoff.max.ms": 1000,
-            "topic.metadata.refresh.interval.ms": 3000} if HASTY else {}
+REQUESTS = (
+    {
+        "socket.timeout.ms": 5000,
+        "socket.connection.setup.timeout.ms": 5000,
+        "reconnect.backoff.max.ms": 1000,
+        "topic.metadata.refresh.interval.ms": 3000,
+    }
+    if HASTY
+    else {}
+)
 REQUESTS.update(entry.split("=", 1) for entry in os.environ.get("CLIENT_PROPERTIES", "").split())
-SESSION = {"session.timeout.ms": os.environ.get("SESSION_TIMEOUT_MS", 6000), "heartbeat.interval.ms": 1000} if HASTY else {}
-MAX_UNACKNOWLEDGED = 20_000  # The limit on unacknowledged records. It keeps the history small, because every record is checked.
+SESSION = (
+    {"session.timeout.ms": os.environ.get("SESSION_TIMEOUT_MS", 6000), "heartbeat.interval.ms": 1000}
+    if HASTY
+    else {}
+)
+# The limit on unacknowledged records. It keeps the history small, because every record is checked.
+MAX_UNACKNOWLEDGED = 20_000
 
 draining, ending = threading.Event(), threading.Event()
 saying = threading.Lock()
@@ -36,7 +49,14 @@ def now_us():
 
 
 def produce():
-    producer = Producer({"bootstrap.servers": BOOTSTRAP, "acks": "all", "enable.idempotence": KIND == "idempotent", **REQUESTS})
+    producer = Producer(
+        {
+            "bootstrap.servers": BOOTSTRAP,
+            "acks": "all",
+            "enable.idempotence": KIND == "idempotent",
+            **REQUESTS,
+        }
+    )
 
     def delivered(value, sent_us):
         def callback(error, message):
@@ -45,6 +65,7 @@ def produce():
                 say("acked", message.partition(), offset, value, sent_us, now_us())
             else:
                 say("refused", value, error)
+
         return callback
 
     count, start = 0, time.monotonic()
@@ -54,15 +75,25 @@ def produce():
         if due > 0.001 or len(producer) > MAX_UNACKNOWLEDGED:
             continue
         value = f"{NAME}-{count}"
-        producer.produce(TOPIC, value=value, partition=count % int(PARTITIONS), on_delivery=delivered(value, now_us()))
+        producer.produce(
+            TOPIC, value=value, partition=count % int(PARTITIONS), on_delivery=delivered(value, now_us())
+        )
         count += 1
     producer.flush()
     say("drained", count)
 
 
 def consume():
-    consumer = Consumer({"bootstrap.servers": BOOTSTRAP, "group.id": GROUP, "auto.offset.reset": "earliest", "enable.auto.commit": False,
-                         **REQUESTS, **SESSION})
+    consumer = Consumer(
+        {
+            "bootstrap.servers": BOOTSTRAP,
+            "group.id": GROUP,
+            "auto.offset.reset": "earliest",
+            "enable.auto.commit": False,
+            **REQUESTS,
+            **SESSION,
+        }
+    )
     consumer.subscribe([TOPIC])
     while not ending.is_set():
         offsets = {}
