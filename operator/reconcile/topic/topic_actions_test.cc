@@ -1,5 +1,6 @@
 #include "operator/reconcile/topic/topic_actions.h"
 
+#include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
 #include "operator/reconcile/topic/testing/pass_fixture.h"

@@ -1,5 +1,6 @@
 #include "operator/reconcile/topic/topic_observer.h"
 
+#include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/describe_configs_request.h"
 #include "lib/kafka/messages/describe_configs_response.h"
 #include "operator/reconcile/topic/testing/pass_fixture.h"
