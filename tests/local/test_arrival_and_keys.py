@@ -7,7 +7,7 @@ from harness import packages
 from harness.lag_ledger import Ledger
 from harness.numbered_producer import NumberedProducer
 from harness.scenario import equal, eventually
-from local.operations import await_in_sync
+from local.operations import await_in_sync, await_scaled
 from local.world import LONG, MEASURED_WITHIN_S, SOON, topic
 
 PROTOCOLS = ("classic", "consumer")
@@ -53,6 +53,27 @@ class TestArrival:
         world.stop()
         world.start_again()
         eventually(is_correct, "the lag survives a restart of all processes", SOON, 0.5)
+
+
+class TestReassignedReplicas:
+    def test_lag_counts_from_the_arrival_at_the_previous_leader(self, world):
+        world.up(topic("events", partitions=3, replicas=1), brokers=3)
+        ledger = _clients(world)
+        records = [[partition, -1, 10] for partition in range(3)] * 2
+        arrived = ledger.call("produce", "events", records, "none")[0][2] / 1000
+        eventually(lambda: time.time() > arrived + 15, "the records have waited", LONG)
+        world.write("cluster.yaml", world.cluster(brokers=2))
+        await_scaled(world, [0, 1])
+        ledger.call("consume", "stuck", "events", 0, 1)
+
+        def is_correct():
+            for partition in "012":
+                began = time.time()
+                seconds = world.broker_total("kafka_consumergroup_lag_seconds", partition=partition)
+                ledger.check_age(seconds or 0, arrived, began, time.time(), f"the lag in {partition}")
+            return True
+
+        eventually(is_correct, "the lag includes the time before the reassignment", SOON, 0.5)
 
 
 class TestNewConsumers:

@@ -90,7 +90,10 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
   bytes_ += static_cast<int64_t>(records.size());
   if (!records.empty()) context_.counters.bytes.Increment(records.size());
   if (position.being_added) context_.counters.reassignment_bytes.Increment(records.size());
-  plan_.MoveTo(key, position, Offset(data.high_watermark));
+  const Offset high_watermark(data.high_watermark);
+  if (plan_.Position(key)->fetch_offset < high_watermark && position.fetch_offset >= high_watermark)
+    late_copies_[partition->name()] = partition;
+  plan_.MoveTo(key, position, high_watermark);
   if (context_.quota != nullptr && context_.quota->IsThrottled(partition->name()))
     Throttle(key, records.size());
   // A lag of zero does not prove that the copy is complete, because the high watermark stalls while too few

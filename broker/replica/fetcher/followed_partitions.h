@@ -7,6 +7,8 @@
 #pragma once
 
 #include <functional>
+#include <map>
+#include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/replica/fetcher/log_truncation.h"
@@ -104,6 +106,12 @@ class FollowedPartitions {
   // Truncates the logs, and then writes their checkpoints. `list_offsets` is the result of the requests for
   // the leader's offsets. A log that fails is fetched again after a delay.
   env::Task<void> Truncate(std::vector<PendingTruncation> truncations, Status list_offsets);
+  // Returns the partitions that have caught up with already committed records since the last call. Their logs
+  // know only when those records were copied, and not when they arrived.
+  std::map<TopicPartition, std::shared_ptr<Partition>> TakeLateCopies() {
+    return std::exchange(late_copies_, {});
+  }
+  bool has_late_copies() const { return !late_copies_.empty(); }
   // Makes HandleResponse() ignore all further partitions.
   void Stop() { stopped_ = true; }
 
@@ -127,6 +135,7 @@ class FollowedPartitions {
   FetchPlan plan_;
   absl::flat_hash_map<TopicIdPartition, std::shared_ptr<Partition>>
       partitions_;  // It has the keys of `plan_`.
+  std::map<TopicPartition, std::shared_ptr<Partition>> late_copies_;
   int64_t bytes_ = 0;
   bool stopped_ = false;
 };

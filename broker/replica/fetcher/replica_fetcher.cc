@@ -19,6 +19,17 @@ constexpr absl::Duration kConnectTimeout = absl::Seconds(2);
 
 constexpr int16_t k35Iv0 = 9, k35Iv1 = 10, k37Iv4 = 19, k39Iv0 = 21, k40Iv3 = 25, k41Iv1 = 27, k42Iv1 = 29;
 
+// Gives `partition` the arrival times of its leader. It may have appended more records since the leader's response.
+env::Task<Status> AdoptArrivalTimes(Partition& partition, kafka::ArrivalTimes times, int64_t now_ms) {
+  const auto adopt = [&](storage::Log& log, Offset) {
+    times.Trim(log.log_start_offset().value(), log.log_end_offset().value());
+    times.Add(log.log_end_offset().value(), now_ms, now_ms);
+    log.history().arrivals = std::move(times);
+    return OkStatus();
+  };
+  co_return co_await partition.WithLog(adopt, /*only_from_leader=*/false);
+}
+
 }  // namespace
 
 int16_t ReplicaFetchVersion(int16_t metadata_version) {
@@ -88,7 +99,7 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
     const int64_t now_ms = NowMs();
     if (!plan.AnyReady(now_ms)) {
       // An abandoned attempt would be reported as the loss of the leader.
-      if (plan.empty() && !connecting_) leader_.Disconnect();
+      if (plan.empty() && !connecting_ && !copying_times_) leader_.Disconnect();
       co_await WaitForChange(plan.next_due_ms());
       continue;
     }
@@ -173,8 +184,44 @@ env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
   if (session != SessionResult::kOk) co_return;
   connect_failures_ = 0;
   co_await partitions_.HandleResponse(response, pending_truncations_);
+  if (!stopped_ && partitions_.has_late_copies() && !std::exchange(copying_times_, true))
+    env::Spawn(executor_, CopyArrivalTimes(shared_from_this()));
   if (stopped_ || pending_truncations_.empty() || std::exchange(truncating_, true)) co_return;
   env::Spawn(executor_, RunTruncations(shared_from_this()));
+}
+
+// Without this, a reassigned replica would understate the consumers' lag once it leads. No record depends on the
+// times, so a failed request is not repeated. Apache Kafka ignores the field and reports no history.
+env::Task<void> ReplicaFetcher::CopyArrivalTimes([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
+  const env::RunningTasks::Hold hold = running_.Take();
+  while (partitions_.has_late_copies() && leader_.connected()) {
+    const auto copies = partitions_.TakeLateCopies();
+    kafka::ListOffsetsRequest request;
+    request.replica_id = options_.plan.node_id.value();
+    request.history_format = kafka::Text(kafka::PartitionHistory::kFormat);
+    for (const auto& [name, partition] : copies) {
+      if (request.topics.empty() || request.topics.back().name.view() != name.topic)
+        request.topics.emplace_back().name = name.topic;
+      request.topics.back().partitions.push_back(
+          {.partition_index = name.partition.value(), .timestamp = -1});
+    }
+    const int16_t version = ReplicaListOffsetsVersion(options_.metadata_version());
+    const kafka::VersionRange only_version{version, version};
+    const auto reply = co_await leader_.Call<kafka::ListOffsetsResponse>(std::move(request), only_version);
+    if (!reply.ok()) break;
+    for (const auto& topic : reply->message.topics) {
+      for (const auto& result : topic.partitions) {
+        const auto copy =
+            copies.find({std::string(topic.name.view()), PartitionIndex(result.partition_index)});
+        auto history = kafka::PartitionHistory::Parse(result.history ? result.history->view() : "");
+        if (copy == copies.end() || !history) continue;
+        const int64_t now_ms = executor_.clock().WallTimeMs();
+        (co_await AdoptArrivalTimes(*copy->second, std::move(history->arrivals), now_ms)).IgnoreError();
+      }
+    }
+  }
+  copying_times_ = false;
+  Wake();
 }
 
 // ---- The connection

@@ -40,6 +40,7 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   // These coroutines run independently of each other. `self` keeps this object alive while they run.
   env::Task<void> RunFetches(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> RunTruncations(std::shared_ptr<ReplicaFetcher> self);
+  env::Task<void> CopyArrivalTimes(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> OpenConnection(std::shared_ptr<ReplicaFetcher> self);
 
   // Makes the fetch loop return from WaitForChange().
@@ -72,8 +73,9 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   bool abort_scheduled_ = false;
   bool connecting_ = false;
   bool truncating_ = false;
+  bool copying_times_ = false;
   bool stopped_ = false;
-  env::RunningTasks running_;  // It counts RunFetches() and RunTruncations().
+  env::RunningTasks running_;  // It counts the coroutines that use the partitions.
   int64_t requests_ = 0;
   uint64_t quota_version_ = 0;  // The ReplicationQuota::version() for which the delays in the plan are valid.
   std::shared_ptr<env::OneShot<bool>> change_;  // It is set while the loop waits in WaitForChange().
