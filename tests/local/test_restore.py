@@ -88,7 +88,9 @@ def test_a_claim_that_waits_for_its_snapshot_is_kept(world):
     claim = world.start().until("PersistentVolumeClaim", "data-main-0", bool, "the claim exists")
     volume = {"name": "data", "size": "1Gi", "storageClassName": "standard"}
     world.write("cluster.yaml", world.cluster(brokers=1, storage={"volumes": [volume]}))
-    world.until("Cluster", "main", lambda c: condition(c, "Degraded").get("status") == "True", "it waits")
+    world.until(
+        "Pod", "main-broker-0", lambda pod: "not bound yet" in str(pod), "the Pod waits for the claim"
+    )
     equal(claim["metadata"]["uid"], uid_of(world, "PersistentVolumeClaim", "data-main-0"), "the claim")
 
 

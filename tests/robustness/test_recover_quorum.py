@@ -58,6 +58,8 @@ def recover(node, *words, code=0, stdin=None):
 
 
 def replace_disks(nodes):
+    # Nodes that return while the leader is still in office copy its log, and then need no recovery.
+    await_no_leader(nodes[0].cluster)
     for node in nodes:
         shutil.rmtree(node.data)
         node.forget()
