@@ -59,12 +59,8 @@ spec:
               default: {}
               description: The desired state of the cluster.
               properties:
-                affinity:
-                  description: The affinity of the Pods (core/v1 Affinity). If omitted, brokers prefer nodes that run no other broker of the cluster.
-                  type: object
-                  x-kubernetes-preserve-unknown-fields: true
                 authorization:
-                  description: "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It requires internal TLS. If omitted, every client may do everything."
+                  description: "Lets clients do only what ACLs allow. `authorization: {}` is sufficient. It requires internal TLS. If omitted, every client may do everything. A change causes a rolling restart."
                   properties:
                     superUsers:
                       description: The user names that may do everything, such as `CN=admin` for a certificate or `admin` for a password. If omitted, only the nodes and the operator may.
@@ -72,7 +68,6 @@ spec:
                         type: string
                       maxItems: 64
                       type: array
-                      x-kubernetes-list-type: atomic
                   type: object
                 autoscaling:
                   description: Lets the operator change `brokers` to match the load. Leave `brokers` out of your manifest, because every apply would reset the number. If omitted, the number of brokers stays as it is.
@@ -157,14 +152,12 @@ spec:
                       type: integer
                     mode:
                       default: Auto
-                      description: Selects what the operator does when the load of the brokers is uneven. `Auto` moves replicas. `Approve` shows a plan in `status.plan` and carries it out when the annotation `dohle.dev/approve` contains its id. `Disabled` does nothing; its former name `Off` still works. In every mode, the operator moves replicas to drain a broker, to change a replication factor, to satisfy racks and to relieve a full disk.
+                      description: Selects what the operator does when the load of the brokers is uneven. `Auto` moves replicas. `Approve` shows a plan in `status.plan` and carries it out when the annotation `dohle.dev/approve` contains its id. `Disabled` does nothing. In every mode, the operator moves replicas to drain a broker, to change a replication factor, to satisfy racks and to relieve a full disk.
                       enum:
                         - Auto
                         - Approve
                         - Disabled
-                        - "Off"
-                        - false
-                      x-kubernetes-preserve-unknown-fields: true
+                      type: string
                     networkBytesPerSecond:
                       default: "125M"
                       description: "The capacity of a broker's network in each direction. Only `throttle: Auto` uses it."
@@ -178,15 +171,12 @@ spec:
                           rule: type(self) in [type(0)] || isQuantity(self)
                     throttle:
                       default: Auto
-                      description: Limits the bytes per second that each broker sends and receives for replicas that are being copied. `Auto` uses 80% of the part of `networkBytesPerSecond` that the busiest broker leaves free, but at least 20% of that broker's traffic and 1 MiB. `Disabled` or `Off` sets no limit. The operator sets the throttle before it moves replicas and removes it afterwards. It does not change a cluster-wide throttle that an administrator has set.
+                      description: Limits the bytes per second that each broker sends and receives for replicas that are being copied. `Auto` uses 80% of the part of `networkBytesPerSecond` that the busiest broker leaves free, but at least 20% of that broker's traffic and 1 MiB. `Disabled` sets no limit. The operator sets the throttle before it moves replicas and removes it afterwards. It does not change a cluster-wide throttle that an administrator has set.
                       maxLength: 32
                       maximum: 999999999999999
                       minimum: 1
-                      not:
-                        enum:
-                          - true
-                      pattern: "^(Auto|Disabled|Off|[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?)$"
-                      x-kubernetes-preserve-unknown-fields: true
+                      pattern: "^(Auto|Disabled|[1-9][0-9]{0,14}([.][0-9]{1,9})?([kMGTPE]|[KMGTPE]i)?)$"
+                      x-kubernetes-int-or-string: true
                     tolerancePercent:
                       default: 10
                       description: Sets how far a broker's replicas, bytes, traffic and leaders may differ from the mean of all brokers.
@@ -266,7 +256,7 @@ spec:
                       type: integer
                   type: object
                 config:
-                  description: Kafka's broker properties, as in `server.properties`. An unknown key causes the condition `UnknownConfig` and no restart. A key that you remove returns to its default, unless the default would reduce retention or replication. In that case the previous value stays in effect until you set another one, and the condition `ConfigKept` reports it.
+                  description: Kafka's broker properties, as in `server.properties`. An unknown key causes the condition `UnknownConfig` and no restart. A key that you remove returns to its default, unless the default would reduce retention or replication. In that case the previous value stays in effect until you set another one, and the condition `ConfigKept` reports it. A change causes a rolling restart, unless the brokers can apply it while they run.
                   maxProperties: 256
                   properties:
                     advertised.listeners:
@@ -422,24 +412,2276 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 controllers:
-                  description: The number of brokers that vote in the metadata quorum, which must be odd. The operator chooses the voters. If omitted, there is 1 voter among 1 or 2 brokers, 3 among 3 to 6 brokers, and 5 among more. A larger number that was set before stays in effect.
-                  format: int32
-                  maximum: 9
-                  minimum: 1
-                  type: integer
-                  x-kubernetes-validations:
-                    - message: The number of voters must be odd, because an additional voter that makes it even tolerates no additional failure.
-                      rule: self % 2 == 1
-                dedicatedControllers:
-                  description: "Runs the metadata quorum on separate nodes, named `NAME-controller-1000` and upwards, instead of on the brokers. You can add them to a running cluster: the operator moves the quorum first and then restarts the brokers in their new role. If omitted, existing dedicated controllers stay. To remove them, replace this field with `controllers`."
+                  description: Configures the voters of the metadata quorum.
                   properties:
+                    mode:
+                      description: With `Combined`, some of the brokers vote. With `Dedicated`, the quorum runs on separate nodes, named `NAME-controller-1000` and upwards. When you change the mode, the operator moves the quorum and restarts the brokers in their new role. If omitted, the mode stays as it is.
+                      enum:
+                        - Combined
+                        - Dedicated
+                      type: string
                     podTemplate:
-                      description: Replaces `spec.podTemplate` for the controllers. If omitted, they use that template.
+                      description: Configures the Pods of dedicated controllers. If omitted, they use `spec.podTemplate`.
                       properties:
-                        spec:
-                          description: The `securityContext`, `volumes`, `initContainers` and `containers` of a core/v1 PodSpec. The container named `broker` adds `env`, `envFrom`, `volumeMounts` and `securityContext` to the node's own container. All other containers are sidecars.
+                        livenessProbe:
+                          default: {}
+                          description: Configures when Kubernetes restarts a node that does not respond. A change causes a rolling restart.
+                          properties:
+                            failureThreshold:
+                              default: 6
+                              description: The number of consecutive failures after which Kubernetes acts.
+                              format: int32
+                              maximum: 1000
+                              minimum: 1
+                              type: integer
+                            periodSeconds:
+                              default: 5
+                              description: The interval between two probes.
+                              format: int32
+                              maximum: 3600
+                              minimum: 1
+                              type: integer
+                            timeoutSeconds:
+                              default: 3
+                              description: The time after which a probe without a response fails.
+                              format: int32
+                              maximum: 3600
+                              minimum: 1
+                              type: integer
                           type: object
-                          x-kubernetes-preserve-unknown-fields: true
+                        metadata:
+                          description: Labels and annotations that the operator adds to the Pods.
+                          properties:
+                            annotations:
+                              description: Additional annotations.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            labels:
+                              additionalProperties:
+                                x-kubernetes-int-or-string: true
+                              description: Additional labels.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-validations:
+                                - message: The label prefixes dohle.dev/ and app.kubernetes.io/ are reserved for the operator. Choose another prefix.
+                                  rule: "self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))"
+                          type: object
+                        readinessProbe:
+                          default: {}
+                          description: Configures when Kubernetes removes a node from the Services. A change causes a rolling restart.
+                          properties:
+                            failureThreshold:
+                              default: 6
+                              description: The number of consecutive failures after which Kubernetes acts.
+                              format: int32
+                              maximum: 1000
+                              minimum: 1
+                              type: integer
+                            periodSeconds:
+                              default: 5
+                              description: The interval between two probes.
+                              format: int32
+                              maximum: 3600
+                              minimum: 1
+                              type: integer
+                            timeoutSeconds:
+                              default: 3
+                              description: The time after which a probe without a response fails.
+                              format: int32
+                              maximum: 3600
+                              minimum: 1
+                              type: integer
+                          type: object
+                        spec:
+                          default: {}
+                          description: The fields of a core/v1 PodSpec that you can set.
+                          properties:
+                            affinity:
+                              description: The affinity of the Pods. If omitted, they prefer Nodes that run no other Pod of their role. A change causes a rolling restart.
+                              properties:
+                                nodeAffinity:
+                                  properties:
+                                    preferredDuringSchedulingIgnoredDuringExecution:
+                                      items:
+                                        properties:
+                                          preference:
+                                            properties:
+                                              matchExpressions:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                        - Gt
+                                                        - Lt
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                              matchFields:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                        - Gt
+                                                        - Lt
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                            type: object
+                                          weight:
+                                            type: integer
+                                        required:
+                                          - weight
+                                          - preference
+                                        type: object
+                                      type: array
+                                    requiredDuringSchedulingIgnoredDuringExecution:
+                                      properties:
+                                        nodeSelectorTerms:
+                                          items:
+                                            properties:
+                                              matchExpressions:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                        - Gt
+                                                        - Lt
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                              matchFields:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                        - Gt
+                                                        - Lt
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                            type: object
+                                          type: array
+                                      required:
+                                        - nodeSelectorTerms
+                                      type: object
+                                  type: object
+                                podAffinity:
+                                  properties:
+                                    preferredDuringSchedulingIgnoredDuringExecution:
+                                      items:
+                                        properties:
+                                          podAffinityTerm:
+                                            properties:
+                                              labelSelector:
+                                                properties:
+                                                  matchExpressions:
+                                                    items:
+                                                      properties:
+                                                        key:
+                                                          type: string
+                                                        operator:
+                                                          enum:
+                                                            - In
+                                                            - NotIn
+                                                            - Exists
+                                                            - DoesNotExist
+                                                          type: string
+                                                        values:
+                                                          items:
+                                                            type: string
+                                                          type: array
+                                                      required:
+                                                        - key
+                                                        - operator
+                                                      type: object
+                                                    type: array
+                                                  matchLabels:
+                                                    additionalProperties:
+                                                      type: string
+                                                    type: object
+                                                type: object
+                                              matchLabelKeys:
+                                                items:
+                                                  type: string
+                                                type: array
+                                              mismatchLabelKeys:
+                                                items:
+                                                  type: string
+                                                type: array
+                                              namespaceSelector:
+                                                properties:
+                                                  matchExpressions:
+                                                    items:
+                                                      properties:
+                                                        key:
+                                                          type: string
+                                                        operator:
+                                                          enum:
+                                                            - In
+                                                            - NotIn
+                                                            - Exists
+                                                            - DoesNotExist
+                                                          type: string
+                                                        values:
+                                                          items:
+                                                            type: string
+                                                          type: array
+                                                      required:
+                                                        - key
+                                                        - operator
+                                                      type: object
+                                                    type: array
+                                                  matchLabels:
+                                                    additionalProperties:
+                                                      type: string
+                                                    type: object
+                                                type: object
+                                              namespaces:
+                                                items:
+                                                  type: string
+                                                type: array
+                                              topologyKey:
+                                                type: string
+                                            required:
+                                              - topologyKey
+                                            type: object
+                                          weight:
+                                            type: integer
+                                        required:
+                                          - weight
+                                          - podAffinityTerm
+                                        type: object
+                                      type: array
+                                    requiredDuringSchedulingIgnoredDuringExecution:
+                                      items:
+                                        properties:
+                                          labelSelector:
+                                            properties:
+                                              matchExpressions:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  type: string
+                                                type: object
+                                            type: object
+                                          matchLabelKeys:
+                                            items:
+                                              type: string
+                                            type: array
+                                          mismatchLabelKeys:
+                                            items:
+                                              type: string
+                                            type: array
+                                          namespaceSelector:
+                                            properties:
+                                              matchExpressions:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  type: string
+                                                type: object
+                                            type: object
+                                          namespaces:
+                                            items:
+                                              type: string
+                                            type: array
+                                          topologyKey:
+                                            type: string
+                                        required:
+                                          - topologyKey
+                                        type: object
+                                      type: array
+                                  type: object
+                                podAntiAffinity:
+                                  properties:
+                                    preferredDuringSchedulingIgnoredDuringExecution:
+                                      items:
+                                        properties:
+                                          podAffinityTerm:
+                                            properties:
+                                              labelSelector:
+                                                properties:
+                                                  matchExpressions:
+                                                    items:
+                                                      properties:
+                                                        key:
+                                                          type: string
+                                                        operator:
+                                                          enum:
+                                                            - In
+                                                            - NotIn
+                                                            - Exists
+                                                            - DoesNotExist
+                                                          type: string
+                                                        values:
+                                                          items:
+                                                            type: string
+                                                          type: array
+                                                      required:
+                                                        - key
+                                                        - operator
+                                                      type: object
+                                                    type: array
+                                                  matchLabels:
+                                                    additionalProperties:
+                                                      type: string
+                                                    type: object
+                                                type: object
+                                              matchLabelKeys:
+                                                items:
+                                                  type: string
+                                                type: array
+                                              mismatchLabelKeys:
+                                                items:
+                                                  type: string
+                                                type: array
+                                              namespaceSelector:
+                                                properties:
+                                                  matchExpressions:
+                                                    items:
+                                                      properties:
+                                                        key:
+                                                          type: string
+                                                        operator:
+                                                          enum:
+                                                            - In
+                                                            - NotIn
+                                                            - Exists
+                                                            - DoesNotExist
+                                                          type: string
+                                                        values:
+                                                          items:
+                                                            type: string
+                                                          type: array
+                                                      required:
+                                                        - key
+                                                        - operator
+                                                      type: object
+                                                    type: array
+                                                  matchLabels:
+                                                    additionalProperties:
+                                                      type: string
+                                                    type: object
+                                                type: object
+                                              namespaces:
+                                                items:
+                                                  type: string
+                                                type: array
+                                              topologyKey:
+                                                type: string
+                                            required:
+                                              - topologyKey
+                                            type: object
+                                          weight:
+                                            type: integer
+                                        required:
+                                          - weight
+                                          - podAffinityTerm
+                                        type: object
+                                      type: array
+                                    requiredDuringSchedulingIgnoredDuringExecution:
+                                      items:
+                                        properties:
+                                          labelSelector:
+                                            properties:
+                                              matchExpressions:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  type: string
+                                                type: object
+                                            type: object
+                                          matchLabelKeys:
+                                            items:
+                                              type: string
+                                            type: array
+                                          mismatchLabelKeys:
+                                            items:
+                                              type: string
+                                            type: array
+                                          namespaceSelector:
+                                            properties:
+                                              matchExpressions:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  type: string
+                                                type: object
+                                            type: object
+                                          namespaces:
+                                            items:
+                                              type: string
+                                            type: array
+                                          topologyKey:
+                                            type: string
+                                        required:
+                                          - topologyKey
+                                        type: object
+                                      type: array
+                                  type: object
+                              type: object
+                            containers:
+                              description: The container named `broker` adds `env`, `envFrom`, `volumeMounts` and `securityContext` to the node's own container. All other containers are sidecars. A change restarts one node first, and the others after its trial.
+                              items:
+                                properties:
+                                  args:
+                                    items:
+                                      type: string
+                                    type: array
+                                  command:
+                                    items:
+                                      type: string
+                                    type: array
+                                  env:
+                                    items:
+                                      properties:
+                                        name:
+                                          type: string
+                                        value:
+                                          type: string
+                                        valueFrom:
+                                          properties:
+                                            configMapKeyRef:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                name:
+                                                  type: string
+                                                optional:
+                                                  type: boolean
+                                              required:
+                                                - key
+                                              type: object
+                                            fieldRef:
+                                              properties:
+                                                apiVersion:
+                                                  type: string
+                                                fieldPath:
+                                                  type: string
+                                              required:
+                                                - fieldPath
+                                              type: object
+                                            fileKeyRef:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                optional:
+                                                  type: boolean
+                                                path:
+                                                  type: string
+                                                volumeName:
+                                                  type: string
+                                              required:
+                                                - key
+                                                - path
+                                                - volumeName
+                                              type: object
+                                            resourceFieldRef:
+                                              properties:
+                                                containerName:
+                                                  type: string
+                                                divisor:
+                                                  pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                                  x-kubernetes-preserve-unknown-fields: true
+                                                resource:
+                                                  type: string
+                                              required:
+                                                - resource
+                                              type: object
+                                            secretKeyRef:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                name:
+                                                  type: string
+                                                optional:
+                                                  type: boolean
+                                              required:
+                                                - key
+                                              type: object
+                                          type: object
+                                      required:
+                                        - name
+                                      type: object
+                                    type: array
+                                  envFrom:
+                                    items:
+                                      properties:
+                                        configMapRef:
+                                          properties:
+                                            name:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                          type: object
+                                        prefix:
+                                          type: string
+                                        secretRef:
+                                          properties:
+                                            name:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                          type: object
+                                      type: object
+                                    type: array
+                                  image:
+                                    type: string
+                                  imagePullPolicy:
+                                    enum:
+                                      - Always
+                                      - IfNotPresent
+                                      - Never
+                                    type: string
+                                  lifecycle:
+                                    properties:
+                                      postStart:
+                                        properties:
+                                          exec:
+                                            properties:
+                                              command:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          httpGet:
+                                            properties:
+                                              host:
+                                                type: string
+                                              httpHeaders:
+                                                items:
+                                                  properties:
+                                                    name:
+                                                      type: string
+                                                    value:
+                                                      type: string
+                                                  required:
+                                                    - name
+                                                    - value
+                                                  type: object
+                                                type: array
+                                              path:
+                                                type: string
+                                              port:
+                                                x-kubernetes-int-or-string: true
+                                              scheme:
+                                                enum:
+                                                  - HTTP
+                                                  - HTTPS
+                                                type: string
+                                            required:
+                                              - port
+                                            type: object
+                                          sleep:
+                                            properties:
+                                              seconds:
+                                                type: integer
+                                            required:
+                                              - seconds
+                                            type: object
+                                          tcpSocket:
+                                            properties:
+                                              host:
+                                                type: string
+                                              port:
+                                                x-kubernetes-int-or-string: true
+                                            required:
+                                              - port
+                                            type: object
+                                        type: object
+                                      preStop:
+                                        properties:
+                                          exec:
+                                            properties:
+                                              command:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          httpGet:
+                                            properties:
+                                              host:
+                                                type: string
+                                              httpHeaders:
+                                                items:
+                                                  properties:
+                                                    name:
+                                                      type: string
+                                                    value:
+                                                      type: string
+                                                  required:
+                                                    - name
+                                                    - value
+                                                  type: object
+                                                type: array
+                                              path:
+                                                type: string
+                                              port:
+                                                x-kubernetes-int-or-string: true
+                                              scheme:
+                                                enum:
+                                                  - HTTP
+                                                  - HTTPS
+                                                type: string
+                                            required:
+                                              - port
+                                            type: object
+                                          sleep:
+                                            properties:
+                                              seconds:
+                                                type: integer
+                                            required:
+                                              - seconds
+                                            type: object
+                                          tcpSocket:
+                                            properties:
+                                              host:
+                                                type: string
+                                              port:
+                                                x-kubernetes-int-or-string: true
+                                            required:
+                                              - port
+                                            type: object
+                                        type: object
+                                      stopSignal:
+                                        type: string
+                                    type: object
+                                  livenessProbe:
+                                    properties:
+                                      exec:
+                                        properties:
+                                          command:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      failureThreshold:
+                                        type: integer
+                                      grpc:
+                                        properties:
+                                          port:
+                                            type: integer
+                                          service:
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      httpGet:
+                                        properties:
+                                          host:
+                                            type: string
+                                          httpHeaders:
+                                            items:
+                                              properties:
+                                                name:
+                                                  type: string
+                                                value:
+                                                  type: string
+                                              required:
+                                                - name
+                                                - value
+                                              type: object
+                                            type: array
+                                          path:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                          scheme:
+                                            enum:
+                                              - HTTP
+                                              - HTTPS
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      initialDelaySeconds:
+                                        type: integer
+                                      periodSeconds:
+                                        type: integer
+                                      successThreshold:
+                                        type: integer
+                                      tcpSocket:
+                                        properties:
+                                          host:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                        required:
+                                          - port
+                                        type: object
+                                      terminationGracePeriodSeconds:
+                                        type: integer
+                                      timeoutSeconds:
+                                        type: integer
+                                    type: object
+                                  name:
+                                    type: string
+                                  ports:
+                                    items:
+                                      properties:
+                                        containerPort:
+                                          type: integer
+                                        hostIP:
+                                          type: string
+                                        hostPort:
+                                          type: integer
+                                        name:
+                                          type: string
+                                        protocol:
+                                          enum:
+                                            - TCP
+                                            - UDP
+                                            - SCTP
+                                          type: string
+                                      required:
+                                        - containerPort
+                                      type: object
+                                    type: array
+                                  readinessProbe:
+                                    properties:
+                                      exec:
+                                        properties:
+                                          command:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      failureThreshold:
+                                        type: integer
+                                      grpc:
+                                        properties:
+                                          port:
+                                            type: integer
+                                          service:
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      httpGet:
+                                        properties:
+                                          host:
+                                            type: string
+                                          httpHeaders:
+                                            items:
+                                              properties:
+                                                name:
+                                                  type: string
+                                                value:
+                                                  type: string
+                                              required:
+                                                - name
+                                                - value
+                                              type: object
+                                            type: array
+                                          path:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                          scheme:
+                                            enum:
+                                              - HTTP
+                                              - HTTPS
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      initialDelaySeconds:
+                                        type: integer
+                                      periodSeconds:
+                                        type: integer
+                                      successThreshold:
+                                        type: integer
+                                      tcpSocket:
+                                        properties:
+                                          host:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                        required:
+                                          - port
+                                        type: object
+                                      terminationGracePeriodSeconds:
+                                        type: integer
+                                      timeoutSeconds:
+                                        type: integer
+                                    type: object
+                                  resizePolicy:
+                                    items:
+                                      properties:
+                                        resourceName:
+                                          type: string
+                                        restartPolicy:
+                                          type: string
+                                      required:
+                                        - resourceName
+                                        - restartPolicy
+                                      type: object
+                                    type: array
+                                  resources:
+                                    properties:
+                                      claims:
+                                        items:
+                                          properties:
+                                            name:
+                                              type: string
+                                            request:
+                                              type: string
+                                          required:
+                                            - name
+                                          type: object
+                                        type: array
+                                      limits:
+                                        additionalProperties:
+                                          pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                          x-kubernetes-preserve-unknown-fields: true
+                                        type: object
+                                      requests:
+                                        additionalProperties:
+                                          pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                          x-kubernetes-preserve-unknown-fields: true
+                                        type: object
+                                    type: object
+                                  restartPolicy:
+                                    type: string
+                                  restartPolicyRules:
+                                    items:
+                                      type: object
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    type: array
+                                  securityContext:
+                                    properties:
+                                      allowPrivilegeEscalation:
+                                        type: boolean
+                                      appArmorProfile:
+                                        properties:
+                                          localhostProfile:
+                                            type: string
+                                          type:
+                                            enum:
+                                              - RuntimeDefault
+                                              - Localhost
+                                              - Unconfined
+                                            type: string
+                                        required:
+                                          - type
+                                        type: object
+                                      capabilities:
+                                        properties:
+                                          add:
+                                            items:
+                                              type: string
+                                            type: array
+                                          drop:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      privileged:
+                                        type: boolean
+                                      procMount:
+                                        type: string
+                                      readOnlyRootFilesystem:
+                                        type: boolean
+                                      runAsGroup:
+                                        type: integer
+                                      runAsNonRoot:
+                                        type: boolean
+                                      runAsUser:
+                                        type: integer
+                                      seLinuxOptions:
+                                        properties:
+                                          level:
+                                            type: string
+                                          role:
+                                            type: string
+                                          type:
+                                            type: string
+                                          user:
+                                            type: string
+                                        type: object
+                                      seccompProfile:
+                                        properties:
+                                          localhostProfile:
+                                            type: string
+                                          type:
+                                            enum:
+                                              - RuntimeDefault
+                                              - Localhost
+                                              - Unconfined
+                                            type: string
+                                        required:
+                                          - type
+                                        type: object
+                                      windowsOptions:
+                                        type: object
+                                        x-kubernetes-preserve-unknown-fields: true
+                                    type: object
+                                  startupProbe:
+                                    properties:
+                                      exec:
+                                        properties:
+                                          command:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      failureThreshold:
+                                        type: integer
+                                      grpc:
+                                        properties:
+                                          port:
+                                            type: integer
+                                          service:
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      httpGet:
+                                        properties:
+                                          host:
+                                            type: string
+                                          httpHeaders:
+                                            items:
+                                              properties:
+                                                name:
+                                                  type: string
+                                                value:
+                                                  type: string
+                                              required:
+                                                - name
+                                                - value
+                                              type: object
+                                            type: array
+                                          path:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                          scheme:
+                                            enum:
+                                              - HTTP
+                                              - HTTPS
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      initialDelaySeconds:
+                                        type: integer
+                                      periodSeconds:
+                                        type: integer
+                                      successThreshold:
+                                        type: integer
+                                      tcpSocket:
+                                        properties:
+                                          host:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                        required:
+                                          - port
+                                        type: object
+                                      terminationGracePeriodSeconds:
+                                        type: integer
+                                      timeoutSeconds:
+                                        type: integer
+                                    type: object
+                                  stdin:
+                                    type: boolean
+                                  stdinOnce:
+                                    type: boolean
+                                  terminationMessagePath:
+                                    type: string
+                                  terminationMessagePolicy:
+                                    type: string
+                                  tty:
+                                    type: boolean
+                                  volumeDevices:
+                                    items:
+                                      properties:
+                                        devicePath:
+                                          type: string
+                                        name:
+                                          type: string
+                                      required:
+                                        - name
+                                        - devicePath
+                                      type: object
+                                    type: array
+                                  volumeMounts:
+                                    items:
+                                      properties:
+                                        mountPath:
+                                          type: string
+                                        mountPropagation:
+                                          type: string
+                                        name:
+                                          type: string
+                                        readOnly:
+                                          type: boolean
+                                        recursiveReadOnly:
+                                          type: string
+                                        subPath:
+                                          type: string
+                                        subPathExpr:
+                                          type: string
+                                      required:
+                                        - name
+                                        - mountPath
+                                      type: object
+                                    type: array
+                                  workingDir:
+                                    type: string
+                                required:
+                                  - name
+                                type: object
+                              type: array
+                            initContainers:
+                              description: Additional init containers. A change restarts one node first, and the others after its trial.
+                              items:
+                                properties:
+                                  args:
+                                    items:
+                                      type: string
+                                    type: array
+                                  command:
+                                    items:
+                                      type: string
+                                    type: array
+                                  env:
+                                    items:
+                                      properties:
+                                        name:
+                                          type: string
+                                        value:
+                                          type: string
+                                        valueFrom:
+                                          properties:
+                                            configMapKeyRef:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                name:
+                                                  type: string
+                                                optional:
+                                                  type: boolean
+                                              required:
+                                                - key
+                                              type: object
+                                            fieldRef:
+                                              properties:
+                                                apiVersion:
+                                                  type: string
+                                                fieldPath:
+                                                  type: string
+                                              required:
+                                                - fieldPath
+                                              type: object
+                                            fileKeyRef:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                optional:
+                                                  type: boolean
+                                                path:
+                                                  type: string
+                                                volumeName:
+                                                  type: string
+                                              required:
+                                                - key
+                                                - path
+                                                - volumeName
+                                              type: object
+                                            resourceFieldRef:
+                                              properties:
+                                                containerName:
+                                                  type: string
+                                                divisor:
+                                                  pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                                  x-kubernetes-preserve-unknown-fields: true
+                                                resource:
+                                                  type: string
+                                              required:
+                                                - resource
+                                              type: object
+                                            secretKeyRef:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                name:
+                                                  type: string
+                                                optional:
+                                                  type: boolean
+                                              required:
+                                                - key
+                                              type: object
+                                          type: object
+                                      required:
+                                        - name
+                                      type: object
+                                    type: array
+                                  envFrom:
+                                    items:
+                                      properties:
+                                        configMapRef:
+                                          properties:
+                                            name:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                          type: object
+                                        prefix:
+                                          type: string
+                                        secretRef:
+                                          properties:
+                                            name:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                          type: object
+                                      type: object
+                                    type: array
+                                  image:
+                                    type: string
+                                  imagePullPolicy:
+                                    enum:
+                                      - Always
+                                      - IfNotPresent
+                                      - Never
+                                    type: string
+                                  lifecycle:
+                                    properties:
+                                      postStart:
+                                        properties:
+                                          exec:
+                                            properties:
+                                              command:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          httpGet:
+                                            properties:
+                                              host:
+                                                type: string
+                                              httpHeaders:
+                                                items:
+                                                  properties:
+                                                    name:
+                                                      type: string
+                                                    value:
+                                                      type: string
+                                                  required:
+                                                    - name
+                                                    - value
+                                                  type: object
+                                                type: array
+                                              path:
+                                                type: string
+                                              port:
+                                                x-kubernetes-int-or-string: true
+                                              scheme:
+                                                enum:
+                                                  - HTTP
+                                                  - HTTPS
+                                                type: string
+                                            required:
+                                              - port
+                                            type: object
+                                          sleep:
+                                            properties:
+                                              seconds:
+                                                type: integer
+                                            required:
+                                              - seconds
+                                            type: object
+                                          tcpSocket:
+                                            properties:
+                                              host:
+                                                type: string
+                                              port:
+                                                x-kubernetes-int-or-string: true
+                                            required:
+                                              - port
+                                            type: object
+                                        type: object
+                                      preStop:
+                                        properties:
+                                          exec:
+                                            properties:
+                                              command:
+                                                items:
+                                                  type: string
+                                                type: array
+                                            type: object
+                                          httpGet:
+                                            properties:
+                                              host:
+                                                type: string
+                                              httpHeaders:
+                                                items:
+                                                  properties:
+                                                    name:
+                                                      type: string
+                                                    value:
+                                                      type: string
+                                                  required:
+                                                    - name
+                                                    - value
+                                                  type: object
+                                                type: array
+                                              path:
+                                                type: string
+                                              port:
+                                                x-kubernetes-int-or-string: true
+                                              scheme:
+                                                enum:
+                                                  - HTTP
+                                                  - HTTPS
+                                                type: string
+                                            required:
+                                              - port
+                                            type: object
+                                          sleep:
+                                            properties:
+                                              seconds:
+                                                type: integer
+                                            required:
+                                              - seconds
+                                            type: object
+                                          tcpSocket:
+                                            properties:
+                                              host:
+                                                type: string
+                                              port:
+                                                x-kubernetes-int-or-string: true
+                                            required:
+                                              - port
+                                            type: object
+                                        type: object
+                                      stopSignal:
+                                        type: string
+                                    type: object
+                                  livenessProbe:
+                                    properties:
+                                      exec:
+                                        properties:
+                                          command:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      failureThreshold:
+                                        type: integer
+                                      grpc:
+                                        properties:
+                                          port:
+                                            type: integer
+                                          service:
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      httpGet:
+                                        properties:
+                                          host:
+                                            type: string
+                                          httpHeaders:
+                                            items:
+                                              properties:
+                                                name:
+                                                  type: string
+                                                value:
+                                                  type: string
+                                              required:
+                                                - name
+                                                - value
+                                              type: object
+                                            type: array
+                                          path:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                          scheme:
+                                            enum:
+                                              - HTTP
+                                              - HTTPS
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      initialDelaySeconds:
+                                        type: integer
+                                      periodSeconds:
+                                        type: integer
+                                      successThreshold:
+                                        type: integer
+                                      tcpSocket:
+                                        properties:
+                                          host:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                        required:
+                                          - port
+                                        type: object
+                                      terminationGracePeriodSeconds:
+                                        type: integer
+                                      timeoutSeconds:
+                                        type: integer
+                                    type: object
+                                  name:
+                                    type: string
+                                  ports:
+                                    items:
+                                      properties:
+                                        containerPort:
+                                          type: integer
+                                        hostIP:
+                                          type: string
+                                        hostPort:
+                                          type: integer
+                                        name:
+                                          type: string
+                                        protocol:
+                                          enum:
+                                            - TCP
+                                            - UDP
+                                            - SCTP
+                                          type: string
+                                      required:
+                                        - containerPort
+                                      type: object
+                                    type: array
+                                  readinessProbe:
+                                    properties:
+                                      exec:
+                                        properties:
+                                          command:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      failureThreshold:
+                                        type: integer
+                                      grpc:
+                                        properties:
+                                          port:
+                                            type: integer
+                                          service:
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      httpGet:
+                                        properties:
+                                          host:
+                                            type: string
+                                          httpHeaders:
+                                            items:
+                                              properties:
+                                                name:
+                                                  type: string
+                                                value:
+                                                  type: string
+                                              required:
+                                                - name
+                                                - value
+                                              type: object
+                                            type: array
+                                          path:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                          scheme:
+                                            enum:
+                                              - HTTP
+                                              - HTTPS
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      initialDelaySeconds:
+                                        type: integer
+                                      periodSeconds:
+                                        type: integer
+                                      successThreshold:
+                                        type: integer
+                                      tcpSocket:
+                                        properties:
+                                          host:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                        required:
+                                          - port
+                                        type: object
+                                      terminationGracePeriodSeconds:
+                                        type: integer
+                                      timeoutSeconds:
+                                        type: integer
+                                    type: object
+                                  resizePolicy:
+                                    items:
+                                      properties:
+                                        resourceName:
+                                          type: string
+                                        restartPolicy:
+                                          type: string
+                                      required:
+                                        - resourceName
+                                        - restartPolicy
+                                      type: object
+                                    type: array
+                                  resources:
+                                    properties:
+                                      claims:
+                                        items:
+                                          properties:
+                                            name:
+                                              type: string
+                                            request:
+                                              type: string
+                                          required:
+                                            - name
+                                          type: object
+                                        type: array
+                                      limits:
+                                        additionalProperties:
+                                          pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                          x-kubernetes-preserve-unknown-fields: true
+                                        type: object
+                                      requests:
+                                        additionalProperties:
+                                          pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                          x-kubernetes-preserve-unknown-fields: true
+                                        type: object
+                                    type: object
+                                  restartPolicy:
+                                    type: string
+                                  restartPolicyRules:
+                                    items:
+                                      type: object
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    type: array
+                                  securityContext:
+                                    properties:
+                                      allowPrivilegeEscalation:
+                                        type: boolean
+                                      appArmorProfile:
+                                        properties:
+                                          localhostProfile:
+                                            type: string
+                                          type:
+                                            enum:
+                                              - RuntimeDefault
+                                              - Localhost
+                                              - Unconfined
+                                            type: string
+                                        required:
+                                          - type
+                                        type: object
+                                      capabilities:
+                                        properties:
+                                          add:
+                                            items:
+                                              type: string
+                                            type: array
+                                          drop:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      privileged:
+                                        type: boolean
+                                      procMount:
+                                        type: string
+                                      readOnlyRootFilesystem:
+                                        type: boolean
+                                      runAsGroup:
+                                        type: integer
+                                      runAsNonRoot:
+                                        type: boolean
+                                      runAsUser:
+                                        type: integer
+                                      seLinuxOptions:
+                                        properties:
+                                          level:
+                                            type: string
+                                          role:
+                                            type: string
+                                          type:
+                                            type: string
+                                          user:
+                                            type: string
+                                        type: object
+                                      seccompProfile:
+                                        properties:
+                                          localhostProfile:
+                                            type: string
+                                          type:
+                                            enum:
+                                              - RuntimeDefault
+                                              - Localhost
+                                              - Unconfined
+                                            type: string
+                                        required:
+                                          - type
+                                        type: object
+                                      windowsOptions:
+                                        type: object
+                                        x-kubernetes-preserve-unknown-fields: true
+                                    type: object
+                                  startupProbe:
+                                    properties:
+                                      exec:
+                                        properties:
+                                          command:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      failureThreshold:
+                                        type: integer
+                                      grpc:
+                                        properties:
+                                          port:
+                                            type: integer
+                                          service:
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      httpGet:
+                                        properties:
+                                          host:
+                                            type: string
+                                          httpHeaders:
+                                            items:
+                                              properties:
+                                                name:
+                                                  type: string
+                                                value:
+                                                  type: string
+                                              required:
+                                                - name
+                                                - value
+                                              type: object
+                                            type: array
+                                          path:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                          scheme:
+                                            enum:
+                                              - HTTP
+                                              - HTTPS
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      initialDelaySeconds:
+                                        type: integer
+                                      periodSeconds:
+                                        type: integer
+                                      successThreshold:
+                                        type: integer
+                                      tcpSocket:
+                                        properties:
+                                          host:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                        required:
+                                          - port
+                                        type: object
+                                      terminationGracePeriodSeconds:
+                                        type: integer
+                                      timeoutSeconds:
+                                        type: integer
+                                    type: object
+                                  stdin:
+                                    type: boolean
+                                  stdinOnce:
+                                    type: boolean
+                                  terminationMessagePath:
+                                    type: string
+                                  terminationMessagePolicy:
+                                    type: string
+                                  tty:
+                                    type: boolean
+                                  volumeDevices:
+                                    items:
+                                      properties:
+                                        devicePath:
+                                          type: string
+                                        name:
+                                          type: string
+                                      required:
+                                        - name
+                                        - devicePath
+                                      type: object
+                                    type: array
+                                  volumeMounts:
+                                    items:
+                                      properties:
+                                        mountPath:
+                                          type: string
+                                        mountPropagation:
+                                          type: string
+                                        name:
+                                          type: string
+                                        readOnly:
+                                          type: boolean
+                                        recursiveReadOnly:
+                                          type: string
+                                        subPath:
+                                          type: string
+                                        subPathExpr:
+                                          type: string
+                                      required:
+                                        - name
+                                        - mountPath
+                                      type: object
+                                    type: array
+                                  workingDir:
+                                    type: string
+                                required:
+                                  - name
+                                type: object
+                              type: array
+                            nodeSelector:
+                              description: The labels that the Node of a Pod must have. If omitted, any Node qualifies. A change causes a rolling restart.
+                              maxProperties: 64
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            priorityClassName:
+                              description: The PriorityClass of the Pods. If omitted, they have the default priority. A change causes a rolling restart.
+                              maxLength: 253
+                              type: string
+                            securityContext:
+                              description: The operator merges these settings into its own. A change restarts one node first, and the others after its trial.
+                              properties:
+                                appArmorProfile:
+                                  properties:
+                                    localhostProfile:
+                                      type: string
+                                    type:
+                                      enum:
+                                        - RuntimeDefault
+                                        - Localhost
+                                        - Unconfined
+                                      type: string
+                                  required:
+                                    - type
+                                  type: object
+                                fsGroup:
+                                  type: integer
+                                fsGroupChangePolicy:
+                                  type: string
+                                runAsGroup:
+                                  type: integer
+                                runAsNonRoot:
+                                  type: boolean
+                                runAsUser:
+                                  type: integer
+                                seLinuxChangePolicy:
+                                  type: string
+                                seLinuxOptions:
+                                  properties:
+                                    level:
+                                      type: string
+                                    role:
+                                      type: string
+                                    type:
+                                      type: string
+                                    user:
+                                      type: string
+                                  type: object
+                                seccompProfile:
+                                  properties:
+                                    localhostProfile:
+                                      type: string
+                                    type:
+                                      enum:
+                                        - RuntimeDefault
+                                        - Localhost
+                                        - Unconfined
+                                      type: string
+                                  required:
+                                    - type
+                                  type: object
+                                supplementalGroups:
+                                  items:
+                                    type: integer
+                                  type: array
+                                supplementalGroupsPolicy:
+                                  type: string
+                                sysctls:
+                                  items:
+                                    properties:
+                                      name:
+                                        type: string
+                                      value:
+                                        type: string
+                                    required:
+                                      - name
+                                      - value
+                                    type: object
+                                  type: array
+                                windowsOptions:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                              type: object
+                            terminationGracePeriodSeconds:
+                              default: 60
+                              description: Sets how long a node may take to shut down before it is killed. A change causes a rolling restart.
+                              format: int32
+                              maximum: 3600
+                              minimum: 1
+                              type: integer
+                            tolerations:
+                              description: The taints that the Pods tolerate. A change causes a rolling restart.
+                              items:
+                                properties:
+                                  effect:
+                                    enum:
+                                      - ""
+                                      - NoSchedule
+                                      - PreferNoSchedule
+                                      - NoExecute
+                                    type: string
+                                  key:
+                                    type: string
+                                  operator:
+                                    enum:
+                                      - ""
+                                      - Exists
+                                      - Equal
+                                      - Lt
+                                      - Gt
+                                    type: string
+                                  tolerationSeconds:
+                                    type: integer
+                                  value:
+                                    type: string
+                                type: object
+                              maxItems: 64
+                              type: array
+                            topologySpreadConstraints:
+                              description: Spreads the Pods. If omitted, they prefer different racks, or else different zones. A change causes a rolling restart.
+                              items:
+                                properties:
+                                  labelSelector:
+                                    properties:
+                                      matchExpressions:
+                                        items:
+                                          properties:
+                                            key:
+                                              type: string
+                                            operator:
+                                              enum:
+                                                - In
+                                                - NotIn
+                                                - Exists
+                                                - DoesNotExist
+                                              type: string
+                                            values:
+                                              items:
+                                                type: string
+                                              type: array
+                                          required:
+                                            - key
+                                            - operator
+                                          type: object
+                                        type: array
+                                      matchLabels:
+                                        additionalProperties:
+                                          type: string
+                                        type: object
+                                    type: object
+                                  matchLabelKeys:
+                                    items:
+                                      type: string
+                                    type: array
+                                  maxSkew:
+                                    type: integer
+                                  minDomains:
+                                    type: integer
+                                  nodeAffinityPolicy:
+                                    enum:
+                                      - Honor
+                                      - Ignore
+                                    type: string
+                                  nodeTaintsPolicy:
+                                    enum:
+                                      - Honor
+                                      - Ignore
+                                    type: string
+                                  topologyKey:
+                                    type: string
+                                  whenUnsatisfiable:
+                                    enum:
+                                      - DoNotSchedule
+                                      - ScheduleAnyway
+                                    type: string
+                                required:
+                                  - maxSkew
+                                  - topologyKey
+                                  - whenUnsatisfiable
+                                type: object
+                              maxItems: 16
+                              type: array
+                            volumes:
+                              description: Additional volumes. A change restarts one node first, and the others after its trial.
+                              items:
+                                properties:
+                                  awsElasticBlockStore:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  azureDisk:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  azureFile:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  cephfs:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  cinder:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  configMap:
+                                    properties:
+                                      defaultMode:
+                                        type: integer
+                                      items:
+                                        items:
+                                          properties:
+                                            key:
+                                              type: string
+                                            mode:
+                                              type: integer
+                                            path:
+                                              type: string
+                                          required:
+                                            - key
+                                            - path
+                                          type: object
+                                        type: array
+                                      name:
+                                        type: string
+                                      optional:
+                                        type: boolean
+                                    type: object
+                                  csi:
+                                    properties:
+                                      driver:
+                                        type: string
+                                      fsType:
+                                        type: string
+                                      nodePublishSecretRef:
+                                        properties:
+                                          name:
+                                            type: string
+                                        type: object
+                                      readOnly:
+                                        type: boolean
+                                      volumeAttributes:
+                                        additionalProperties:
+                                          type: string
+                                        type: object
+                                    required:
+                                      - driver
+                                    type: object
+                                  downwardAPI:
+                                    properties:
+                                      defaultMode:
+                                        type: integer
+                                      items:
+                                        items:
+                                          properties:
+                                            fieldRef:
+                                              properties:
+                                                apiVersion:
+                                                  type: string
+                                                fieldPath:
+                                                  type: string
+                                              required:
+                                                - fieldPath
+                                              type: object
+                                            mode:
+                                              type: integer
+                                            path:
+                                              type: string
+                                            resourceFieldRef:
+                                              properties:
+                                                containerName:
+                                                  type: string
+                                                divisor:
+                                                  pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                                  x-kubernetes-preserve-unknown-fields: true
+                                                resource:
+                                                  type: string
+                                              required:
+                                                - resource
+                                              type: object
+                                          required:
+                                            - path
+                                          type: object
+                                        type: array
+                                    type: object
+                                  emptyDir:
+                                    properties:
+                                      medium:
+                                        type: string
+                                      sizeLimit:
+                                        pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                        x-kubernetes-preserve-unknown-fields: true
+                                    type: object
+                                  ephemeral:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  fc:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  flexVolume:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  flocker:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  gcePersistentDisk:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  gitRepo:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  glusterfs:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  hostPath:
+                                    properties:
+                                      path:
+                                        type: string
+                                      type:
+                                        type: string
+                                    required:
+                                      - path
+                                    type: object
+                                  image:
+                                    properties:
+                                      pullPolicy:
+                                        type: string
+                                      reference:
+                                        type: string
+                                    type: object
+                                  iscsi:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  name:
+                                    type: string
+                                  nfs:
+                                    properties:
+                                      path:
+                                        type: string
+                                      readOnly:
+                                        type: boolean
+                                      server:
+                                        type: string
+                                    required:
+                                      - server
+                                      - path
+                                    type: object
+                                  persistentVolumeClaim:
+                                    properties:
+                                      claimName:
+                                        type: string
+                                      readOnly:
+                                        type: boolean
+                                    required:
+                                      - claimName
+                                    type: object
+                                  photonPersistentDisk:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  portworxVolume:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  projected:
+                                    properties:
+                                      defaultMode:
+                                        type: integer
+                                      sources:
+                                        items:
+                                          properties:
+                                            clusterTrustBundle:
+                                              type: object
+                                              x-kubernetes-preserve-unknown-fields: true
+                                            configMap:
+                                              properties:
+                                                items:
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        type: string
+                                                      mode:
+                                                        type: integer
+                                                      path:
+                                                        type: string
+                                                    required:
+                                                      - key
+                                                      - path
+                                                    type: object
+                                                  type: array
+                                                name:
+                                                  type: string
+                                                optional:
+                                                  type: boolean
+                                              type: object
+                                            downwardAPI:
+                                              properties:
+                                                items:
+                                                  items:
+                                                    properties:
+                                                      fieldRef:
+                                                        properties:
+                                                          apiVersion:
+                                                            type: string
+                                                          fieldPath:
+                                                            type: string
+                                                        required:
+                                                          - fieldPath
+                                                        type: object
+                                                      mode:
+                                                        type: integer
+                                                      path:
+                                                        type: string
+                                                      resourceFieldRef:
+                                                        properties:
+                                                          containerName:
+                                                            type: string
+                                                          divisor:
+                                                            pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                                            x-kubernetes-preserve-unknown-fields: true
+                                                          resource:
+                                                            type: string
+                                                        required:
+                                                          - resource
+                                                        type: object
+                                                    required:
+                                                      - path
+                                                    type: object
+                                                  type: array
+                                              type: object
+                                            podCertificate:
+                                              type: object
+                                              x-kubernetes-preserve-unknown-fields: true
+                                            secret:
+                                              properties:
+                                                items:
+                                                  items:
+                                                    properties:
+                                                      key:
+                                                        type: string
+                                                      mode:
+                                                        type: integer
+                                                      path:
+                                                        type: string
+                                                    required:
+                                                      - key
+                                                      - path
+                                                    type: object
+                                                  type: array
+                                                name:
+                                                  type: string
+                                                optional:
+                                                  type: boolean
+                                              type: object
+                                            serviceAccountToken:
+                                              properties:
+                                                audience:
+                                                  type: string
+                                                expirationSeconds:
+                                                  type: integer
+                                                path:
+                                                  type: string
+                                              required:
+                                                - path
+                                              type: object
+                                          type: object
+                                        type: array
+                                    type: object
+                                  quobyte:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  rbd:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  scaleIO:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  secret:
+                                    properties:
+                                      defaultMode:
+                                        type: integer
+                                      items:
+                                        items:
+                                          properties:
+                                            key:
+                                              type: string
+                                            mode:
+                                              type: integer
+                                            path:
+                                              type: string
+                                          required:
+                                            - key
+                                            - path
+                                          type: object
+                                        type: array
+                                      optional:
+                                        type: boolean
+                                      secretName:
+                                        type: string
+                                    type: object
+                                  storageos:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                  vsphereVolume:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                required:
+                                  - name
+                                type: object
+                              type: array
+                          type: object
                         trialSeconds:
                           default: 30
                           description: Sets how long the first Pod with a changed template must stay ready before the operator restarts the other Pods.
@@ -448,14 +2690,14 @@ spec:
                           minimum: 0
                           type: integer
                         userIds:
-                          description: With `Fixed`, the Pods run as user and group 65532 unless `spec` names other ids. With `Platform`, the operator sets no ids, as OpenShift requires. If omitted, the operator's default applies.
+                          description: With `Fixed`, the Pods run as user and group 65532 unless `spec` names other ids. With `Platform`, the operator sets no ids, as OpenShift requires. If omitted, the operator's default applies. A change restarts one node first, and the others after its trial.
                           enum:
                             - Fixed
                             - Platform
                           type: string
                       type: object
                     replicas:
-                      description: The number of dedicated controllers, which must be odd. You can change it while the cluster runs. A new controller votes once it has copied the metadata, and a controller that is removed leaves the quorum first. If omitted, the cluster keeps its controllers.
+                      description: The number of voters, which must be odd. You can change it while the cluster runs. If omitted, there is 1 voter among 1 or 2 brokers, 3 among 3 to 6 brokers, and 5 among more, unless a larger number was set before. Dedicated controllers start as 3 and keep their number.
                       format: int32
                       maximum: 9
                       minimum: 1
@@ -464,15 +2706,32 @@ spec:
                         - message: The number of voters must be odd, because an additional voter that makes it even tolerates no additional failure.
                           rule: self % 2 == 1
                     resources:
-                      default:
+                      description: The resource requests and limits of each dedicated controller. If omitted, it requests 100m of CPU and 128Mi of memory. A change causes a rolling restart.
+                      properties:
+                        claims:
+                          items:
+                            properties:
+                              name:
+                                type: string
+                              request:
+                                type: string
+                            required:
+                              - name
+                            type: object
+                          type: array
+                        limits:
+                          additionalProperties:
+                            pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: object
                         requests:
-                          cpu: "100m"
-                          memory: "128Mi"
-                      description: The resource requests and limits of each controller (core/v1 ResourceRequirements).
+                          additionalProperties:
+                            pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: object
                       type: object
-                      x-kubernetes-preserve-unknown-fields: true
                     storage:
-                      description: Configures the volume on which each controller stores the metadata. If omitted, the controllers keep their volumes.
+                      description: Configures the volume on which each dedicated controller stores the metadata. If omitted, the controllers keep their volumes.
                       properties:
                         size:
                           description: The size of each controller's volume, as a Kubernetes quantity. When you raise it, the volumes grow while they are in use, if their StorageClass allows that. When you lower it, the operator replaces one volume at a time. If omitted, the volumes keep their size.
@@ -491,6 +2750,9 @@ spec:
                           type: string
                       type: object
                   type: object
+                  x-kubernetes-validations:
+                    - message: storage, resources and podTemplate apply only to dedicated controllers. Remove them, or set mode to Dedicated.
+                      rule: "(has(self.mode) && self.mode == 'Dedicated') || (!has(self.storage) && !has(self.resources) && !has(self.podTemplate))"
                 healing:
                   default: {}
                   description: Configures how the operator repairs brokers that do not recover on their own.
@@ -515,56 +2777,50 @@ spec:
                   description: If true, the operator stops all brokers and keeps their volumes. Set it to false to start the cluster again with all its data.
                   type: boolean
                 image:
-                  description: The container image of the brokers. If omitted, the brokers keep the image in `status.upgrade.image`, and a new cluster uses the operator's default.
+                  description: The container image of the brokers. If omitted, the brokers keep the image in `status.upgrade.image`, and a new cluster uses the operator's default. A change causes a rolling restart.
                   maxLength: 512
                   type: string
                 imagePullPolicy:
                   default: IfNotPresent
-                  description: The pull policy for the image.
+                  description: The pull policy for the image. A change causes a rolling restart.
                   enum:
                     - Always
                     - IfNotPresent
                     - Never
                   type: string
                 imagePullSecrets:
-                  description: The Secrets in this namespace that are used to pull the image (core/v1 LocalObjectReference). If omitted, the operator adds none.
+                  description: The Secrets in this namespace that are used to pull the image (core/v1 LocalObjectReference). If omitted, the operator adds none. A change causes a rolling restart.
                   items:
+                    properties:
+                      name:
+                        type: string
                     type: object
-                    x-kubernetes-preserve-unknown-fields: true
                   maxItems: 16
                   type: array
-                  x-kubernetes-list-type: atomic
                 internalTls:
-                  description: Selects whether the nodes and the operator connect to each other with mutual TLS. A change takes up to three rolling restarts. If omitted, a new cluster gets `Enabled`, and an existing cluster keeps what it has.
-                  enum:
-                    - Enabled
-                    - Disabled
-                  type: string
+                  description: If true, the nodes and the operator connect to each other with mutual TLS. A change takes up to three rolling restarts. If omitted, a new cluster gets `true`, and an existing cluster keeps what it has.
+                  type: boolean
                 listeners:
-                  default:
-                    - name: internal
-                      port: 9092
-                      type: internal
-                  description: The listeners that clients connect to. At least one must have the type `internal`.
+                  description: The listeners that clients connect to. At least one must have the type `Internal`. If omitted, there is one such listener with the name `internal` and the port 9092.
                   items:
                     properties:
                       advertisedHost:
-                        description: The host that brokers advertise to clients. It may contain the placeholders `{id}`, `{pod}`, `{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the Pod's DNS name, the node's address, the load balancer's address or `gateway.host`, depending on `type`.
+                        description: The host that brokers advertise to clients. It may contain the placeholders `{id}`, `{pod}`, `{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the Pod's DNS name, the node's address, the load balancer's address or `gateway.host`, depending on `type`. A change causes a rolling restart.
                         maxLength: 253
                         minLength: 1
                         type: string
                       advertisedPort:
-                        description: The port that brokers advertise to clients. If omitted, brokers advertise their node port for the type `nodePort`, their port on the Gateway for the type `gateway`, and `port` for the other types.
+                        description: The port that brokers advertise to clients. If omitted, brokers advertise their node port for the type `NodePort`, their port on the Gateway for the type `Gateway`, and `port` for the other types. A change causes a rolling restart.
                         maxLength: 32
                         maximum: 65535
                         minimum: 1
                         pattern: "^([0-9]|[{]id[}]|[{]nodePort[}])+$"
                         x-kubernetes-int-or-string: true
                       authentication:
-                        description: Requires clients to prove who they are. If omitted, every client is `ANONYMOUS`.
+                        description: Requires clients to prove who they are. If omitted, every client is `ANONYMOUS`. A change causes a rolling restart.
                         properties:
                           custom:
-                            description: The settings that the type `custom` requires.
+                            description: The settings that the type `Custom` requires.
                             properties:
                               config:
                                 description: Kafka's properties for this listener, without the prefix `listener.name.NAME.`. If omitted, there are none.
@@ -581,10 +2837,9 @@ spec:
                                   type: string
                                 maxItems: 8
                                 type: array
-                                x-kubernetes-list-type: atomic
                             type: object
                           oauth:
-                            description: The settings that the type `oauth` requires.
+                            description: The settings that the type `OAuth` requires.
                             properties:
                               audience:
                                 description: A comma-separated list of audiences. The claim `aud` must contain one of them.
@@ -622,21 +2877,21 @@ spec:
                               - jwksUrl
                             type: object
                           type:
-                            description: "`tls` requires a certificate from the clients CA, `scram` a password (SCRAM-SHA-512), and `oauth` a token. With `custom`, you supply Kafka's properties."
+                            description: "`TLS` requires a certificate from the clients CA, `SCRAM` a password (SCRAM-SHA-512), and `OAuth` a token. With `Custom`, you supply Kafka's properties."
                             enum:
-                              - tls
-                              - scram
-                              - oauth
-                              - custom
+                              - TLS
+                              - SCRAM
+                              - OAuth
+                              - Custom
                             type: string
                         required:
                           - type
                         type: object
                         x-kubernetes-validations:
-                          - message: The type oauth requires the field oauth, and no other type accepts it.
-                            rule: has(self.oauth) == (self.type == 'oauth')
-                          - message: The type custom requires the field custom, and no other type accepts it.
-                            rule: has(self.custom) == (self.type == 'custom')
+                          - message: The type OAuth requires the field oauth, and no other type accepts it.
+                            rule: has(self.oauth) == (self.type == 'OAuth')
+                          - message: The type Custom requires the field custom, and no other type accepts it.
+                            rule: has(self.custom) == (self.type == 'Custom')
                       bootstrapService:
                         description: Metadata for the bootstrap Service of an external listener. It takes precedence over `serviceMetadata`. The values may contain `{cluster}` and `{namespace}`.
                         properties:
@@ -646,10 +2901,14 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           labels:
+                            additionalProperties:
+                              x-kubernetes-int-or-string: true
                             description: Additional labels.
                             maxProperties: 64
                             type: object
-                            x-kubernetes-preserve-unknown-fields: true
+                            x-kubernetes-validations:
+                              - message: The label prefixes dohle.dev/ and app.kubernetes.io/ are reserved for the operator. Choose another prefix.
+                                rule: "self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))"
                         type: object
                       brokerServices:
                         description: Metadata for each broker's Service of an external listener. It takes precedence over `serviceMetadata`. The values may contain `{id}`, `{cluster}` and `{namespace}`.
@@ -660,28 +2919,32 @@ spec:
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           labels:
+                            additionalProperties:
+                              x-kubernetes-int-or-string: true
                             description: Additional labels.
                             maxProperties: 64
                             type: object
-                            x-kubernetes-preserve-unknown-fields: true
+                            x-kubernetes-validations:
+                              - message: The label prefixes dohle.dev/ and app.kubernetes.io/ are reserved for the operator. Choose another prefix.
+                                rule: "self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))"
                         type: object
                       externalTrafficPolicy:
-                        description: The policy of all Services of a listener of type `nodePort` or `loadBalancer`. If omitted, the bootstrap Service has `Cluster`, and the Services of the brokers have `Local`.
+                        description: The policy of all Services of a listener of type `NodePort` or `LoadBalancer`. If omitted, the bootstrap Service has `Cluster`, and the Services of the brokers have `Local`.
                         enum:
                           - Cluster
                           - Local
                         type: string
                       firstBrokerNodePort:
-                        description: The node port of broker 0 in a listener of type `nodePort`. Broker N uses this port plus N. If omitted, Kubernetes chooses the ports.
+                        description: The node port of broker 0 in a listener of type `NodePort`. Broker N uses this port plus N. If omitted, Kubernetes chooses the ports.
                         format: int32
                         maximum: 65435
                         minimum: 1
                         type: integer
                       gateway:
-                        description: The Gateway (Gateway API) through which clients reach the brokers. A listener of type `gateway` requires it.
+                        description: The Gateway (Gateway API) through which clients reach the brokers. A listener of type `Gateway` requires it.
                         properties:
                           host:
-                            description: The DNS name or IP address at which clients reach the Gateway. Brokers advertise it.
+                            description: The DNS name or IP address at which clients reach the Gateway. Brokers advertise it, so a change restarts them.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -719,14 +2982,13 @@ spec:
                           - tcpRoutes
                         type: object
                       loadBalancerSourceRanges:
-                        description: The networks, such as `192.0.2.0/24`, that may connect to a listener of type `loadBalancer`. If omitted, all networks may connect.
+                        description: The networks, such as `192.0.2.0/24`, that may connect to a listener of type `LoadBalancer`. If omitted, all networks may connect.
                         items:
                           type: string
                         maxItems: 64
                         type: array
-                        x-kubernetes-list-type: atomic
                       name:
-                        description: The name of the listener. Kafka's clients and tools see it in upper case.
+                        description: The name of the listener. Kafka's clients and tools see it in upper case. A change causes a rolling restart.
                         maxLength: 12
                         type: string
                         x-kubernetes-validations:
@@ -737,20 +2999,86 @@ spec:
                       networkPolicyPeers:
                         description: The peers that may connect to the listener (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all peers may.
                         items:
+                          properties:
+                            ipBlock:
+                              properties:
+                                cidr:
+                                  type: string
+                                except:
+                                  items:
+                                    type: string
+                                  type: array
+                              required:
+                                - cidr
+                              type: object
+                            namespaceSelector:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        enum:
+                                          - In
+                                          - NotIn
+                                          - Exists
+                                          - DoesNotExist
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    required:
+                                      - key
+                                      - operator
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  type: object
+                              type: object
+                            podSelector:
+                              properties:
+                                matchExpressions:
+                                  items:
+                                    properties:
+                                      key:
+                                        type: string
+                                      operator:
+                                        enum:
+                                          - In
+                                          - NotIn
+                                          - Exists
+                                          - DoesNotExist
+                                        type: string
+                                      values:
+                                        items:
+                                          type: string
+                                        type: array
+                                    required:
+                                      - key
+                                      - operator
+                                    type: object
+                                  type: array
+                                matchLabels:
+                                  additionalProperties:
+                                    type: string
+                                  type: object
+                              type: object
                           type: object
-                          x-kubernetes-preserve-unknown-fields: true
                         maxItems: 32
                         type: array
-                        x-kubernetes-list-type: atomic
                       nodePort:
-                        description: The node port of the bootstrap Service of a listener of type `nodePort`. If omitted, Kubernetes chooses a port.
+                        description: The node port of the bootstrap Service of a listener of type `NodePort`. If omitted, Kubernetes chooses a port.
                         format: int32
                         maximum: 65535
                         minimum: 1
                         type: integer
                       port:
                         default: 9092
-                        description: The port on each broker and on the bootstrap Service. Internal TLS reserves port 9091.
+                        description: The port on each broker and on the bootstrap Service. Internal TLS reserves port 9091. A change causes a rolling restart.
                         format: int32
                         maximum: 65535
                         minimum: 1
@@ -759,7 +3087,7 @@ spec:
                           - message: Port 9404 is reserved for metrics and port 9093 for the controller. Choose another port.
                             rule: "self != 9404 && self != 9093"
                       tls:
-                        description: "Encrypts the listener. `tls: {}` is sufficient. If omitted, it does not encrypt."
+                        description: "Encrypts the listener. `tls: {}` is sufficient. If omitted, it does not encrypt. Adding or removing it causes a rolling restart."
                         properties:
                           alternativeNames:
                             description: Further DNS names or IP addresses through which clients reach the listener. They do not apply to `secretName`. If omitted, the certificate names only the Services and the brokers.
@@ -767,9 +3095,8 @@ spec:
                               type: string
                             maxItems: 32
                             type: array
-                            x-kubernetes-list-type: atomic
                           secretName:
-                            description: A Secret of type `kubernetes.io/tls` with the certificate and the key of the listener. If omitted, the cluster CA issues the certificate.
+                            description: A Secret of type `kubernetes.io/tls` with the certificate and the key of the listener. If omitted, the cluster CA issues the certificate. A change causes a rolling restart.
                             maxLength: 253
                             type: string
                             x-kubernetes-validations:
@@ -777,59 +3104,34 @@ spec:
                                 rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
                         type: object
                       type:
-                        default: internal
-                        description: Selects which clients can connect. `internal` serves clients in the Kubernetes cluster. `nodePort` also serves clients that can reach its nodes. `loadBalancer` serves clients through load balancers, and `gateway` through a Gateway (Gateway API).
+                        default: Internal
+                        description: Selects which clients can connect. `Internal`, which may also be spelled `internal`, serves clients in the Kubernetes cluster. `NodePort` also serves clients that can reach its nodes. `LoadBalancer` serves clients through load balancers, and `Gateway` through a Gateway. A change causes a rolling restart.
                         enum:
+                          - Internal
+                          - NodePort
+                          - LoadBalancer
+                          - Gateway
                           - internal
-                          - nodePort
-                          - loadBalancer
-                          - gateway
                         type: string
                     required:
                       - name
                     type: object
                     x-kubernetes-validations:
-                      - message: nodePort applies only to listeners of type nodePort. Remove it, or set type to nodePort.
-                        rule: "!has(self.nodePort) || self.type == 'nodePort'"
-                      - message: "Authentication of type tls needs an encrypted listener. Add `tls: {}` to the listener."
-                        rule: has(self.tls) || !has(self.authentication) || self.authentication.type != 'tls'
+                      - message: nodePort applies only to listeners of type NodePort. Remove it, or set type to NodePort.
+                        rule: "!has(self.nodePort) || self.type == 'NodePort'"
+                      - message: "Authentication of type TLS needs an encrypted listener. Add `tls: {}` to the listener."
+                        rule: has(self.tls) || !has(self.authentication) || self.authentication.type != 'TLS'
                   maxItems: 8
                   minItems: 1
                   type: array
-                  x-kubernetes-list-type: atomic
+                  x-kubernetes-list-map-keys:
+                    - name
+                  x-kubernetes-list-type: map
                   x-kubernetes-validations:
-                    - message: Two listeners have the same name. Give each listener a unique name.
-                      rule: self.all(l, self.exists_one(m, m.name == l.name))
                     - message: Two listeners have the same port. Give each listener a unique port.
                       rule: self.all(l, self.exists_one(m, m.port == l.port))
-                    - message: Add a listener of type internal, because every Cluster needs one.
-                      rule: self.exists(l, l.type == 'internal')
-                livenessProbe:
-                  default: {}
-                  description: Configures when Kubernetes restarts a broker that does not respond.
-                  properties:
-                    failureThreshold:
-                      default: 6
-                      description: The number of consecutive failures after which Kubernetes acts.
-                      format: int32
-                      maximum: 1000
-                      minimum: 1
-                      type: integer
-                    periodSeconds:
-                      default: 5
-                      description: The interval between two probes.
-                      format: int32
-                      maximum: 3600
-                      minimum: 1
-                      type: integer
-                    timeoutSeconds:
-                      default: 3
-                      description: The time after which a probe without a response fails.
-                      format: int32
-                      maximum: 3600
-                      minimum: 1
-                      type: integer
-                  type: object
+                    - message: Add a listener of type Internal, because every Cluster needs one.
+                      rule: self.exists(l, l.type in ['Internal', 'internal'])
                 maintenance:
                   description: Limits rolling restarts, upgrades and rebalancing to maintenance windows. Repairs and scaling never wait. If omitted, all work starts immediately.
                   properties:
@@ -895,46 +3197,2345 @@ spec:
                     metricsPeers:
                       description: The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all peers may.
                       items:
+                        properties:
+                          ipBlock:
+                            properties:
+                              cidr:
+                                type: string
+                              except:
+                                items:
+                                  type: string
+                                type: array
+                            required:
+                              - cidr
+                            type: object
+                          namespaceSelector:
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      type: string
+                                    operator:
+                                      enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        type: string
+                                      type: array
+                                  required:
+                                    - key
+                                    - operator
+                                  type: object
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  type: string
+                                type: object
+                            type: object
+                          podSelector:
+                            properties:
+                              matchExpressions:
+                                items:
+                                  properties:
+                                    key:
+                                      type: string
+                                    operator:
+                                      enum:
+                                        - In
+                                        - NotIn
+                                        - Exists
+                                        - DoesNotExist
+                                      type: string
+                                    values:
+                                      items:
+                                        type: string
+                                      type: array
+                                  required:
+                                    - key
+                                    - operator
+                                  type: object
+                                type: array
+                              matchLabels:
+                                additionalProperties:
+                                  type: string
+                                type: object
+                            type: object
                         type: object
-                        x-kubernetes-preserve-unknown-fields: true
                       maxItems: 32
                       type: array
-                      x-kubernetes-list-type: atomic
                   type: object
-                nodeSelector:
-                  description: The labels that the node of a Pod must have. If omitted, any node qualifies.
-                  maxProperties: 64
-                  type: object
-                  x-kubernetes-preserve-unknown-fields: true
                 paused:
                   default: false
                   description: If true, the operator only reports the status of the cluster and does not change the cluster.
                   type: boolean
-                podMetadata:
-                  description: Labels and annotations that the operator adds to the Pods.
-                  properties:
-                    annotations:
-                      description: Additional annotations. If omitted, there are none.
-                      maxProperties: 64
-                      type: object
-                      x-kubernetes-preserve-unknown-fields: true
-                    labels:
-                      additionalProperties:
-                        x-kubernetes-int-or-string: true
-                      description: Additional labels. If omitted, there are none.
-                      maxProperties: 64
-                      type: object
-                      x-kubernetes-validations:
-                        - message: The label prefixes dohle.dev/ and app.kubernetes.io/ are reserved for the operator. Choose another prefix.
-                          rule: "self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))"
-                  type: object
                 podTemplate:
-                  description: Adds security settings, environment variables, volumes, init containers and sidecars to the Pods. A change restarts one node first, and the others after its trial.
+                  default: {}
+                  description: Configures the Pods of the brokers.
                   properties:
-                    spec:
-                      description: The `securityContext`, `volumes`, `initContainers` and `containers` of a core/v1 PodSpec. The container named `broker` adds `env`, `envFrom`, `volumeMounts` and `securityContext` to the node's own container. All other containers are sidecars.
+                    livenessProbe:
+                      default: {}
+                      description: Configures when Kubernetes restarts a node that does not respond. A change causes a rolling restart.
+                      properties:
+                        failureThreshold:
+                          default: 6
+                          description: The number of consecutive failures after which Kubernetes acts.
+                          format: int32
+                          maximum: 1000
+                          minimum: 1
+                          type: integer
+                        periodSeconds:
+                          default: 5
+                          description: The interval between two probes.
+                          format: int32
+                          maximum: 3600
+                          minimum: 1
+                          type: integer
+                        timeoutSeconds:
+                          default: 3
+                          description: The time after which a probe without a response fails.
+                          format: int32
+                          maximum: 3600
+                          minimum: 1
+                          type: integer
                       type: object
-                      x-kubernetes-preserve-unknown-fields: true
+                    metadata:
+                      description: Labels and annotations that the operator adds to the Pods.
+                      properties:
+                        annotations:
+                          description: Additional annotations.
+                          maxProperties: 64
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        labels:
+                          additionalProperties:
+                            x-kubernetes-int-or-string: true
+                          description: Additional labels.
+                          maxProperties: 64
+                          type: object
+                          x-kubernetes-validations:
+                            - message: The label prefixes dohle.dev/ and app.kubernetes.io/ are reserved for the operator. Choose another prefix.
+                              rule: "self.all(k, !k.startsWith('dohle.dev/') && !k.startsWith('app.kubernetes.io/'))"
+                      type: object
+                    readinessProbe:
+                      default: {}
+                      description: Configures when Kubernetes removes a node from the Services. A change causes a rolling restart.
+                      properties:
+                        failureThreshold:
+                          default: 6
+                          description: The number of consecutive failures after which Kubernetes acts.
+                          format: int32
+                          maximum: 1000
+                          minimum: 1
+                          type: integer
+                        periodSeconds:
+                          default: 5
+                          description: The interval between two probes.
+                          format: int32
+                          maximum: 3600
+                          minimum: 1
+                          type: integer
+                        timeoutSeconds:
+                          default: 3
+                          description: The time after which a probe without a response fails.
+                          format: int32
+                          maximum: 3600
+                          minimum: 1
+                          type: integer
+                      type: object
+                    spec:
+                      default: {}
+                      description: The fields of a core/v1 PodSpec that you can set.
+                      properties:
+                        affinity:
+                          description: The affinity of the Pods. If omitted, they prefer Nodes that run no other Pod of their role. A change causes a rolling restart.
+                          properties:
+                            nodeAffinity:
+                              properties:
+                                preferredDuringSchedulingIgnoredDuringExecution:
+                                  items:
+                                    properties:
+                                      preference:
+                                        properties:
+                                          matchExpressions:
+                                            items:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                operator:
+                                                  enum:
+                                                    - In
+                                                    - NotIn
+                                                    - Exists
+                                                    - DoesNotExist
+                                                    - Gt
+                                                    - Lt
+                                                  type: string
+                                                values:
+                                                  items:
+                                                    type: string
+                                                  type: array
+                                              required:
+                                                - key
+                                                - operator
+                                              type: object
+                                            type: array
+                                          matchFields:
+                                            items:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                operator:
+                                                  enum:
+                                                    - In
+                                                    - NotIn
+                                                    - Exists
+                                                    - DoesNotExist
+                                                    - Gt
+                                                    - Lt
+                                                  type: string
+                                                values:
+                                                  items:
+                                                    type: string
+                                                  type: array
+                                              required:
+                                                - key
+                                                - operator
+                                              type: object
+                                            type: array
+                                        type: object
+                                      weight:
+                                        type: integer
+                                    required:
+                                      - weight
+                                      - preference
+                                    type: object
+                                  type: array
+                                requiredDuringSchedulingIgnoredDuringExecution:
+                                  properties:
+                                    nodeSelectorTerms:
+                                      items:
+                                        properties:
+                                          matchExpressions:
+                                            items:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                operator:
+                                                  enum:
+                                                    - In
+                                                    - NotIn
+                                                    - Exists
+                                                    - DoesNotExist
+                                                    - Gt
+                                                    - Lt
+                                                  type: string
+                                                values:
+                                                  items:
+                                                    type: string
+                                                  type: array
+                                              required:
+                                                - key
+                                                - operator
+                                              type: object
+                                            type: array
+                                          matchFields:
+                                            items:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                operator:
+                                                  enum:
+                                                    - In
+                                                    - NotIn
+                                                    - Exists
+                                                    - DoesNotExist
+                                                    - Gt
+                                                    - Lt
+                                                  type: string
+                                                values:
+                                                  items:
+                                                    type: string
+                                                  type: array
+                                              required:
+                                                - key
+                                                - operator
+                                              type: object
+                                            type: array
+                                        type: object
+                                      type: array
+                                  required:
+                                    - nodeSelectorTerms
+                                  type: object
+                              type: object
+                            podAffinity:
+                              properties:
+                                preferredDuringSchedulingIgnoredDuringExecution:
+                                  items:
+                                    properties:
+                                      podAffinityTerm:
+                                        properties:
+                                          labelSelector:
+                                            properties:
+                                              matchExpressions:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  type: string
+                                                type: object
+                                            type: object
+                                          matchLabelKeys:
+                                            items:
+                                              type: string
+                                            type: array
+                                          mismatchLabelKeys:
+                                            items:
+                                              type: string
+                                            type: array
+                                          namespaceSelector:
+                                            properties:
+                                              matchExpressions:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  type: string
+                                                type: object
+                                            type: object
+                                          namespaces:
+                                            items:
+                                              type: string
+                                            type: array
+                                          topologyKey:
+                                            type: string
+                                        required:
+                                          - topologyKey
+                                        type: object
+                                      weight:
+                                        type: integer
+                                    required:
+                                      - weight
+                                      - podAffinityTerm
+                                    type: object
+                                  type: array
+                                requiredDuringSchedulingIgnoredDuringExecution:
+                                  items:
+                                    properties:
+                                      labelSelector:
+                                        properties:
+                                          matchExpressions:
+                                            items:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                operator:
+                                                  enum:
+                                                    - In
+                                                    - NotIn
+                                                    - Exists
+                                                    - DoesNotExist
+                                                  type: string
+                                                values:
+                                                  items:
+                                                    type: string
+                                                  type: array
+                                              required:
+                                                - key
+                                                - operator
+                                              type: object
+                                            type: array
+                                          matchLabels:
+                                            additionalProperties:
+                                              type: string
+                                            type: object
+                                        type: object
+                                      matchLabelKeys:
+                                        items:
+                                          type: string
+                                        type: array
+                                      mismatchLabelKeys:
+                                        items:
+                                          type: string
+                                        type: array
+                                      namespaceSelector:
+                                        properties:
+                                          matchExpressions:
+                                            items:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                operator:
+                                                  enum:
+                                                    - In
+                                                    - NotIn
+                                                    - Exists
+                                                    - DoesNotExist
+                                                  type: string
+                                                values:
+                                                  items:
+                                                    type: string
+                                                  type: array
+                                              required:
+                                                - key
+                                                - operator
+                                              type: object
+                                            type: array
+                                          matchLabels:
+                                            additionalProperties:
+                                              type: string
+                                            type: object
+                                        type: object
+                                      namespaces:
+                                        items:
+                                          type: string
+                                        type: array
+                                      topologyKey:
+                                        type: string
+                                    required:
+                                      - topologyKey
+                                    type: object
+                                  type: array
+                              type: object
+                            podAntiAffinity:
+                              properties:
+                                preferredDuringSchedulingIgnoredDuringExecution:
+                                  items:
+                                    properties:
+                                      podAffinityTerm:
+                                        properties:
+                                          labelSelector:
+                                            properties:
+                                              matchExpressions:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  type: string
+                                                type: object
+                                            type: object
+                                          matchLabelKeys:
+                                            items:
+                                              type: string
+                                            type: array
+                                          mismatchLabelKeys:
+                                            items:
+                                              type: string
+                                            type: array
+                                          namespaceSelector:
+                                            properties:
+                                              matchExpressions:
+                                                items:
+                                                  properties:
+                                                    key:
+                                                      type: string
+                                                    operator:
+                                                      enum:
+                                                        - In
+                                                        - NotIn
+                                                        - Exists
+                                                        - DoesNotExist
+                                                      type: string
+                                                    values:
+                                                      items:
+                                                        type: string
+                                                      type: array
+                                                  required:
+                                                    - key
+                                                    - operator
+                                                  type: object
+                                                type: array
+                                              matchLabels:
+                                                additionalProperties:
+                                                  type: string
+                                                type: object
+                                            type: object
+                                          namespaces:
+                                            items:
+                                              type: string
+                                            type: array
+                                          topologyKey:
+                                            type: string
+                                        required:
+                                          - topologyKey
+                                        type: object
+                                      weight:
+                                        type: integer
+                                    required:
+                                      - weight
+                                      - podAffinityTerm
+                                    type: object
+                                  type: array
+                                requiredDuringSchedulingIgnoredDuringExecution:
+                                  items:
+                                    properties:
+                                      labelSelector:
+                                        properties:
+                                          matchExpressions:
+                                            items:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                operator:
+                                                  enum:
+                                                    - In
+                                                    - NotIn
+                                                    - Exists
+                                                    - DoesNotExist
+                                                  type: string
+                                                values:
+                                                  items:
+                                                    type: string
+                                                  type: array
+                                              required:
+                                                - key
+                                                - operator
+                                              type: object
+                                            type: array
+                                          matchLabels:
+                                            additionalProperties:
+                                              type: string
+                                            type: object
+                                        type: object
+                                      matchLabelKeys:
+                                        items:
+                                          type: string
+                                        type: array
+                                      mismatchLabelKeys:
+                                        items:
+                                          type: string
+                                        type: array
+                                      namespaceSelector:
+                                        properties:
+                                          matchExpressions:
+                                            items:
+                                              properties:
+                                                key:
+                                                  type: string
+                                                operator:
+                                                  enum:
+                                                    - In
+                                                    - NotIn
+                                                    - Exists
+                                                    - DoesNotExist
+                                                  type: string
+                                                values:
+                                                  items:
+                                                    type: string
+                                                  type: array
+                                              required:
+                                                - key
+                                                - operator
+                                              type: object
+                                            type: array
+                                          matchLabels:
+                                            additionalProperties:
+                                              type: string
+                                            type: object
+                                        type: object
+                                      namespaces:
+                                        items:
+                                          type: string
+                                        type: array
+                                      topologyKey:
+                                        type: string
+                                    required:
+                                      - topologyKey
+                                    type: object
+                                  type: array
+                              type: object
+                          type: object
+                        containers:
+                          description: The container named `broker` adds `env`, `envFrom`, `volumeMounts` and `securityContext` to the node's own container. All other containers are sidecars. A change restarts one node first, and the others after its trial.
+                          items:
+                            properties:
+                              args:
+                                items:
+                                  type: string
+                                type: array
+                              command:
+                                items:
+                                  type: string
+                                type: array
+                              env:
+                                items:
+                                  properties:
+                                    name:
+                                      type: string
+                                    value:
+                                      type: string
+                                    valueFrom:
+                                      properties:
+                                        configMapKeyRef:
+                                          properties:
+                                            key:
+                                              type: string
+                                            name:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                          required:
+                                            - key
+                                          type: object
+                                        fieldRef:
+                                          properties:
+                                            apiVersion:
+                                              type: string
+                                            fieldPath:
+                                              type: string
+                                          required:
+                                            - fieldPath
+                                          type: object
+                                        fileKeyRef:
+                                          properties:
+                                            key:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                            path:
+                                              type: string
+                                            volumeName:
+                                              type: string
+                                          required:
+                                            - key
+                                            - path
+                                            - volumeName
+                                          type: object
+                                        resourceFieldRef:
+                                          properties:
+                                            containerName:
+                                              type: string
+                                            divisor:
+                                              pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                              x-kubernetes-preserve-unknown-fields: true
+                                            resource:
+                                              type: string
+                                          required:
+                                            - resource
+                                          type: object
+                                        secretKeyRef:
+                                          properties:
+                                            key:
+                                              type: string
+                                            name:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                          required:
+                                            - key
+                                          type: object
+                                      type: object
+                                  required:
+                                    - name
+                                  type: object
+                                type: array
+                              envFrom:
+                                items:
+                                  properties:
+                                    configMapRef:
+                                      properties:
+                                        name:
+                                          type: string
+                                        optional:
+                                          type: boolean
+                                      type: object
+                                    prefix:
+                                      type: string
+                                    secretRef:
+                                      properties:
+                                        name:
+                                          type: string
+                                        optional:
+                                          type: boolean
+                                      type: object
+                                  type: object
+                                type: array
+                              image:
+                                type: string
+                              imagePullPolicy:
+                                enum:
+                                  - Always
+                                  - IfNotPresent
+                                  - Never
+                                type: string
+                              lifecycle:
+                                properties:
+                                  postStart:
+                                    properties:
+                                      exec:
+                                        properties:
+                                          command:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      httpGet:
+                                        properties:
+                                          host:
+                                            type: string
+                                          httpHeaders:
+                                            items:
+                                              properties:
+                                                name:
+                                                  type: string
+                                                value:
+                                                  type: string
+                                              required:
+                                                - name
+                                                - value
+                                              type: object
+                                            type: array
+                                          path:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                          scheme:
+                                            enum:
+                                              - HTTP
+                                              - HTTPS
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      sleep:
+                                        properties:
+                                          seconds:
+                                            type: integer
+                                        required:
+                                          - seconds
+                                        type: object
+                                      tcpSocket:
+                                        properties:
+                                          host:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                        required:
+                                          - port
+                                        type: object
+                                    type: object
+                                  preStop:
+                                    properties:
+                                      exec:
+                                        properties:
+                                          command:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      httpGet:
+                                        properties:
+                                          host:
+                                            type: string
+                                          httpHeaders:
+                                            items:
+                                              properties:
+                                                name:
+                                                  type: string
+                                                value:
+                                                  type: string
+                                              required:
+                                                - name
+                                                - value
+                                              type: object
+                                            type: array
+                                          path:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                          scheme:
+                                            enum:
+                                              - HTTP
+                                              - HTTPS
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      sleep:
+                                        properties:
+                                          seconds:
+                                            type: integer
+                                        required:
+                                          - seconds
+                                        type: object
+                                      tcpSocket:
+                                        properties:
+                                          host:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                        required:
+                                          - port
+                                        type: object
+                                    type: object
+                                  stopSignal:
+                                    type: string
+                                type: object
+                              livenessProbe:
+                                properties:
+                                  exec:
+                                    properties:
+                                      command:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  failureThreshold:
+                                    type: integer
+                                  grpc:
+                                    properties:
+                                      port:
+                                        type: integer
+                                      service:
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  httpGet:
+                                    properties:
+                                      host:
+                                        type: string
+                                      httpHeaders:
+                                        items:
+                                          properties:
+                                            name:
+                                              type: string
+                                            value:
+                                              type: string
+                                          required:
+                                            - name
+                                            - value
+                                          type: object
+                                        type: array
+                                      path:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                      scheme:
+                                        enum:
+                                          - HTTP
+                                          - HTTPS
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  initialDelaySeconds:
+                                    type: integer
+                                  periodSeconds:
+                                    type: integer
+                                  successThreshold:
+                                    type: integer
+                                  tcpSocket:
+                                    properties:
+                                      host:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                    required:
+                                      - port
+                                    type: object
+                                  terminationGracePeriodSeconds:
+                                    type: integer
+                                  timeoutSeconds:
+                                    type: integer
+                                type: object
+                              name:
+                                type: string
+                              ports:
+                                items:
+                                  properties:
+                                    containerPort:
+                                      type: integer
+                                    hostIP:
+                                      type: string
+                                    hostPort:
+                                      type: integer
+                                    name:
+                                      type: string
+                                    protocol:
+                                      enum:
+                                        - TCP
+                                        - UDP
+                                        - SCTP
+                                      type: string
+                                  required:
+                                    - containerPort
+                                  type: object
+                                type: array
+                              readinessProbe:
+                                properties:
+                                  exec:
+                                    properties:
+                                      command:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  failureThreshold:
+                                    type: integer
+                                  grpc:
+                                    properties:
+                                      port:
+                                        type: integer
+                                      service:
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  httpGet:
+                                    properties:
+                                      host:
+                                        type: string
+                                      httpHeaders:
+                                        items:
+                                          properties:
+                                            name:
+                                              type: string
+                                            value:
+                                              type: string
+                                          required:
+                                            - name
+                                            - value
+                                          type: object
+                                        type: array
+                                      path:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                      scheme:
+                                        enum:
+                                          - HTTP
+                                          - HTTPS
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  initialDelaySeconds:
+                                    type: integer
+                                  periodSeconds:
+                                    type: integer
+                                  successThreshold:
+                                    type: integer
+                                  tcpSocket:
+                                    properties:
+                                      host:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                    required:
+                                      - port
+                                    type: object
+                                  terminationGracePeriodSeconds:
+                                    type: integer
+                                  timeoutSeconds:
+                                    type: integer
+                                type: object
+                              resizePolicy:
+                                items:
+                                  properties:
+                                    resourceName:
+                                      type: string
+                                    restartPolicy:
+                                      type: string
+                                  required:
+                                    - resourceName
+                                    - restartPolicy
+                                  type: object
+                                type: array
+                              resources:
+                                properties:
+                                  claims:
+                                    items:
+                                      properties:
+                                        name:
+                                          type: string
+                                        request:
+                                          type: string
+                                      required:
+                                        - name
+                                      type: object
+                                    type: array
+                                  limits:
+                                    additionalProperties:
+                                      pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    type: object
+                                  requests:
+                                    additionalProperties:
+                                      pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    type: object
+                                type: object
+                              restartPolicy:
+                                type: string
+                              restartPolicyRules:
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                type: array
+                              securityContext:
+                                properties:
+                                  allowPrivilegeEscalation:
+                                    type: boolean
+                                  appArmorProfile:
+                                    properties:
+                                      localhostProfile:
+                                        type: string
+                                      type:
+                                        enum:
+                                          - RuntimeDefault
+                                          - Localhost
+                                          - Unconfined
+                                        type: string
+                                    required:
+                                      - type
+                                    type: object
+                                  capabilities:
+                                    properties:
+                                      add:
+                                        items:
+                                          type: string
+                                        type: array
+                                      drop:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  privileged:
+                                    type: boolean
+                                  procMount:
+                                    type: string
+                                  readOnlyRootFilesystem:
+                                    type: boolean
+                                  runAsGroup:
+                                    type: integer
+                                  runAsNonRoot:
+                                    type: boolean
+                                  runAsUser:
+                                    type: integer
+                                  seLinuxOptions:
+                                    properties:
+                                      level:
+                                        type: string
+                                      role:
+                                        type: string
+                                      type:
+                                        type: string
+                                      user:
+                                        type: string
+                                    type: object
+                                  seccompProfile:
+                                    properties:
+                                      localhostProfile:
+                                        type: string
+                                      type:
+                                        enum:
+                                          - RuntimeDefault
+                                          - Localhost
+                                          - Unconfined
+                                        type: string
+                                    required:
+                                      - type
+                                    type: object
+                                  windowsOptions:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                type: object
+                              startupProbe:
+                                properties:
+                                  exec:
+                                    properties:
+                                      command:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  failureThreshold:
+                                    type: integer
+                                  grpc:
+                                    properties:
+                                      port:
+                                        type: integer
+                                      service:
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  httpGet:
+                                    properties:
+                                      host:
+                                        type: string
+                                      httpHeaders:
+                                        items:
+                                          properties:
+                                            name:
+                                              type: string
+                                            value:
+                                              type: string
+                                          required:
+                                            - name
+                                            - value
+                                          type: object
+                                        type: array
+                                      path:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                      scheme:
+                                        enum:
+                                          - HTTP
+                                          - HTTPS
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  initialDelaySeconds:
+                                    type: integer
+                                  periodSeconds:
+                                    type: integer
+                                  successThreshold:
+                                    type: integer
+                                  tcpSocket:
+                                    properties:
+                                      host:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                    required:
+                                      - port
+                                    type: object
+                                  terminationGracePeriodSeconds:
+                                    type: integer
+                                  timeoutSeconds:
+                                    type: integer
+                                type: object
+                              stdin:
+                                type: boolean
+                              stdinOnce:
+                                type: boolean
+                              terminationMessagePath:
+                                type: string
+                              terminationMessagePolicy:
+                                type: string
+                              tty:
+                                type: boolean
+                              volumeDevices:
+                                items:
+                                  properties:
+                                    devicePath:
+                                      type: string
+                                    name:
+                                      type: string
+                                  required:
+                                    - name
+                                    - devicePath
+                                  type: object
+                                type: array
+                              volumeMounts:
+                                items:
+                                  properties:
+                                    mountPath:
+                                      type: string
+                                    mountPropagation:
+                                      type: string
+                                    name:
+                                      type: string
+                                    readOnly:
+                                      type: boolean
+                                    recursiveReadOnly:
+                                      type: string
+                                    subPath:
+                                      type: string
+                                    subPathExpr:
+                                      type: string
+                                  required:
+                                    - name
+                                    - mountPath
+                                  type: object
+                                type: array
+                              workingDir:
+                                type: string
+                            required:
+                              - name
+                            type: object
+                          type: array
+                        initContainers:
+                          description: Additional init containers. A change restarts one node first, and the others after its trial.
+                          items:
+                            properties:
+                              args:
+                                items:
+                                  type: string
+                                type: array
+                              command:
+                                items:
+                                  type: string
+                                type: array
+                              env:
+                                items:
+                                  properties:
+                                    name:
+                                      type: string
+                                    value:
+                                      type: string
+                                    valueFrom:
+                                      properties:
+                                        configMapKeyRef:
+                                          properties:
+                                            key:
+                                              type: string
+                                            name:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                          required:
+                                            - key
+                                          type: object
+                                        fieldRef:
+                                          properties:
+                                            apiVersion:
+                                              type: string
+                                            fieldPath:
+                                              type: string
+                                          required:
+                                            - fieldPath
+                                          type: object
+                                        fileKeyRef:
+                                          properties:
+                                            key:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                            path:
+                                              type: string
+                                            volumeName:
+                                              type: string
+                                          required:
+                                            - key
+                                            - path
+                                            - volumeName
+                                          type: object
+                                        resourceFieldRef:
+                                          properties:
+                                            containerName:
+                                              type: string
+                                            divisor:
+                                              pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                              x-kubernetes-preserve-unknown-fields: true
+                                            resource:
+                                              type: string
+                                          required:
+                                            - resource
+                                          type: object
+                                        secretKeyRef:
+                                          properties:
+                                            key:
+                                              type: string
+                                            name:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                          required:
+                                            - key
+                                          type: object
+                                      type: object
+                                  required:
+                                    - name
+                                  type: object
+                                type: array
+                              envFrom:
+                                items:
+                                  properties:
+                                    configMapRef:
+                                      properties:
+                                        name:
+                                          type: string
+                                        optional:
+                                          type: boolean
+                                      type: object
+                                    prefix:
+                                      type: string
+                                    secretRef:
+                                      properties:
+                                        name:
+                                          type: string
+                                        optional:
+                                          type: boolean
+                                      type: object
+                                  type: object
+                                type: array
+                              image:
+                                type: string
+                              imagePullPolicy:
+                                enum:
+                                  - Always
+                                  - IfNotPresent
+                                  - Never
+                                type: string
+                              lifecycle:
+                                properties:
+                                  postStart:
+                                    properties:
+                                      exec:
+                                        properties:
+                                          command:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      httpGet:
+                                        properties:
+                                          host:
+                                            type: string
+                                          httpHeaders:
+                                            items:
+                                              properties:
+                                                name:
+                                                  type: string
+                                                value:
+                                                  type: string
+                                              required:
+                                                - name
+                                                - value
+                                              type: object
+                                            type: array
+                                          path:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                          scheme:
+                                            enum:
+                                              - HTTP
+                                              - HTTPS
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      sleep:
+                                        properties:
+                                          seconds:
+                                            type: integer
+                                        required:
+                                          - seconds
+                                        type: object
+                                      tcpSocket:
+                                        properties:
+                                          host:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                        required:
+                                          - port
+                                        type: object
+                                    type: object
+                                  preStop:
+                                    properties:
+                                      exec:
+                                        properties:
+                                          command:
+                                            items:
+                                              type: string
+                                            type: array
+                                        type: object
+                                      httpGet:
+                                        properties:
+                                          host:
+                                            type: string
+                                          httpHeaders:
+                                            items:
+                                              properties:
+                                                name:
+                                                  type: string
+                                                value:
+                                                  type: string
+                                              required:
+                                                - name
+                                                - value
+                                              type: object
+                                            type: array
+                                          path:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                          scheme:
+                                            enum:
+                                              - HTTP
+                                              - HTTPS
+                                            type: string
+                                        required:
+                                          - port
+                                        type: object
+                                      sleep:
+                                        properties:
+                                          seconds:
+                                            type: integer
+                                        required:
+                                          - seconds
+                                        type: object
+                                      tcpSocket:
+                                        properties:
+                                          host:
+                                            type: string
+                                          port:
+                                            x-kubernetes-int-or-string: true
+                                        required:
+                                          - port
+                                        type: object
+                                    type: object
+                                  stopSignal:
+                                    type: string
+                                type: object
+                              livenessProbe:
+                                properties:
+                                  exec:
+                                    properties:
+                                      command:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  failureThreshold:
+                                    type: integer
+                                  grpc:
+                                    properties:
+                                      port:
+                                        type: integer
+                                      service:
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  httpGet:
+                                    properties:
+                                      host:
+                                        type: string
+                                      httpHeaders:
+                                        items:
+                                          properties:
+                                            name:
+                                              type: string
+                                            value:
+                                              type: string
+                                          required:
+                                            - name
+                                            - value
+                                          type: object
+                                        type: array
+                                      path:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                      scheme:
+                                        enum:
+                                          - HTTP
+                                          - HTTPS
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  initialDelaySeconds:
+                                    type: integer
+                                  periodSeconds:
+                                    type: integer
+                                  successThreshold:
+                                    type: integer
+                                  tcpSocket:
+                                    properties:
+                                      host:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                    required:
+                                      - port
+                                    type: object
+                                  terminationGracePeriodSeconds:
+                                    type: integer
+                                  timeoutSeconds:
+                                    type: integer
+                                type: object
+                              name:
+                                type: string
+                              ports:
+                                items:
+                                  properties:
+                                    containerPort:
+                                      type: integer
+                                    hostIP:
+                                      type: string
+                                    hostPort:
+                                      type: integer
+                                    name:
+                                      type: string
+                                    protocol:
+                                      enum:
+                                        - TCP
+                                        - UDP
+                                        - SCTP
+                                      type: string
+                                  required:
+                                    - containerPort
+                                  type: object
+                                type: array
+                              readinessProbe:
+                                properties:
+                                  exec:
+                                    properties:
+                                      command:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  failureThreshold:
+                                    type: integer
+                                  grpc:
+                                    properties:
+                                      port:
+                                        type: integer
+                                      service:
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  httpGet:
+                                    properties:
+                                      host:
+                                        type: string
+                                      httpHeaders:
+                                        items:
+                                          properties:
+                                            name:
+                                              type: string
+                                            value:
+                                              type: string
+                                          required:
+                                            - name
+                                            - value
+                                          type: object
+                                        type: array
+                                      path:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                      scheme:
+                                        enum:
+                                          - HTTP
+                                          - HTTPS
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  initialDelaySeconds:
+                                    type: integer
+                                  periodSeconds:
+                                    type: integer
+                                  successThreshold:
+                                    type: integer
+                                  tcpSocket:
+                                    properties:
+                                      host:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                    required:
+                                      - port
+                                    type: object
+                                  terminationGracePeriodSeconds:
+                                    type: integer
+                                  timeoutSeconds:
+                                    type: integer
+                                type: object
+                              resizePolicy:
+                                items:
+                                  properties:
+                                    resourceName:
+                                      type: string
+                                    restartPolicy:
+                                      type: string
+                                  required:
+                                    - resourceName
+                                    - restartPolicy
+                                  type: object
+                                type: array
+                              resources:
+                                properties:
+                                  claims:
+                                    items:
+                                      properties:
+                                        name:
+                                          type: string
+                                        request:
+                                          type: string
+                                      required:
+                                        - name
+                                      type: object
+                                    type: array
+                                  limits:
+                                    additionalProperties:
+                                      pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    type: object
+                                  requests:
+                                    additionalProperties:
+                                      pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                      x-kubernetes-preserve-unknown-fields: true
+                                    type: object
+                                type: object
+                              restartPolicy:
+                                type: string
+                              restartPolicyRules:
+                                items:
+                                  type: object
+                                  x-kubernetes-preserve-unknown-fields: true
+                                type: array
+                              securityContext:
+                                properties:
+                                  allowPrivilegeEscalation:
+                                    type: boolean
+                                  appArmorProfile:
+                                    properties:
+                                      localhostProfile:
+                                        type: string
+                                      type:
+                                        enum:
+                                          - RuntimeDefault
+                                          - Localhost
+                                          - Unconfined
+                                        type: string
+                                    required:
+                                      - type
+                                    type: object
+                                  capabilities:
+                                    properties:
+                                      add:
+                                        items:
+                                          type: string
+                                        type: array
+                                      drop:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  privileged:
+                                    type: boolean
+                                  procMount:
+                                    type: string
+                                  readOnlyRootFilesystem:
+                                    type: boolean
+                                  runAsGroup:
+                                    type: integer
+                                  runAsNonRoot:
+                                    type: boolean
+                                  runAsUser:
+                                    type: integer
+                                  seLinuxOptions:
+                                    properties:
+                                      level:
+                                        type: string
+                                      role:
+                                        type: string
+                                      type:
+                                        type: string
+                                      user:
+                                        type: string
+                                    type: object
+                                  seccompProfile:
+                                    properties:
+                                      localhostProfile:
+                                        type: string
+                                      type:
+                                        enum:
+                                          - RuntimeDefault
+                                          - Localhost
+                                          - Unconfined
+                                        type: string
+                                    required:
+                                      - type
+                                    type: object
+                                  windowsOptions:
+                                    type: object
+                                    x-kubernetes-preserve-unknown-fields: true
+                                type: object
+                              startupProbe:
+                                properties:
+                                  exec:
+                                    properties:
+                                      command:
+                                        items:
+                                          type: string
+                                        type: array
+                                    type: object
+                                  failureThreshold:
+                                    type: integer
+                                  grpc:
+                                    properties:
+                                      port:
+                                        type: integer
+                                      service:
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  httpGet:
+                                    properties:
+                                      host:
+                                        type: string
+                                      httpHeaders:
+                                        items:
+                                          properties:
+                                            name:
+                                              type: string
+                                            value:
+                                              type: string
+                                          required:
+                                            - name
+                                            - value
+                                          type: object
+                                        type: array
+                                      path:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                      scheme:
+                                        enum:
+                                          - HTTP
+                                          - HTTPS
+                                        type: string
+                                    required:
+                                      - port
+                                    type: object
+                                  initialDelaySeconds:
+                                    type: integer
+                                  periodSeconds:
+                                    type: integer
+                                  successThreshold:
+                                    type: integer
+                                  tcpSocket:
+                                    properties:
+                                      host:
+                                        type: string
+                                      port:
+                                        x-kubernetes-int-or-string: true
+                                    required:
+                                      - port
+                                    type: object
+                                  terminationGracePeriodSeconds:
+                                    type: integer
+                                  timeoutSeconds:
+                                    type: integer
+                                type: object
+                              stdin:
+                                type: boolean
+                              stdinOnce:
+                                type: boolean
+                              terminationMessagePath:
+                                type: string
+                              terminationMessagePolicy:
+                                type: string
+                              tty:
+                                type: boolean
+                              volumeDevices:
+                                items:
+                                  properties:
+                                    devicePath:
+                                      type: string
+                                    name:
+                                      type: string
+                                  required:
+                                    - name
+                                    - devicePath
+                                  type: object
+                                type: array
+                              volumeMounts:
+                                items:
+                                  properties:
+                                    mountPath:
+                                      type: string
+                                    mountPropagation:
+                                      type: string
+                                    name:
+                                      type: string
+                                    readOnly:
+                                      type: boolean
+                                    recursiveReadOnly:
+                                      type: string
+                                    subPath:
+                                      type: string
+                                    subPathExpr:
+                                      type: string
+                                  required:
+                                    - name
+                                    - mountPath
+                                  type: object
+                                type: array
+                              workingDir:
+                                type: string
+                            required:
+                              - name
+                            type: object
+                          type: array
+                        nodeSelector:
+                          description: The labels that the Node of a Pod must have. If omitted, any Node qualifies. A change causes a rolling restart.
+                          maxProperties: 64
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        priorityClassName:
+                          description: The PriorityClass of the Pods. If omitted, they have the default priority. A change causes a rolling restart.
+                          maxLength: 253
+                          type: string
+                        securityContext:
+                          description: The operator merges these settings into its own. A change restarts one node first, and the others after its trial.
+                          properties:
+                            appArmorProfile:
+                              properties:
+                                localhostProfile:
+                                  type: string
+                                type:
+                                  enum:
+                                    - RuntimeDefault
+                                    - Localhost
+                                    - Unconfined
+                                  type: string
+                              required:
+                                - type
+                              type: object
+                            fsGroup:
+                              type: integer
+                            fsGroupChangePolicy:
+                              type: string
+                            runAsGroup:
+                              type: integer
+                            runAsNonRoot:
+                              type: boolean
+                            runAsUser:
+                              type: integer
+                            seLinuxChangePolicy:
+                              type: string
+                            seLinuxOptions:
+                              properties:
+                                level:
+                                  type: string
+                                role:
+                                  type: string
+                                type:
+                                  type: string
+                                user:
+                                  type: string
+                              type: object
+                            seccompProfile:
+                              properties:
+                                localhostProfile:
+                                  type: string
+                                type:
+                                  enum:
+                                    - RuntimeDefault
+                                    - Localhost
+                                    - Unconfined
+                                  type: string
+                              required:
+                                - type
+                              type: object
+                            supplementalGroups:
+                              items:
+                                type: integer
+                              type: array
+                            supplementalGroupsPolicy:
+                              type: string
+                            sysctls:
+                              items:
+                                properties:
+                                  name:
+                                    type: string
+                                  value:
+                                    type: string
+                                required:
+                                  - name
+                                  - value
+                                type: object
+                              type: array
+                            windowsOptions:
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                          type: object
+                        terminationGracePeriodSeconds:
+                          default: 60
+                          description: Sets how long a node may take to shut down before it is killed. A change causes a rolling restart.
+                          format: int32
+                          maximum: 3600
+                          minimum: 1
+                          type: integer
+                        tolerations:
+                          description: The taints that the Pods tolerate. A change causes a rolling restart.
+                          items:
+                            properties:
+                              effect:
+                                enum:
+                                  - ""
+                                  - NoSchedule
+                                  - PreferNoSchedule
+                                  - NoExecute
+                                type: string
+                              key:
+                                type: string
+                              operator:
+                                enum:
+                                  - ""
+                                  - Exists
+                                  - Equal
+                                  - Lt
+                                  - Gt
+                                type: string
+                              tolerationSeconds:
+                                type: integer
+                              value:
+                                type: string
+                            type: object
+                          maxItems: 64
+                          type: array
+                        topologySpreadConstraints:
+                          description: Spreads the Pods. If omitted, they prefer different racks, or else different zones. A change causes a rolling restart.
+                          items:
+                            properties:
+                              labelSelector:
+                                properties:
+                                  matchExpressions:
+                                    items:
+                                      properties:
+                                        key:
+                                          type: string
+                                        operator:
+                                          enum:
+                                            - In
+                                            - NotIn
+                                            - Exists
+                                            - DoesNotExist
+                                          type: string
+                                        values:
+                                          items:
+                                            type: string
+                                          type: array
+                                      required:
+                                        - key
+                                        - operator
+                                      type: object
+                                    type: array
+                                  matchLabels:
+                                    additionalProperties:
+                                      type: string
+                                    type: object
+                                type: object
+                              matchLabelKeys:
+                                items:
+                                  type: string
+                                type: array
+                              maxSkew:
+                                type: integer
+                              minDomains:
+                                type: integer
+                              nodeAffinityPolicy:
+                                enum:
+                                  - Honor
+                                  - Ignore
+                                type: string
+                              nodeTaintsPolicy:
+                                enum:
+                                  - Honor
+                                  - Ignore
+                                type: string
+                              topologyKey:
+                                type: string
+                              whenUnsatisfiable:
+                                enum:
+                                  - DoNotSchedule
+                                  - ScheduleAnyway
+                                type: string
+                            required:
+                              - maxSkew
+                              - topologyKey
+                              - whenUnsatisfiable
+                            type: object
+                          maxItems: 16
+                          type: array
+                        volumes:
+                          description: Additional volumes. A change restarts one node first, and the others after its trial.
+                          items:
+                            properties:
+                              awsElasticBlockStore:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              azureDisk:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              azureFile:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              cephfs:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              cinder:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              configMap:
+                                properties:
+                                  defaultMode:
+                                    type: integer
+                                  items:
+                                    items:
+                                      properties:
+                                        key:
+                                          type: string
+                                        mode:
+                                          type: integer
+                                        path:
+                                          type: string
+                                      required:
+                                        - key
+                                        - path
+                                      type: object
+                                    type: array
+                                  name:
+                                    type: string
+                                  optional:
+                                    type: boolean
+                                type: object
+                              csi:
+                                properties:
+                                  driver:
+                                    type: string
+                                  fsType:
+                                    type: string
+                                  nodePublishSecretRef:
+                                    properties:
+                                      name:
+                                        type: string
+                                    type: object
+                                  readOnly:
+                                    type: boolean
+                                  volumeAttributes:
+                                    additionalProperties:
+                                      type: string
+                                    type: object
+                                required:
+                                  - driver
+                                type: object
+                              downwardAPI:
+                                properties:
+                                  defaultMode:
+                                    type: integer
+                                  items:
+                                    items:
+                                      properties:
+                                        fieldRef:
+                                          properties:
+                                            apiVersion:
+                                              type: string
+                                            fieldPath:
+                                              type: string
+                                          required:
+                                            - fieldPath
+                                          type: object
+                                        mode:
+                                          type: integer
+                                        path:
+                                          type: string
+                                        resourceFieldRef:
+                                          properties:
+                                            containerName:
+                                              type: string
+                                            divisor:
+                                              pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                              x-kubernetes-preserve-unknown-fields: true
+                                            resource:
+                                              type: string
+                                          required:
+                                            - resource
+                                          type: object
+                                      required:
+                                        - path
+                                      type: object
+                                    type: array
+                                type: object
+                              emptyDir:
+                                properties:
+                                  medium:
+                                    type: string
+                                  sizeLimit:
+                                    pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                    x-kubernetes-preserve-unknown-fields: true
+                                type: object
+                              ephemeral:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              fc:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              flexVolume:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              flocker:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              gcePersistentDisk:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              gitRepo:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              glusterfs:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              hostPath:
+                                properties:
+                                  path:
+                                    type: string
+                                  type:
+                                    type: string
+                                required:
+                                  - path
+                                type: object
+                              image:
+                                properties:
+                                  pullPolicy:
+                                    type: string
+                                  reference:
+                                    type: string
+                                type: object
+                              iscsi:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              name:
+                                type: string
+                              nfs:
+                                properties:
+                                  path:
+                                    type: string
+                                  readOnly:
+                                    type: boolean
+                                  server:
+                                    type: string
+                                required:
+                                  - server
+                                  - path
+                                type: object
+                              persistentVolumeClaim:
+                                properties:
+                                  claimName:
+                                    type: string
+                                  readOnly:
+                                    type: boolean
+                                required:
+                                  - claimName
+                                type: object
+                              photonPersistentDisk:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              portworxVolume:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              projected:
+                                properties:
+                                  defaultMode:
+                                    type: integer
+                                  sources:
+                                    items:
+                                      properties:
+                                        clusterTrustBundle:
+                                          type: object
+                                          x-kubernetes-preserve-unknown-fields: true
+                                        configMap:
+                                          properties:
+                                            items:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  mode:
+                                                    type: integer
+                                                  path:
+                                                    type: string
+                                                required:
+                                                  - key
+                                                  - path
+                                                type: object
+                                              type: array
+                                            name:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                          type: object
+                                        downwardAPI:
+                                          properties:
+                                            items:
+                                              items:
+                                                properties:
+                                                  fieldRef:
+                                                    properties:
+                                                      apiVersion:
+                                                        type: string
+                                                      fieldPath:
+                                                        type: string
+                                                    required:
+                                                      - fieldPath
+                                                    type: object
+                                                  mode:
+                                                    type: integer
+                                                  path:
+                                                    type: string
+                                                  resourceFieldRef:
+                                                    properties:
+                                                      containerName:
+                                                        type: string
+                                                      divisor:
+                                                        pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                                                        x-kubernetes-preserve-unknown-fields: true
+                                                      resource:
+                                                        type: string
+                                                    required:
+                                                      - resource
+                                                    type: object
+                                                required:
+                                                  - path
+                                                type: object
+                                              type: array
+                                          type: object
+                                        podCertificate:
+                                          type: object
+                                          x-kubernetes-preserve-unknown-fields: true
+                                        secret:
+                                          properties:
+                                            items:
+                                              items:
+                                                properties:
+                                                  key:
+                                                    type: string
+                                                  mode:
+                                                    type: integer
+                                                  path:
+                                                    type: string
+                                                required:
+                                                  - key
+                                                  - path
+                                                type: object
+                                              type: array
+                                            name:
+                                              type: string
+                                            optional:
+                                              type: boolean
+                                          type: object
+                                        serviceAccountToken:
+                                          properties:
+                                            audience:
+                                              type: string
+                                            expirationSeconds:
+                                              type: integer
+                                            path:
+                                              type: string
+                                          required:
+                                            - path
+                                          type: object
+                                      type: object
+                                    type: array
+                                type: object
+                              quobyte:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              rbd:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              scaleIO:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              secret:
+                                properties:
+                                  defaultMode:
+                                    type: integer
+                                  items:
+                                    items:
+                                      properties:
+                                        key:
+                                          type: string
+                                        mode:
+                                          type: integer
+                                        path:
+                                          type: string
+                                      required:
+                                        - key
+                                        - path
+                                      type: object
+                                    type: array
+                                  optional:
+                                    type: boolean
+                                  secretName:
+                                    type: string
+                                type: object
+                              storageos:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                              vsphereVolume:
+                                type: object
+                                x-kubernetes-preserve-unknown-fields: true
+                            required:
+                              - name
+                            type: object
+                          type: array
+                      type: object
                     trialSeconds:
                       default: 30
                       description: Sets how long the first Pod with a changed template must stay ready before the operator restarts the other Pods.
@@ -943,59 +5544,50 @@ spec:
                       minimum: 0
                       type: integer
                     userIds:
-                      description: With `Fixed`, the Pods run as user and group 65532 unless `spec` names other ids. With `Platform`, the operator sets no ids, as OpenShift requires. If omitted, the operator's default applies.
+                      description: With `Fixed`, the Pods run as user and group 65532 unless `spec` names other ids. With `Platform`, the operator sets no ids, as OpenShift requires. If omitted, the operator's default applies. A change restarts one node first, and the others after its trial.
                       enum:
                         - Fixed
                         - Platform
                       type: string
                   type: object
-                priorityClassName:
-                  description: The PriorityClass of the Pods. If omitted, they have the default priority.
-                  maxLength: 253
-                  type: string
                 rack:
                   description: Configures rack awareness.
                   properties:
                     topologyKey:
-                      description: The node label whose value becomes a broker's `broker.rack`, such as `topology.kubernetes.io/zone`. If omitted, brokers have no rack.
+                      description: The node label whose value becomes a broker's `broker.rack`, such as `topology.kubernetes.io/zone`. If omitted, brokers have no rack. A change causes a rolling restart.
                       maxLength: 317
                       minLength: 1
                       type: string
-                  type: object
-                readinessProbe:
-                  default: {}
-                  description: Configures when Kubernetes removes a broker from the Services.
-                  properties:
-                    failureThreshold:
-                      default: 6
-                      description: The number of consecutive failures after which Kubernetes acts.
-                      format: int32
-                      maximum: 1000
-                      minimum: 1
-                      type: integer
-                    periodSeconds:
-                      default: 5
-                      description: The interval between two probes.
-                      format: int32
-                      maximum: 3600
-                      minimum: 1
-                      type: integer
-                    timeoutSeconds:
-                      default: 3
-                      description: The time after which a probe without a response fails.
-                      format: int32
-                      maximum: 3600
-                      minimum: 1
-                      type: integer
                   type: object
                 resources:
                   default:
                     requests:
                       cpu: "100m"
                       memory: "128Mi"
-                  description: The resource requests and limits of each broker (core/v1 ResourceRequirements).
+                  description: The resource requests and limits of each broker (core/v1 ResourceRequirements). A change causes a rolling restart.
+                  properties:
+                    claims:
+                      items:
+                        properties:
+                          name:
+                            type: string
+                          request:
+                            type: string
+                        required:
+                          - name
+                        type: object
+                      type: array
+                    limits:
+                      additionalProperties:
+                        pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                        x-kubernetes-preserve-unknown-fields: true
+                      type: object
+                    requests:
+                      additionalProperties:
+                        pattern: "^[+]?([0-9]+[.]?[0-9]*|[.][0-9]+)([KMGTPE]i|[numkMGTPE]|[eE][-+]?[0-9]+)?$"
+                        x-kubernetes-preserve-unknown-fields: true
+                      type: object
                   type: object
-                  x-kubernetes-preserve-unknown-fields: true
                 roll:
                   default: {}
                   description: Configures the rolling restart that follows a change to the brokers' settings.
@@ -1024,14 +5616,14 @@ spec:
                   description: Labels and annotations that the operator adds to the Services.
                   properties:
                     annotations:
-                      description: Additional annotations. If omitted, there are none.
+                      description: Additional annotations.
                       maxProperties: 64
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     labels:
                       additionalProperties:
                         x-kubernetes-int-or-string: true
-                      description: Additional labels. If omitted, there are none.
+                      description: Additional labels.
                       maxProperties: 64
                       type: object
                       x-kubernetes-validations:
@@ -1121,7 +5713,7 @@ spec:
                               - maxSize
                             type: object
                           name:
-                            description: The name of the volume. The claim of broker N is called `NAME-CLUSTER-N`.
+                            description: The name of the volume. The claim of broker N is called `NAME-CLUSTER-N`. A change causes a rolling restart.
                             maxLength: 20
                             type: string
                             x-kubernetes-validations:
@@ -1155,29 +5747,6 @@ spec:
                         - message: A volume cannot be renamed, because it holds data. Add it to the list again.
                           rule: oldSelf.all(o, self.exists(v, v.name == o.name)) || self.all(v, oldSelf.exists(o, v.name == o.name))
                   type: object
-                terminationGracePeriodSeconds:
-                  default: 60
-                  description: Sets how long a broker may take to shut down before it is killed.
-                  format: int32
-                  maximum: 3600
-                  minimum: 1
-                  type: integer
-                tolerations:
-                  description: The tolerations of the Pods (core/v1 Toleration). If omitted, the operator adds none.
-                  items:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  maxItems: 64
-                  type: array
-                  x-kubernetes-list-type: atomic
-                topologySpreadConstraints:
-                  description: The topology spread constraints of the Pods (core/v1 TopologySpreadConstraint). If omitted, the operator uses its own constraints.
-                  items:
-                    type: object
-                    x-kubernetes-preserve-unknown-fields: true
-                  maxItems: 16
-                  type: array
-                  x-kubernetes-list-type: atomic
                 upgrade:
                   default: {}
                   description: Configures how the brokers are upgraded to another version.
@@ -1191,10 +5760,10 @@ spec:
                       type: string
                     features:
                       default: Auto
-                      description: Selects when the feature levels are raised. `Auto` raises them after `soakSeconds`. `Manual` raises them when the annotation `dohle.dev/approve` contains the id in `status.upgrade.plan`.
+                      description: Selects when the feature levels are raised. `Auto` raises them after `soakSeconds`. `Approve` raises them when the annotation `dohle.dev/approve` contains the id in `status.upgrade.plan`.
                       enum:
                         - Auto
-                        - Manual
+                        - Approve
                       type: string
                     soakSeconds:
                       default: 86400
@@ -1205,9 +5774,6 @@ spec:
                       type: integer
                   type: object
               type: object
-              x-kubernetes-validations:
-                - message: controllers and dedicatedControllers cannot both be set, because no broker votes in a cluster with dedicated controllers. Remove one of the two fields.
-                  rule: "!has(self.controllers) || !has(self.dedicatedControllers)"
             status:
               default:
                 observedGeneration: 0
@@ -1216,6 +5782,10 @@ spec:
                 autoscaling:
                   description: The latest decision of the autoscaler.
                   properties:
+                    desired:
+                      description: The number of brokers or partitions that the load needs.
+                      format: int32
+                      type: integer
                     lastScaleTime:
                       description: The time at which the autoscaler last changed the number.
                       format: date-time
@@ -1230,10 +5800,6 @@ spec:
                       description: The time at which the autoscaler first made this decision.
                       format: date-time
                       type: string
-                    wanted:
-                      description: The number of brokers or partitions that the load needs.
-                      format: int32
-                      type: integer
                   type: object
                 balance:
                   description: "The ids of balancing plans, for `balance.mode: Approve`."
@@ -1606,6 +6172,9 @@ spec:
                     availableImage:
                       description: The operator's default image. It is present if the brokers run another image and `spec.image` is not set.
                       type: string
+                    finalizedVersion:
+                      description: The version to which the feature levels were last raised. Brokers cannot return to an older version.
+                      type: string
                     image:
                       description: The most recent image with which all brokers were ready.
                       type: string
@@ -1634,9 +6203,6 @@ spec:
                         type: string
                       description: The feature levels that are in effect.
                       type: object
-                    levelsOf:
-                      description: The version to which the feature levels were last raised. Brokers cannot return to an older version.
-                      type: string
                     plan:
                       description: The id with which a pending raise of the feature levels can be approved.
                       type: string

@@ -94,12 +94,12 @@ spec:
                         - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
                           rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
                     type:
-                      description: A client certificate (`tls`), or a SASL mechanism. `tls` and `plain` require `spec.tls`.
+                      description: A client certificate (`TLS`), or a SASL mechanism. `TLS` and `Plain` require `spec.tls`.
                       enum:
-                        - tls
-                        - plain
-                        - scram-sha-256
-                        - scram-sha-512
+                        - TLS
+                        - Plain
+                        - SCRAMSHA256
+                        - SCRAMSHA512
                       type: string
                   required:
                     - type
@@ -223,8 +223,8 @@ spec:
                   rule: "has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName) || self.topicName == oldSelf.topicName)"
                 - message: tls and authentication apply only to bootstrapServers. Remove them, because the operator has its own credentials for a Cluster.
                   rule: "has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))"
-                - message: "The authentication types tls and plain require encryption. Add tls: {}."
-                  rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['tls', 'plain'])
+                - message: "The authentication types TLS and Plain require encryption. Add tls: {}."
+                  rule: has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])
                 - message: autoscaling.maxPartitions is less than partitions. Raise maxPartitions.
                   rule: "!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions"
             status:
@@ -235,6 +235,10 @@ spec:
                 autoscaling:
                   description: The latest decision of the autoscaler.
                   properties:
+                    desired:
+                      description: The number of brokers or partitions that the load needs.
+                      format: int32
+                      type: integer
                     lastScaleTime:
                       description: The time at which the autoscaler last changed the number.
                       format: date-time
@@ -249,10 +253,6 @@ spec:
                       description: The time at which the autoscaler first made this decision.
                       format: date-time
                       type: string
-                    wanted:
-                      description: The number of brokers or partitions that the load needs.
-                      format: int32
-                      type: integer
                   type: object
                 bytes:
                   description: The size of all replicas on disk, in bytes. It is absent while it is unknown.

@@ -23,10 +23,13 @@ apiVersion: v1
 data:
   server.properties: |
     # Written by dohle-operator from the Cluster's spec: change it there.
+    controller.listener.names=CONTROLLER
     default.replication.factor=1
+    dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     group.initial.rebalance.delay.ms=0
     inter.broker.listener.name=INTERNAL
-    listener.security.protocol.map=INTERNAL:PLAINTEXT
+    listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     log.retention.hours=24
     min.insync.replicas=1
     num.partitions=3
@@ -57,10 +60,13 @@ apiVersion: v1
 data:
   server.properties: |
     # Written by dohle-operator from the Cluster's spec: change it there.
+    controller.listener.names=CONTROLLER
     default.replication.factor=1
+    dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     group.initial.rebalance.delay.ms=0
     inter.broker.listener.name=INTERNAL
-    listener.security.protocol.map=INTERNAL:PLAINTEXT
+    listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     log.retention.hours=24
     min.insync.replicas=1
     num.partitions=3
@@ -78,7 +84,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-2c75860c9294f570
+  name: demo-config-66e86a7433e3ccec
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -92,7 +98,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/desired-state: "859cd5e527996de3"
+    dohle.dev/desired-state: ef9152a637b3b50b
     "n": o
   labels:
     app.kubernetes.io/component: broker
@@ -118,6 +124,10 @@ spec:
       port: 9092
       protocol: TCP
       targetPort: internal
+    - name: controller
+      port: 9093
+      protocol: TCP
+      targetPort: controller
     - name: metrics
       port: 9404
       protocol: TCP
@@ -195,6 +205,9 @@ metadata:
   annotations:
     argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -219,6 +232,9 @@ metadata:
   annotations:
     argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -241,9 +257,10 @@ kind: Pod
 metadata:
   annotations:
     a/b: c
-    dohle.dev/desired-state: "8851047833bb58b1"
-    dohle.dev/pod-settings: "{\"affinity\":{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{\"key\":\"disk\",\"operator\":\"Exists\"}]}]}}},\"config\":{\"default.replication.factor\":\"af63ac4c86019afc\",\"group.initial.rebalance.delay.ms\":\"af63ad4c86019caf\",\"log.retention.hours\":\"08030007b4c31813\",\"num.partitions\":\"af63ae4c86019e62\"},\"defaultReplicas\":1,\"image\":\"registry.example/dohle:1\",\"imagePullPolicy\":\"Always\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":11,\"timeout\":3},\"nodeSelector\":{\"disk\":\"ssd\"},\"priorityClassName\":\"high\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"example.com/rack\",\"readinessProbe\":{\"failures\":2,\"period\":5,\"timeout\":3},\"resources\":{\"limits\":{\"memory\":\"1Gi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":30,\"tolerations\":[{\"operator\":\"Exists\"}],\"topologySpreadConstraints\":null,\"volumes\":[\"data\",\"config\"]}"
-    dohle.dev/revision: cc2efdb4dbd6a707
+    dohle.dev/desired-state: "4a70aae7bcb8da8a"
+    dohle.dev/initial-controllers: "0@demo-broker-0.demo-brokers.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
+    dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{\"default.replication.factor\":\"af63ac4c86019afc\",\"group.initial.rebalance.delay.ms\":\"af63ad4c86019caf\",\"log.retention.hours\":\"08030007b4c31813\",\"num.partitions\":\"af63ae4c86019e62\"},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"registry.example/dohle:1\",\"imagePullPolicy\":\"Always\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":11,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":2,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":{\"nodeAffinity\":{\"requiredDuringSchedulingIgnoredDuringExecution\":{\"nodeSelectorTerms\":[{\"matchExpressions\":[{\"key\":\"disk\",\"operator\":\"Exists\"}]}]}}},\"podTemplate.spec.nodeSelector\":{\"disk\":\"ssd\"},\"podTemplate.spec.priorityClassName\":\"high\",\"podTemplate.spec.terminationGracePeriodSeconds\":30,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":\"example.com/rack\",\"resources\":{\"limits\":{\"memory\":\"1Gi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"},{\"name\":\"config\"}]}"
+    dohle.dev/revision: d340e11cfb82ec3a
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -277,9 +294,15 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - listeners=INTERNAL://:9092
+        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
+        - "--override"
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
+        - "--override"
+        - listeners=INTERNAL://:9092,CONTROLLER://:9093
+        - "--override"
+        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,CONTROLLER://demo-broker-0.demo-brokers.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log,/var/lib/dohle/config/log
         - "--override"
@@ -307,6 +330,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.annotations['dohle.dev/rack']
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: registry.example/dohle:1
       imagePullPolicy: Always
       livenessProbe:
@@ -321,6 +348,9 @@ spec:
       ports:
         - containerPort: 9092
           name: internal
+          protocol: TCP
+        - containerPort: 9093
+          name: controller
           protocol: TCP
         - containerPort: 9404
           name: metrics
@@ -413,7 +443,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-2c75860c9294f570
+        name: demo-config-66e86a7433e3ccec
       name: config
     - name: volume-data
       persistentVolumeClaim:

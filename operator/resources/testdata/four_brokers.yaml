@@ -31,6 +31,7 @@ data:
     listener.security.protocol.map=INTERNAL:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
     offsets.topic.replication.factor=3
+    process.roles=broker,controller
     transaction.state.log.min.isr=2
     transaction.state.log.replication.factor=3
 kind: ConfigMap
@@ -64,6 +65,7 @@ data:
     listener.security.protocol.map=INTERNAL:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
     offsets.topic.replication.factor=3
+    process.roles=broker,controller
     transaction.state.log.min.isr=2
     transaction.state.log.replication.factor=3
 immutable: true
@@ -76,7 +78,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-55c2954fd7ea9131
+  name: demo-config-c0e1badf196451cf
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -375,7 +377,9 @@ metadata:
     argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
-    dohle.dev/controllers: "3"
+    dohle.dev/formed: "true"
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0,1,2"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -397,9 +401,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/desired-state: "64c47120634a338f"
-    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30000,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: a2e70268bb1a880c
+    dohle.dev/desired-state: "768bbb911339570b"
+    dohle.dev/initial-controllers: ""
+    dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30000,\"port\":9094,\"type\":\"NodePort\"}],\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
+    dohle.dev/revision: "4d7594bd7f56e584"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -435,9 +440,11 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - process.roles=broker,controller
+        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - controller.quorum.voters=0@demo-broker-0.demo-brokers.kafka.svc:9093,1@demo-broker-1.demo-brokers.kafka.svc:9093,2@demo-broker-2.demo-brokers.kafka.svc:9093
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
+        - "--override"
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
         - listeners=INTERNAL://:9092,OUTSIDE://:9094,CONTROLLER://:9093
         - "--override"
@@ -463,6 +470,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:
@@ -547,7 +558,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-55c2954fd7ea9131
+        name: demo-config-c0e1badf196451cf
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -566,7 +577,9 @@ metadata:
     argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
-    dohle.dev/controllers: "3"
+    dohle.dev/formed: "true"
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0,1,2"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -588,9 +601,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/desired-state: "66126109ff16e2cd"
-    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30001,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "1d9884b4665172df"
+    dohle.dev/desired-state: "71965d1d7ab42469"
+    dohle.dev/initial-controllers: ""
+    dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30001,\"port\":9094,\"type\":\"NodePort\"}],\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
+    dohle.dev/revision: "501eff18956f730f"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -626,9 +640,11 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - process.roles=broker,controller
+        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - controller.quorum.voters=0@demo-broker-0.demo-brokers.kafka.svc:9093,1@demo-broker-1.demo-brokers.kafka.svc:9093,2@demo-broker-2.demo-brokers.kafka.svc:9093
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
+        - "--override"
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
         - listeners=INTERNAL://:9092,OUTSIDE://:9094,CONTROLLER://:9093
         - "--override"
@@ -654,6 +670,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:
@@ -738,7 +758,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-55c2954fd7ea9131
+        name: demo-config-c0e1badf196451cf
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -757,7 +777,9 @@ metadata:
     argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
-    dohle.dev/controllers: "3"
+    dohle.dev/formed: "true"
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0,1,2"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -779,9 +801,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/desired-state: "732294a3b5cb59ef"
-    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":30002,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "1eae3a99d32c0cb6"
+    dohle.dev/desired-state: "3038227c0b040e7b"
+    dohle.dev/initial-controllers: ""
+    dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30002,\"port\":9094,\"type\":\"NodePort\"}],\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
+    dohle.dev/revision: "8bb013387c78b82a"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -817,9 +840,11 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - process.roles=broker,controller
+        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - controller.quorum.voters=0@demo-broker-0.demo-brokers.kafka.svc:9093,1@demo-broker-1.demo-brokers.kafka.svc:9093,2@demo-broker-2.demo-brokers.kafka.svc:9093
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
+        - "--override"
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
         - listeners=INTERNAL://:9092,OUTSIDE://:9094,CONTROLLER://:9093
         - "--override"
@@ -845,6 +870,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:
@@ -929,7 +958,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-55c2954fd7ea9131
+        name: demo-config-c0e1badf196451cf
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -948,7 +977,8 @@ metadata:
     argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
-    dohle.dev/controllers: "3"
+    dohle.dev/formed: "true"
+    dohle.dev/initial-voters: "0,1,2"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -972,8 +1002,8 @@ kind: Pod
 metadata:
   annotations:
     dohle.dev/desired-state: "92a58bda90113b61"
-    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: e24ba88ac0324ae9
+    dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"port\":9094,\"type\":\"NodePort\"}],\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
+    dohle.dev/revision: "1c7ab0f770a87143"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -1009,13 +1039,13 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - process.roles=broker
+        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - controller.quorum.voters=0@demo-broker-0.demo-brokers.kafka.svc:9093,1@demo-broker-1.demo-brokers.kafka.svc:9093,2@demo-broker-2.demo-brokers.kafka.svc:9093
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
         - "--override"
-        - listeners=INTERNAL://:9092,OUTSIDE://:9094
+        - listeners=INTERNAL://:9092,OUTSIDE://:9094,CONTROLLER://:9093
         - "--override"
-        - "advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:"
+        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:,CONTROLLER://demo-broker-3.demo-brokers.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -1054,6 +1084,9 @@ spec:
           protocol: TCP
         - containerPort: 9094
           name: outside
+          protocol: TCP
+        - containerPort: 9093
+          name: controller
           protocol: TCP
         - containerPort: 9404
           name: metrics
@@ -1118,7 +1151,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-55c2954fd7ea9131
+        name: demo-config-c0e1badf196451cf
       name: config
     - name: volume-data
       persistentVolumeClaim:

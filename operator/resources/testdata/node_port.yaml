@@ -23,9 +23,12 @@ apiVersion: v1
 data:
   server.properties: |
     # Written by dohle-operator from the Cluster's spec: change it there.
+    controller.listener.names=CONTROLLER
     default.replication.factor=1
+    dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     inter.broker.listener.name=INTERNAL
-    listener.security.protocol.map=INTERNAL:PLAINTEXT,OUTSIDE:PLAINTEXT
+    listener.security.protocol.map=INTERNAL:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
@@ -54,9 +57,12 @@ apiVersion: v1
 data:
   server.properties: |
     # Written by dohle-operator from the Cluster's spec: change it there.
+    controller.listener.names=CONTROLLER
     default.replication.factor=1
+    dohle.cluster.id=AAAAAAAAQACAAAAAAAAAAQ
+    dohle.cluster.id.enforced=true
     inter.broker.listener.name=INTERNAL
-    listener.security.protocol.map=INTERNAL:PLAINTEXT,OUTSIDE:PLAINTEXT
+    listener.security.protocol.map=INTERNAL:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
@@ -72,7 +78,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-b5c8fedf274edf89
+  name: demo-config-7d1110747b4f551f
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -86,7 +92,7 @@ apiVersion: v1
 kind: Service
 metadata:
   annotations:
-    dohle.dev/desired-state: a3f071e00c4e4434
+    dohle.dev/desired-state: "138a6e6ac1f9af12"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -114,6 +120,10 @@ spec:
       port: 9094
       protocol: TCP
       targetPort: outside
+    - name: controller
+      port: 9093
+      protocol: TCP
+      targetPort: controller
     - name: metrics
       port: 9404
       protocol: TCP
@@ -259,6 +269,9 @@ metadata:
   annotations:
     argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
+    dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -280,9 +293,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/desired-state: "64c47120634a338f"
-    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"},{\"name\":\"outside\",\"nodePort\":31234,\"port\":9094,\"type\":\"nodePort\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"kind\":\"alone\"},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: cc0186f8670d6c99
+    dohle.dev/desired-state: d1a049c9e3a362a2
+    dohle.dev/initial-controllers: "0@demo-broker-0.demo-brokers.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
+    dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":31234,\"port\":9094,\"type\":\"NodePort\"}],\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
+    dohle.dev/revision: "7660abbc3c7b846c"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -318,9 +332,15 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - listeners=INTERNAL://:9092,OUTSIDE://:9094
+        - controller.quorum.bootstrap.servers=demo-brokers.kafka.svc:9093,demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:31234
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
+        - "--override"
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
+        - "--override"
+        - listeners=INTERNAL://:9092,OUTSIDE://:9094,CONTROLLER://:9093
+        - "--override"
+        - advertised.listeners=INTERNAL://$(POD_NAME).demo-brokers.kafka.svc:9092,OUTSIDE://[$(NODE_IP)]:31234,CONTROLLER://demo-broker-0.demo-brokers.kafka.svc:9093
         - "--override"
         - log.dirs=/var/lib/dohle/data/log
         - "--override"
@@ -342,6 +362,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:
@@ -359,6 +383,9 @@ spec:
           protocol: TCP
         - containerPort: 9094
           name: outside
+          protocol: TCP
+        - containerPort: 9093
+          name: controller
           protocol: TCP
         - containerPort: 9404
           name: metrics
@@ -423,7 +450,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-b5c8fedf274edf89
+        name: demo-config-7d1110747b4f551f
       name: config
     - name: volume-data
       persistentVolumeClaim:

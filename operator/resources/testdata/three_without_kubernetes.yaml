@@ -31,6 +31,7 @@ data:
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
     offsets.topic.replication.factor=3
+    process.roles=broker,controller
     transaction.state.log.min.isr=2
     transaction.state.log.replication.factor=3
 kind: ConfigMap
@@ -64,6 +65,7 @@ data:
     listener.security.protocol.map=INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT
     min.insync.replicas=2
     offsets.topic.replication.factor=3
+    process.roles=broker,controller
     transaction.state.log.min.isr=2
     transaction.state.log.replication.factor=3
 immutable: true
@@ -76,7 +78,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-5e4201f635413c83
+  name: demo-config-45ff9aefd4f08605
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -195,7 +197,9 @@ metadata:
     argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
-    dohle.dev/controllers: "3"
+    dohle.dev/formed: "true"
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0,1,2"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -217,9 +221,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/desired-state: "64c47120634a338f"
-    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "0a8c9bd11367b144"
+    dohle.dev/desired-state: "768bbb911339570b"
+    dohle.dev/initial-controllers: ""
+    dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
+    dohle.dev/revision: bdf0063200662776
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -255,9 +260,11 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - process.roles=broker,controller
+        - controller.quorum.bootstrap.servers=demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - controller.quorum.voters=0@demo-broker-0.demo-brokers.kafka.svc:9093,1@demo-broker-1.demo-brokers.kafka.svc:9093,2@demo-broker-2.demo-brokers.kafka.svc:9093
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
+        - "--override"
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
         - listeners=INTERNAL://$(POD_IP):9092,CONTROLLER://$(POD_IP):9093
         - "--override"
@@ -285,6 +292,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:
@@ -366,7 +377,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-5e4201f635413c83
+        name: demo-config-45ff9aefd4f08605
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -385,7 +396,9 @@ metadata:
     argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
-    dohle.dev/controllers: "3"
+    dohle.dev/formed: "true"
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0,1,2"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -407,9 +420,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/desired-state: "66126109ff16e2cd"
-    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: ffaa1c1cc381dfd2
+    dohle.dev/desired-state: "71965d1d7ab42469"
+    dohle.dev/initial-controllers: ""
+    dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
+    dohle.dev/revision: aad84afb2f76cfb8
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -445,9 +459,11 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - process.roles=broker,controller
+        - controller.quorum.bootstrap.servers=demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - controller.quorum.voters=0@demo-broker-0.demo-brokers.kafka.svc:9093,1@demo-broker-1.demo-brokers.kafka.svc:9093,2@demo-broker-2.demo-brokers.kafka.svc:9093
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
+        - "--override"
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
         - listeners=INTERNAL://$(POD_IP):9092,CONTROLLER://$(POD_IP):9093
         - "--override"
@@ -475,6 +491,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:
@@ -556,7 +576,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-5e4201f635413c83
+        name: demo-config-45ff9aefd4f08605
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -575,7 +595,9 @@ metadata:
     argocd.argoproj.io/compare-options: IgnoreExtraneous
     argocd.argoproj.io/sync-options: Prune=false,Delete=false
     dohle.dev/cluster-id: AAAAAAAAQACAAAAAAAAAAQ
-    dohle.dev/controllers: "3"
+    dohle.dev/formed: "true"
+    dohle.dev/initial-voter: "true"
+    dohle.dev/initial-voters: "0,1,2"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -597,9 +619,10 @@ apiVersion: v1
 kind: Pod
 metadata:
   annotations:
-    dohle.dev/desired-state: "732294a3b5cb59ef"
-    dohle.dev/pod-settings: "{\"affinity\":null,\"config\":{},\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"internal\"}],\"livenessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"nodeSelector\":{},\"priorityClassName\":\"\",\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"kind\":\"static\",\"voters\":3},\"rack\":\"\",\"readinessProbe\":{\"failures\":6,\"period\":5,\"timeout\":3},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"terminationGracePeriodSeconds\":60,\"tolerations\":null,\"topologySpreadConstraints\":null,\"volumes\":[\"data\"]}"
-    dohle.dev/revision: "3871a64ca435b92c"
+    dohle.dev/desired-state: "3038227c0b040e7b"
+    dohle.dev/initial-controllers: ""
+    dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
+    dohle.dev/revision: "9869b0414cd0de0e"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -635,9 +658,11 @@ spec:
         - "--override"
         - node.id=$(BROKER_ID)
         - "--override"
-        - process.roles=broker,controller
+        - controller.quorum.bootstrap.servers=demo-broker-0.demo-brokers.kafka.svc:9093,demo-broker-1.demo-brokers.kafka.svc:9093,demo-broker-2.demo-brokers.kafka.svc:9093,demo-broker-3.demo-brokers.kafka.svc:9093,demo-broker-4.demo-brokers.kafka.svc:9093
         - "--override"
-        - controller.quorum.voters=0@demo-broker-0.demo-brokers.kafka.svc:9093,1@demo-broker-1.demo-brokers.kafka.svc:9093,2@demo-broker-2.demo-brokers.kafka.svc:9093
+        - dohle.quorum.recovery.file=/etc/dohle-pod/quorum-recovery
+        - "--override"
+        - dohle.initial.controllers=$(INITIAL_CONTROLLERS)
         - "--override"
         - listeners=INTERNAL://$(POD_IP):9092,CONTROLLER://$(POD_IP):9093
         - "--override"
@@ -665,6 +690,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: status.hostIP
+        - name: INITIAL_CONTROLLERS
+          valueFrom:
+            fieldRef:
+              fieldPath: metadata.annotations['dohle.dev/initial-controllers']
       image: dohle-broker:latest
       imagePullPolicy: IfNotPresent
       livenessProbe:
@@ -746,7 +775,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-5e4201f635413c83
+        name: demo-config-45ff9aefd4f08605
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -62,7 +62,7 @@ spec:
                   description: Selects the login method. Changing the type or the user name revokes the previous credentials.
                   properties:
                     passwordSecret:
-                      description: The source of the password for `scram`. If omitted, the operator generates one.
+                      description: The source of the password for `SCRAM`. If omitted, the operator generates one.
                       properties:
                         key:
                           default: password
@@ -79,15 +79,15 @@ spec:
                         - name
                       type: object
                     type:
-                      description: With `tls`, the operator issues a certificate. With `scram`, it stores a password for SCRAM-SHA-512. With `tls-external`, the client brings its own certificate. With `oauth`, the client brings a token, or logs in on a `custom` listener.
+                      description: With `TLS`, the operator issues a certificate. With `SCRAM`, it stores a password for SCRAM-SHA-512. With `TLSExternal`, the client brings its own certificate. With `OAuth`, the client brings a token, or logs in on a `Custom` listener.
                       enum:
-                        - tls
-                        - tls-external
-                        - scram
-                        - oauth
+                        - TLS
+                        - TLSExternal
+                        - SCRAM
+                        - OAuth
                       type: string
                     username:
-                      description: The name in the token for `oauth`, or the certificate's subject for `tls-external`. If omitted, it is the name of this resource, with the prefix `CN=` for a certificate.
+                      description: The name in the token for `OAuth`, or the certificate's subject for `TLSExternal`. If omitted, it is the name of this resource, with the prefix `CN=` for a certificate.
                       maxLength: 512
                       minLength: 1
                       type: string
@@ -95,10 +95,10 @@ spec:
                     - type
                   type: object
                   x-kubernetes-validations:
-                    - message: username applies only to the types tls-external and oauth. Remove it.
-                      rule: "!has(self.username) || self.type in ['tls-external', 'oauth']"
-                    - message: passwordSecret applies only to the type scram. Remove it.
-                      rule: "!has(self.passwordSecret) || self.type in ['scram']"
+                    - message: username applies only to the types TLSExternal and OAuth. Remove it.
+                      rule: "!has(self.username) || self.type in ['TLSExternal', 'OAuth']"
+                    - message: passwordSecret applies only to the type SCRAM. Remove it.
+                      rule: "!has(self.passwordSecret) || self.type in ['SCRAM']"
                 authorization:
                   description: The permissions. The Cluster must have `spec.authorization`.
                   properties:
@@ -118,7 +118,6 @@ spec:
                               type: string
                             maxItems: 11
                             type: array
-                            x-kubernetes-list-type: atomic
                             x-kubernetes-validations:
                               - message: "List at least one operation, and only these: All, Read, Write, Create, Delete, Alter, Describe, ClusterAction, DescribeConfigs, AlterConfigs, IdempotentWrite."
                                 rule: "size(self) > 0 && self.all(o, o in ['All', 'Read', 'Write', 'Create', 'Delete', 'Alter', 'Describe', 'ClusterAction', 'DescribeConfigs', 'AlterConfigs', 'IdempotentWrite'])"
@@ -126,37 +125,37 @@ spec:
                             description: The resources to which the ACL applies.
                             properties:
                               name:
-                                description: The name or the prefix. The literal name `*` matches all resources of the type. Omit it for the type `cluster`.
+                                description: The name or the prefix. The literal name `*` matches all resources of the type. Omit it for the type `Cluster`.
                                 maxLength: 255
                                 minLength: 1
                                 type: string
                               patternType:
-                                default: literal
+                                default: Literal
                                 description: Whether `name` is a whole name or a prefix.
                                 enum:
-                                  - literal
-                                  - prefix
+                                  - Literal
+                                  - Prefix
                                 type: string
                               type:
                                 description: The type of the resource.
                                 enum:
-                                  - topic
-                                  - group
-                                  - cluster
-                                  - transactionalId
+                                  - Topic
+                                  - Group
+                                  - Cluster
+                                  - TransactionalID
                                 type: string
                             required:
                               - type
                             type: object
                             x-kubernetes-validations:
-                              - message: An ACL's resource needs a name, unless its type is cluster, which must not have one.
-                                rule: has(self.name) != (self.type in ['cluster'])
+                              - message: An ACL's resource needs a name, unless its type is Cluster, which must not have one.
+                                rule: has(self.name) != (self.type in ['Cluster'])
                           type:
-                            default: allow
+                            default: Allow
                             description: Whether the ACL allows or denies the operations. A denial always wins.
                             enum:
-                              - allow
-                              - deny
+                              - Allow
+                              - Deny
                             type: string
                         required:
                           - resource
@@ -208,7 +207,7 @@ spec:
                       type: integer
                   type: object
                 secretName:
-                  description: The name of the Secret that the operator writes for `tls` and `scram`. If omitted, it is the name of this resource. It cannot be changed.
+                  description: The name of the Secret that the operator writes for `TLS` and `SCRAM`. If omitted, it is the name of this resource. It cannot be changed.
                   maxLength: 253
                   minLength: 1
                   type: string
@@ -291,8 +290,8 @@ spec:
             - spec
           type: object
           x-kubernetes-validations:
-            - message: The name of a User of the type tls must have at most 64 characters. Choose a shorter name.
-              rule: "!(self.spec.authentication.type in ['tls']) || size(self.metadata.name) <= 64"
+            - message: The name of a User of the type TLS must have at most 64 characters. Choose a shorter name.
+              rule: "!(self.spec.authentication.type in ['TLS']) || size(self.metadata.name) <= 64"
       served: true
       storage: true
       subresources:
