@@ -130,6 +130,8 @@ TEST_F(ControllerTest, RetriesUntilReconcileSucceeds) {
   });
   world_.RunFor(absl::Minutes(5));
   EXPECT_EQ(began_, (Names{"a", "a", "a", "a"}));
+  // The workers must end before the controller is destroyed.
+  Do([&] { env::Spawn(executor_, controller.Stop()); });
 }
 
 }  // namespace
