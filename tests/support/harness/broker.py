@@ -28,6 +28,9 @@ _BASE = {
     "transaction.state.log.num.partitions": "3",
     "share.coordinator.state.topic.replication.factor": "1",
     "share.coordinator.state.topic.min.isr": "1",
+    # With the default, Apache Kafka rejects the registration of a restarted broker for 9 s after a kill.
+    "broker.session.timeout.ms": "2500",
+    "broker.heartbeat.interval.ms": "500",
     "group.initial.rebalance.delay.ms": "0",
     "group.min.session.timeout.ms": "500",
     "group.consumer.min.session.timeout.ms": "500",
@@ -210,11 +213,6 @@ class Apache(Broker):
 
     name = "apache"
     class_path = ()  # Further entries of the class path, for plugins.
-
-    def __init__(self, directory, overrides=None):
-        # With the defaults, Apache Kafka rejects the registration of a restarted broker for 9 s after a kill.
-        timeouts = {"broker.session.timeout.ms": "2500", "broker.heartbeat.interval.ms": "500"}
-        super().__init__(directory, {**timeouts, **(overrides or {})})
 
     def _java(self, *options):
         return [
