@@ -21,8 +21,8 @@ CTEST = ctest --output-on-failure --no-tests=error -j $(JOBS)
 SCENARIO_JOBS ?= $(shell echo $$(($(JOBS) < 6 ? 2 * $(JOBS) : 12)))
 
 # The processor time of a first build on a slow core, as docs/building.md reports it.
-PROGRAM_MINUTES = 20
-TEST_MINUTES = 14
+PROGRAM_MINUTES = 22
+TEST_MINUTES = 16
 ANNOUNCE = echo "The first build of $(1) takes about $$((($(2)) / $(JOBS) + 1)) minutes with $(JOBS) jobs."
 
 # Configures build/ without the tests, unless it is configured already. The programs need no test libraries.
