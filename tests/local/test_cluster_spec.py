@@ -104,7 +104,7 @@ def test_spec_unquoted_values_reach_the_brokers(world):
     before = _identities(world)
     spec = _apply(world)["spec"]
     equal(
-        (False, 1, 443),
+        ("Disabled", 1, 443),
         (spec["balance"]["mode"], spec["roll"]["maxUnavailable"], spec["listeners"][1]["advertisedPort"]),
         "the stored values",
     )

@@ -86,7 +86,7 @@ def consume(bootstrap, topic, group, count):
         values.append(message.value().decode())
         consumer.commit(message, asynchronous=False)
     # Also commit the partitions that have not been read yet, so that every partition has a committed offset.
-    positions = consumer.position(consumer.assignment())
+    positions = consumer.committed(consumer.assignment(), timeout=20)
     for position in positions:
         if position.offset < 0:
             position.offset = consumer.get_watermark_offsets(position)[0]

@@ -85,6 +85,8 @@ class Child:
 
     def _read(self):
         for line in self.process.stdout:
+            if not line.endswith("\n") and self.process.wait() < 0:
+                break  # The process was killed in the middle of this line.
             line = line.rstrip("\n")
             self.lines.append(line)
             self._queue.put(line)
