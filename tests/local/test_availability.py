@@ -45,7 +45,8 @@ def _at_risk(world, names):
 
 def _cluster_events(world):
     return {
-        e["metadata"]["name"]: f"{e['reason']}: {e['note']}"
+        # A repeated event only increases the count of the earlier one.
+        (e["metadata"]["name"], e.get("series", {}).get("count")): f"{e['reason']}: {e['note']}"
         for e in world.objects("Event")
         if e["regarding"]["kind"] == "Cluster"
     }
