@@ -116,6 +116,7 @@ def test_the_newer_of_two_survivors_is_chosen(new_cluster):
     fill(cluster, first=20)
     records = stored(ahead)
     crash(lost)
+    await_no_leader(cluster)  # Otherwise, the older node could still catch up.
     behind.launch()
     replace_disks(lost)
     contains(recover(behind, "--yes", code=1), "Run this command on node 2", "the refusal")
