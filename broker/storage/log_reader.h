@@ -66,7 +66,7 @@ class RemoteLog {
 // Describes a read below the local start offset. Like a FlushPlan, it is made in the lane and executed without it,
 // so that producers never wait for the remote log. It stays valid if the log changes or is destroyed.
 struct RemoteReadPlan {
-  // Reads the records. Every failure becomes kUnavailable, so that a client retries, and nobody mistakes it for
+  // Reads the records. Every failure becomes kUnavailable, so that a client retries, and no caller takes it for
   // deleted records or for damage to the local disk. The plan must outlive the task.
   env::Task<StatusOr<ReadResult>> Execute() const;
 

@@ -45,7 +45,7 @@ void SortAndDeduplicate(std::vector<std::string>& names) {
   names.erase(std::unique(names.begin(), names.end()), names.end());
 }
 
-// Returns the fields whose description says that they need a restart, with the values that apply to `role`.
+// Returns the fields whose description states that they need a restart, with the values that apply to `role`.
 Json RestartFieldsOf(const ClusterContext& subject, Role role) {
   api::ClusterSpec spec = subject.spec;
   spec.image = ImageOf(subject);

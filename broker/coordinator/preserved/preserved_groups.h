@@ -1,4 +1,4 @@
-// PreservedGroups stands in for a kind of group that Apache Kafka serves and Dohle does not. It keeps only
+// PreservedGroups represents a kind of group that Apache Kafka serves and Dohle does not. It keeps only
 // the keys of the records, so that such a group can be listed and deleted. The groups and their offsets never
 // expire, because the user may return to Apache Kafka. The class is not thread-safe.
 #pragma once

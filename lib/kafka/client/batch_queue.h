@@ -28,7 +28,7 @@ struct BatchQueueOptions {
   std::string subject;              // It names the items in the log.
 };
 
-// `Item` must have a method `void Fail() const`, which tells its caller that the item has not been sent.
+// `Item` must have a method `void Fail() const`, which notifies its caller that the item has not been sent.
 template <typename Item>
 class BatchQueue {
  public:

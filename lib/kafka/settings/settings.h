@@ -2,7 +2,7 @@
 // name, type, unit and default of that row. For example, retention.ms is `int64_t retention_ms`. A string or a
 // list whose value is null is empty.
 //
-// The structs are values. Any number of threads may read one that nobody modifies.
+// The structs are values. Any number of threads may read one while it is not modified.
 #pragma once
 
 #include <cstdint>

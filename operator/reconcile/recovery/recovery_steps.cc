@@ -24,7 +24,7 @@ std::string Announcement(int64_t generation) {
 
 std::string RequestFor(const RecoveryState& state, int32_t node) {
   if (state.request && state.request->survivor == node) return state.status.request;
-  // The survivor may already have begun, so old voters that return must not accept writes in the meantime.
+  // The survivor may already have started, so old voters that return must not accept writes in the meantime.
   return Announcement(state.request ? state.request->generation : state.status.generation);
 }
 
