@@ -46,11 +46,11 @@ def test_cluster_over_retained_volumes(world, empty):
     world.await_records("ledger", RECORDS)
 
 
-def _prepared_claim(broker, **spec):
+def _prepared_claim(broker, volume="data", **spec):
     return {
         "apiVersion": "v1",
         "kind": "PersistentVolumeClaim",
-        "metadata": {"name": f"data-main-{broker}"},
+        "metadata": {"name": f"{volume}-main-{broker}"},
         "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}, **spec},
     }
 
@@ -112,6 +112,22 @@ def test_no_broker_starts_without_one_of_its_volumes(world):
     world.write("cluster.yaml", world.cluster(brokers=3, storage=storage))
     world.ready("Cluster", "main", LONG)
     world.await_records("ledger", RECORDS)
+
+
+def test_no_broker_starts_without_one_of_its_prepared_claims(world):
+    volumes = [{"name": name, "size": "1Gi"} for name in ("data", "more")]
+    world.write("claims.yaml", _prepared_claim(0), _prepared_claim(0, "more"))
+    world.start().until("PersistentVolumeClaim", "more-main-0", bool, "the claims exist")
+    world.write("cluster.yaml", world.cluster(brokers=1, storage={"volumes": volumes[:1]}))
+    world.until(
+        "Cluster",
+        "main",
+        lambda c: condition(c, "Degraded").get("reason") == "UnlistedVolume",
+        "the omitted volume is reported",
+    )
+    equal([], world.objects("Pod"), "the Pods")
+    world.write("cluster.yaml", world.cluster(brokers=1, storage={"volumes": volumes}))
+    world.ready("Cluster", "main", LONG)
 
 
 def test_empty_majority_founds_no_second_cluster(world):

@@ -120,6 +120,13 @@ env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObje
   const StatusOr<bool> incomplete = co_await AdoptObjects(client, cluster.get(), live);
   if (incomplete.value_or(false)) co_return false;
   Status result = incomplete.status();
+  if (absl::IsDataLoss(result)) {
+    StateOf(*cluster).awaited = PlannedStep{
+        .description = {"AdoptClaims", ObjectText(*cluster), "a node would start without a part of its data",
+                        std::string(Message(result))},
+        .degraded_reason = "UnlistedVolume"};
+    co_return true;
+  }
   k8s::Json patch = RestoreRecordPatch(*cluster, *live);
   if (result.ok() && !awaited->has_value() && !patch.is_null())
     result = co_await k8s::Patch(client, k8s::kClusters, cluster->meta.name, std::move(patch));
@@ -208,7 +215,7 @@ env::Task<ClusterSnapshot> ClusterReconciler::ObserveAndPlan(Ref cluster, State*
   if (state->awaited) {
     plan.steps.push_back(*state->awaited);
     plan.node_problems.push_back(
-        {std::string(kReasonAwaitingRestore), AsSentence(state->awaited->description.blocked_by)});
+        {std::string(state->awaited->degraded_reason), AsSentence(state->awaited->description.blocked_by)});
   } else if (cluster->errors.empty()) {
     const RecoveryState recovery = state->planner.PlanRecovery(observed);
     LetSurvivorVote(recovery, &observed.observation.membership);

@@ -84,6 +84,25 @@ std::optional<int32_t> NodeUsingClaim(const ClusterResource& cluster, std::strin
   return std::nullopt;
 }
 
+// Fails if one of `claims` seems to be prepared for a volume of node `id` that the spec omits. Such a claim is
+// not adopted, because its name may equally belong to another application.
+Status CheckVolumesAreListed(const ClusterResource& cluster, const std::vector<k8s::Json>& claims,
+                             int32_t id) {
+  const std::string suffix = resources::ClaimName("", cluster.meta.name.name, id);
+  for (const k8s::Json& object : claims) {
+    DOHLE_ASSIGN_OR_RETURN(const k8s::ObjectMeta claim, k8s::ReadMeta(object));
+    if (!claim.name.name.ends_with(suffix) || NodeUsingClaim(cluster, claim.name.name) || claim.deleting() ||
+        !IsPreparedClaim(k8s::kPersistentVolumeClaims, claim))
+      continue;
+    return MakeStatus(
+        StatusCode::kDataLoss,
+        "claim {} may hold data of node {}, but spec.storage.volumes lacks its volume; list the "
+        "volumes in their original order, or give the claim any label if it is unrelated",
+        claim.name.name, id);
+  }
+  return OkStatus();
+}
+
 env::Task<StatusOr<bool>> AdoptPreparedClaims(k8s::Client* client, const ClusterResource* cluster,
                                               const LiveObjects* live) {
   bool found = false;
@@ -96,6 +115,7 @@ env::Task<StatusOr<bool>> AdoptPreparedClaims(k8s::Client* client, const Cluster
     const bool own =
         IsPreparedClaim(k8s::kPersistentVolumeClaims, claim) || BelongsToCluster(claim, cluster->meta);
     if (!id || !own || claim.deleting()) continue;
+    DOHLE_CO_RETURN_IF_ERROR(CheckVolumesAreListed(*cluster, objects, *id));
     const OwnedObject* known = FindLive(*live, k8s::kPersistentVolumeClaims, claim.name);
     if (known != nullptr && !known->meta.Annotation(kAdoptedAnnotation).empty()) continue;
     // The informer has not delivered this claim yet, and a plan without it would overwrite its cluster id.

@@ -25,7 +25,8 @@ k8s::Json AdoptionPatch(const ClusterResource& cluster, const k8s::Resource& res
 
 // Applies AdoptionPatch() to the objects in `live`. If no claim records a quorum yet, it also looks for
 // prepared claims and labels them. Returns true if the caller must wait for its caches, because such a claim
-// was found or because the Cluster has been deleted.
+// was found or because the Cluster has been deleted. Returns kDataLoss, with advice for the user, if no node
+// may start because the spec omits the volume of a prepared claim.
 env::Task<StatusOr<bool>> AdoptObjects(k8s::Client* client, const ClusterResource* cluster,
                                        const LiveObjects* live);
 
