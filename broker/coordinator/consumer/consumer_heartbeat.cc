@@ -59,7 +59,9 @@ std::optional<ConsumerError> CheckMemberEpoch(const CurrentAssignment& current, 
     return FindOwned(current.assigned, partition) != nullptr ||
            FindOwned(current.revoking, partition) != nullptr;
   };
-  if (epoch == current.previous_epoch && current.epoch > 0 &&
+  // A delayed request can advance the member although the last response did arrive. The member then uses an epoch
+  // between the two that are stored.
+  if (current.previous_epoch > 0 && epoch >= current.previous_epoch && epoch < current.epoch &&
       (!owned || std::ranges::all_of(*owned, is_owner)))
     return std::nullopt;
   return ConsumerError{
