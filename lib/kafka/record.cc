@@ -11,7 +11,7 @@
 namespace dohle::kafka {
 namespace {
 
-constexpr size_t kPiece = 16 * 1024;
+constexpr size_t kStreamReadBytes = 16 * 1024;
 constexpr size_t kMaxVarintSize = 5;
 constexpr size_t kMaxVarlongSize = 10;
 constexpr size_t kMinHeaderSize = 2;
@@ -61,8 +61,8 @@ bool RecordReader::MakeRoom(size_t size) {
   const size_t kept = available_.size();
   if (kept != 0 && available_.data() != buffer_.get()) std::memmove(buffer_.get(), available_.data(), kept);
   // The buffer grows with the data that really arrives, and not with the length that a record announces.
-  if (capacity_ < kept + kPiece) {
-    const size_t capacity = std::min(2 * kept, size) + 2 * kPiece;
+  if (capacity_ < kept + kStreamReadBytes) {
+    const size_t capacity = std::min(2 * kept, size) + 2 * kStreamReadBytes;
     char* const grown = static_cast<char*>(std::realloc(buffer_.get(), capacity));
     if (grown == nullptr) {
       status_ = MakeStatus(StatusCode::kResourceExhausted, "Cannot allocate {} bytes for a record", capacity);
@@ -123,7 +123,7 @@ bool RecordReader::Next(Record* record) {
 bool RecordReader::Skim(RecordOutline* outline) {
   size_t length = 0;
   if (!BeginRecord(&length)) return false;
-  if (stream_ != nullptr && length > kPiece) return SkimLargeRecord(length, outline);
+  if (stream_ != nullptr && length > kStreamReadBytes) return SkimLargeRecord(length, outline);
   Record record;
   if (!Parse(length, &record)) return false;
   *outline = {record.offset, record.timestamp_ms, record.key.has_value()};

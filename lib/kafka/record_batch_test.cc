@@ -9,7 +9,7 @@
 namespace dohle::kafka {
 namespace {
 
-constexpr size_t kMax = 1 << 20;
+constexpr size_t kMaxReaderBytes = 1 << 20;
 
 std::string ThreeRecords(BatchOptions options) {
   RecordBatchBuilder builder(options);
@@ -21,7 +21,7 @@ std::string ThreeRecords(BatchOptions options) {
 }
 
 std::vector<Record> Read(const RecordBatchView& batch, std::vector<std::string>* keep = nullptr) {
-  auto reader = RecordReader::Open(batch, kMax);
+  auto reader = RecordReader::Open(batch, kMaxReaderBytes);
   EXPECT_TRUE(reader.ok());
   std::vector<Record> records;
   Record record;
@@ -73,7 +73,7 @@ TEST(RecordBatchTest, RecordsRoundTripInEveryCodec) {
     const auto batch = RecordBatchView::Parse(bytes);
     ASSERT_TRUE(batch.ok());
     EXPECT_EQ(batch->codec(), CodecFromId(id));
-    auto reader = RecordReader::Open(*batch, kMax);
+    auto reader = RecordReader::Open(*batch, kMaxReaderBytes);
     ASSERT_TRUE(reader.ok());
     Record record;
     ASSERT_TRUE(reader->Next(&record));
@@ -227,7 +227,7 @@ TEST(RecordBatchTest, MaxRecordSizeIsAnUpperBound) {
 TEST(RecordReaderTest, MalformedRecordsFail) {
   const std::string bytes = ThreeRecords({});
   const auto status_of = [](std::string changed) {
-    auto reader = RecordReader::Open(RecordBatchView(changed), kMax);
+    auto reader = RecordReader::Open(RecordBatchView(changed), kMaxReaderBytes);
     if (!reader.ok()) return reader.status();
     Record record;
     while (reader->Next(&record)) {

@@ -12,7 +12,7 @@ namespace dohle::k8s {
 namespace {
 
 constexpr char kRetryAfterPayload[] = "dohle.dev/retry-after-ms";
-constexpr size_t kMaxMessageBytes = 4096;
+constexpr size_t kMaxStatusMessageBytes = 4096;
 constexpr int64_t kMaxRetryAfterS = 3600;
 
 StatusCode CodeOf(int http_code, std::string_view reason) {
@@ -72,7 +72,7 @@ Status StatusFromResponse(int http_code, const Json& body) {
   const std::string reason = FindString(body, "reason");
   StatusCode code = CodeOf(http_code, reason);
   if (http_code == 429 && RefusedByDisruptionBudget(body)) code = StatusCode::kFailedPrecondition;
-  const std::string message = FindString(body, "message", reason).substr(0, kMaxMessageBytes);
+  const std::string message = FindString(body, "message", reason).substr(0, kMaxStatusMessageBytes);
   Status status =
       MakeStatus(code, "{} (HTTP code {}{}{})", message, http_code, reason.empty() ? "" : ", ", reason);
   const int64_t retry_after_s = FindInt(body, "details.retryAfterSeconds", 0);

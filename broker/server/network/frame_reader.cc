@@ -11,13 +11,13 @@
 namespace dohle::server {
 namespace {
 
-constexpr size_t kSizeBytes = 4;
+constexpr size_t kFrameSizeBytes = 4;
 // The size of a read while memory is short, and the smallest step by which a buffer grows.
 constexpr size_t kMinReadBytes = 1024;
 
 int32_t ReadSize(const char* p) {
   uint32_t value = 0;
-  for (size_t i = 0; i < kSizeBytes; ++i) value = (value << 8) | static_cast<uint8_t>(p[i]);
+  for (size_t i = 0; i < kFrameSizeBytes; ++i) value = (value << 8) | static_cast<uint8_t>(p[i]);
   return static_cast<int32_t>(value);
 }
 
@@ -103,8 +103,8 @@ void FrameReader::UpdateBufferCharge() {
 }
 
 std::optional<Frame> FrameReader::TakeWhole(std::string_view bytes) {
-  if (bytes.size() <= kSizeBytes) return std::nullopt;
-  const std::string_view request = bytes.substr(kSizeBytes);
+  if (bytes.size() <= kFrameSizeBytes) return std::nullopt;
+  const std::string_view request = bytes.substr(kFrameSizeBytes);
   const bool whole = ReadSize(bytes.data()) == static_cast<int64_t>(request.size());
   if (!whole || request.size() > max_frame_bytes_ || !account_.TryChargeAhead(request.size()))
     return std::nullopt;
@@ -115,7 +115,7 @@ std::optional<Frame> FrameReader::TakeWhole(std::string_view bytes) {
 }
 
 Status FrameReader::InvalidSize(int32_t size) const {
-  if (const auto explanation = ExplainOtherProtocol(unconsumed().substr(0, kSizeBytes)))
+  if (const auto explanation = ExplainOtherProtocol(unconsumed().substr(0, kFrameSizeBytes)))
     return Status(StatusCode::kUnimplemented, std::string(*explanation));
   return MakeStatus(StatusCode::kInvalidArgument,
                     "The client announced a request of {} bytes, but the size must be between 1 and {} "
@@ -125,7 +125,7 @@ Status FrameReader::InvalidSize(int32_t size) const {
 }
 
 env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {
-  const size_t buffered_bytes = std::min(size, unconsumed().size() - kSizeBytes);
+  const size_t buffered_bytes = std::min(size, unconsumed().size() - kFrameSizeBytes);
   Frame frame(account_);
   if (size <= kMaxMediumRequestBytes && account_.TryChargeAhead(size)) frame.Grow(size);
   size_t filled = 0;
@@ -138,8 +138,8 @@ env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {
       frame.Grow(step);
     }
     if (!std::exchange(buffer_consumed, true)) {
-      filled = unconsumed().copy(frame.writable().data(), buffered_bytes, kSizeBytes);
-      Consume(kSizeBytes + buffered_bytes);
+      filled = unconsumed().copy(frame.writable().data(), buffered_bytes, kFrameSizeBytes);
+      Consume(kFrameSizeBytes + buffered_bytes);
       continue;
     }
     const std::span<char> space = frame.writable().subspan(filled);
@@ -159,7 +159,7 @@ env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {
 }
 
 env::Task<StatusOr<Frame>> FrameReader::Next() {
-  while (unconsumed().size() < kSizeBytes) {
+  while (unconsumed().size() < kFrameSizeBytes) {
     const size_t max_bytes = limited_ || account_.memory_is_short() ? kMinReadBytes : t_chunk.size();
     const env::IoResult got = connection_.TryRead(t_chunk.data(), max_bytes);
     if (got.kind == env::IoResult::Kind::kWouldBlock) {
@@ -184,7 +184,7 @@ env::Task<StatusOr<Frame>> FrameReader::Next() {
   }
   const int32_t size = ReadSize(unconsumed().data());
   if (size == 0 && allow_empty_) {
-    Consume(kSizeBytes);
+    Consume(kFrameSizeBytes);
     account_.EndRequest();
     co_return Frame(account_);
   }

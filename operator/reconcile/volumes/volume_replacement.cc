@@ -36,7 +36,7 @@ int32_t OthersInSync(const PartitionInfo& partition, NodeId id) {
 }
 
 // Returns why `partition` cannot tolerate the temporary loss of its replica on broker `id`, or "" if it can.
-std::string PartitionBlocker(const Topology& topology, const PartitionInfo& partition, NodeId id) {
+std::string PartitionWipeBlocker(const Topology& topology, const PartitionInfo& partition, NodeId id) {
   const int32_t others = OthersInSync(partition, id);
   if (others == 0) {
     return fmt::format("partition {} has no other in-sync replica, and no other broker can take its replica",
@@ -121,7 +121,7 @@ std::string BrokerObstacle(const Topology& topology, const VolumeReplacement& re
     held += partition.bytes;
     if (HasOtherDestination(topology, partition, id)) {
       moving += partition.bytes;
-    } else if (std::string blocker = PartitionBlocker(topology, partition, id); !blocker.empty()) {
+    } else if (std::string blocker = PartitionWipeBlocker(topology, partition, id); !blocker.empty()) {
       return blocker + "; add a broker, or revert the storage change";
     }
   }
@@ -241,7 +241,7 @@ std::string StopBlocker(const Topology& topology, NodeId id) {
   if (left > 0) return fmt::format("{} must still move to other brokers", CountText(left, "replica"));
   for (const PartitionInfo& partition : topology.partitions) {
     if (!Has(partition.replicas, id)) continue;
-    if (std::string blocker = PartitionBlocker(topology, partition, id); !blocker.empty()) return blocker;
+    if (std::string blocker = PartitionWipeBlocker(topology, partition, id); !blocker.empty()) return blocker;
   }
   DOHLE_CHECK(!HoldsLastInSyncReplica(topology, id));
   return QuorumBlocker(topology, id);
