@@ -9,30 +9,11 @@ namespace {
 int MinFieldSize(const Message& message, const Field& field, int version) {
   const bool flexible = message.flexible.contains(version) && !field.inflexible;
   if (field.array) return flexible ? 1 : 4;
-  switch (field.base) {
-    case Base::kBool:
-    case Base::kInt8:
-      return 1;
-    case Base::kInt16:
-    case Base::kUint16:
-      return 2;
-    case Base::kInt32:
-    case Base::kUint32:
-      return 4;
-    case Base::kInt64:
-    case Base::kFloat64:
-      return 8;
-    case Base::kUuid:
-      return 16;
-    case Base::kString:
-      return flexible ? 1 : 2;
-    case Base::kBytes:
-    case Base::kRecords:
-      return flexible ? 1 : 4;
-    case Base::kStruct:
-      return 1;  // A lower bound is enough, and every struct takes at least one byte.
-  }
-  return 1;
+  // A lower bound is enough, and every struct takes at least one byte.
+  if (field.base == Base::kStruct) return 1;
+  const bool has_length =
+      field.base == Base::kString || field.base == Base::kBytes || field.base == Base::kRecords;
+  return has_length && flexible ? 1 : PrimitiveOf(field.base).min_bytes;
 }
 
 }  // namespace

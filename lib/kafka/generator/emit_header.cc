@@ -11,34 +11,8 @@ namespace {
 std::string StructType(const Message& message, const std::string& name) { return message.name + "_" + name; }
 
 std::string BaseType(const Message& message, const Field& field) {
-  switch (field.base) {
-    case Base::kBool:
-      return "bool";
-    case Base::kInt8:
-      return "int8_t";
-    case Base::kInt16:
-      return "int16_t";
-    case Base::kUint16:
-      return "uint16_t";
-    case Base::kInt32:
-      return "int32_t";
-    case Base::kUint32:
-      return "uint32_t";
-    case Base::kInt64:
-      return "int64_t";
-    case Base::kFloat64:
-      return "double";
-    case Base::kUuid:
-      return "Uuid";
-    case Base::kString:
-    case Base::kBytes:
-      return "Text";
-    case Base::kRecords:
-      return "Records";
-    case Base::kStruct:
-      return StructType(message, field.struct_name);
-  }
-  return "";
+  if (field.base == Base::kStruct) return StructType(message, field.struct_name);
+  return PrimitiveOf(field.base).cpp_type;
 }
 
 bool IsNumber(Base base) {

@@ -47,29 +47,6 @@ std::string Or(const std::string& text, const std::string& if_empty) {
   return text.empty() ? if_empty : text;
 }
 
-std::string NumberMethod(Base base) {
-  switch (base) {
-    case Base::kBool:
-      return "Bool";
-    case Base::kInt8:
-      return "Int8";
-    case Base::kInt16:
-      return "Int16";
-    case Base::kUint16:
-      return "Uint16";
-    case Base::kInt32:
-      return "Int32";
-    case Base::kUint32:
-      return "Uint32";
-    case Base::kInt64:
-      return "Int64";
-    case Base::kFloat64:
-      return "Float64";
-    default:
-      return "";
-  }
-}
-
 class SourceEmitter {
  public:
   explicit SourceEmitter(const Message& message) : message_(message) {}
@@ -151,7 +128,7 @@ class SourceEmitter {
       case Base::kUuid:
         return out_.Add(sink + ".WriteUuid(" + value + ");");
       default:
-        return out_.Add(sink + "." + NumberMethod(field.base) + "(" + value + ");");
+        return out_.Add(sink + "." + PrimitiveOf(field.base).number_method + "(" + value + ");");
     }
   }
 
@@ -254,7 +231,7 @@ class SourceEmitter {
       case Base::kUuid:
         return reader + ".ReadUuid()";
       default:
-        return reader + "." + NumberMethod(field.base) + "()";
+        return reader + "." + PrimitiveOf(field.base).number_method + "()";
     }
   }
 

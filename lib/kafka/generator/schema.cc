@@ -3,17 +3,19 @@
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
-#include <map>
 #include <set>
 #include <sstream>
 
 namespace dohle::kafka::generator {
 namespace {
 
-const std::map<std::string, Base, std::less<>> kBases = {
-    {"bool", Base::kBool},   {"int8", Base::kInt8},     {"int16", Base::kInt16}, {"uint16", Base::kUint16},
-    {"int32", Base::kInt32}, {"uint32", Base::kUint32}, {"int64", Base::kInt64}, {"float64", Base::kFloat64},
-    {"uuid", Base::kUuid},   {"string", Base::kString}, {"bytes", Base::kBytes}, {"records", Base::kRecords},
+const std::vector<Primitive> kPrimitives = {
+    {Base::kBool, "bool", "bool", 1, "Bool"},       {Base::kInt8, "int8", "int8_t", 1, "Int8"},
+    {Base::kInt16, "int16", "int16_t", 2, "Int16"}, {Base::kUint16, "uint16", "uint16_t", 2, "Uint16"},
+    {Base::kInt32, "int32", "int32_t", 4, "Int32"}, {Base::kUint32, "uint32", "uint32_t", 4, "Uint32"},
+    {Base::kInt64, "int64", "int64_t", 8, "Int64"}, {Base::kFloat64, "float64", "double", 8, "Float64"},
+    {Base::kUuid, "uuid", "Uuid", 16, ""},          {Base::kString, "string", "Text", 2, ""},
+    {Base::kBytes, "bytes", "Text", 4, ""},         {Base::kRecords, "records", "Records", 4, ""},
 };
 
 const std::set<std::string, std::less<>> kKinds = {
@@ -150,9 +152,9 @@ class Parser {
       field->array = true;
       type.erase(0, 2);
     }
-    const auto base = kBases.find(type);
-    field->base = base == kBases.end() ? Base::kStruct : base->second;
-    if (base == kBases.end()) field->struct_name = type;
+    const auto primitive = std::ranges::find(kPrimitives, type, &Primitive::name);
+    field->base = primitive == kPrimitives.end() ? Base::kStruct : primitive->base;
+    if (field->base == Base::kStruct) field->struct_name = type;
   }
 
   void ParseAttributes(const std::vector<std::string>& words, size_t next, Field* field) const {
@@ -241,6 +243,8 @@ const Struct& Message::FindStruct(std::string_view struct_name) const {
   std::fprintf(stderr, "%s: struct %s is not defined\n", file.c_str(), std::string(struct_name).c_str());
   std::exit(1);
 }
+
+const Primitive& PrimitiveOf(Base base) { return *std::ranges::find(kPrimitives, base, &Primitive::base); }
 
 Message ParseSchema(const std::string& file, const std::string& text) {
   Message message = Parser(file, text).Parse();

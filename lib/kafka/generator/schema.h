@@ -35,6 +35,18 @@ enum class Base {
   kStruct
 };
 
+// Describes a type other than a struct.
+struct Primitive {
+  Base base;
+  std::string name;  // The name in a schema.
+  std::string cpp_type;
+  int min_bytes;              // The size of the smallest value in a version that is not flexible.
+  std::string number_method;  // The method of Reader and Writer. It is empty unless the type is a number.
+};
+
+// Returns the static description of `base`, which must not be kStruct.
+const Primitive& PrimitiveOf(Base base);
+
 struct Field {
   std::string name;  // The name in snake_case.
   Base base = Base::kInt8;
