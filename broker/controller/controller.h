@@ -25,33 +25,10 @@
 #include "broker/controller/controller_config.h"
 #include "broker/metadata/metadata_log.h"
 #include "lib/env/env.h"
+#include "lib/kafka/messages/declarations.h"
 
 namespace dohle::kafka {
-struct AllocateProducerIdsRequest;
-struct AllocateProducerIdsResponse;
-struct AlterConfigsRequest;
-struct AlterConfigsResponse;
-struct AlterPartitionRequest;
-struct AlterPartitionResponse;
-struct AssignReplicasToDirsRequest;
-struct AssignReplicasToDirsResponse;
-struct BrokerHeartbeatRequest;
-struct BrokerHeartbeatResponse;
-struct BrokerRegistrationRequest;
-struct BrokerRegistrationResponse;
-struct ControllerRegistrationRequest;
-struct ControllerRegistrationResponse;
-struct CreateDelegationTokenRequest;
-struct CreateDelegationTokenResponse;
-struct DescribeQuorumRequest;
-struct DescribeQuorumResponse;
-struct IncrementalAlterConfigsRequest;
-struct IncrementalAlterConfigsResponse;
 struct Principal;
-struct UnregisterBrokerRequest;
-struct UnregisterBrokerResponse;
-struct UpdateFeaturesRequest;
-struct UpdateFeaturesResponse;
 }  // namespace dohle::kafka
 
 namespace dohle::controller {

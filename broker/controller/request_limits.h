@@ -8,24 +8,7 @@
 
 #include "broker/controller/api_error.h"
 #include "broker/metadata/record.h"
-
-namespace dohle::kafka {
-struct AlterClientQuotasRequest;
-struct AlterConfigsRequest;
-struct AlterPartitionReassignmentsRequest;
-struct AlterUserScramCredentialsRequest;
-struct BrokerRegistrationRequest;
-struct ControllerRegistrationRequest;
-struct CreateAclsRequest;
-struct CreatePartitionsRequest;
-struct CreateTopicsRequest;
-struct DeleteAclsRequest;
-struct DeleteTopicsRequest;
-struct DescribeQuorumRequest;
-struct ElectLeadersRequest;
-struct IncrementalAlterConfigsRequest;
-struct ListPartitionReassignmentsRequest;
-}  // namespace dohle::kafka
+#include "lib/kafka/messages/declarations.h"
 
 namespace dohle::controller {
 

@@ -26,23 +26,9 @@
 #include "lib/env/executor.h"
 #include "lib/env/random.h"
 #include "lib/env/task.h"
+#include "lib/kafka/messages/declarations.h"
 
 namespace dohle::kafka {
-struct ConsumerGroupDescribeResponse;
-struct ConsumerGroupHeartbeatRequest;
-struct ConsumerGroupHeartbeatResponse;
-struct DeleteGroupsResponse;
-struct DescribeGroupsResponse;
-struct HeartbeatRequest;
-struct HeartbeatResponse;
-struct JoinGroupRequest;
-struct JoinGroupResponse;
-struct LeaveGroupRequest;
-struct LeaveGroupResponse;
-struct ListGroupsRequest;
-struct ListGroupsResponse;
-struct SyncGroupRequest;
-struct SyncGroupResponse;
 struct TransactionMarker;
 }  // namespace dohle::kafka
 

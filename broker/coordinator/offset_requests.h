@@ -6,17 +6,7 @@
 #pragma once
 
 #include "broker/coordinator/state/request_origin.h"
-
-namespace dohle::kafka {
-struct OffsetCommitRequest;
-struct OffsetCommitResponse;
-struct OffsetDeleteRequest;
-struct OffsetDeleteResponse;
-struct OffsetFetchRequest;
-struct OffsetFetchResponse;
-struct TxnOffsetCommitRequest;
-struct TxnOffsetCommitResponse;
-}  // namespace dohle::kafka
+#include "lib/kafka/messages/declarations.h"
 
 namespace dohle::coordinator {
 

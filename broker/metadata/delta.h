@@ -14,10 +14,7 @@
 
 #include "broker/metadata/image.h"
 #include "lib/base/status.h"
-
-namespace dohle::kafka {
-struct PartitionChangeRecord;
-}  // namespace dohle::kafka
+#include "lib/kafka/messages/declarations.h"
 
 namespace dohle::metadata {
 

@@ -8,26 +8,8 @@
 
 #include "lib/env/task.h"
 #include "lib/kafka/codec.h"
+#include "lib/kafka/messages/declarations.h"
 #include "lib/recovery/messages.h"
-
-namespace dohle::kafka {
-struct AddRaftVoterRequest;
-struct AddRaftVoterResponse;
-struct BeginQuorumEpochRequest;
-struct BeginQuorumEpochResponse;
-struct EndQuorumEpochRequest;
-struct EndQuorumEpochResponse;
-struct FetchRequest;
-struct FetchResponse;
-struct FetchSnapshotRequest;
-struct FetchSnapshotResponse;
-struct RemoveRaftVoterRequest;
-struct RemoveRaftVoterResponse;
-struct UpdateRaftVoterRequest;
-struct UpdateRaftVoterResponse;
-struct VoteRequest;
-struct VoteResponse;
-}  // namespace dohle::kafka
 
 namespace dohle::metadata {
 

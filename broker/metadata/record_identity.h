@@ -6,9 +6,7 @@
 #include <string>
 #include <string_view>
 
-namespace dohle::kafka {
-struct ClientQuotaRecord;
-}  // namespace dohle::kafka
+#include "lib/kafka/messages/declarations.h"
 
 namespace dohle::metadata {
 

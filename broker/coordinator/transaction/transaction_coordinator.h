@@ -32,17 +32,10 @@
 #include "lib/env/task.h"
 #include "lib/kafka/messages/add_partitions_to_txn_request.h"
 #include "lib/kafka/messages/add_partitions_to_txn_response.h"
+#include "lib/kafka/messages/declarations.h"
 
 namespace dohle::kafka {
-struct AddOffsetsToTxnRequest;
-struct AddOffsetsToTxnResponse;
 struct DescribeTransactionsResponse_TransactionState;
-struct EndTxnRequest;
-struct EndTxnResponse;
-struct InitProducerIdRequest;
-struct InitProducerIdResponse;
-struct ListTransactionsRequest;
-struct ListTransactionsResponse;
 }  // namespace dohle::kafka
 
 namespace dohle::coordinator {

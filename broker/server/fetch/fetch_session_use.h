@@ -12,10 +12,7 @@
 #include "lib/base/ids.h"
 #include "lib/env/task.h"
 #include "lib/kafka/error_code.h"
-
-namespace dohle::kafka {
-struct FetchRequest;
-}  // namespace dohle::kafka
+#include "lib/kafka/messages/declarations.h"
 
 namespace dohle::server {
 

@@ -14,10 +14,7 @@
 #include "broker/replica/isr/isr_updates.h"
 #include "lib/env/env.h"
 #include "lib/env/one_shot.h"
-
-namespace dohle::kafka {
-struct AlterPartitionResponse;
-}
+#include "lib/kafka/messages/declarations.h"
 
 namespace dohle::server {
 

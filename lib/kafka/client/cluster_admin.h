@@ -17,10 +17,7 @@
 #include "lib/base/status.h"
 #include "lib/base/uuid.h"
 #include "lib/kafka/client/cluster_client.h"
-
-namespace dohle::kafka {
-struct UpdateFeaturesRequest;
-}
+#include "lib/kafka/messages/declarations.h"
 
 namespace dohle::kafka::client {
 

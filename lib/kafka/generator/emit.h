@@ -32,6 +32,8 @@ Messages WithoutRemoved(Messages messages);
 // The functions below take all messages, sorted by name, and each returns the text of one file. The list must
 // include the removed APIs, because they keep their API keys.
 
+// Returns declarations.h, which has a forward declaration of each message.
+std::string DeclarationsHeader(const Messages& messages);
 // Return api_keys.h and api_keys.cc, which define ApiKey and the table of all APIs.
 std::string ApiKeysHeader(const Messages& messages);
 std::string ApiKeysSource(const Messages& messages);

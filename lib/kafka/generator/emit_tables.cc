@@ -7,6 +7,15 @@
 namespace dohle::kafka::generator {
 namespace {
 
+constexpr std::string_view kDeclarationsHeader =
+    R"(// Declares every message, for headers that need only the names. Generated from lib/kafka/schema.
+#pragma once
+
+namespace dohle::kafka {
+@STRUCTS@
+}  // namespace dohle::kafka
+)";
+
 constexpr std::string_view kApiKeysHeader =
     R"(// Lists the APIs of the Kafka protocol. Generated from lib/kafka/schema/*_request.schema.
 #pragma once
@@ -243,6 +252,10 @@ std::string ForEach(const Messages& messages, std::string_view entry, const std:
 }
 
 }  // namespace
+
+std::string DeclarationsHeader(const Messages& messages) {
+  return Fill(kDeclarationsHeader, {{"STRUCTS", ForEach(WithoutRemoved(messages), "struct @NAME@;")}});
+}
 
 std::string ApiKeysHeader(const Messages& messages) {
   constexpr std::string_view kRow =

@@ -69,6 +69,7 @@ int Run(const fs::path& schemas, const fs::path& output) {
   std::map<std::string, std::string> files = {
       {"api_keys.h", ApiKeysHeader(messages)},
       {"api_keys.cc", ApiKeysSource(messages)},
+      {"declarations.h", DeclarationsHeader(messages)},
       {"metadata_record.h", MetadataRecordHeader(messages)},
       {"metadata_record.cc", MetadataRecordSource(messages)},
       {"printers.cc", PrintersSource(messages)},
