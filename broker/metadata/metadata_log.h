@@ -37,7 +37,7 @@
 
 namespace dohle::metadata {
 
-class QuorumApi;
+class QuorumMember;
 
 inline constexpr std::string_view kMetadataLogDirectory = "__cluster_metadata-0";
 
@@ -189,8 +189,8 @@ class MetadataLog {
   // other voters, the wait is bounded. Safe to call more than once.
   virtual env::Task<Status> Stop() = 0;
 
-  // Returns the handler for requests from other members of the quorum. The log owns it.
-  virtual QuorumApi* quorum_api() = 0;
+  // Returns the member that the functions of quorum_api.h need. The log owns it.
+  virtual QuorumMember* quorum_api() = 0;
 
   // The remaining methods may be called from any thread.
   //

@@ -20,14 +20,14 @@ Status RecoveryFile::Apply(const metadata::MetadataLogOptions& options) {
   return request ? metadata::ApplyRecoveryRequest(options, *request) : OkStatus();
 }
 
-env::Task<void> RecoveryFile::Watch(metadata::QuorumApi* quorum, std::function<void()> restart) {
+env::Task<void> RecoveryFile::Watch(metadata::QuorumMember* quorum, std::function<void()> restart) {
   const auto read = [this] { return env_.file_system.ReadFileToString(path_).value_or(""); };
   while (!co_await stop_.SleepFor(absl::Seconds(1))) {
     const std::string text = co_await env::RunBlocking<std::string>(env_.blocking_pool, read);
     const bool changed = std::exchange(handled_, text) != text;
     if (text.empty() || stop_.stopped()) continue;
     const std::optional<recovery::Request> request = recovery::ParseRequest(text);
-    const std::optional<recovery::Report> own = co_await quorum->Report();
+    const std::optional<recovery::Report> own = co_await metadata::ReportLog(*quorum);
     if (!request || !own) continue;
     // A superseded voter is watched continuously, because it votes again if it catches up with an old leader.
     if (!changed && !(request->survivor < 0 && own->controller && own->end_offset > 0)) continue;

@@ -23,7 +23,7 @@ class RecoveryFile {
   // Applies the request in the file, if there is one. Call it on an I/O thread, before the log is opened.
   Status Apply(const metadata::MetadataLogOptions& options);
   // Polls the file until Stop(). Calls `restart` and ends if a new request concerns this node.
-  env::Task<void> Watch(metadata::QuorumApi* quorum, std::function<void()> restart);
+  env::Task<void> Watch(metadata::QuorumMember* quorum, std::function<void()> restart);
   void Stop() { stop_.Stop(); }
 
  private:

@@ -1,6 +1,6 @@
 // KraftLog implements MetadataLog. It runs the writes, the group commit and the publishing of updates, and
 // connects the parts that hold the state:
-//   QuorumLog, QuorumMember, QuorumFollower and QuorumServer store and replicate the records (see ../quorum).
+//   QuorumLog, QuorumMember and QuorumFollower store and replicate the records (see ../quorum).
 //   ImageBuilder turns the records into updates.
 //   CommitWaiters holds the callers that wait for an update.
 //   LeaderNotifier reports leader changes.
@@ -20,7 +20,7 @@
 #include "broker/metadata/log/leader_notifier.h"
 #include "broker/metadata/log/snapshot_schedule.h"
 #include "broker/metadata/quorum/quorum_follower.h"
-#include "broker/metadata/quorum/quorum_server.h"
+#include "broker/metadata/quorum_api.h"
 #include "lib/env/stop_signal.h"
 
 namespace dohle::metadata {
@@ -39,14 +39,14 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   env::Task<Status> WaitUntilCaughtUp() override;
   env::Task<StatusOr<Offset>> Write(Decide decide) override;
   env::Task<Status> RaiseKraftVersion(int16_t level, bool validate_only) override {
-    return HandleRaiseKraftVersion(member_, {level, validate_only});
+    return HandleRaiseKraftVersion(member_, level, validate_only);
   }
   env::Task<void> ReportSilence(NodeId node, bool silent) override {
     return follower_.OnSilence(node, silent);
   }
   env::Task<StatusOr<raft::OffsetAndEpoch>> TakeSnapshot() override;
   env::Task<Status> Stop() override;
-  QuorumApi* quorum_api() override { return &server_; }
+  QuorumMember* quorum_api() override { return &member_; }
   const MetadataCache& cache() const override { return cache_; }
   Offset applied_offset() const override { return Offset(applied_offset_.load()); }
   QuorumDescription Describe() const override;
@@ -98,7 +98,6 @@ class KraftLog final : public MetadataLog, private QuorumHandler {
   QuorumLog log_{options_};
   QuorumMember member_{options_, log_, *this};
   QuorumFollower follower_{member_};
-  QuorumServer server_{member_};
   env::Lane& lane_ = member_.lane();
   LeaderNotifier notifier_{lane_, options_.executor, member_.tasks()};
   std::vector<MetadataPublisher*> publishers_;

@@ -1,9 +1,10 @@
-#include "broker/metadata/quorum/fetch_handlers.h"
-
+// Handles the fetches of the metadata log and of its snapshots (KIP-595, KIP-630). See quorum_api.h.
 #include <algorithm>
 #include <utility>
 
 #include "broker/metadata/quorum/batch_checks.h"
+#include "broker/metadata/quorum/quorum_member.h"
+#include "broker/metadata/quorum_api.h"
 #include "lib/base/check.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/limited_log.h"

@@ -1,7 +1,8 @@
-#include "broker/metadata/quorum/quorum_server.h"
-
+// Handles the requests of elections, and reports the state of the log. See quorum_api.h.
 #include <utility>
 
+#include "broker/metadata/quorum/quorum_member.h"
+#include "broker/metadata/quorum_api.h"
 #include "lib/base/check.h"
 
 namespace dohle::metadata {
@@ -30,50 +31,52 @@ env::Task<Response> HandleEpochRequest(QuorumMember& member, const WireRequest& 
 
 }  // namespace
 
-env::Task<kafka::VoteResponse> QuorumServer::Vote(const kafka::VoteRequest& request, int16_t version) {
+env::Task<kafka::VoteResponse> HandleVote(QuorumMember& member, const kafka::VoteRequest& request,
+                                          int16_t version) {
   using Response = kafka::VoteResponse;
-  const env::RunningTasks::Hold hold = member_.tasks().Take();
+  const env::RunningTasks::Hold hold = member.tasks().Take();
   raft::VoteRequest vote;
-  const RaftError invalid = ParseRequest(request, member_.names(), &vote);
+  const RaftError invalid = ParseRequest(request, member.names(), &vote);
   if (invalid != RaftError::kNone) co_return ErrorResponse<Response>(invalid);
-  const env::LaneGuard in_lane = co_await member_.lane().Enter();
-  if (member_.ended()) co_return ErrorResponse<Response>(RaftError::kBrokerNotAvailable);
+  const env::LaneGuard in_lane = co_await member.lane().Enter();
+  if (member.ended()) co_return ErrorResponse<Response>(RaftError::kBrokerNotAvailable);
   // A node that may have lost records cannot judge whether the candidate has all committed ones. It responds like
   // a node with a new directory id, so that the candidate does not wait for its vote.
-  if (member_.log().repair().abstains()) {
+  if (member.log().repair().abstains()) {
     const raft::VoteResponse abstention{
-        RaftError::kInvalidVoterKey, {kNoNode, member_.raft().epoch(), {}}, false};
-    co_return ToWire(abstention, version, member_.names());
+        RaftError::kInvalidVoterKey, {kNoNode, member.raft().epoch(), {}}, false};
+    co_return ToWire(abstention, version, member.names());
   }
-  raft::ResponseWithEffects<raft::VoteResponse> result = member_.raft().Vote(vote, member_.NowMs());
-  const Status performed = co_await member_.Perform(std::move(result.effects));
+  raft::ResponseWithEffects<raft::VoteResponse> result = member.raft().Vote(vote, member.NowMs());
+  const Status performed = co_await member.Perform(std::move(result.effects));
   if (!performed.ok()) co_return ErrorResponse<Response>(RaftError::kUnknownServerError);
   if (result.response.granted && !vote.pre_vote) {
-    DOHLE_CHECK(member_.raft().election().voted == vote.candidate ||
-                !member_.options().rules.leave_older_epoch);
-    const bool stored = co_await member_.StoreElection();
+    DOHLE_CHECK(member.raft().election().voted == vote.candidate ||
+                !member.options().rules.leave_older_epoch);
+    const bool stored = co_await member.StoreElection();
     if (!stored) co_return ErrorResponse<Response>(RaftError::kUnknownServerError);
   }
-  co_return ToWire(result.response, version, member_.names());
+  co_return ToWire(result.response, version, member.names());
 }
 
-env::Task<kafka::BeginQuorumEpochResponse> QuorumServer::BeginQuorumEpoch(
-    const kafka::BeginQuorumEpochRequest& request, int16_t version) {
-  return HandleEpochRequest<kafka::BeginQuorumEpochResponse>(member_, request, version,
+env::Task<kafka::BeginQuorumEpochResponse> HandleBeginQuorumEpoch(
+    QuorumMember& member, const kafka::BeginQuorumEpochRequest& request, int16_t version) {
+  return HandleEpochRequest<kafka::BeginQuorumEpochResponse>(member, request, version,
                                                              &raft::Raft::BeginQuorumEpoch);
 }
 
-env::Task<kafka::EndQuorumEpochResponse> QuorumServer::EndQuorumEpoch(
-    const kafka::EndQuorumEpochRequest& request, int16_t version) {
-  return HandleEpochRequest<kafka::EndQuorumEpochResponse>(member_, request, version,
+env::Task<kafka::EndQuorumEpochResponse> HandleEndQuorumEpoch(QuorumMember& member,
+                                                              const kafka::EndQuorumEpochRequest& request,
+                                                              int16_t version) {
+  return HandleEpochRequest<kafka::EndQuorumEpochResponse>(member, request, version,
                                                            &raft::Raft::EndQuorumEpoch);
 }
 
-env::Task<std::optional<recovery::Report>> QuorumServer::Report() {
-  const env::LaneGuard in_lane = co_await member_.lane().Enter();
-  if (member_.ended()) co_return std::nullopt;
-  recovery::Report report = member_.log().Report();
-  report.leads = member_.raft().is_leader();
+env::Task<std::optional<recovery::Report>> ReportLog(QuorumMember& member) {
+  const env::LaneGuard in_lane = co_await member.lane().Enter();
+  if (member.ended()) co_return std::nullopt;
+  recovery::Report report = member.log().Report();
+  report.leads = member.raft().is_leader();
   co_return report;
 }
 

@@ -1,6 +1,10 @@
-#include "broker/metadata/quorum/voter_change_handlers.h"
-
+// Handles the requests that change the voter set (KIP-853). See quorum_api.h.
 #include <utility>
+
+#include "broker/metadata/quorum/quorum_member.h"
+#include "broker/metadata/quorum_api.h"
+#include "lib/kafka/messages/add_raft_voter_response.h"
+#include "lib/kafka/messages/remove_raft_voter_response.h"
 
 namespace dohle::metadata {
 namespace {
@@ -109,7 +113,8 @@ env::Task<RaftError> ChangeVoters(QuorumMember& member, raft::VoterChange change
 }  // namespace
 
 env::Task<kafka::AddRaftVoterResponse> HandleAddRaftVoter(QuorumMember& member,
-                                                          const kafka::AddRaftVoterRequest& request) {
+                                                          const kafka::AddRaftVoterRequest& request,
+                                                          int16_t) {
   using Response = kafka::AddRaftVoterResponse;
   const env::RunningTasks::Hold hold = member.tasks().Take();
   if (!member.names().IsOwnCluster(request.cluster_id))
@@ -131,8 +136,9 @@ env::Task<kafka::AddRaftVoterResponse> HandleAddRaftVoter(QuorumMember& member,
   co_return ChangeResponse<Response>(result.error, std::move(result.message));
 }
 
-env::Task<kafka::RemoveRaftVoterResponse> HandleRemoveRaftVoter(
-    QuorumMember& member, const kafka::RemoveRaftVoterRequest& request) {
+env::Task<kafka::RemoveRaftVoterResponse> HandleRemoveRaftVoter(QuorumMember& member,
+                                                                const kafka::RemoveRaftVoterRequest& request,
+                                                                int16_t) {
   using Response = kafka::RemoveRaftVoterResponse;
   const env::RunningTasks::Hold hold = member.tasks().Take();
   if (!member.names().IsOwnCluster(request.cluster_id))
@@ -147,8 +153,9 @@ env::Task<kafka::RemoveRaftVoterResponse> HandleRemoveRaftVoter(
   co_return ChangeResponse<Response>(error, MessageOf(error, voter));
 }
 
-env::Task<kafka::UpdateRaftVoterResponse> HandleUpdateRaftVoter(
-    QuorumMember& member, const kafka::UpdateRaftVoterRequest& request) {
+env::Task<kafka::UpdateRaftVoterResponse> HandleUpdateRaftVoter(QuorumMember& member,
+                                                                const kafka::UpdateRaftVoterRequest& request,
+                                                                int16_t) {
   const env::RunningTasks::Hold hold = member.tasks().Take();
   const std::optional<raft::Voter> voter = FromWire(request, member.names());
   raft::KnownLeader leader;
@@ -176,7 +183,8 @@ env::Task<kafka::UpdateRaftVoterResponse> HandleUpdateRaftVoter(
   co_return response;
 }
 
-env::Task<Status> HandleRaiseKraftVersion(QuorumMember& member, raft::RaiseKraftVersionRequest request) {
+env::Task<Status> HandleRaiseKraftVersion(QuorumMember& member, int16_t level, bool validate_only) {
+  const raft::RaiseKraftVersionRequest request{level, validate_only};
   const env::RunningTasks::Hold hold = member.tasks().Take();
   const RaftError error = co_await ChangeVoters(member, request, /*until_committed=*/true);
   switch (error) {

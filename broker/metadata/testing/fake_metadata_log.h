@@ -19,7 +19,7 @@ class FakeMetadataLog : public MetadataLog {
   env::Task<StatusOr<raft::OffsetAndEpoch>> TakeSnapshot() override { co_return raft::OffsetAndEpoch(); }
   env::Task<void> ReportSilence(NodeId, bool) override { co_return; }
   env::Task<Status> Stop() override { co_return OkStatus(); }
-  QuorumApi* quorum_api() override { return nullptr; }
+  QuorumMember* quorum_api() override { return nullptr; }
   const MetadataCache& cache() const override { return cache_; }
   Offset applied_offset() const override { return cache_.Current()->provenance.last_contained_offset; }
   QuorumDescription Describe() const override { return description; }

@@ -44,13 +44,13 @@ std::string Encoded(const Response& response, int16_t version) {
 }
 
 template <typename Request, typename Response>
-env::Task<std::string> Answer(QuorumApi* api,
-                              env::Task<Response> (QuorumApi::*serve)(const Request&, int16_t),
+env::Task<std::string> Answer(QuorumMember* api,
+                              env::Task<Response> (*serve)(QuorumMember&, const Request&, int16_t),
                               std::string_view body, int16_t version) {
   Request request;
   const Status decoded = kafka::DecodeFromBytes(body, version, &request);
   DOHLE_CHECK(decoded.ok());
-  const Response response = co_await (api->*serve)(request, version);
+  const Response response = co_await serve(*api, request, version);
   co_return Encoded(response, version);
 }
 
@@ -79,26 +79,26 @@ std::string Versions(int16_t version) {
   return Encoded(response, version);
 }
 
-env::Task<std::string> Dispatch(QuorumApi* api, ApiKey key, std::string_view body, int16_t version) {
+env::Task<std::string> Dispatch(QuorumMember* api, ApiKey key, std::string_view body, int16_t version) {
   switch (key) {
     case ApiKey::kApiVersions:
       co_return Versions(version);
     case ApiKey::kVote:
-      co_return co_await Answer(api, &QuorumApi::Vote, body, version);
+      co_return co_await Answer(api, &HandleVote, body, version);
     case ApiKey::kBeginQuorumEpoch:
-      co_return co_await Answer(api, &QuorumApi::BeginQuorumEpoch, body, version);
+      co_return co_await Answer(api, &HandleBeginQuorumEpoch, body, version);
     case ApiKey::kEndQuorumEpoch:
-      co_return co_await Answer(api, &QuorumApi::EndQuorumEpoch, body, version);
+      co_return co_await Answer(api, &HandleEndQuorumEpoch, body, version);
     case ApiKey::kFetch:
-      co_return co_await Answer(api, &QuorumApi::Fetch, body, version);
+      co_return co_await Answer(api, &HandleFetch, body, version);
     case ApiKey::kFetchSnapshot:
-      co_return co_await Answer(api, &QuorumApi::FetchSnapshot, body, version);
+      co_return co_await Answer(api, &HandleFetchSnapshot, body, version);
     case ApiKey::kAddRaftVoter:
-      co_return co_await Answer(api, &QuorumApi::AddRaftVoter, body, version);
+      co_return co_await Answer(api, &HandleAddRaftVoter, body, version);
     case ApiKey::kRemoveRaftVoter:
-      co_return co_await Answer(api, &QuorumApi::RemoveRaftVoter, body, version);
+      co_return co_await Answer(api, &HandleRemoveRaftVoter, body, version);
     case ApiKey::kUpdateRaftVoter:
-      co_return co_await Answer(api, &QuorumApi::UpdateRaftVoter, body, version);
+      co_return co_await Answer(api, &HandleUpdateRaftVoter, body, version);
     default:
       DOHLE_CHECK(false);
   }
@@ -106,7 +106,7 @@ env::Task<std::string> Dispatch(QuorumApi* api, ApiKey key, std::string_view bod
 
 }  // namespace
 
-QuorumPort::QuorumPort(env::Env& env, uint16_t port, QuorumApi& api) {
+QuorumPort::QuorumPort(env::Env& env, uint16_t port, QuorumMember& api) {
   auto listener =
       env.transport.Listen({"", port}, env.executors, [api = &api](std::unique_ptr<env::Connection> stream) {
         env::Executor& executor = stream->executor();
@@ -116,7 +116,7 @@ QuorumPort::QuorumPort(env::Env& env, uint16_t port, QuorumApi& api) {
   listener_ = std::move(*listener);
 }
 
-env::Task<void> QuorumPort::Serve(QuorumApi* api, std::unique_ptr<env::Connection> stream) {
+env::Task<void> QuorumPort::Serve(QuorumMember* api, std::unique_ptr<env::Connection> stream) {
   for (;;) {
     std::array<char, 4> prefix{};
     Status status = co_await env::ReadExactly(*stream, prefix.data(), prefix.size());
@@ -343,9 +343,10 @@ env::Task<void> TestQuorum::WriteTopics(TestQuorum* quorum, MetadataLog* log) {
 namespace {
 
 template <typename Request, typename Response>
-env::Task<int16_t> Ask(QuorumApi* api, env::Task<Response> (QuorumApi::*serve)(const Request&, int16_t),
+env::Task<int16_t> Ask(QuorumMember* api,
+                       env::Task<Response> (*serve)(QuorumMember&, const Request&, int16_t),
                        Request request) {
-  const Response response = co_await (api->*serve)(request, Request::kVersions.max);
+  const Response response = co_await serve(*api, request, Request::kVersions.max);
   co_return response.error_code;
 }
 
@@ -376,7 +377,7 @@ int16_t TestQuorum::AddVoter(size_t of, size_t i) {
   listener.name = "CONTROLLER";
   listener.host = members_[i]->node->name();
   listener.port = members_[i]->controller_port;
-  return Await(of, Ask(members_[of]->log->quorum_api(), &QuorumApi::AddRaftVoter, std::move(request)))
+  return Await(of, Ask(members_[of]->log->quorum_api(), &HandleAddRaftVoter, std::move(request)))
       .value_or(int16_t{-1});
 }
 
@@ -385,7 +386,7 @@ int16_t TestQuorum::RemoveVoter(size_t of, size_t i) {
   request.cluster_id = kClusterId;
   request.voter_id = members_[i]->id.value();
   request.voter_directory_id = members_[i]->directory_id;
-  return Await(of, Ask(members_[of]->log->quorum_api(), &QuorumApi::RemoveRaftVoter, std::move(request)))
+  return Await(of, Ask(members_[of]->log->quorum_api(), &HandleRemoveRaftVoter, std::move(request)))
       .value_or(int16_t{-1});
 }
 

@@ -25,10 +25,10 @@ inline constexpr std::string_view kClusterId = "4L6g3nShT-eMCtK--X86sw";
 // Serves ApiVersions and the quorum's requests. Like a broker, it responds in order on each connection.
 class QuorumPort {
  public:
-  QuorumPort(env::Env& env, uint16_t port, QuorumApi& api);
+  QuorumPort(env::Env& env, uint16_t port, QuorumMember& api);
 
  private:
-  static env::Task<void> Serve(QuorumApi* api, std::unique_ptr<env::Connection> stream);
+  static env::Task<void> Serve(QuorumMember* api, std::unique_ptr<env::Connection> stream);
   std::unique_ptr<env::Listener> listener_;
 };
 

@@ -24,24 +24,22 @@
 namespace dohle::server {
 namespace {
 
-using metadata::QuorumApi;
-
 template <typename Request, typename Response>
-using QuorumMethod = env::Task<Response> (QuorumApi::*)(const Request&, int16_t version);
+using QuorumFunction = env::Task<Response> (*)(metadata::QuorumMember&, const Request&, int16_t version);
 
 template <typename Request, typename Response>
 env::Task<Response> CallQuorum(RequestContext& context, const Request& request, metadata::MetadataLog& log,
-                               QuorumMethod<Request, Response> method) {
+                               QuorumFunction<Request, Response> handle) {
   context.AllowNext();
   if constexpr (Request::kApiKey == kafka::ApiKey::kFetch)
     context.CountFetchBy(ReplicaIdOf(request, context.api_version));
-  QuorumApi* quorum = log.quorum_api();
+  metadata::QuorumMember* quorum = log.quorum_api();
   if (quorum == nullptr) {
     Response failed;
     failed.error_code = Code(kafka::ErrorCode::kNotLeaderOrFollower);
     co_return failed;
   }
-  co_return co_await (quorum->*method)(request, context.api_version);
+  co_return co_await handle(*quorum, request, context.api_version);
 }
 
 // Like Apache Kafka's, this response repeats the error for each partition only if topics have names.
@@ -54,12 +52,12 @@ kafka::FetchResponse RefuseMetadataFetch(RequestContext& context, const kafka::F
   return response;
 }
 
-// Adds an API whose handler only calls `method`.
+// Adds an API whose handler only calls `handle`.
 template <typename Request, typename Response>
 ApiTable::Row& AddQuorumCall(ApiTable& table, Route route, kafka::VersionRange versions,
                              PermissionFor<Request, Response> permission,
-                             QuorumMethod<Request, Response> method, metadata::MetadataLog& log) {
-  return table.Add(route, versions, permission, &CallQuorum<Request, Response>, log, method);
+                             QuorumFunction<Request, Response> handle, metadata::MetadataLog& log) {
+  return table.Add(route, versions, permission, &CallQuorum<Request, Response>, log, handle);
 }
 
 }  // namespace
@@ -67,15 +65,15 @@ ApiTable::Row& AddQuorumCall(ApiTable& table, Route route, kafka::VersionRange v
 void AddQuorumApis(ApiTable& table, metadata::MetadataLog& log) {
   const OnCluster node(AclOperation::kClusterAction);
   const OnCluster alter(AclOperation::kAlter);
-  AddQuorumCall(table, Route::kLocal, {0, 2}, node, &QuorumApi::Vote, log);
-  AddQuorumCall(table, Route::kLocal, {0, 1}, node, &QuorumApi::BeginQuorumEpoch, log);
-  AddQuorumCall(table, Route::kLocal, {0, 1}, node, &QuorumApi::EndQuorumEpoch, log);
-  AddQuorumCall(table, Route::kLocal, {0, 1}, node, &QuorumApi::FetchSnapshot, log);
-  AddQuorumCall(table, Route::kActiveController, {0, 1}, alter, &QuorumApi::AddRaftVoter, log);
-  AddQuorumCall(table, Route::kActiveController, {0, 0}, alter, &QuorumApi::RemoveRaftVoter, log);
-  AddQuorumCall(table, Route::kLocal, {0, 0}, node, &QuorumApi::UpdateRaftVoter, log);
+  AddQuorumCall(table, Route::kLocal, {0, 2}, node, &metadata::HandleVote, log);
+  AddQuorumCall(table, Route::kLocal, {0, 1}, node, &metadata::HandleBeginQuorumEpoch, log);
+  AddQuorumCall(table, Route::kLocal, {0, 1}, node, &metadata::HandleEndQuorumEpoch, log);
+  AddQuorumCall(table, Route::kLocal, {0, 1}, node, &metadata::HandleFetchSnapshot, log);
+  AddQuorumCall(table, Route::kActiveController, {0, 1}, alter, &metadata::HandleAddRaftVoter, log);
+  AddQuorumCall(table, Route::kActiveController, {0, 0}, alter, &metadata::HandleRemoveRaftVoter, log);
+  AddQuorumCall(table, Route::kLocal, {0, 0}, node, &metadata::HandleUpdateRaftVoter, log);
   // On broker listeners, Fetch reads partitions instead. See fetch.h.
-  AddQuorumCall(table, Route::kLocal, {4, 18}, {node, &RefuseMetadataFetch}, &QuorumApi::Fetch, log)
+  AddQuorumCall(table, Route::kLocal, {4, 18}, {node, &RefuseMetadataFetch}, &metadata::HandleFetch, log)
       .listeners = kafka::kOnController;
 }
 

@@ -78,7 +78,7 @@ env::Task<http::HttpResponse> AdminEndpoint::Certificates() {
 
 env::Task<http::HttpResponse> AdminEndpoint::Quorum() {
   std::optional<recovery::Report> report;
-  if (quorum_ != nullptr) report = co_await quorum_.load()->Report();
+  if (quorum_ != nullptr) report = co_await metadata::ReportLog(*quorum_.load());
   if (!report) co_return Text(503, "The metadata log is not open.\n");
   co_return Text(200, Encode(*report));
 }

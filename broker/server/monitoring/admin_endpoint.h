@@ -31,7 +31,7 @@ class AdminEndpoint {
   void ServeCertificates(std::function<std::string()> page);
   // Makes /quorum return the report of `quorum` instead of 503. `quorum` must stay alive until the environment has
   // stopped.
-  void ServeQuorum(metadata::QuorumApi* quorum) { quorum_ = quorum; }
+  void ServeQuorum(metadata::QuorumMember* quorum) { quorum_ = quorum; }
   // Marks the broker as ready, so that /readyz and /metrics return 200. Must be called at most once.
   // `scrape` returns the body of /metrics. Its calls never overlap. While `check` returns an error, /readyz
   // returns 503 with its message. `check` may be empty. Both functions are called on any executor until the
@@ -53,7 +53,7 @@ class AdminEndpoint {
   env::Task<http::HttpResponse> Certificates();
   env::Task<http::HttpResponse> Quorum();
 
-  std::atomic<metadata::QuorumApi*> quorum_{nullptr};
+  std::atomic<metadata::QuorumMember*> quorum_{nullptr};
   std::function<std::string()> certificates_page_;  // It may be read once `has_certificates_` is true.
   std::atomic<bool> has_certificates_{false};
   // These two functions may be read once `ready_` is true.
