@@ -29,17 +29,18 @@ void MaintenanceScheduler::Start(env::Executor& executor) {
     start(std::move(job), [first] { return first; }, [interval] { return interval; });
   };
   const auto every = [&](absl::Duration interval, Job job) { after(interval, interval, std::move(job)); };
+  const absl::Duration initial_delay = absl::Milliseconds(settings_.log_initial_task_delay_ms);
   LogMaintenance& logs = replicas_.maintenance();
   const auto unless_urgent = [this](absl::Duration usual) -> Interval {
     return [this, usual] {
       return replicas_.directories().IsSpaceLow() ? std::min(usual, kUrgentRetentionInterval) : usual;
     };
   };
-  start([&logs] { return logs.ApplyRetention(); }, unless_urgent(options_.initial_delay),
-        unless_urgent(options_.retention_check_interval));
+  start([&logs] { return logs.ApplyRetention(); }, unless_urgent(initial_delay),
+        unless_urgent(absl::Milliseconds(settings_.log_retention_check_interval_ms)));
   every(absl::Seconds(1), [this] { return replicas_.directories().MeasureSpace(); });
   every(absl::Seconds(1), [&logs] { return logs.LimitProducers(kMaxProducersPerBroker); });
-  after(options_.initial_delay, options_.checkpoint_interval,
+  after(initial_delay, absl::Milliseconds(settings_.log_flush_offset_checkpoint_interval_ms),
         [this] { return WriteAllCheckpoints(replicas_.directories()); });
   every(absl::Seconds(1), [&logs] { return logs.FlushTails(); });
   every(absl::Seconds(1), [this] { return replicas_.directories().RemoveDueFiles(); });
@@ -50,14 +51,15 @@ void MaintenanceScheduler::Start(env::Executor& executor) {
   every(absl::Seconds(1), [&logs] { return logs.CreateFiles(); });
   // The burst that ReplicationQuota allows for moves must cover this interval.
   every(absl::Seconds(1), [this] { return replicas_.mover().MoveReplicas(); });
-  every(options_.follower_check_interval, [this] { return replicas_.CheckFollowers(); });
-  every(options_.producer_expiration_interval, [&logs] { return logs.ExpireProducers(); });
+  every(absl::Milliseconds(settings_.replica_lag_time_max_ms) / 2,
+        [this] { return replicas_.CheckFollowers(); });
+  every(absl::Milliseconds(settings_.producer_id_expiration_check_interval_ms),
+        [&logs] { return logs.ExpireProducers(); });
   every(absl::Milliseconds(250), [this] { return repairer_.RepairAll(); });
   after(absl::Seconds(10), absl::Seconds(30), [this] { return scrubber_.ScrubAll(); });
   every(absl::Seconds(5), [this] { return scrubber_.FindKeys(); });
-  if (options_.clean_logs)
-    start([this] { return replicas_.compactor().CleanLogs(); }, options_.cleaning_interval,
-          options_.cleaning_interval);
+  if (settings_.log_cleaner_enable)
+    start([this] { return replicas_.compactor().CleanLogs(); }, cleaning_interval_, cleaning_interval_);
 }
 
 env::Task<void> MaintenanceScheduler::Repeat(Job job, Interval first, Interval interval) {

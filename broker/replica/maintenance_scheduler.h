@@ -9,6 +9,7 @@
 
 #include "lib/env/executor.h"
 #include "lib/env/stop_signal.h"
+#include "lib/kafka/settings/settings.h"
 
 namespace dohle::replica {
 
@@ -16,24 +17,19 @@ class LogScrubber;
 class ReplicaRepairer;
 class ReplicaSet;
 
-struct MaintenanceOptions {
-  absl::Duration initial_delay = absl::Seconds(30);            // log.initial.task.delay.ms
-  absl::Duration retention_check_interval = absl::Minutes(5);  // log.retention.check.interval.ms
-  absl::Duration checkpoint_interval = absl::Minutes(1);       // log.flush.offset.checkpoint.interval.ms
-  absl::Duration follower_check_interval = absl::Seconds(15);  // Half of replica.lag.time.max.ms.
-  // producer.id.expiration.check.interval.ms
-  absl::Duration producer_expiration_interval = absl::Minutes(10);
-  // Returns log.cleaner.backoff.ms. It is called repeatedly during the pause, so that a change takes effect.
-  std::function<absl::Duration()> cleaning_interval = [] { return absl::Seconds(15); };
-  bool clean_logs = true;  // log.cleaner.enable
-};
-
 class MaintenanceScheduler {
  public:
-  // `replicas`, `repairer` and `scrubber` must outlive this object.
-  MaintenanceScheduler(MaintenanceOptions options, ReplicaSet& replicas, ReplicaRepairer& repairer,
-                       LogScrubber& scrubber)
-      : options_(std::move(options)), replicas_(replicas), repairer_(repairer), scrubber_(scrubber) {}
+  using Interval = std::function<absl::Duration()>;
+
+  // All references must outlive this object. `cleaning_interval` returns log.cleaner.backoff.ms. It is called
+  // repeatedly during the pause, so that a change takes effect.
+  MaintenanceScheduler(const kafka::BrokerSettings& settings, Interval cleaning_interval,
+                       ReplicaSet& replicas, ReplicaRepairer& repairer, LogScrubber& scrubber)
+      : settings_(settings),
+        cleaning_interval_(std::move(cleaning_interval)),
+        replicas_(replicas),
+        repairer_(repairer),
+        scrubber_(scrubber) {}
 
   // Starts the tasks. It may be called only once.
   void Start(env::Executor& executor);
@@ -41,7 +37,6 @@ class MaintenanceScheduler {
   env::Task<void> Stop();
 
  private:
-  using Interval = std::function<absl::Duration()>;
   using Job = std::function<env::Task<void>()>;
 
   // Runs `job` after the delay `first`, and then with pauses of `interval`, until Stop() is called.
@@ -49,7 +44,8 @@ class MaintenanceScheduler {
   // Sleeps for `interval`. Returns false if Stop() was called.
   env::Task<bool> Pause(const Interval& interval);
 
-  const MaintenanceOptions options_;
+  const kafka::BrokerSettings& settings_;
+  const Interval cleaning_interval_;
   ReplicaSet& replicas_;
   ReplicaRepairer& repairer_;
   LogScrubber& scrubber_;

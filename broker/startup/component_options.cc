@@ -75,45 +75,6 @@ coordinator::GroupConfig ToGroupConfig(const server::BrokerConfig& config) {
   return groups;
 }
 
-replica::ReplicaSetOptions ToReplicaSetOptions(const server::BrokerConfig& config, size_t executors) {
-  replica::ReplicaSetOptions options;
-  options.node_id = config.node_id;
-  // By default, one core has no executor, and recovery should use that core too.
-  options.recovery_threads =
-      std::max(config.num_recovery_threads_per_data_dir, static_cast<int32_t>(executors) + 1);
-  return options;
-}
-
-uint64_t CleanerMemoryBytes(const server::BrokerConfig& config) {
-  const int64_t cleaners = std::max<int64_t>(1, config.log_cleaner_threads);
-  return static_cast<uint64_t>(config.log_cleaner_dedupe_buffer_size / cleaners);
-}
-
-replica::FetcherOptions ToFetcherOptions(const server::BrokerConfig& config) {
-  replica::FetcherOptions options;
-  options.plan.node_id = config.node_id;
-  options.plan.partition_max_bytes = config.replica_fetch_max_bytes;
-  options.plan.response_max_bytes = config.replica_fetch_response_max_bytes;
-  options.plan.min_bytes = config.replica_fetch_min_bytes;
-  options.plan.max_wait_ms = config.replica_fetch_wait_max_ms;
-  options.plan.backoff_ms = config.replica_fetch_backoff_ms;
-  options.fetchers_per_leader = config.num_replica_fetchers;
-  options.socket_timeout = absl::Milliseconds(config.replica_socket_timeout_ms);
-  options.max_batch_bytes = static_cast<uint64_t>(config.socket_request_max_bytes);
-  return options;
-}
-
-replica::MaintenanceOptions ToMaintenanceOptions(const server::BrokerConfig& config) {
-  replica::MaintenanceOptions options;
-  options.retention_check_interval = absl::Milliseconds(config.log_retention_check_interval_ms);
-  options.checkpoint_interval = absl::Milliseconds(config.log_flush_offset_checkpoint_interval_ms);
-  options.initial_delay = absl::Milliseconds(config.log_initial_task_delay_ms);
-  options.producer_expiration_interval = absl::Milliseconds(config.producer_id_expiration_check_interval_ms);
-  options.clean_logs = config.log_cleaner_enable;
-  options.follower_check_interval = absl::Milliseconds(config.replica_lag_time_max_ms) / 2;
-  return options;
-}
-
 server::KafkaServerOptions ToServerOptions(const server::BrokerConfig& config,
                                            const std::vector<server::ListenerConfig>& listeners) {
   server::KafkaServerOptions options;

@@ -8,9 +8,6 @@
 #include "broker/controller/controller.h"
 #include "broker/coordinator/state/group_config.h"
 #include "broker/metadata/metadata_log.h"
-#include "broker/replica/fetcher/replica_fetcher.h"
-#include "broker/replica/maintenance_scheduler.h"
-#include "broker/replica/replica_set.h"
 #include "broker/server/config/broker_config.h"
 #include "broker/server/network/kafka_server.h"
 #include "broker/server/node/controller_channel.h"
@@ -27,13 +24,6 @@ controller::ControllerConfig ToControllerConfig(const server::BrokerConfig& conf
                                                 std::vector<metadata::ListenerEndpoint> endpoints);
 server::ControllerChannelOptions ToChannelOptions(const server::BrokerConfig& config);
 coordinator::GroupConfig ToGroupConfig(const server::BrokerConfig& config);
-// `executors` is the number of executors. Recovery uses at least one more thread than that.
-replica::ReplicaSetOptions ToReplicaSetOptions(const server::BrokerConfig& config, size_t executors);
-// Returns the memory budget of one compaction.
-uint64_t CleanerMemoryBytes(const server::BrokerConfig& config);
-// The caller must add the callbacks that depend on the metadata, the registration and the replicas.
-replica::FetcherOptions ToFetcherOptions(const server::BrokerConfig& config);
-replica::MaintenanceOptions ToMaintenanceOptions(const server::BrokerConfig& config);
 // The caller must add the metrics and the limits.
 server::KafkaServerOptions ToServerOptions(const server::BrokerConfig& config,
                                            const std::vector<server::ListenerConfig>& listeners);

@@ -6,7 +6,6 @@
 #include "broker/server/adapters/replication_context.h"
 #include "broker/server/config/broker_config.h"
 #include "broker/server/dynamic_config/topic_log_config.h"
-#include "broker/startup/component_options.h"
 
 namespace dohle {
 
@@ -32,7 +31,11 @@ std::optional<env::Endpoint> DataPlane::InterBrokerEndpoint(NodeId broker) const
 }
 
 void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
-  replica::ReplicaSetOptions options = ToReplicaSetOptions(config_, env_.executors.size());
+  replica::ReplicaSetOptions options;
+  options.node_id = config_.node_id;
+  // By default, one core has no executor, and recovery should use that core too.
+  options.recovery_threads =
+      std::max(config_.num_recovery_threads_per_data_dir, static_cast<int32_t>(env_.executors.size()) + 1);
   options.incarnation_id = incarnation_id;
   options.replication = &replication_;
   options.flush_times = {&env_.clock, components_.metrics.log_flush_time_us};
@@ -43,7 +46,9 @@ void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
     return cordoned;
   };
   options.cleaner_memory_bytes = [this] {
-    return CleanerMemoryBytes(components_.live_config.Current()->config);
+    const std::shared_ptr<const server::LoadedConfig> now = components_.live_config.Current();
+    const int64_t cleaners = std::max<int64_t>(1, now->config.log_cleaner_threads);
+    return static_cast<uint64_t>(now->config.log_cleaner_dedupe_buffer_size / cleaners);
   };
   options.cleaner_rate = [this] {
     return components_.live_config.Current()->config.log_cleaner_io_max_bytes_per_second;
@@ -66,16 +71,15 @@ void DataPlane::MakeMaintenance() {
   scrubber_ = std::make_unique<replica::LogScrubber>(env_, partitions_, [this] {
     return static_cast<double>(components_.live_config.Current()->config.dohle_log_scrub_bytes_per_second);
   });
-  replica::MaintenanceOptions options = ToMaintenanceOptions(config_);
-  options.cleaning_interval = [this] {
+  const auto cleaning_interval = [this] {
     return absl::Milliseconds(components_.live_config.Current()->config.log_cleaner_backoff_ms);
   };
-  maintenance_ =
-      std::make_unique<replica::MaintenanceScheduler>(std::move(options), *replicas_, *repairer_, *scrubber_);
+  maintenance_ = std::make_unique<replica::MaintenanceScheduler>(config_, cleaning_interval, *replicas_,
+                                                                 *repairer_, *scrubber_);
 }
 
 void DataPlane::MakeFetchers() {
-  replica::FetcherOptions options = ToFetcherOptions(config_);
+  replica::FetcherOptions options{{config_, config_.node_id}};
   options.endpoint_of = [this](NodeId leader) { return InterBrokerEndpoint(leader); };
   options.broker_epoch = [this] { return components_.broker_epoch.Get(); };
   options.metadata_version = [this] { return components_.metadata.Current()->features.metadata_version(); };

@@ -103,8 +103,8 @@ std::optional<FetchRequest> FetchPlan::Next(BrokerEpoch broker_epoch, int64_t no
   request.replica_state.replica_id = options_.node_id.value();
   request.replica_state.replica_epoch = broker_epoch.value();
   request.max_wait_ms = MaxWaitMs(now_ms);
-  request.min_bytes = options_.min_bytes;
-  request.max_bytes = options_.response_max_bytes;
+  request.min_bytes = options_.replica_fetch_min_bytes;
+  request.max_bytes = options_.replica_fetch_response_max_bytes;
   request.session_id = session_id_;
   request.session_epoch = session_epoch_;
   if (session_epoch_ == 0) {
@@ -118,7 +118,7 @@ std::optional<FetchRequest> FetchPlan::Next(BrokerEpoch broker_epoch, int64_t no
 }
 
 int32_t FetchPlan::MaxWaitMs(int64_t now_ms) const {
-  int64_t wait_ms = options_.max_wait_ms;
+  int64_t wait_ms = options_.replica_fetch_wait_max_ms;
   if (counts_[kHeld] > 0) wait_ms = std::min<int64_t>(wait_ms, kWaitWhileTruncatingMs);
   if (!delayed_.empty()) wait_ms = std::min(wait_ms, std::max<int64_t>(1, delayed_.begin()->first - now_ms));
   return static_cast<int32_t>(wait_ms);
@@ -168,7 +168,7 @@ void FetchPlan::AddToRequest(const TopicIdPartition& key, Entry& entry, FetchReq
   partition.fetch_offset = entry.position.fetch_offset.value();
   partition.last_fetched_epoch = entry.position.last_fetched_epoch.value();
   partition.log_start_offset = entry.position.log_start_offset.value();
-  partition.partition_max_bytes = options_.partition_max_bytes;
+  partition.partition_max_bytes = options_.replica_fetch_max_bytes;
 }
 
 std::optional<int64_t> FetchPlan::next_due_ms() const {
@@ -253,7 +253,8 @@ FetchAction FetchPlan::HandlePartitionResponse(const TopicId& topic_id,
 }
 
 void FetchPlan::Retry(const TopicIdPartition& key, Entry& entry, int64_t now_ms) {
-  const int64_t delay_ms = Backoff::FromMs(kFirstDelayMs, options_.backoff_ms).DelayMs(entry.attempts++);
+  const int64_t delay_ms =
+      Backoff::FromMs(kFirstDelayMs, options_.replica_fetch_backoff_ms).DelayMs(entry.attempts++);
   SetDelayed(key, entry, now_ms + delay_ms);
 }
 

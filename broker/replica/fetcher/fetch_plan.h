@@ -29,6 +29,7 @@
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"
+#include "lib/kafka/settings/settings.h"
 
 namespace dohle::replica {
 
@@ -43,13 +44,8 @@ struct TopicIdPartition {
   }
 };
 
-struct FetchPlanOptions {
-  NodeId node_id = kNoNode;               // The id of this broker.
-  int32_t partition_max_bytes = 1 << 20;  // replica.fetch.max.bytes
-  int32_t response_max_bytes = 10 << 20;  // replica.fetch.response.max.bytes
-  int32_t min_bytes = 1;                  // replica.fetch.min.bytes
-  int32_t max_wait_ms = 500;              // replica.fetch.wait.max.ms
-  int32_t backoff_ms = 1000;              // replica.fetch.backoff.ms, which is the longest retry delay.
+struct FetchPlanOptions : kafka::BrokerSettings {
+  NodeId node_id = kNoNode;  // The id of this broker.
 };
 
 // The action that the fetcher must take for one partition of a response.
@@ -87,7 +83,7 @@ enum class SessionResult : uint8_t {
 
 class FetchPlan {
  public:
-  explicit FetchPlan(FetchPlanOptions options) : options_(options) {}
+  explicit FetchPlan(const FetchPlanOptions& options) : options_(options) {}
 
   // Starts fetching the partition at `position`, and returns true. Does nothing and returns false if the
   // partition is already known with the same or a newer leader epoch.

@@ -98,7 +98,7 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
     Throttle(key, records.size());
   // A lag of zero does not prove that the copy is complete, because the high watermark stalls while too few
   // replicas are in sync, although the log keeps growing. The response must also be far from full.
-  const bool last = records.size() < static_cast<size_t>(context_.options.plan.partition_max_bytes) / 2;
+  const bool last = records.size() < static_cast<size_t>(context_.options.replica_fetch_max_bytes) / 2;
   if (copies_ && last && plan_.lag(key) == 0)
     co_await context_.end_copy(FetcherContext::FetcherId(leader_, index_), partition);
 }
@@ -109,7 +109,7 @@ int32_t FollowedPartitions::MaxResponseBytes() const {
   if (!copies_ || context_.quota == nullptr) return INT32_MAX;
   const int64_t share = context_.quota->bytes_per_second() / kThrottledResponsesPerSecond;
   return static_cast<int32_t>(
-      std::clamp<int64_t>(share, context_.options.plan.partition_max_bytes, INT32_MAX));
+      std::clamp<int64_t>(share, context_.options.replica_fetch_max_bytes, INT32_MAX));
 }
 
 void FollowedPartitions::Throttle(const TopicIdPartition& key, size_t bytes) {

@@ -18,12 +18,7 @@
 
 namespace dohle::replica {
 
-struct FetcherOptions {
-  FetchPlanOptions plan;
-  int fetchers_per_leader = 1;                        // num.replica.fetchers
-  absl::Duration socket_timeout = absl::Seconds(30);  // replica.socket.timeout.ms
-  // socket.request.max.bytes, which no batch can exceed.
-  uint64_t max_batch_bytes = uint64_t{100} << 20;
+struct FetcherOptions : FetchPlanOptions {
   // The following callbacks must be thread-safe.
   //
   // Returns the address of `leader` in the current metadata.
@@ -82,7 +77,7 @@ class FollowedPartitions {
         leader_(id.first),
         index_(id.second),
         copies_(copies),
-        plan_(context.options.plan) {}
+        plan_(context.options) {}
 
   // Returns the plan, from which the caller takes the requests. Only this class adds or removes its
   // partitions.

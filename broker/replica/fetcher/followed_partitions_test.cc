@@ -13,7 +13,7 @@ TEST_F(ReplicaFetchersTest, FullCopiesUseSeparateFetcherUntilCaughtUp) {
       partitions[fetcher.index] = fetcher.partitions;
     return partitions;
   };
-  options_.plan.partition_max_bytes = 1000;
+  options_.replica_fetch_max_bytes = 1000;
   for (int i = 0; i < 80; ++i) AppendTo(Lead(0), LeaderEpoch(0), 10);
   AppendTo(Lead(1), LeaderEpoch(0), 10);
   for (const int32_t i : {0, 1}) leader_.led[Key(i)].high_watermark = leader_logs_[i]->log_end_offset();
@@ -37,7 +37,7 @@ TEST_F(ReplicaFetchersTest, FullCopiesUseSeparateFetcherUntilCaughtUp) {
 TEST_F(ReplicaFetchersTest, ManyCopiesStartNoFasterThanThrottle) {
   Throttle(100'000);
   counters_.bytes = registry_.AddCounter("fetched", "");
-  options_.plan.partition_max_bytes = 5000;
+  options_.replica_fetch_max_bytes = 5000;
   std::vector<int32_t> all;
   for (int i = 0; i < 40; ++i) {
     for (int batch = 0; batch < 20; ++batch) AppendTo(Lead(i), LeaderEpoch(0), 10);
@@ -58,7 +58,7 @@ TEST_F(ReplicaFetchersTest, ManyCopiesStartNoFasterThanThrottle) {
 
 TEST_F(ReplicaFetchersTest, InSyncTrafficDoesNotConsumeQuota) {
   Throttle(10'000);
-  options_.plan.partition_max_bytes = 1000;
+  options_.replica_fetch_max_bytes = 1000;
   AppendTo(Lead(0), LeaderEpoch(0), 1);
   leader_.led[Key(0)].high_watermark = Offset(1);
   Follow({0});

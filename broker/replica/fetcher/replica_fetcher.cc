@@ -197,7 +197,7 @@ env::Task<void> ReplicaFetcher::CopyArrivalTimes([[maybe_unused]] std::shared_pt
   while (partitions_.has_late_copies() && leader_.connected()) {
     const auto copies = partitions_.TakeLateCopies();
     kafka::ListOffsetsRequest request;
-    request.replica_id = options_.plan.node_id.value();
+    request.replica_id = options_.node_id.value();
     request.history_format = kafka::Text(kafka::PartitionHistory::kFormat);
     for (const auto& [name, partition] : copies) {
       if (request.topics.empty() || request.topics.back().name.view() != name.topic)
@@ -228,11 +228,12 @@ env::Task<void> ReplicaFetcher::CopyArrivalTimes([[maybe_unused]] std::shared_pt
 
 kafka::client::NodeClientOptions ReplicaFetcher::ClientOptions() const {
   kafka::client::ConnectionOptions options;
-  options.client_id = fmt::format("broker-{}-fetcher-{}", options_.plan.node_id.value(), id_.second);
-  options.connect_timeout = std::min(kConnectTimeout, options_.socket_timeout);
-  options.request_timeout = options_.socket_timeout;
-  options.max_response_bytes =
-      static_cast<size_t>(options_.plan.response_max_bytes) + static_cast<size_t>(options_.max_batch_bytes);
+  options.client_id = fmt::format("broker-{}-fetcher-{}", options_.node_id.value(), id_.second);
+  options.request_timeout = absl::Milliseconds(options_.replica_socket_timeout_ms);
+  options.connect_timeout = std::min(kConnectTimeout, options.request_timeout);
+  // No batch can exceed socket.request.max.bytes.
+  options.max_response_bytes = static_cast<size_t>(options_.replica_fetch_response_max_bytes) +
+                               static_cast<size_t>(options_.socket_request_max_bytes);
   // The versions follow from metadata.version. The fetcher backs off itself, because failed fetches count too.
   return {.connection = options, .negotiation = kafka::client::Negotiation::kNone};
 }
@@ -259,7 +260,8 @@ void ReplicaFetcher::OnConnectionLost(std::string_view what, const Status& cause
   partitions_.plan().OnConnectionLost();
   if (stopped_ || std::exchange(fetch_aborted_, false)) return;
   connect_at_ms_ =
-      NowMs() + Backoff::FromMs(kFirstReconnectMs, options_.plan.backoff_ms).DelayMs(connect_failures_);
+      NowMs() +
+      Backoff::FromMs(kFirstReconnectMs, options_.replica_fetch_backoff_ms).DelayMs(connect_failures_);
   if (connect_failures_++ == 0) {
     log::Warning("replica",
                  "Cannot replicate {1} partitions from leader {2}, because the {0} failed: {3}. Retrying "
@@ -288,7 +290,7 @@ env::Task<void> ReplicaFetcher::RunTruncations([[maybe_unused]] std::shared_ptr<
 }
 
 env::Task<Status> ReplicaFetcher::ListOffsets(std::vector<PendingTruncation>& truncations, LogBound bound) {
-  kafka::ListOffsetsRequest request = MakeBoundsRequest(options_.plan.node_id, truncations, bound);
+  kafka::ListOffsetsRequest request = MakeBoundsRequest(options_.node_id, truncations, bound);
   if (request.topics.empty()) co_return OkStatus();
   if (!leader_.connected())
     co_return MakeStatus(StatusCode::kUnavailable, "there is no connection to the leader");

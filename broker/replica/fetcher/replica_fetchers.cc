@@ -24,7 +24,7 @@ std::shared_ptr<ReplicaFetcher> ReplicaFetchers::FetcherOf(const Change& change,
                                                            const TopicIdPartition& key) {
   // A fetcher that is created after Stop() would never be stopped.
   DOHLE_CHECK(!stopped_ && change.leader != kNoNode);
-  const int per_leader = std::max(1, context_.options.fetchers_per_leader);
+  const int per_leader = std::max(1, context_.options.num_replica_fetchers);
   const int index = FetcherIndex(key, per_leader) + (change.copies ? per_leader : 0);
   std::shared_ptr<ReplicaFetcher>& fetcher = fetchers_[{change.leader, index}];
   if (fetcher == nullptr) {

@@ -68,7 +68,7 @@ TEST_F(ReplicaFetchersTest, RetriesUntilLeaderIsReachable) {
 }
 
 TEST_F(ReplicaFetchersTest, ReconnectsSoonToUnresponsiveHost) {
-  options_.socket_timeout = absl::Seconds(30);
+  options_.replica_socket_timeout_ms = 30'000;
   AppendTo(Lead(0), LeaderEpoch(0), 3);
   world_.network().CutBothWays("leader", "follower");
   Follow({0});
@@ -307,7 +307,7 @@ TEST_F(ReplicaFetchersTest, AFlushThatIsRefusedIsTriedAgain) {
 }
 
 TEST_F(ReplicaFetchersTest, SeveralFetchersShareALeadersPartitions) {
-  options_.fetchers_per_leader = 3;
+  options_.num_replica_fetchers = 3;
   std::vector<int32_t> all;
   for (int i = 0; i < 30; ++i) {
     AppendTo(Lead(i), LeaderEpoch(0), 3);

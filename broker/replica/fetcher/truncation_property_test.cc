@@ -42,10 +42,10 @@ struct Broker {
     log = loaded.log.get();
     partition = std::make_shared<Partition>(id, std::move(loaded), Offset(0), node.env().blocking_pool);
     FetcherOptions fetching;
-    fetching.plan.node_id = id;
-    fetching.plan.partition_max_bytes = 200;
-    fetching.plan.backoff_ms = 50;
-    fetching.socket_timeout = absl::Seconds(1);
+    fetching.node_id = id;
+    fetching.replica_fetch_max_bytes = 200;
+    fetching.replica_fetch_backoff_ms = 50;
+    fetching.replica_socket_timeout_ms = 1'000;
     fetching.endpoint_of = [](NodeId to) {
       return std::optional(env::Endpoint{fmt::format("broker-{}", to.value()), kPort});
     };

@@ -69,8 +69,8 @@ class ReplicaFetchersTest : public testing::Test {
   ReplicaFetchersTest() {
     world_.network().set_partial_io(false);
     leader_.broker.delay = absl::Milliseconds(5);
-    options_.plan.node_id = kSelf;
-    options_.socket_timeout = absl::Seconds(5);
+    options_.node_id = kSelf;
+    options_.replica_socket_timeout_ms = 5'000;
     options_.endpoint_of = [this](NodeId leader) { return endpoints_.at(leader); };
     options_.broker_epoch = [] { return BrokerEpoch(55); };
     options_.metadata_version = [] { return int16_t{30}; };

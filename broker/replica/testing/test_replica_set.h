@@ -77,7 +77,7 @@ class ReplicaSetTest : public ::testing::Test {
                                        return config;
                                      });
     FetcherOptions fetching;
-    fetching.plan.node_id = kSelf;
+    fetching.node_id = kSelf;
     fetching.endpoint_of = [](NodeId) { return std::nullopt; };
     fetching.broker_epoch = [] { return BrokerEpoch(5); };
     fetching.metadata_version = [] { return int16_t{30}; };
