@@ -1,7 +1,6 @@
 #include "broker/controller/configs.h"
 
 #include <algorithm>
-#include <charconv>
 #include <map>
 #include <set>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "broker/controller/restart_permits.h"
 #include "broker/controller/user_registry_rules.h"
 #include "broker/metadata/user_registry_record.h"
+#include "lib/base/parse_number.h"
 #include "lib/base/text_list.h"
 #include "lib/kafka/settings/config_def.h"
 
@@ -29,13 +29,9 @@ ApiError CheckExists(const MetadataImage& image, const ConfigResource& resource)
     return MakeApiError(ErrorCode::kUnknownTopicOrPartition, "The topic '{}' does not exist.", resource.name);
   }
   if (resource.type != ConfigResourceType::kBroker || resource.name.empty()) return ApiError();
-  int32_t id = -1;
-  const char* end = resource.name.data() + resource.name.size();
-  if (const auto [at, error] = std::from_chars(resource.name.data(), end, id);
-      error != std::errc() || at != end) {
-    return MakeApiError(ErrorCode::kInvalidRequest, "Invalid broker name {}", resource.name);
-  }
-  const NodeId node(id);
+  const std::optional<int32_t> id = ParseNumber<int32_t>(resource.name);
+  if (!id) return MakeApiError(ErrorCode::kInvalidRequest, "Invalid broker name {}", resource.name);
+  const NodeId node(*id);
   if (image.cluster.Broker(node) != nullptr || image.cluster.controllers.Contains(node)) return ApiError();
   return MakeApiError(ErrorCode::kBrokerIdNotRegistered, "No node with id {} found.", resource.name);
 }
@@ -48,10 +44,9 @@ ApiError CheckPermitChange(const DecisionContext& context, const ConfigResource&
                         "{} can only be set for an individual broker or controller.", kRestartPermit);
   }
   DOHLE_RETURN_IF_API_ERROR(CheckExists(context.image, resource));
-  int32_t id = -1;
-  const auto parsed = std::from_chars(resource.name.data(), resource.name.data() + resource.name.size(), id);
-  DOHLE_CHECK(parsed.ec == std::errc());  // CheckExists() has accepted the name.
-  return CheckPermit(context, NodeId(id), until_ms);
+  const std::optional<int32_t> id = ParseNumber<int32_t>(resource.name);
+  DOHLE_CHECK(id.has_value());  // CheckExists() has accepted the name.
+  return CheckPermit(context, NodeId(*id), until_ms);
 }
 
 bool RequestsPermit(const RecordList& records) {

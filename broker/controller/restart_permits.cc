@@ -1,21 +1,14 @@
 #include "broker/controller/restart_permits.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "broker/controller/replica_lists.h"
+#include "lib/base/parse_number.h"
 
 namespace dohle::controller {
 namespace {
 
 using metadata::ConfigResourceType;
-
-std::optional<int64_t> ParseMs(std::string_view text) {
-  int64_t ms = 0;
-  const auto [at, error] = std::from_chars(text.data(), text.data() + text.size(), ms);
-  if (error != std::errc() || at != text.data() + text.size()) return std::nullopt;
-  return ms;
-}
 
 ApiError Refused(std::string reason) { return ApiError(ErrorCode::kPolicyViolation, std::move(reason)); }
 
@@ -88,11 +81,11 @@ bool HoldsPermit(const DecisionContext& context, NodeId broker) {
   const auto& configs =
       context.image.configs.Find(ConfigResourceType::kBroker, std::to_string(broker.value()));
   const auto found = configs.find(kRestartPermit);
-  return found != configs.end() && ParseMs(found->second).value_or(0) > context.wall_ms;
+  return found != configs.end() && ParseNumber<int64_t>(found->second).value_or(0) > context.wall_ms;
 }
 
 ApiError CheckPermit(const DecisionContext& context, NodeId broker, std::string_view until_ms) {
-  const std::optional<int64_t> until = ParseMs(until_ms);
+  const std::optional<int64_t> until = ParseNumber<int64_t>(until_ms);
   if (!until.has_value()) {
     return MakeApiError(ErrorCode::kInvalidConfig, "{} must be a timestamp in milliseconds, but it is '{}'.",
                         kRestartPermit, until_ms);

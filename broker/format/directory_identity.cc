@@ -38,9 +38,7 @@ StatusOr<MetaProperties> ParseAnyVersion(std::string_view text) {
     const std::string& value = values[key];
     return value.substr(0, value.find_last_not_of(" \t") + 1);
   };
-  const auto number = [&get](const char* key) {
-    return storage::ParseNumber<int32_t>(get(key)).value_or(-1);
-  };
+  const auto number = [&get](const char* key) { return ParseNumber<int32_t>(get(key)).value_or(-1); };
   const int32_t version = get("version").empty() ? 0 : number("version");
   if (version > 1) return Status(StatusCode::kUnimplemented, "the version is unknown");
   // Apache Kafka ignores node.id in version 0, but that key still reveals the directory of another node.

@@ -1,21 +1,19 @@
 #include "broker/format/initial_controllers.h"
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <utility>
 
 #include "broker/server/config/config_def.h"
+#include "lib/base/parse_number.h"
 #include "lib/base/uuid.h"
 
 namespace dohle {
 namespace {
 
-StatusOr<int> ParseNumber(std::string_view text, std::string_view what, int max_value) {
-  int number = -1;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number);
-  if (error == std::errc() && stop == end && number >= 0 && number <= max_value) return number;
+StatusOr<int> ParseVoterNumber(std::string_view text, std::string_view what, int max_value) {
+  const int number = ParseNumber<int>(text).value_or(-1);
+  if (number >= 0 && number <= max_value) return number;
   return MakeStatus(StatusCode::kInvalidArgument, "initial controllers: {} is not a valid {}", text, what);
 }
 
@@ -28,9 +26,9 @@ StatusOr<raft::Voter> ParseVoter(std::string_view text, const std::string& liste
     return MakeStatus(StatusCode::kInvalidArgument,
                       "initial controllers: {} does not have the form ID@HOST:PORT:DIRECTORY_ID", text);
   }
-  DOHLE_ASSIGN_OR_RETURN(const int id, ParseNumber(text.substr(0, at), "node id", INT32_MAX));
+  DOHLE_ASSIGN_OR_RETURN(const int id, ParseVoterNumber(text.substr(0, at), "node id", INT32_MAX));
   DOHLE_ASSIGN_OR_RETURN(const int port,
-                         ParseNumber(text.substr(before + 1, last - before - 1), "port", UINT16_MAX));
+                         ParseVoterNumber(text.substr(before + 1, last - before - 1), "port", UINT16_MAX));
   const std::optional<Uuid> directory = Uuid::Parse(text.substr(last + 1));
   if (!directory) {
     return MakeStatus(StatusCode::kInvalidArgument, "initial controllers: {} is not a valid directory id",

@@ -1,10 +1,10 @@
 #include "broker/metadata/snapshot.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "broker/metadata/image_writer.h"
 #include "lib/base/check.h"
+#include "lib/base/parse_number.h"
 
 namespace dohle::metadata {
 namespace {
@@ -22,10 +22,8 @@ std::string SnapshotFileName(const raft::OffsetAndEpoch& id) {
 
 std::optional<raft::OffsetAndEpoch> ParseSnapshotFileName(std::string_view name) {
   if (name.size() != kNameSize) return std::nullopt;
-  int64_t offset = -1;
-  int32_t epoch = -1;
-  std::from_chars(name.data(), name.data() + 20, offset);
-  std::from_chars(name.data() + 21, name.data() + 31, epoch);
+  const int64_t offset = ParseNumber<int64_t>(name.substr(0, 20)).value_or(-1);
+  const int32_t epoch = ParseNumber<int32_t>(name.substr(21, 10)).value_or(-1);
   const raft::OffsetAndEpoch id{Offset(offset), LeaderEpoch(epoch)};
   if (offset < 0 || epoch < 0 || SnapshotFileName(id) != name) return std::nullopt;
   return id;

@@ -2,11 +2,12 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 #include <cmath>
 #include <cstdlib>
 #include <limits>
 #include <string>
+
+#include "lib/base/parse_number.h"
 
 namespace dohle {
 namespace {
@@ -111,10 +112,7 @@ std::optional<int64_t> ParseJavaLong(std::string_view text) {
     if (!digit) return std::nullopt;
     ascii.push_back(*digit);
   }
-  int64_t value = 0;
-  if (std::from_chars(ascii.data(), ascii.data() + ascii.size(), value).ec != std::errc())
-    return std::nullopt;
-  return value;
+  return ParseNumber<int64_t>(ascii);
 }
 
 std::optional<int32_t> ParseJavaInt(std::string_view text) {

@@ -3,8 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
+
+#include "lib/base/parse_number.h"
 
 namespace dohle::env {
 namespace {
@@ -13,11 +14,8 @@ constexpr size_t kVersion4Bytes = 4;
 constexpr size_t kVersion6Bytes = 16;
 
 std::optional<unsigned> Number(std::string_view text, int base, unsigned max) {
-  unsigned number = 0;
-  const char* end = text.data() + text.size();
-  const auto [stop, error] = std::from_chars(text.data(), end, number, base);
-  if (error != std::errc() || stop != end || number > max) return std::nullopt;
-  return number;
+  const std::optional<unsigned> number = ParseNumber<unsigned>(text, base);
+  return number && *number <= max ? number : std::nullopt;
 }
 
 // Parses an address such as "1.2.3.4" and appends it to `bytes`.

@@ -1,9 +1,9 @@
 #include "lib/http/http_client.h"
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
+#include "lib/base/parse_number.h"
 #include "lib/base/text_list.h"
 #include "lib/env/deadline.h"
 #include "lib/http/http_token.h"
@@ -30,10 +30,8 @@ std::optional<std::string_view> FieldOf(std::string_view head, std::string_view 
 }
 
 StatusOr<size_t> ParseSize(std::string_view text, int base) {
-  size_t size = 0;
-  const auto parsed = std::from_chars(text.data(), text.data() + text.size(), size, base);
-  if (text.empty() || parsed.ec != std::errc() || parsed.ptr != text.data() + text.size()) return NoHttp();
-  return size;
+  if (const std::optional<size_t> size = ParseNumber<size_t>(text, base)) return *size;
+  return NoHttp();
 }
 
 StatusOr<std::string> ParseChunks(std::string_view rest) {
@@ -72,9 +70,9 @@ StatusOr<Head> ParseHead(std::string_view received) {
   const std::string_view line = text.substr(0, text.find("\r\n"));
   Head head;
   head.size = head_end + 4;
-  const bool good = line.starts_with("HTTP/1.") && line.size() >= 12 && line[8] == ' ' &&
-                    std::from_chars(line.data() + 9, line.data() + 12, head.status).ptr == line.data() + 12;
-  if (!good || head.status < 100) return NoHttp();
+  if (!line.starts_with("HTTP/1.") || line.size() < 12 || line[8] != ' ') return NoHttp();
+  head.status = ParseNumber<int>(line.substr(9, 3)).value_or(0);
+  if (head.status < 100) return NoHttp();
   const std::string_view fields = text.substr(std::min(text.size(), line.size() + 2));
   const auto coding = FieldOf(fields, "transfer-encoding");
   head.chunked = coding.has_value() && EqualsIgnoringCase(*coding, "chunked");

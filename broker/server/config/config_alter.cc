@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <set>
 
 #include "broker/server/config/broker_config.h"
@@ -11,6 +10,7 @@
 #include "broker/server/config/ssl_config.h"
 #include "broker/server/config/topic_config.h"
 #include "lib/base/java_text.h"
+#include "lib/base/parse_number.h"
 #include "lib/base/text_list.h"
 
 namespace dohle::server {
@@ -45,13 +45,6 @@ void ApplyOne(const ConfigKey* key, const ConfigChange& change, ConfigMap& overr
   } else {
     overrides[change.name] = AppendedOrSubtracted(*key, change, overrides);
   }
-}
-
-std::optional<int32_t> ParseId(std::string_view text) {
-  int32_t id = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), id);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return id;
 }
 
 ConfigError ValidateGroup(const ConfigMap& overrides, const EffectiveValues& broker) {
@@ -241,7 +234,7 @@ ConfigError CheckAlterRequest(ConfigResource resource, std::string_view resource
   const bool of_broker = resource == ConfigResource::kBrokerLogger ||
                          (resource == ConfigResource::kBroker && !resource_name.empty());
   if (!of_broker) return {};
-  const auto id = ParseId(resource_name);
+  const auto id = ParseNumber<int32_t>(resource_name);
   if (!id) return InvalidRequest(fmt::format("Node id must be an integer, but it is: {}", resource_name));
   // Settings that are stored under another spelling of the id, such as "01", would never take effect.
   if (resource_name != std::to_string(node_id) &&
@@ -262,7 +255,7 @@ ConfigError ValidateOverrides(ConfigResource resource, std::string_view resource
     }
     case ConfigResource::kBroker: {
       if (resource_name.empty()) return {};
-      const auto id = ParseId(resource_name);
+      const auto id = ParseNumber<int32_t>(resource_name);
       if (!id) return InvalidRequest("Unable to parse broker name as a base 10 number.");
       return *id < 0 ? InvalidRequest("Invalid negative broker ID.") : ConfigError();
     }

@@ -3,12 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 #include <optional>
 
 #include "absl/strings/ascii.h"
 #include "broker/server/config/ssl_config.h"
 #include "lib/base/java_text.h"
+#include "lib/base/parse_number.h"
 #include "lib/kafka/settings/host_port.h"
 
 namespace dohle::server {
@@ -72,10 +72,9 @@ StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view te
   if (host.starts_with('[')) host.remove_prefix(1);
   if (host.ends_with(']')) host.remove_suffix(1);
   listener.endpoint.host = std::string(host);
-  const std::string_view port = text.substr(colon + 1);
-  const auto [end, error] = std::from_chars(port.data(), port.data() + port.size(), listener.endpoint.port);
-  if (error != std::errc() || end != port.data() + port.size())
-    return refuse("the port must be between 0 and 65535");
+  const std::optional<uint16_t> port = ParseNumber<uint16_t>(text.substr(colon + 1));
+  if (!port) return refuse("the port must be between 0 and 65535");
+  listener.endpoint.port = *port;
   const auto protocol = map.find(listener.name);
   if (protocol == map.end()) {
     return refuse(

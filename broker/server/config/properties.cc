@@ -1,7 +1,8 @@
 #include "broker/server/config/properties.h"
 
-#include <charconv>
 #include <optional>
+
+#include "lib/base/parse_number.h"
 
 namespace dohle::server {
 namespace {
@@ -54,10 +55,7 @@ void AppendUtf8(uint32_t code, std::string& out) {
 // Parses four hexadecimal digits at the start of `text`.
 std::optional<uint32_t> HexUnit(std::string_view text) {
   if (text.size() < 4) return std::nullopt;
-  uint32_t value = 0;
-  const char* end = text.data() + 4;
-  if (std::from_chars(text.data(), end, value, 16).ptr != end) return std::nullopt;
-  return value;
+  return ParseNumber<uint32_t>(text.substr(0, 4), 16);
 }
 
 // Decodes a \uXXXX escape, and a low surrogate if one follows. `text` begins after the 'u'. Returns the

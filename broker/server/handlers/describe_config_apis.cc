@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <map>
 #include <optional>
 #include <set>
@@ -15,6 +14,7 @@
 #include "broker/server/api/response_charge.h"
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/dynamic_config/loggers.h"
+#include "lib/base/parse_number.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/messages/describe_configs_request.h"
 #include "lib/kafka/messages/describe_configs_response.h"
@@ -50,19 +50,11 @@ void RefuseResource(ErrorCode error, const std::string& message, ResourceResult*
   result->error_message = kafka::Text(Abbreviate(message));
 }
 
-// Parses the name of a BROKER resource. Returns nullopt if it is not an integer.
-std::optional<int32_t> BrokerId(std::string_view name) {
-  int32_t id = 0;
-  const auto [end, error] = std::from_chars(name.data(), name.data() + name.size(), id);
-  if (error != std::errc() || end != name.data() + name.size()) return std::nullopt;
-  return id;
-}
-
 // Returns whether `name` is this broker's id, and otherwise stores an error in `result`. `or_what` is added
 // to the error message to name the other valid values.
 bool NamesThisBroker(NodeId node_id, std::string_view name, std::string_view or_what,
                      ResourceResult* result) {
-  const auto id = BrokerId(name);
+  const auto id = ParseNumber<int32_t>(name);
   if (!id) {
     RefuseResource(ErrorCode::kInvalidRequest,
                    fmt::format("Broker id must be an integer, but it is: {}", name), result);

@@ -6,7 +6,6 @@
 // number.
 #pragma once
 
-#include <charconv>
 #include <map>
 #include <optional>
 #include <string>
@@ -14,19 +13,11 @@
 #include <vector>
 
 #include "lib/base/ids.h"
+#include "lib/base/parse_number.h"
 #include "lib/base/status.h"
 #include "lib/env/file_system.h"
 
 namespace dohle::storage {
-
-// Returns the decimal number in `text`, or nothing if `text` contains anything else or the number overflows.
-template <typename T>
-std::optional<T> ParseNumber(std::string_view text) {
-  T value{};
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return value;
-}
 
 // Removes the first line from `text`, and returns it without its line ending.
 std::string_view TakeLine(std::string_view& text);
