@@ -8,6 +8,7 @@
 #include <string>
 
 #include "lib/base/parse_number.h"
+#include "lib/base/utf16.h"
 
 namespace dohle {
 namespace {
@@ -23,17 +24,7 @@ constexpr uint32_t kUnicodeZeros[] = {
 
 // Removes one character from `text`, which must not be empty, and returns its value if it is a digit.
 std::optional<char> TakeUnicodeDigit(std::string_view& text) {
-  const auto lead = static_cast<uint8_t>(text.front());
-  const size_t size = lead < 0x80 ? 1 : lead >= 0xc2 && lead < 0xe0 ? 2 : lead >= 0xe0 && lead < 0xf0 ? 3 : 0;
-  if (size == 0 || size > text.size()) return std::nullopt;
-  uint32_t code = size == 1 ? lead : lead & (size == 2 ? 0x1fU : 0x0fU);
-  for (size_t i = 1; i < size; ++i) {
-    const auto byte = static_cast<uint8_t>(text[i]);
-    if ((byte & 0xc0) != 0x80) return std::nullopt;
-    code = code << 6 | (byte & 0x3fU);
-  }
-  if (size == 3 && code < 0x800) return std::nullopt;
-  text.remove_prefix(size);
+  const uint32_t code = TakeCodePoint(text);
   for (const uint32_t zero : kUnicodeZeros) {
     if (code >= zero && code <= zero + 9) return static_cast<char>('0' + (code - zero));
   }
@@ -106,6 +97,7 @@ std::string_view JavaTrim(std::string_view text) {
 }
 
 std::optional<int64_t> ParseJavaLong(std::string_view text) {
+  if (!IsUtf8(text)) return std::nullopt;  // TakeCodePoint() would accept an overlong encoding of a digit.
   std::string ascii = TakeMinus(text) ? "-" : "";
   while (!text.empty()) {
     const std::optional<char> digit = TakeUnicodeDigit(text);
