@@ -143,8 +143,7 @@ ConfigError ValidateClientMetrics(const ConfigMap& overrides) {
       const bool one_equals = equals != std::string::npos && equals + 1 < pattern.size() &&
                               pattern.find('=', equals + 1) == std::string::npos;
       const std::string_view parameter = std::string_view(pattern).substr(0, equals);
-      if (!one_equals ||
-          std::find(std::begin(kMatchNames), std::end(kMatchNames), parameter) == std::end(kMatchNames) ||
+      if (!one_equals || std::ranges::count(kMatchNames, parameter) == 0 ||
           !IsRegularExpression(pattern.substr(equals + 1))) {
         return InvalidConfig(fmt::format("Illegal client matching pattern: {}", pattern));
       }

@@ -55,9 +55,7 @@ std::string EffectiveValues::String(std::string_view name) const {
 }
 
 std::optional<std::string> EffectiveValues::OptionalString(std::string_view name) const {
-  const auto text = Text(name);
-  if (!text) return std::nullopt;
-  return std::string(*text);
+  return std::optional<std::string>(Text(name));
 }
 
 std::vector<std::string> EffectiveValues::List(std::string_view name) const {

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
 #include "broker/server/config/ssl_config.h"
 #include "lib/base/java_text.h"
@@ -18,12 +19,13 @@ using ProtocolMap = std::map<std::string, SecurityProtocol, std::less<>>;
 
 std::string Upper(std::string_view text) { return absl::AsciiStrToUpper(std::string(text)); }
 
+// The index is the value of the SecurityProtocol.
+constexpr std::string_view kProtocolNames[] = {"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"};
+
 std::optional<SecurityProtocol> ProtocolNamed(std::string_view name) {
-  for (const auto protocol : {SecurityProtocol::kPlaintext, SecurityProtocol::kSsl,
-                              SecurityProtocol::kSaslPlaintext, SecurityProtocol::kSaslSsl}) {
-    if (Name(protocol) == name) return protocol;
-  }
-  return std::nullopt;
+  const auto* found = std::ranges::find(kProtocolNames, name);
+  if (found == std::end(kProtocolNames)) return std::nullopt;
+  return static_cast<SecurityProtocol>(found - kProtocolNames);
 }
 
 StatusOr<ProtocolMap> ParseProtocolMap(const EffectiveValues& values,
@@ -112,10 +114,6 @@ int64_t OverriddenInt(const EffectiveValues& values, const std::string& listener
   return text.ok() ? std::strtoll(text->c_str(), nullptr, 10) : values.Int(key);
 }
 
-bool Contains(const std::vector<std::string>& names, const std::string& name) {
-  return std::find(names.begin(), names.end(), name) != names.end();
-}
-
 const ListenerConfig* Named(const std::vector<ListenerConfig>& listeners, std::string_view name) {
   const auto found = std::find_if(listeners.begin(), listeners.end(),
                                   [&](const ListenerConfig& listener) { return listener.name == name; });
@@ -130,7 +128,7 @@ Status ReadAdvertised(const EffectiveValues& values, const ProtocolMap& map, Lis
   } else {
     DOHLE_ASSIGN_OR_RETURN(const auto advertised, ParseListenerList(values, kKey, map));
     for (const ListenerConfig& listener : advertised) {
-      if (Contains(config.controller_listener_names, listener.name)) {
+      if (absl::c_linear_search(config.controller_listener_names, listener.name)) {
         config.advertised_controller.push_back(listener);
       } else if (config.broker.empty()) {
         continue;  // Apache Kafka lets a dedicated controller share its file with the brokers.
@@ -197,19 +195,7 @@ Status ChooseInterBroker(const EffectiveValues& values, ListenersConfig& config)
 
 }  // namespace
 
-std::string_view Name(SecurityProtocol protocol) {
-  switch (protocol) {
-    case SecurityProtocol::kPlaintext:
-      return "PLAINTEXT";
-    case SecurityProtocol::kSsl:
-      return "SSL";
-    case SecurityProtocol::kSaslPlaintext:
-      return "SASL_PLAINTEXT";
-    case SecurityProtocol::kSaslSsl:
-      return "SASL_SSL";
-  }
-  return "";
-}
+std::string_view Name(SecurityProtocol protocol) { return kProtocolNames[static_cast<size_t>(protocol)]; }
 
 StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const NodeRoles& roles) {
   ListenersConfig config;
@@ -229,7 +215,7 @@ StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const No
     listener.max_connections = static_cast<int32_t>(OverriddenInt(values, listener.name, "max.connections"));
     listener.max_connection_creation_rate =
         static_cast<int32_t>(OverriddenInt(values, listener.name, "max.connection.creation.rate"));
-    const bool controller = Contains(config.controller_listener_names, listener.name);
+    const bool controller = absl::c_linear_search(config.controller_listener_names, listener.name);
     if (controller && !roles.controller) {
       return MakeStatus(StatusCode::kInvalidArgument,
                         "listeners must not include the controller listener {}, because process.roles does "

@@ -84,27 +84,13 @@ std::optional<std::string> Unescape(std::string_view text) {
       continue;
     }
     if (++i == text.size()) break;
-    switch (text[i]) {
-      case 't':
-        out.push_back('\t');
-        break;
-      case 'n':
-        out.push_back('\n');
-        break;
-      case 'r':
-        out.push_back('\r');
-        break;
-      case 'f':
-        out.push_back('\f');
-        break;
-      case 'u': {
-        const auto used = DecodeUnicode(text.substr(i + 1), out);
-        if (!used) return std::nullopt;
-        i += *used;
-        break;
-      }
-      default:
-        out.push_back(text[i]);
+    if (text[i] == 'u') {
+      const auto used = DecodeUnicode(text.substr(i + 1), out);
+      if (!used) return std::nullopt;
+      i += *used;
+    } else {
+      const size_t letter = std::string_view("tnrf").find(text[i]);
+      out.push_back(letter == std::string_view::npos ? text[i] : "\t\n\r\f"[letter]);
     }
   }
   return out;
