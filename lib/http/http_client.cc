@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/ascii.h"
 #include "lib/base/parse_number.h"
 #include "lib/base/text_list.h"
 #include "lib/env/deadline.h"
-#include "lib/http/http_token.h"
 
 namespace dohle::http {
 namespace {
@@ -23,7 +23,7 @@ std::optional<std::string_view> FieldOf(std::string_view head, std::string_view 
     const std::string_view line = head.substr(0, end);
     head.remove_prefix(end == std::string_view::npos ? head.size() : end + 2);
     const size_t colon = line.find(':');
-    if (colon == std::string_view::npos || !EqualsIgnoringCase(line.substr(0, colon), name)) continue;
+    if (colon == std::string_view::npos || line.substr(0, colon) != name) continue;
     return Trimmed(line.substr(colon + 1));
   }
   return std::nullopt;
@@ -73,9 +73,10 @@ StatusOr<Head> ParseHead(std::string_view received) {
   if (!line.starts_with("HTTP/1.") || line.size() < 12 || line[8] != ' ') return NoHttp();
   head.status = ParseNumber<int>(line.substr(9, 3)).value_or(0);
   if (head.status < 100) return NoHttp();
-  const std::string_view fields = text.substr(std::min(text.size(), line.size() + 2));
-  const auto coding = FieldOf(fields, "transfer-encoding");
-  head.chunked = coding.has_value() && EqualsIgnoringCase(*coding, "chunked");
+  // The names of the headers and of the codings are not case-sensitive.
+  const std::string fields =
+      absl::AsciiStrToLower(std::string(text.substr(std::min(text.size(), line.size() + 2))));
+  head.chunked = FieldOf(fields, "transfer-encoding") == "chunked";
   if (const auto length = FieldOf(fields, "content-length"); length.has_value() && !head.chunked) {
     DOHLE_ASSIGN_OR_RETURN(head.length, ParseSize(*length, 10));
   }

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "lib/base/text_list.h"
-#include "lib/http/http_token.h"
 
 namespace dohle::http {
 namespace {
@@ -50,14 +50,14 @@ bool ParseRequestLine(std::string_view line, HttpRequest& request) {
 bool ParseField(std::string_view line, HttpRequest& request) {
   const size_t colon = line.find(':');
   if (colon == std::string_view::npos || !IsToken(line.substr(0, colon))) return false;
-  const std::string_view name = line.substr(0, colon);
-  const std::string_view value = Trimmed(line.substr(colon + 1));
-  if (EqualsIgnoringCase(name, "connection")) {
-    if (EqualsIgnoringCase(value, "close")) request.keep_alive = false;
-    if (EqualsIgnoringCase(value, "keep-alive")) request.keep_alive = true;
-  } else if (EqualsIgnoringCase(name, "content-length")) {
+  const std::string name = absl::AsciiStrToLower(std::string(line.substr(0, colon)));
+  const std::string value = absl::AsciiStrToLower(std::string(Trimmed(line.substr(colon + 1))));
+  if (name == "connection") {
+    if (value == "close") request.keep_alive = false;
+    if (value == "keep-alive") request.keep_alive = true;
+  } else if (name == "content-length") {
     request.has_body |= value != "0";
-  } else if (EqualsIgnoringCase(name, "transfer-encoding")) {
+  } else if (name == "transfer-encoding") {
     request.has_body = true;
   }
   return true;

@@ -51,31 +51,16 @@ struct HttpServer::Shared {
 namespace {
 
 std::string_view Reason(int status) {
-  switch (status) {
-    case 200:
-      return "OK";
-    case 400:
-      return "Bad Request";
-    case 404:
-      return "Not Found";
-    case 405:
-      return "Method Not Allowed";
-    case 413:
-      return "Content Too Large";
-    case 431:
-      return "Request Header Fields Too Large";
-    case 503:
-      return "Service Unavailable";
-    default:
-      return status < 400 ? "OK" : "Error";
+  constexpr std::pair<int, std::string_view> kReasons[] = {{400, "Bad Request"},
+                                                           {404, "Not Found"},
+                                                           {405, "Method Not Allowed"},
+                                                           {413, "Content Too Large"},
+                                                           {431, "Request Header Fields Too Large"},
+                                                           {503, "Service Unavailable"}};
+  for (const auto& [code, reason] : kReasons) {
+    if (code == status) return reason;
   }
-}
-
-HttpResponse Plain(int status, std::string body) {
-  HttpResponse response;
-  response.status = status;
-  response.body = std::move(body);
-  return response;
+  return status < 400 ? "OK" : "Error";
 }
 
 std::string HeadOf(const HttpResponse& response, bool keep_alive) {
@@ -160,15 +145,15 @@ env::Task<void> HttpServer::Serve(std::shared_ptr<Shared> shared,
     HttpResponse response;
     ConnectionTable::Page page;
     if (parse.kind == HttpParse::Kind::kTooLarge) {
-      response = Plain(431, "the request is larger than 8 KiB\n");
+      response = {431, "the request is larger than 8 KiB\n"};
     } else if (parse.kind == HttpParse::Kind::kMalformed) {
-      response = Plain(400, "the request is not valid HTTP/1.1\n");
+      response = {400, "the request is not valid HTTP/1.1\n"};
     } else if (request.method != "GET" && request.method != "HEAD") {
-      response = Plain(405, "only GET and HEAD are supported\n");
+      response = {405, "only GET and HEAD are supported\n"};
     } else if (request.has_body) {
-      response = Plain(413, "the request must not have a body\n");
+      response = {413, "the request must not have a body\n"};
     } else if (route == nullptr) {
-      response = Plain(404, "no such page\n");
+      response = {404, "no such page\n"};
     } else if (route->cost == RouteCost::kCheap) {
       response = co_await route->handler();
     } else {

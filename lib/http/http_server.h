@@ -23,8 +23,8 @@ namespace dohle::http {
 
 struct HttpResponse {
   int status = 200;
-  std::string content_type = "text/plain; charset=utf-8";
   std::string body;
+  std::string content_type = "text/plain; charset=utf-8";
 };
 
 inline constexpr std::string_view kMetricsContentType = "text/plain; version=0.0.4; charset=utf-8";

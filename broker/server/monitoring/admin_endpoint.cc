@@ -8,12 +8,7 @@
 namespace dohle::server {
 namespace {
 
-http::HttpResponse Text(int status, std::string body) {
-  http::HttpResponse response;
-  response.status = status;
-  response.body = std::move(body);
-  return response;
-}
+http::HttpResponse Text(int status, std::string body) { return {status, std::move(body)}; }
 
 env::Task<http::HttpResponse> RespondWith(std::string line) { co_return Text(200, std::move(line)); }
 
