@@ -135,8 +135,7 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
       options.controller_endpoints.push_back({listener.name, listener.endpoint.host, listener.endpoint.port});
     }
   }
-  auto formatted = metadata::FormatStorage(env.file_system, env.random, env.clock, options);
-  if (!formatted.ok()) return formatted.status();
+  DOHLE_RETURN_IF_ERROR(metadata::FormatStorage(env.file_system, env.random, env.clock, options).status());
   log::Info("broker", "Formatted {} for the cluster {}.", absl::StrJoin(found.unformatted, ", "),
             options.cluster_id);
   return OkStatus();

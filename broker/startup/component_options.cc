@@ -34,8 +34,7 @@ metadata::MetadataLogOptions ToMetadataLogOptions(const server::BrokerConfig& co
     options.static_voters.voters.push_back(std::move(one));
     if (config.quorum.bootstrap_servers.empty()) options.bootstrap_servers.push_back(voter.endpoint);
   }
-  std::sort(options.static_voters.voters.begin(), options.static_voters.voters.end(),
-            [](const raft::Voter& a, const raft::Voter& b) { return a.key.id < b.key.id; });
+  options.static_voters.Sort();
   options.timeouts.election_timeout_ms = config.controller_quorum_election_timeout_ms;
   options.timeouts.election_backoff_max_ms = config.controller_quorum_election_backoff_max_ms;
   options.timeouts.fetch_timeout_ms = config.controller_quorum_fetch_timeout_ms;

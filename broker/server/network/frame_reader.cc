@@ -7,6 +7,7 @@
 #include "broker/server/network/limits.h"
 #include "broker/server/network/memory_account.h"
 #include "lib/base/check.h"
+#include "lib/kafka/endian.h"
 
 namespace dohle::server {
 namespace {
@@ -14,12 +15,6 @@ namespace {
 constexpr size_t kFrameSizeBytes = 4;
 // The size of a read while memory is short, and the smallest step by which a buffer grows.
 constexpr size_t kMinReadBytes = 1024;
-
-int32_t ReadSize(const char* p) {
-  uint32_t value = 0;
-  for (size_t i = 0; i < kFrameSizeBytes; ++i) value = (value << 8) | static_cast<uint8_t>(p[i]);
-  return static_cast<int32_t>(value);
-}
 
 // Returns an explanation if the first four bytes of a stream belong to a well-known protocol.
 std::optional<std::string_view> ExplainOtherProtocol(std::string_view start) {
@@ -105,7 +100,7 @@ void FrameReader::UpdateBufferCharge() {
 std::optional<Frame> FrameReader::TakeWhole(std::string_view bytes) {
   if (bytes.size() <= kFrameSizeBytes) return std::nullopt;
   const std::string_view request = bytes.substr(kFrameSizeBytes);
-  const bool whole = ReadSize(bytes.data()) == static_cast<int64_t>(request.size());
+  const bool whole = kafka::LoadBigEndian<int32_t>(bytes.data()) == static_cast<int64_t>(request.size());
   if (!whole || request.size() > max_frame_bytes_ || !account_.TryChargeAhead(request.size()))
     return std::nullopt;
   Frame frame(account_);
@@ -182,7 +177,7 @@ env::Task<StatusOr<Frame>> FrameReader::Next() {
     buffered_.append(t_chunk.data(), got.bytes);
     UpdateBufferCharge();
   }
-  const int32_t size = ReadSize(unconsumed().data());
+  const int32_t size = kafka::LoadBigEndian<int32_t>(unconsumed().data());
   if (size == 0 && allow_empty_) {
     Consume(kFrameSizeBytes);
     account_.EndRequest();

@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "lib/base/text_list.h"
+#include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/find_coordinator_request.h"
 #include "lib/kafka/messages/find_coordinator_response.h"
@@ -189,8 +190,7 @@ env::Task<Status> ClusterClient::FindCoordinatorsOf(std::vector<std::string> gro
       co_await Call<FindCoordinatorResponse>(Route::Any(), std::move(request), kFindCoordinatorVersions);
   if (!result.ok()) co_return result.status();
   for (const auto& item : result->message.coordinators) {
-    const Status status = StatusFromKafka(
-        item.error_code, item.error_message ? item.error_message->view() : std::string_view());
+    const Status status = StatusOfEntry(item);
     coordinators_.insert_or_assign(std::string(item.key),
                                    status.ok() ? StatusOr<NodeId>(NodeId(item.node_id)) : status);
   }

@@ -88,8 +88,7 @@ env::Task<StatusOr<RawResponse>> BrokerConnection::CallRaw(AnyRequest request, i
   if (!state->failure.ok()) co_return state->failure;
   auto pending = std::make_shared<env::OneShot<State::Received>>();
   state->waiting.emplace(correlation_id, pending);
-  Status sent = Send(*std::move(frame));
-  if (!sent.ok()) co_return sent;
+  DOHLE_CO_RETURN_IF_ERROR(Send(*std::move(frame)));
   std::optional<State::Received> received = co_await pending->WaitFor(state->options.request_timeout);
   if (!received) {
     Status late = MakeStatus(StatusCode::kDeadlineExceeded, "{} did not respond in time",

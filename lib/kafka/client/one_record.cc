@@ -62,8 +62,7 @@ env::Task<StatusOr<int64_t>> ProduceOne(ClusterClient& client, NodeId leader, To
   const ProduceResponse& message = response->message;
   if (message.responses.empty() || message.responses[0].partition_responses.empty()) co_return Omitted();
   const auto& result = message.responses[0].partition_responses[0];
-  const Status status = StatusFromKafka(result.error_code);
-  if (!status.ok()) co_return status;
+  DOHLE_CO_RETURN_IF_ERROR(StatusFromKafka(result.error_code));
   co_return result.base_offset;
 }
 
