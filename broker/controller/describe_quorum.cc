@@ -51,10 +51,8 @@ kafka::DescribeQuorumResponse DescribeQuorum(const metadata::QuorumDescription& 
     auto& node = response.nodes.emplace_back();
     node.node_id = voter.key.id.value();
     for (const raft::VoterEndpoint& endpoint : voter.endpoints) {
-      auto& listener = node.listeners.emplace_back();
-      listener.name = std::string(endpoint.name);
-      listener.host = std::string(endpoint.host);
-      listener.port = endpoint.port;
+      node.listeners.push_back(
+          {.name = std::string(endpoint.name), .host = std::string(endpoint.host), .port = endpoint.port});
     }
   }
   return response;

@@ -121,9 +121,7 @@ void AppendOngoing(const TopicImage& topic, PartitionIndex index, std::vector<On
 void AppendTopic(const TopicImage& topic, std::vector<Ongoing> ongoing,
                  kafka::ListPartitionReassignmentsResponse* response) {
   if (ongoing.empty()) return;
-  auto& listed = response->topics.emplace_back();
-  listed.name = std::string(topic.name);
-  listed.partitions = std::move(ongoing);
+  response->topics.push_back({.name = std::string(topic.name), .partitions = std::move(ongoing)});
 }
 
 }  // namespace

@@ -125,10 +125,9 @@ void AppendControllerRegistration(const DecisionContext& context,
     endpoint.security_protocol = listener.security_protocol;
   }
   for (const auto& supported : request.features) {
-    auto& feature = record.features.emplace_back();
-    feature.name = supported.name;
-    feature.min_supported_version = supported.min_supported_version;
-    feature.max_supported_version = supported.max_supported_version;
+    record.features.push_back({.name = supported.name,
+                               .min_supported_version = supported.min_supported_version,
+                               .max_supported_version = supported.max_supported_version});
   }
   records->push_back({std::move(record), 0});
   // If the node is also a broker, its permit ends only when the broker registers again.
@@ -228,10 +227,8 @@ std::optional<kafka::ControllerRegistrationRequest> NeededRegistration(const Met
     listener.security_protocol = endpoint.security_protocol;
   }
   for (const auto& [name, range] : metadata::BrokerSupportedFeatures()) {
-    auto& feature = request.features.emplace_back();
-    feature.name = std::string(name);
-    feature.min_supported_version = range.min;
-    feature.max_supported_version = range.max;
+    request.features.push_back(
+        {.name = std::string(name), .min_supported_version = range.min, .max_supported_version = range.max});
   }
   return request;
 }

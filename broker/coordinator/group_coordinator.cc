@@ -64,9 +64,7 @@ size_t DescribedMemberBytes(const kafka::ConsumerGroupDescribeResponse::Describe
 
 template <typename R>
 void AddDescribeError(std::string_view group_id, ErrorCode error, R* response) {
-  auto& described = response->groups.emplace_back();
-  described.group_id = Own(group_id);
-  described.error_code = Code(error);
+  response->groups.push_back({.error_code = Code(error), .group_id = Own(group_id)});
 }
 
 // Serves DescribeGroups or ConsumerGroupDescribe. `describe_one` returns the entry of one group.

@@ -234,10 +234,8 @@ FetchedTopic TopicFailed(const RequestedTopic& topic, ErrorCode error) {
   failed.name = Own(topic.name);
   failed.topic_id = topic.topic_id;
   for (const int32_t index : topic.partition_indexes) {
-    auto& partition = failed.partitions.emplace_back();
-    partition.partition_index = index;
-    partition.committed_offset = -1;
-    partition.error_code = Code(error);
+    failed.partitions.push_back(
+        {.partition_index = index, .committed_offset = -1, .error_code = Code(error)});
   }
   return failed;
 }
@@ -264,9 +262,7 @@ std::vector<FetchGroupRequest> ToGroups(const kafka::OffsetFetchRequest& request
     return groups;
   }
   for (const auto& topic : *request.topics) {
-    auto& converted = groups[0].topics->emplace_back();
-    converted.name = topic.name;
-    converted.partition_indexes = topic.partition_indexes;
+    groups[0].topics->push_back({.name = topic.name, .partition_indexes = topic.partition_indexes});
   }
   return groups;
 }
@@ -278,10 +274,10 @@ kafka::OffsetFetchResponse RefuseOversizedFetch(const kafka::OffsetFetchRequest&
     response.groups.push_back(GroupFailed(request.groups.front(), ErrorCode::kInvalidRequest, version));
   } else if (version < kFirstFetchWithGroupError && !request.topics->front().partition_indexes.empty()) {
     response.topics.emplace_back().name = Own(request.topics->front().name);
-    auto& partition = response.topics.back().partitions.emplace_back();
-    partition.partition_index = request.topics->front().partition_indexes.front();
-    partition.committed_offset = -1;
-    partition.error_code = response.error_code;
+    response.topics.back().partitions.push_back(
+        {.partition_index = request.topics->front().partition_indexes.front(),
+         .committed_offset = -1,
+         .error_code = response.error_code});
   }
   return response;
 }

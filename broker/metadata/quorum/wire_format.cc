@@ -60,10 +60,8 @@ template <typename Response>
 void AddNodeEndpoint(const raft::KnownLeader& leader, const QuorumNames& names, Response* response) {
   const std::optional<env::Endpoint> endpoint = names.AddressOf(leader.endpoints);
   if (leader.id == kNoNode || !endpoint) return;
-  auto& node = response->node_endpoints.emplace_back();
-  node.node_id = leader.id.value();
-  node.host = Text::Copy(endpoint->host);
-  node.port = endpoint->port;
+  response->node_endpoints.push_back(
+      {.node_id = leader.id.value(), .host = Text::Copy(endpoint->host), .port = endpoint->port});
 }
 
 // `fields` is the part of `response` that has the fields `leader_id` and `leader_epoch`.
@@ -197,9 +195,8 @@ kafka::EndQuorumEpochRequest ToWire(const raft::EndQuorumEpochRequest& request, 
   partition.leader_epoch = request.epoch.value();
   for (const raft::ReplicaKey& successor : request.preferred_successors) {
     partition.preferred_successors.push_back(successor.id.value());
-    auto& candidate = partition.preferred_candidates.emplace_back();
-    candidate.candidate_id = successor.id.value();
-    candidate.candidate_directory_id = successor.directory_id;
+    partition.preferred_candidates.push_back(
+        {.candidate_id = successor.id.value(), .candidate_directory_id = successor.directory_id});
   }
   AddEndpoints(request.leader_endpoints, &out.leader_endpoints);
   return out;

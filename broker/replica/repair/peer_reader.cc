@@ -35,10 +35,9 @@ kafka::FetchRequest MakeRequest(const TopicIdPartition& partition, Offset offset
   request.session_epoch = kNoSessionEpoch;
   auto& topic = request.topics.emplace_back();
   topic.topic_id = partition.topic_id;
-  auto& wanted = topic.partitions.emplace_back();
-  wanted.partition = partition.partition.value();
-  wanted.fetch_offset = offset.value();
-  wanted.partition_max_bytes = kFetchBytes;
+  topic.partitions.push_back({.partition = partition.partition.value(),
+                              .fetch_offset = offset.value(),
+                              .partition_max_bytes = kFetchBytes});
   return request;
 }
 

@@ -66,10 +66,9 @@ std::optional<kafka::EncodedMessage> IllegalStateResponse(RequestContext& contex
   kafka::MetadataResponse response;
   response.error_code = error;
   for (size_t i = 0; request.topics && i < request.topics->size(); ++i) {
-    auto& topic = response.topics.emplace_back();
-    topic.error_code = error;
-    topic.name = (*request.topics)[i].name.value_or(kafka::Text());
-    topic.topic_id = (*request.topics)[i].topic_id;
+    response.topics.push_back({.error_code = error,
+                               .name = (*request.topics)[i].name.value_or(kafka::Text()),
+                               .topic_id = (*request.topics)[i].topic_id});
   }
   return EncodeResponse(context, api.key, context.api_version, response);
 }

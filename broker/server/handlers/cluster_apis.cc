@@ -54,20 +54,14 @@ void AddFeatures(const RequestContext& context, const metadata::MetadataCache& m
                  ApiVersionsResponse* response) {
   for (const auto& [name, range] : metadata::BrokerSupportedFeatures()) {
     if (range.min == 0 && context.api_version < kFirstVersionWithZeroMinimum) continue;
-    ApiVersionsResponse::SupportedFeatureKey key;
-    key.name = kafka::Text::Copy(name);
-    key.min_version = range.min;
-    key.max_version = range.max;
-    response->supported_features.push_back(std::move(key));
+    response->supported_features.push_back(
+        {.name = kafka::Text::Copy(name), .min_version = range.min, .max_version = range.max});
   }
   const metadata::ImagePtr image = metadata.Current();
   response->finalized_features_epoch = image->provenance.last_contained_offset.value();
   const auto finalize = [&](std::string_view name, int16_t level) {
-    ApiVersionsResponse::FinalizedFeatureKey key;
-    key.name = kafka::Text::Copy(name);
-    key.max_version_level = level;
-    key.min_version_level = level;
-    response->finalized_features.push_back(std::move(key));
+    response->finalized_features.push_back(
+        {.name = kafka::Text::Copy(name), .max_version_level = level, .min_version_level = level});
   };
   for (const auto& [name, level] : image->features.finalized) finalize(name, level);
   if (image->features.kraft_version > 0) finalize(metadata::kKraftVersion, image->features.kraft_version);
@@ -119,11 +113,9 @@ env::Task<ApiVersionsResponse> HandleApiVersions(RequestContext& context, const 
     }
   }
   for (const ServedApi& api : context.dispatcher->apis()) {
-    ApiVersionsResponse::ApiVersion range;
-    range.api_key = static_cast<int16_t>(api.key);
-    range.min_version = api.announced_versions.min;
-    range.max_version = api.announced_versions.max;
-    response.api_keys.push_back(range);
+    response.api_keys.push_back({.api_key = static_cast<int16_t>(api.key),
+                                 .min_version = api.announced_versions.min,
+                                 .max_version = api.announced_versions.max});
   }
   std::sort(response.api_keys.begin(), response.api_keys.end(),
             [](const auto& a, const auto& b) { return a.api_key < b.api_key; });
@@ -243,9 +235,7 @@ env::Task<std::set<std::string_view>> TopicsToDescribe(const RequestContext& con
     if (topic.name.view() < from || !names.insert(topic.name.view()).second) continue;
     const ErrorCode refusal = Authorize(context, AclOperation::kDescribe, AclResource::Topic(topic.name));
     if (refusal == ErrorCode::kNone) continue;
-    auto& refused = response->topics.emplace_back();
-    refused.name = topic.name;
-    refused.error_code = Code(refusal);
+    response->topics.push_back({.error_code = Code(refusal), .name = topic.name});
   }
   for (const auto& refused : response->topics) names.erase(refused.name->view());
   co_return names;
@@ -267,10 +257,8 @@ DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponseTopic RefuseTopi
 DescribeTopicPartitionsResponse RefuseAllTopics(const DescribeTopicPartitionsRequest& request) {
   DescribeTopicPartitionsResponse response;
   for (const auto& topic : request.topics) {
-    DescribeTopicPartitionsResponse::DescribeTopicPartitionsResponseTopic refused;
-    refused.name = kafka::Text::Copy(topic.name.view());
-    refused.error_code = Code(ErrorCode::kInvalidRequest);
-    response.topics.push_back(std::move(refused));
+    response.topics.push_back(
+        {.error_code = Code(ErrorCode::kInvalidRequest), .name = kafka::Text::Copy(topic.name.view())});
   }
   return response;
 }

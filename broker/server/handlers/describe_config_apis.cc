@@ -276,10 +276,8 @@ std::set<int8_t> WantedTypes(const ListConfigResourcesRequest& request, int16_t 
 }
 
 void AddResource(std::string_view name, ConfigResourceType type, ListConfigResourcesResponse* response) {
-  ListConfigResourcesResponse::ConfigResource resource;
-  resource.resource_name = kafka::Text::Copy(name);
-  resource.resource_type = static_cast<int8_t>(type);
-  response->config_resources.push_back(std::move(resource));
+  response->config_resources.push_back(
+      {.resource_name = kafka::Text::Copy(name), .resource_type = static_cast<int8_t>(type)});
 }
 
 // Serves ListConfigResources (key 74), which lists the resources that have a configuration (KIP-1142).

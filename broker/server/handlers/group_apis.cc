@@ -320,9 +320,7 @@ env::Task<kafka::ConsumerGroupDescribeResponse> HandleConsumerGroupDescribe(
   if (!IsConsumerProtocolEnabled(config, metadata)) {
     // Admin clients then send DescribeGroups instead.
     for (const kafka::Text& id : request.group_ids) {
-      DescribedConsumerGroup& group = response.groups.emplace_back();
-      group.group_id = id;
-      group.error_code = Code(ErrorCode::kUnsupportedVersion);
+      response.groups.push_back({.error_code = Code(ErrorCode::kUnsupportedVersion), .group_id = id});
     }
     co_return response;
   }

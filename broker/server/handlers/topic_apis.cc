@@ -39,10 +39,7 @@ std::vector<Result> TakeUnauthorizedTopics(const RequestContext& context, AclOpe
     const kafka::ErrorCode refusal = Authorize(context, operation, AclResource::Topic(topic.name));
     if (refusal == kafka::ErrorCode::kNone) return false;
     if (!reported.insert(topic.name).second) return true;
-    Result& result = refused.emplace_back();
-    result.name = topic.name;
-    result.error_code = Code(refusal);
-    result.error_message = message;
+    refused.push_back({.name = topic.name, .error_code = Code(refusal), .error_message = message});
     return true;
   });
   return refused;
@@ -167,12 +164,10 @@ DeleteTopicsResponse RefuseDeletions(const DeleteTopicsRequest& request, kafka::
                                      std::string_view message) {
   DeleteTopicsResponse response;
   const auto refuse = [&](std::optional<kafka::Text> name, const TopicId& id) {
-    DeleteTopicsResponse::DeletableTopicResult result;
-    result.name = std::move(name);
-    result.topic_id = id;
-    result.error_code = Code(error);
-    result.error_message = kafka::Text::Copy(message);
-    response.responses.push_back(std::move(result));
+    response.responses.push_back({.name = std::move(name),
+                                  .topic_id = id,
+                                  .error_code = Code(error),
+                                  .error_message = kafka::Text::Copy(message)});
   };
   for (const auto& topic : request.topics) refuse(topic.name, topic.topic_id);
   for (const auto& name : request.topic_names) refuse(name, TopicId());

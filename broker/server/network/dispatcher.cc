@@ -19,11 +19,9 @@ constexpr size_t kApiKeyAndVersionBytes = 4;
 std::optional<kafka::EncodedMessage> UnsupportedApiVersions(RequestContext& context, const ServedApi& api) {
   kafka::ApiVersionsResponse response;
   response.error_code = static_cast<int16_t>(kafka::ErrorCode::kUnsupportedVersion);
-  kafka::ApiVersionsResponse::ApiVersion range;
-  range.api_key = static_cast<int16_t>(api.key);
-  range.min_version = api.announced_versions.min;
-  range.max_version = api.announced_versions.max;
-  response.api_keys.push_back(range);
+  response.api_keys.push_back({.api_key = static_cast<int16_t>(api.key),
+                               .min_version = api.announced_versions.min,
+                               .max_version = api.announced_versions.max});
   return EncodeResponse(context, api.key, 0, response);
 }
 

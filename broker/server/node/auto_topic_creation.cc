@@ -26,10 +26,7 @@ constexpr int64_t kMaxPartitionsPerRequest = 1000;
 constexpr size_t kShrinkFactor = 10;
 
 void AddConfig(std::string_view name, std::string value, CreateTopicsRequest::CreatableTopic* topic) {
-  CreateTopicsRequest::CreatableTopicConfig config;
-  config.name = name;
-  config.value = kafka::Text(std::move(value));
-  topic->configs.push_back(std::move(config));
+  topic->configs.push_back({.name = name, .value = kafka::Text(std::move(value))});
 }
 
 // Applies Apache Kafka's settings for __consumer_offsets (GroupCoordinatorService.groupMetadataTopicConfigs).

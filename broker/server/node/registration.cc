@@ -124,19 +124,14 @@ env::Task<Status> Registration::RegisterOnce() {
   request.cluster_id = options_.cluster_id;
   request.incarnation_id = incarnation_id_;
   for (const metadata::ListenerEndpoint& endpoint : options_.endpoints) {
-    kafka::BrokerRegistrationRequest::Listener listener;
-    listener.name = endpoint.name;
-    listener.host = endpoint.host;
-    listener.port = endpoint.port;
-    listener.security_protocol = endpoint.security_protocol;
-    request.listeners.push_back(std::move(listener));
+    request.listeners.push_back({.name = endpoint.name,
+                                 .host = endpoint.host,
+                                 .port = endpoint.port,
+                                 .security_protocol = endpoint.security_protocol});
   }
   for (const auto& [name, range] : metadata::BrokerSupportedFeatures()) {
-    kafka::BrokerRegistrationRequest::Feature feature;
-    feature.name = name;
-    feature.min_supported_version = range.min;
-    feature.max_supported_version = range.max;
-    request.features.push_back(std::move(feature));
+    request.features.push_back(
+        {.name = name, .min_supported_version = range.min, .max_supported_version = range.max});
   }
   request.rack.reset();
   if (options_.rack) request.rack = *options_.rack;

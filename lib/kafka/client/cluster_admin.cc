@@ -271,9 +271,7 @@ env::Task<Status> ClusterAdmin::AlterConfigsOf(NodeId broker, std::vector<Config
     const auto [place, added] =
         resources.try_emplace(std::pair(kind, std::string_view(change.name)), request.resources.size());
     if (added) {
-      auto& resource = request.resources.emplace_back();
-      resource.resource_type = kind;
-      resource.resource_name = change.name;
+      request.resources.push_back({.resource_type = kind, .resource_name = change.name});
     }
     auto& config = request.resources[place->second].configs.emplace_back();
     config.name = change.key;
@@ -297,10 +295,8 @@ env::Task<Status> ClusterAdmin::AddVoter(VoterEndpoint voter) {
   request.cluster_id.reset();
   request.voter_id = voter.id.value();
   request.voter_directory_id = voter.directory;
-  auto& listener = request.listeners.emplace_back();
-  listener.name = voter.listener;
-  listener.host = voter.endpoint.host;
-  listener.port = voter.endpoint.port;
+  request.listeners.push_back(
+      {.name = voter.listener, .host = voter.endpoint.host, .port = voter.endpoint.port});
   auto response = co_await client_.Call<AddRaftVoterResponse>(Route::Controller(), std::move(request));
   if (!response.ok()) co_return response.status();
   co_return Ignoring(StatusOfEntry(response->message), ErrorCode::kDuplicateVoter);
@@ -328,10 +324,8 @@ env::Task<Status> ClusterAdmin::UpdateFeature(std::string feature, int16_t level
   constexpr int8_t kUpgrade = 1, kSafeDowngrade = 2;  // FeatureUpdate.UpgradeType
   UpdateFeaturesRequest request;
   request.timeout_ms = kControllerTimeoutMs;
-  auto& update = request.feature_updates.emplace_back();
-  update.feature = std::move(feature);
-  update.max_version_level = level;
-  update.upgrade_type = kUpgrade;
+  request.feature_updates.push_back(
+      {.feature = std::move(feature), .max_version_level = level, .upgrade_type = kUpgrade});
   request.validate_only = true;
   const Status as_upgrade = co_await SendFeatures(request);
   // The controller rejects an upgrade to a lower level, so try the change as a downgrade.

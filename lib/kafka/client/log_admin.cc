@@ -32,9 +32,8 @@ ListOffsetsRequest OffsetsRequest(const std::vector<PartitionWithLeader>& partit
     const PartitionWithLeader& wanted = partitions[indexes[i]];
     const auto [it, added] = topics.emplace(wanted.topic, request.topics.size());
     if (added) request.topics.emplace_back().name = wanted.topic;
-    auto& partition = request.topics[it->second].partitions.emplace_back();
-    partition.partition_index = wanted.partition;
-    partition.timestamp = timestamp;
+    request.topics[it->second].partitions.push_back(
+        {.partition_index = wanted.partition, .timestamp = timestamp});
   }
   return request;
 }

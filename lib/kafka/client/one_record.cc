@@ -75,10 +75,8 @@ env::Task<StatusOr<std::string>> FetchOne(ClusterClient& client, NodeId leader, 
   request.max_bytes = kMaxBytes;
   auto& topic = request.topics.emplace_back();
   topic.topic = partition.topic;
-  auto& wanted = topic.partitions.emplace_back();
-  wanted.partition = partition.partition.value();
-  wanted.fetch_offset = offset;
-  wanted.partition_max_bytes = kMaxBytes;
+  topic.partitions.push_back(
+      {.partition = partition.partition.value(), .fetch_offset = offset, .partition_max_bytes = kMaxBytes});
   auto response =
       co_await client.Call<FetchResponse>(Route::Broker(leader), std::move(request), kFetchVersions);
   if (!response.ok()) co_return response.status();

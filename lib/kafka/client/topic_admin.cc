@@ -114,9 +114,7 @@ env::Task<std::vector<StatusOr<TopicId>>> TopicAdmin::CreateTopics(std::vector<N
         topic.num_partitions = topic.replication_factor = -1;
       }
       for (const auto& [key, value] : topics[i].configs) {
-        auto& config = topic.configs.emplace_back();
-        config.name = key;
-        config.value = Text(value);
+        topic.configs.push_back({.name = key, .value = Text(value)});
       }
       results.Expect(topics[i].name, i);
     }

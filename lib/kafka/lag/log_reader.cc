@@ -25,10 +25,9 @@ FetchRequest ToFetchRequest(const std::vector<BatchRequest>& requests) {
     if (fetch.topics.empty() || fetch.topics.back().topic.view() != request.partition.topic) {
       fetch.topics.emplace_back().topic = request.partition.topic;
     }
-    auto& partition = fetch.topics.back().partitions.emplace_back();
-    partition.partition = request.partition.partition.value();
-    partition.fetch_offset = request.offset;
-    partition.partition_max_bytes = request.max_bytes;
+    fetch.topics.back().partitions.push_back({.partition = request.partition.partition.value(),
+                                              .fetch_offset = request.offset,
+                                              .partition_max_bytes = request.max_bytes});
   }
   return fetch;
 }
