@@ -51,8 +51,7 @@ StatusOr<metadata::EncodedRecords> BootstrapRecords(const DecisionContext& conte
 }
 
 Status NotLeading(LeaderEpoch epoch) {
-  return MakeStatus(StatusCode::kUnavailable,
-                    "this node is not the leader of the metadata quorum in epoch {}", epoch.value());
+  return UnavailableError("this node is not the leader of the metadata quorum in epoch {}", epoch.value());
 }
 
 }  // namespace
@@ -62,14 +61,13 @@ StatusOr<metadata::EncodedRecords> EncodeRecords(const RecordList& records) {
   encoded.reserve(records.size());
   size_t bytes = kBatchOverheadBytes;
   for (const VersionedRecord& record : records) {
-    if (!HasValidText(record))
-      return MakeStatus(StatusCode::kInvalidArgument, "A name or a value is not valid UTF-8.");
+    if (!HasValidText(record)) return InvalidArgumentError("A name or a value is not valid UTF-8.");
     DOHLE_ASSIGN_OR_RETURN(std::string framed, kafka::TryEncodeMetadataRecord(record.record, record.version));
     encoded.push_back(std::move(framed));
     bytes += encoded.back().size() + kRecordOverheadBytes;
     if (bytes > kMaxBatchBytes) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "The request would write more than {} bytes of metadata. Split it.", kMaxBatchBytes);
+      return InvalidArgumentError("The request would write more than {} bytes of metadata. Split it.",
+                                  kMaxBatchBytes);
     }
   }
   return encoded;
@@ -162,10 +160,10 @@ Status DecisionRunner::CheckDiskSpace(const MetadataImage& before, const Metadat
     return OkStatus();
   storage::DiskReserve reserve(env_.file_system, config_.log_dir);
   if (reserve.Claim(storage::SpaceUse::kCoordination, bytes).ok()) return OkStatus();
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "The disk of the active controller is almost full, so a request may add only {} bytes of "
-                    "metadata. Free some space, or split the request.",
-                    kSmallChangeBytes);
+  return InvalidArgumentError(
+      "The disk of the active controller is almost full, so a request may add only {} bytes of "
+      "metadata. Free some space, or split the request.",
+      kSmallChangeBytes);
 }
 
 env::Task<Status> DecisionRunner::WriteBatches(Decide decide, bool for_client) {
@@ -194,8 +192,7 @@ env::Task<Status> DecisionRunner::WriteBatches(Decide decide, bool for_client) {
 
 env::Task<Status> DecisionRunner::WriteForClient(size_t elements, Decide decide) {
   if (elements > kMaxRequestElements) {
-    co_return MakeStatus(
-        StatusCode::kInvalidArgument,
+    co_return InvalidArgumentError(
         "The request is too large. It can have {} elements, and long values count as several. Split it.",
         kMaxRequestElements);
   }

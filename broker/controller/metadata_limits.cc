@@ -105,10 +105,10 @@ Status CheckMetadataLimits(const MetadataImage& before, const MetadataImage& aft
       return ExcessOf(before, after, record.record) >= needed;
     };
     if (std::ranges::all_of(records, may_exceed)) continue;
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "The request would raise the cluster's total of {} to {}, but the limit is {}. Delete "
-                      "the entries that are no longer needed.",
-                      amount.kind, amount.used, amount.limit);
+    return InvalidArgumentError(
+        "The request would raise the cluster's total of {} to {}, but the limit is {}. Delete "
+        "the entries that are no longer needed.",
+        amount.kind, amount.used, amount.limit);
   }
   return OkStatus();
 }

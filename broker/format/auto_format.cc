@@ -77,8 +77,7 @@ StatusOr<raft::VoterSet> FirstVoters(const server::LoadedConfig& loaded) {
   if (given.empty()) return voters;
   const server::BrokerConfig& config = loaded.config;
   if (!config.quorum.voters.empty()) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "dohle.initial.controllers and controller.quorum.voters cannot both be set. Remove one of them.");
   }
   const auto& names = config.listeners.controller_listener_names;
@@ -93,8 +92,7 @@ StatusOr<int16_t> FirstMetadataVersion(const server::LoadedConfig& loaded) {
   if (release.empty()) return metadata::kLatestMetadataVersion;
   const std::optional<int16_t> level = metadata::MetadataVersionByName(release);
   if (!level) {
-    return MakeStatus(StatusCode::kInvalidArgument, "dohle.release.version: unknown metadata.version {}",
-                      release);
+    return InvalidArgumentError("dohle.release.version: unknown metadata.version {}", release);
   }
   return *level;
 }
@@ -112,11 +110,11 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
   const bool all = found.unformatted.size() == found.all.size();
   if (all ? given_id.empty() && !IsQuorumOfOne(config, host_name)
           : given_id.empty() || !MayBeAdded(env.file_system, found, config, host_name)) {
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "These directories are not formatted: {}. Check log.dirs and metadata.log.dir for a "
-                      "wrong path. If the directories are new, run dohle-broker storage format -t "
-                      "CLUSTER_ID{} with the same configuration.",
-                      absl::StrJoin(found.unformatted, ", "), all ? "" : " --ignore-formatted");
+    return FailedPreconditionError(
+        "These directories are not formatted: {}. Check log.dirs and metadata.log.dir for a "
+        "wrong path. If the directories are new, run dohle-broker storage format -t "
+        "CLUSTER_ID{} with the same configuration.",
+        absl::StrJoin(found.unformatted, ", "), all ? "" : " --ignore-formatted");
   }
   metadata::FormatOptions options;
   options.cluster_id = given_id.empty() ? ToString(env.random.NextUuid()) : given_id;

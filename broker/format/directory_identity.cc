@@ -105,10 +105,10 @@ Status RepairMetaProperties(env::Env& env, const std::vector<std::string>& direc
     if (cluster_id.empty() || identity.cluster_id != cluster_id || identity.node_id != node_id) continue;
     if (identity.directory_id.is_zero()) identity.directory_id = env.random.NextUuid();
     if (const auto [owner, added] = owners.emplace(identity.directory_id, directory); !added) {
-      return MakeStatus(StatusCode::kFailedPrecondition,
-                        "{} and {} have the same directory.id. Check log.dirs. If one directory is a copy of "
-                        "the other, give it a new id in its meta.properties.",
-                        owner->second, directory);
+      return FailedPreconditionError(
+          "{} and {} have the same directory.id. Check log.dirs. If one directory is a copy of "
+          "the other, give it a new id in its meta.properties.",
+          owner->second, directory);
     }
     const StatusOr<MetaProperties> stored = storage::ReadMetaProperties(env.file_system, directory);
     if (stored.ok() ? *stored == identity : env::IsDeviceFailure(stored.status())) continue;

@@ -49,10 +49,10 @@ Status EnforceIdentity(env::FileSystem& file_system, const std::vector<std::stri
     if (!found.ok() || (found->cluster_id == cluster_id && found->node_id == node_id)) continue;
     if (!std::ranges::all_of(directories,
                              [&](const std::string& path) { return HoldsNoData(file_system, path); })) {
-      return MakeStatus(StatusCode::kFailedPrecondition,
-                        "{}, because this is node {} of cluster {}. Mount the right volume or an empty one.",
-                        kafka::FormatForeignDirectory({directory, found->node_id.value(), found->cluster_id}),
-                        node_id.value(), cluster_id);
+      return FailedPreconditionError(
+          "{}, because this is node {} of cluster {}. Mount the right volume or an empty one.",
+          kafka::FormatForeignDirectory({directory, found->node_id.value(), found->cluster_id}),
+          node_id.value(), cluster_id);
     }
     log::Info("broker",
               "{} was formatted for the cluster {} but has never been used, so it is formatted again.",

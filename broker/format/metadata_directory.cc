@@ -20,18 +20,18 @@ Status CheckDataDirectory(env::FileSystem& file_system, const std::string& path,
   const StatusOr<storage::MetaProperties> data = storage::ReadMetaProperties(file_system, path);
   if (!data.ok()) return OkStatus();
   if (data->cluster_id != metadata.cluster_id || data->node_id != metadata.node_id) {
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "{} belongs to node {} of cluster {}, but {} belongs to node {} of cluster {}. Check "
-                      "log.dirs and metadata.log.dir.",
-                      metadata_path, metadata.node_id.value(), metadata.cluster_id, path,
-                      data->node_id.value(), data->cluster_id);
+    return FailedPreconditionError(
+        "{} belongs to node {} of cluster {}, but {} belongs to node {} of cluster {}. Check "
+        "log.dirs and metadata.log.dir.",
+        metadata_path, metadata.node_id.value(), metadata.cluster_id, path, data->node_id.value(),
+        data->cluster_id);
   }
   const std::string misplaced = env::JoinPath(path, storage::kMetadataPartition);
   if (!file_system.Exists(misplaced)) return OkStatus();
-  return MakeStatus(StatusCode::kFailedPrecondition,
-                    "Found a metadata log in {}, but the metadata directory is {}. Set metadata.log.dir to "
-                    "{}, or move the metadata log.",
-                    misplaced, metadata_path, path);
+  return FailedPreconditionError(
+      "Found a metadata log in {}, but the metadata directory is {}. Set metadata.log.dir to "
+      "{}, or move the metadata log.",
+      misplaced, metadata_path, path);
 }
 
 // The only voter cannot fetch a missing metadata log from another node. It would start an empty cluster.
@@ -45,10 +45,10 @@ Status CheckMetadataLogIsNotMissing(env::FileSystem& file_system, const server::
     if (!entries.ok()) continue;
     for (const env::DirectoryEntry& entry : *entries) {
       if (!entry.is_directory || !storage::ParsePartitionDirectoryName(entry.name)) continue;
-      return MakeStatus(StatusCode::kFailedPrecondition,
-                        "{} holds partitions, but {} holds no metadata log. Set metadata.log.dir to the "
-                        "directory that contains {}.",
-                        path, config.metadata_log_dir, storage::kMetadataPartition);
+      return FailedPreconditionError(
+          "{} holds partitions, but {} holds no metadata log. Set metadata.log.dir to the "
+          "directory that contains {}.",
+          path, config.metadata_log_dir, storage::kMetadataPartition);
     }
   }
   return OkStatus();
@@ -70,8 +70,8 @@ StatusOr<MetadataDirectory> OpenMetadataDirectory(env::FileSystem& file_system,
   MetadataDirectory directory;
   DOHLE_ASSIGN_OR_RETURN(directory.properties, storage::ReadMetaProperties(file_system, path));
   if (directory.properties.node_id != config.node_id) {
-    return MakeStatus(StatusCode::kFailedPrecondition, "{} belongs to node.id {}, not to {}", path,
-                      directory.properties.node_id.value(), config.node_id.value());
+    return FailedPreconditionError("{} belongs to node.id {}, not to {}", path,
+                                   directory.properties.node_id.value(), config.node_id.value());
   }
   for (const std::string& data_path : config.log_dirs) {
     if (data_path != path)

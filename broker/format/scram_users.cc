@@ -15,9 +15,8 @@ namespace {
 using ScramFields = std::map<std::string_view, std::string_view>;
 
 Status InvalidScramUser(std::string_view reason) {
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "--add-scram: {}. A valid example is 'SCRAM-SHA-512=[name=admin,password=secret]'.",
-                    reason);
+  return InvalidArgumentError(
+      "--add-scram: {}. A valid example is 'SCRAM-SHA-512=[name=admin,password=secret]'.", reason);
 }
 
 StatusOr<ScramFields> ParseScramFields(std::string_view text) {

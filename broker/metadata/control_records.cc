@@ -31,8 +31,7 @@ template <typename Record>
 Status Read(std::string_view value, Record* record) {
   kafka::Reader reader(value);
   if (const Status status = kafka::Decode(reader, 0, record); !status.ok()) {
-    return MakeStatus(StatusCode::kDataLoss, "malformed {} in the metadata log: {}", Record::kName,
-                      Message(status));
+    return DataLossError("malformed {} in the metadata log: {}", Record::kName, Message(status));
   }
   return OkStatus();
 }
@@ -80,8 +79,7 @@ StatusOr<SnapshotMark> ApplyControlRecord(std::string_view key, std::string_view
                                           int64_t* last_contained_log_timestamp_ms) {
   const StatusOr<ControlRecordType> type = kafka::ParseControlRecordKey(key);
   if (type.status().code() == StatusCode::kUnimplemented) return SnapshotMark::kNone;
-  if (!type.ok())
-    return MakeStatus(StatusCode::kDataLoss, "malformed control record: {}", Message(type.status()));
+  if (!type.ok()) return DataLossError("malformed control record: {}", Message(type.status()));
   switch (*type) {
     case ControlRecordType::kSnapshotHeader: {
       kafka::SnapshotHeaderRecord header;

@@ -15,8 +15,6 @@ namespace {
 
 constexpr int32_t kNoLeaderChange = -2;
 
-Status Contradiction(std::string message) { return Status(StatusCode::kDataLoss, std::move(message)); }
-
 // An epoch stays at its maximum, because a negative epoch would mean "unknown" to brokers and clients.
 template <typename Epoch>
 void Increment(Epoch* epoch) {
@@ -52,7 +50,7 @@ int64_t AclBytes(const AclsImage& acls, const Uuid& id) {
 }
 
 Status SetRecoveryState(int8_t state, PartitionRegistration* partition) {
-  if (state < 0 || state > 1) return Contradiction("unknown leader recovery state");
+  if (state < 0 || state > 1) return DataLossError("unknown leader recovery state");
   partition->leader_recovery_state = static_cast<LeaderRecoveryState>(state);
   return OkStatus();
 }
@@ -97,11 +95,11 @@ class RecordReplay {
 
   Status operator()(const kafka::TopicRecord& record) {
     if (image_.topics.by_id.Contains(record.topic_id)) {
-      return Contradiction(fmt::format("topic id {} already exists", ToString(record.topic_id)));
+      return DataLossError("topic id {} already exists", ToString(record.topic_id));
     }
     std::string name(record.name.view());
     if (image_.topics.ids.Contains(name)) {
-      return Contradiction(fmt::format("topic {} already exists with a different id", name));
+      return DataLossError("topic {} already exists with a different id", name);
     }
     image_.topics.ids.Set(name, record.topic_id);
     if (HasCollisionCharacters(name)) {
@@ -145,7 +143,7 @@ class RecordReplay {
   Status operator()(const kafka::PartitionRecord& record) {
     TopicImage* topic = image_.topics.by_id.FindMutable(record.topic_id);
     if (topic == nullptr) return UnknownTopic(record.topic_id);
-    if (record.partition_id < 0) return Contradiction("negative partition id");
+    if (record.partition_id < 0) return DataLossError("negative partition id");
     PartitionRegistration partition;
     partition.replicas = ToReplicas(record.replicas);
     partition.directories.assign(record.directories.begin(), record.directories.end());
@@ -171,8 +169,8 @@ class RecordReplay {
     if (topic == nullptr) return UnknownTopic(record.topic_id);
     PartitionRegistration* partition = topic->partitions.FindMutable(PartitionIndex(record.partition_id));
     if (partition == nullptr) {
-      return Contradiction(
-          fmt::format("the record changes the unknown partition {}-{}", topic->name, record.partition_id));
+      return DataLossError("the record changes the unknown partition {}-{}", topic->name,
+                           record.partition_id);
     }
     if (!changes_.everything) CountElection(record, *partition);
     if (record.replicas)
@@ -189,7 +187,7 @@ class RecordReplay {
       return OkStatus();
     }
     const TopicImage* topic = image_.topics.Find(record.topic_name.view());
-    if (topic == nullptr) return Contradiction("ClearElrRecord for an unknown topic");
+    if (topic == nullptr) return DataLossError("ClearElrRecord for an unknown topic");
     ClearElr(topic->id);
     return OkStatus();
   }
@@ -221,7 +219,7 @@ class RecordReplay {
 
   Status operator()(const kafka::FeatureLevelRecord& record) {
     std::string name(record.name.view());
-    if (record.feature_level < 0) return Contradiction("negative feature level");
+    if (record.feature_level < 0) return DataLossError("negative feature level");
     if (record.feature_level == 0) {
       image_.features.finalized.erase(name);
     } else {
@@ -232,7 +230,7 @@ class RecordReplay {
   }
 
   Status operator()(const kafka::ProducerIdsRecord& record) {
-    if (record.next_producer_id < 0) return Contradiction("negative producer id");
+    if (record.next_producer_id < 0) return DataLossError("negative producer id");
     image_.next_producer_id = ProducerId(record.next_producer_id);
     image_.producer_ids_allocated = true;
     changes_.producer_ids = true;
@@ -279,7 +277,7 @@ class RecordReplay {
     DOHLE_ASSIGN_OR_RETURN(BrokerRegistration * broker, FindBroker(record.broker_id, record.broker_epoch));
     if (record.fenced < -1 || record.fenced > 1 || record.in_controlled_shutdown < 0 ||
         record.in_controlled_shutdown > 1) {
-      return Contradiction("the record contains an unknown change to a broker registration");
+      return DataLossError("the record contains an unknown change to a broker registration");
     }
     if (record.fenced != 0) broker->fenced = record.fenced > 0;
     if (record.in_controlled_shutdown != 0) broker->in_controlled_shutdown = true;
@@ -359,17 +357,15 @@ class RecordReplay {
     if (absl::c_linear_search(before.elr, NodeId(record.leader))) ++changes_.elections_from_elr;
   }
   static Status UnknownTopic(const TopicId& id) {
-    return Contradiction(fmt::format("the record refers to the unknown topic id {}", ToString(id)));
+    return DataLossError("the record refers to the unknown topic id {}", ToString(id));
   }
   // Returns the registration that a record modifies, and marks the broker as changed.
   StatusOr<BrokerRegistration*> FindBroker(int32_t id, int64_t epoch) {
     BrokerRegistration* broker = image_.cluster.brokers.FindMutable(NodeId(id));
-    if (broker == nullptr)
-      return Contradiction(fmt::format("the record refers to the unknown broker {}", id));
+    if (broker == nullptr) return DataLossError("the record refers to the unknown broker {}", id);
     if (broker->epoch != BrokerEpoch(epoch)) {
-      return Contradiction(
-          fmt::format("the record refers to epoch {} of broker {}, but the broker's epoch is {}", epoch, id,
-                      broker->epoch.value()));
+      return DataLossError("the record refers to epoch {} of broker {}, but the broker's epoch is {}", epoch,
+                           id, broker->epoch.value());
     }
     changes_.brokers.insert(NodeId(id));
     return broker;

@@ -16,8 +16,6 @@ namespace {
 
 constexpr std::string_view kBootstrapCheckpoint = "bootstrap.checkpoint";
 
-Status Invalid(std::string message) { return Status(StatusCode::kInvalidArgument, std::move(message)); }
-
 // Returns the enabled features in the order of their records. metadata.version comes first.
 std::vector<std::pair<std::string, int16_t>> InRecordOrder(const std::map<std::string, int16_t>& levels) {
   const auto metadata_version = levels.find(std::string(kMetadataVersion));
@@ -51,24 +49,25 @@ std::string DescribeBootstrap(const std::map<std::string, int16_t>& levels) {
 
 StatusOr<std::map<std::string, int16_t>> ChooseLevels(const FormatOptions& options) {
   if (MetadataVersionName(options.metadata_version).empty()) {
-    return Invalid(fmt::format("Unknown metadata.version {}", options.metadata_version));
+    return InvalidArgumentError("Unknown metadata.version {}", options.metadata_version);
   }
   if (!options.credential_records.empty() && options.metadata_version < kFirstMetadataVersionWithScram)
-    return Invalid("SCRAM is only supported in metadata.version 3.5-IV2 or later.");
+    return InvalidArgumentError("SCRAM is only supported in metadata.version 3.5-IV2 or later.");
   std::map<std::string, int16_t> levels = DefaultFeatureLevels(options.metadata_version);
   for (const auto& [name, level] : options.features) {
     const auto supported = BrokerSupportedFeatures().find(name);
     if (name == kMetadataVersion) {
-      return Invalid("Use --release-version instead of --feature metadata.version=X to avoid ambiguity.");
+      return InvalidArgumentError(
+          "Use --release-version instead of --feature metadata.version=X to avoid ambiguity.");
     }
     if (supported == BrokerSupportedFeatures().end()) {
       std::string known;
       for (const auto& [feature, range] : BrokerSupportedFeatures())
         known += (known.empty() ? "" : ", ") + feature;
-      return Invalid(fmt::format("Unsupported feature: {}. Supported features are: {}", name, known));
+      return InvalidArgumentError("Unsupported feature: {}. Supported features are: {}", name, known);
     }
     if (level < supported->second.min || level > supported->second.max) {
-      return Invalid(fmt::format("No feature:{} with feature level {}", name, level));
+      return InvalidArgumentError("No feature:{} with feature level {}", name, level);
     }
     if (name == kKraftVersion) continue;  // The way in which the voters are specified determines this level.
     levels[name] = level;
@@ -119,14 +118,16 @@ std::map<std::string, int16_t> DefaultFeatureLevels(int16_t metadata_version) {
 
 StatusOr<std::vector<std::string>> FormatStorage(env::FileSystem& file_system, env::Random& random,
                                                  const env::Clock& clock, const FormatOptions& options) {
-  if (options.log_dirs.empty()) return Invalid("You must specify at least one directory to format");
-  if (options.cluster_id.empty()) return Invalid("You must specify the cluster id.");
-  if (options.node_id < NodeId(0)) return Invalid("You must specify a valid non-negative node ID.");
+  if (options.log_dirs.empty())
+    return InvalidArgumentError("You must specify at least one directory to format");
+  if (options.cluster_id.empty()) return InvalidArgumentError("You must specify the cluster id.");
+  if (options.node_id < NodeId(0))
+    return InvalidArgumentError("You must specify a valid non-negative node ID.");
   if (std::find(options.log_dirs.begin(), options.log_dirs.end(), options.metadata_log_dir) ==
       options.log_dirs.end()) {
-    return Invalid(
-        fmt::format("The specified metadata log directory, {} was not one of the given directories: {}",
-                    options.metadata_log_dir, fmt::join(options.log_dirs, ", ")));
+    return InvalidArgumentError(
+        "The specified metadata log directory, {} was not one of the given directories: {}",
+        options.metadata_log_dir, fmt::join(options.log_dirs, ", "));
   }
   DOHLE_ASSIGN_OR_RETURN(const auto levels, ChooseLevels(options));
 
@@ -146,10 +147,10 @@ StatusOr<std::vector<std::string>> FormatStorage(env::FileSystem& file_system, e
           dir);
     }
     if (existing->cluster_id != options.cluster_id || existing->node_id != options.node_id) {
-      return Invalid(fmt::format(
+      return InvalidArgumentError(
           "Invalid cluster.id or node.id in: {}/meta.properties. Expected {} and {}, but read "
           "{} and {}",
-          dir, options.cluster_id, options.node_id.value(), existing->cluster_id, existing->node_id.value()));
+          dir, options.cluster_id, options.node_id.value(), existing->cluster_id, existing->node_id.value());
     }
   }
   if (to_format.empty()) return std::vector<std::string>{"All of the log directories are already formatted."};
@@ -242,7 +243,7 @@ StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_sy
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
     if (const Status status = kafka::CheckCrc(*batch); !status.ok()) {
-      return MakeStatus(StatusCode::kDataLoss, "{}: {}", path, Message(status));
+      return DataLossError("{}: {}", path, Message(status));
     }
     if (batch->is_control()) continue;
     DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader,
@@ -254,7 +255,7 @@ StatusOr<std::vector<std::string>> ReadBootstrapRecords(env::FileSystem& file_sy
     DOHLE_RETURN_IF_ERROR(reader.status());
   }
   if (!cursor.rest().empty() || records.empty()) {
-    return MakeStatus(StatusCode::kDataLoss, "{} is not a complete snapshot of bootstrap records", path);
+    return DataLossError("{} is not a complete snapshot of bootstrap records", path);
   }
   return records;
 }

@@ -29,8 +29,7 @@ Status LogReplay::Apply(const kafka::RecordBatchView& batch) {
   kafka::Record record;
   while (reader.Next(&record)) {
     if (!record.value.has_value()) {
-      return MakeStatus(StatusCode::kDataLoss, "the record at offset {} of the metadata log has no value",
-                        record.offset.value());
+      return DataLossError("the record at offset {} of the metadata log has no value", record.offset.value());
     }
     if (batch.is_control()) {
       StatusOr<SnapshotMark> mark =
@@ -48,8 +47,8 @@ Status LogReplay::Apply(const kafka::RecordBatchView& batch) {
     }
   }
   if (!reader.status().ok()) {
-    return MakeStatus(StatusCode::kDataLoss, "batch at offset {} of the metadata log: {}",
-                      batch.base_offset().value(), Message(reader.status()));
+    return DataLossError("batch at offset {} of the metadata log: {}", batch.base_offset().value(),
+                         Message(reader.status()));
   }
   provenance_ = {batch.last_offset(), batch.partition_leader_epoch(), batch.max_timestamp()};
   return OkStatus();
@@ -58,18 +57,15 @@ Status LogReplay::Apply(const kafka::RecordBatchView& batch) {
 Status LogReplay::ApplyRecord(std::string_view framed) {
   switch (TypeOf(framed)) {
     case kafka::BeginTransactionRecord::kMetadataRecordType:
-      if (in_transaction())
-        return MakeStatus(StatusCode::kDataLoss, "a transaction begins while another one is open");
+      if (in_transaction()) return DataLossError("a transaction begins while another one is open");
       before_transaction_ = delta_;
       break;
     case kafka::EndTransactionRecord::kMetadataRecordType:
-      if (!in_transaction())
-        return MakeStatus(StatusCode::kDataLoss, "the record ends a transaction, but none is open");
+      if (!in_transaction()) return DataLossError("the record ends a transaction, but none is open");
       before_transaction_.reset();
       break;
     case kafka::AbortTransactionRecord::kMetadataRecordType:
-      if (!in_transaction())
-        return MakeStatus(StatusCode::kDataLoss, "the record aborts a transaction, but none is open");
+      if (!in_transaction()) return DataLossError("the record aborts a transaction, but none is open");
       delta_ = std::move(*before_transaction_);
       before_transaction_.reset();
       break;

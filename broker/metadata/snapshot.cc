@@ -62,14 +62,13 @@ Status ReadSnapshot(env::FileSystem& file_system, const SnapshotFile& file, LogR
   DOHLE_ASSIGN_OR_RETURN(const std::string bytes, file_system.ReadFileToString(file.path, kMaxSnapshotBytes));
   kafka::BatchCursor cursor(bytes);
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
-    if (replay->saw_footer())
-      return MakeStatus(StatusCode::kDataLoss, "{} has data after the snapshot footer", file.path);
+    if (replay->saw_footer()) return DataLossError("{} has data after the snapshot footer", file.path);
     if (const Status status = replay->Apply(*batch); !status.ok()) {
       return MakeStatus(status.code(), "{}: {}", file.path, Message(status));
     }
   }
   if (!cursor.rest().empty() || !replay->saw_header() || !replay->saw_footer() || replay->in_transaction()) {
-    return MakeStatus(StatusCode::kDataLoss, "{} is not a complete snapshot", file.path);
+    return DataLossError("{} is not a complete snapshot", file.path);
   }
   replay->Advance({file.id.offset - 1, file.id.epoch, replay->snapshot_timestamp_ms()});
   return OkStatus();

@@ -13,7 +13,7 @@ namespace {
 StatusOr<int32_t> Int32Member(const JsonObject& json, const std::string& name) {
   const std::optional<int64_t> value = json.Int(name);
   if (!value.has_value() || *value < INT32_MIN || *value > INT32_MAX) {
-    return MakeStatus(StatusCode::kDataLoss, "quorum-state has no valid \"{}\"", name);
+    return DataLossError("quorum-state has no valid \"{}\"", name);
   }
   return static_cast<int32_t>(*value);
 }
@@ -53,23 +53,20 @@ StatusOr<ElectionState> ParseQuorumState(std::string_view content) {
   DOHLE_ASSIGN_OR_RETURN(const JsonObject json, ParseJsonObject(content));
   DOHLE_ASSIGN_OR_RETURN(const int32_t data_version, Int32Member(json, "data_version"));
   if (data_version < 0 || data_version > 1) {
-    return MakeStatus(StatusCode::kDataLoss,
-                      "quorum-state has data_version {}, but only 0 and 1 are supported", data_version);
+    return DataLossError("quorum-state has data_version {}, but only 0 and 1 are supported", data_version);
   }
   ElectionState state;
   DOHLE_ASSIGN_OR_RETURN(const int32_t epoch, Int32Member(json, "leaderEpoch"));
   DOHLE_ASSIGN_OR_RETURN(const int32_t leader_id, Int32Member(json, "leaderId"));
   DOHLE_ASSIGN_OR_RETURN(const int32_t voted_id, Int32Member(json, "votedId"));
-  if (epoch < 0)
-    return MakeStatus(StatusCode::kDataLoss, "quorum-state has the invalid leaderEpoch {}", epoch);
+  if (epoch < 0) return DataLossError("quorum-state has the invalid leaderEpoch {}", epoch);
   state.epoch = LeaderEpoch(epoch);
   state.leader_id = NodeId(leader_id);
   if (voted_id < 0) return state;
   state.voted = ReplicaKey{NodeId(voted_id), DirectoryId()};
   if (const auto directory = json.strings.find("votedDirectoryId"); directory != json.strings.end()) {
     const std::optional<Uuid> id = Uuid::Parse(directory->second);
-    if (!id.has_value())
-      return MakeStatus(StatusCode::kDataLoss, "quorum-state has no valid votedDirectoryId");
+    if (!id.has_value()) return DataLossError("quorum-state has no valid votedDirectoryId");
     state.voted->directory_id = *id;
   }
   return state;

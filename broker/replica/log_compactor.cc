@@ -26,10 +26,9 @@ env::Task<Status> RunThrottled(env::BlockingPool& pool, const LogCleaner& cleane
 Status CheckCompactable(Partition& partition) {
   if (!partition.local_log().usable()) return partition.local_log().UnusableError();
   if (partition.local_log().damage().HasRepairableDamage())
-    return MakeStatus(StatusCode::kFailedPrecondition, "{} is being repaired", ToString(partition.name()));
+    return FailedPreconditionError("{} is being repaired", ToString(partition.name()));
   if (!partition.future_replica().active()) return OkStatus();
-  return MakeStatus(StatusCode::kFailedPrecondition, "{} is being moved to another log directory",
-                    ToString(partition.name()));
+  return FailedPreconditionError("{} is being moved to another log directory", ToString(partition.name()));
 }
 
 // Determines how much of the log can be compacted.

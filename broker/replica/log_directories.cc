@@ -183,7 +183,7 @@ void LogDirectories::DirectoryFailed(const DirectoryId& directory, const TopicPa
   // Only a device failure justifies taking all partitions of a directory offline.
   DOHLE_CHECK(env::IsDeviceFailure(failure));
   ++storage_errors_;
-  Status cause = MakeStatus(StatusCode::kDataLoss, "{}: {}", ToString(partition), Message(failure));
+  Status cause = DataLossError("{}: {}", ToString(partition), Message(failure));
   env::Spawn(*env_.executors.front(), TakeOffline(directory, std::move(cause)));
 }
 
@@ -197,8 +197,7 @@ env::Task<void> LogDirectories::TakeOffline(DirectoryId id, Status cause) {
              "The log directory {} has failed, so it is offline with all of its partitions: {}. Other log "
              "directories are not affected. Repair or replace the disk, then restart the broker.",
              path, Message(cause));
-  const Status offline =
-      env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the log directory {} is offline", path));
+  const Status offline = env::MarkDeviceFailure(DataLossError("the log directory {} is offline", path));
   std::vector<std::unique_ptr<storage::Log>> logs;
   for (const auto& partition : partitions_.All()) {
     if (partition->directory_id() != id) continue;

@@ -25,11 +25,11 @@ env::Task<Status> MoveScheduler::MoveTo(TopicIdPartition name, DirectoryId direc
   const std::shared_ptr<Partition> partition = partitions_.Find(name.topic_id, name.partition);
   if (partition == nullptr) {
     preferred_directories_[name] = directory;
-    co_return MakeStatus(StatusCode::kUnavailable, "the replica does not exist on this broker yet");
+    co_return UnavailableError("the replica does not exist on this broker yet");
   }
   in_lane.Leave();
   const PartitionSummary now = co_await partition->Summarize();
-  if (now.offline) co_return MakeStatus(StatusCode::kDataLoss, "{} is offline", ToString(partition->name()));
+  if (now.offline) co_return DataLossError("{} is offline", ToString(partition->name()));
   if (now.future && now.future->directory_id == directory) co_return OkStatus();
   if (now.future) co_await Abandon(*partition);
   if (partition->directory_id() == directory) co_return OkStatus();
@@ -46,8 +46,7 @@ env::Task<Status> MoveScheduler::BeginMove(Partition& partition, DirectoryId dir
   env::LaneGuard in_lane = co_await directories_.EnterLane();
   storage::LogRegistry& logs = directories_.registry();
   // An offline directory may contain another log of this partition, which cannot be seen now.
-  if (!logs.offline_paths().empty())
-    co_return MakeStatus(StatusCode::kDataLoss, "a log directory is offline");
+  if (!logs.offline_paths().empty()) co_return DataLossError("a log directory is offline");
   DOHLE_CO_ASSIGN_OR_RETURN(std::unique_ptr<storage::Log> log,
                             logs.CreateFutureLog(name, partition.topic_id(), partition.config(),
                                                  env_.clock.WallTimeMs(), directory));
@@ -64,12 +63,11 @@ env::Task<Status> MoveScheduler::BeginMove(Partition& partition, DirectoryId dir
     // The destination may have failed, and LogDirectories may have checked this partition before the move
     // began.
     const bool lost = co_await CancelMoveIfOffline(partition, directory);
-    co_return lost ? MakeStatus(StatusCode::kDataLoss, "the log directory has just failed") : OkStatus();
+    co_return lost ? DataLossError("the log directory has just failed") : OkStatus();
   }
   co_await RemoveFuture(std::move(refused));
-  co_return MakeStatus(StatusCode::kUnavailable,
-                       "{} has just been removed, or is being moved to a different log directory",
-                       ToString(name));
+  co_return UnavailableError("{} has just been removed, or is being moved to a different log directory",
+                             ToString(name));
 }
 
 env::Task<bool> MoveScheduler::CancelMoveIfOffline(Partition& partition, DirectoryId to) {
@@ -164,7 +162,7 @@ env::Task<void> MoveScheduler::FinishMove(Partition& partition, DirectoryId to) 
                  old->directory(), Message(restored));
     in_lane.Leave();
     // The destination failed during the swap, so LogDirectories did not see this partition in it.
-    Status cause = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "the log directory is offline"));
+    Status cause = env::MarkDeviceFailure(DataLossError("the log directory is offline"));
     const std::unique_ptr<storage::Log> lost = co_await partition.GoOffline(to, std::move(cause));
   } else {
     directories_.RemoveLater(old->directory(), env_.clock.WallTimeMs() + old->config().file_delete_delay_ms);

@@ -110,8 +110,7 @@ StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, L
                                    int64_t now_ms, std::optional<bool> has_keys) {
   DOHLE_ASSIGN_OR_RETURN(ParsedBatches batches, ParsedBatches::Parse({bytes.data(), bytes.size()}));
   if (batches.headers.empty() || batches.bytes.size() != bytes.size())
-    return MakeStatus(StatusCode::kInvalidArgument, "the records for {} end with an incomplete batch",
-                      ToString(partition()));
+    return InvalidArgumentError("the records for {} end with an incomplete batch", ToString(partition()));
   if (bytes.size() > static_cast<size_t>(config_->segment_bytes)) {
     AppendResult result;
     result.rejection = kafka::ErrorCode::kRecordListTooLarge;
@@ -228,8 +227,8 @@ Status Log::RollAt(Offset base_offset, int64_t now_ms, bool dropping) {
   // The log can end below its active segment if a truncation has met a damaged base offset, or if an append
   // has failed after a roll across a large gap. A new segment would then be out of order.
   if (base_offset <= active.base_offset())
-    return MakeStatus(StatusCode::kDataLoss, "cannot start a segment at offset {} after {}",
-                      base_offset.value(), active.place().Path(kLogSuffix));
+    return DataLossError("cannot start a segment at offset {} after {}", base_offset.value(),
+                         active.place().Path(kLogSuffix));
   Status ended = active.Seal();
   if (ended.ok()) {
     producers_.set_end_offset(base_offset);

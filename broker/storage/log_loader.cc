@@ -373,8 +373,7 @@ StatusOr<Offset> LogLoader::ReadLogEnd() {
   }
   if (!end.ok()) return end;
   if (*end < active.base_offset())
-    return MakeStatus(StatusCode::kDataLoss, "{} ends below its base offset",
-                      active.place().Path(kLogSuffix));
+    return DataLossError("{} ends below its base offset", active.place().Path(kLogSuffix));
   return end;
 }
 

@@ -76,7 +76,7 @@ std::string EncodeLogManifest(std::span<const PartitionCheckpoint* const> partit
 StatusOr<LogManifest> ParseLogManifest(std::string_view bytes) {
   kafka::Reader reader(bytes);
   if (bytes.size() <= kManifestCrcBytes || reader.Uint32() != Crc32c(bytes.substr(kManifestCrcBytes)))
-    return MakeStatus(StatusCode::kDataLoss, "the CRC does not match");
+    return DataLossError("the CRC does not match");
   if (reader.Int16() != kManifestVersion) reader.Fail("the version is not supported");
   LogManifest manifest;
   while (reader.ok() && !reader.empty()) {
@@ -92,7 +92,7 @@ StatusOr<LogManifest> ParseLogManifest(std::string_view bytes) {
     entry.compacting = reader.Bool();
     entry.inventory = ReadInventory(reader);
   }
-  if (!reader.ok()) return MakeStatus(StatusCode::kDataLoss, "{}", Message(reader.status()));
+  if (!reader.ok()) return DataLossError("{}", Message(reader.status()));
   return manifest;
 }
 

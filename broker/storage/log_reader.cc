@@ -100,8 +100,8 @@ Status CheckBaseOffsets(const Segment& segment, Offset end, const ReadOptions& o
       result.records.length = position - result.position;
       result.has_more = true;
       if (result.records.length > 0) return OkStatus();
-      return MakeStatus(StatusCode::kDataLoss, "the batch at position {} of {} has damaged offsets", position,
-                        segment.place().Path(kLogSuffix));
+      return DataLossError("the batch at position {} of {} has damaged offsets", position,
+                           segment.place().Path(kLogSuffix));
     }
     unconfirmed =
         header.base_offset > std::max(expected, options.offset) ? std::optional(position) : std::nullopt;
@@ -118,7 +118,7 @@ StatusOr<Offset> EndOfSlice(Segment& segment, const env::FileSlice& records) {
   BatchScanner scanner(*records.file, std::max<uint64_t>(indexed.position, records.position), segment.size());
   while (true) {
     DOHLE_ASSIGN_OR_RETURN(const bool found, scanner.Next());
-    if (!found) return MakeStatus(StatusCode::kDataLoss, "the index does not match the batches");
+    if (!found) return DataLossError("the index does not match the batches");
     if (scanner.position() + static_cast<uint64_t>(scanner.header().size()) >= end)
       return scanner.header().next_offset();
   }
@@ -131,7 +131,7 @@ Status CollectAborted(const SegmentList& segments, size_t index, Offset upper_bo
   size_t next = index;
   while (next < segments.size() && !segments.at(next).MayHaveAbortedTransactions(options.offset)) ++next;
   if (next == segments.size() || result.records.length == 0) return OkStatus();
-  if (!options.may_block) return MakeStatus(StatusCode::kUnavailable, "the transaction index must be read");
+  if (!options.may_block) return UnavailableError("the transaction index must be read");
   // Without this bound, a consumer that is far behind would receive all later aborts in every response. A failure
   // is ignored, because the wider bound is correct too.
   if (result.has_more)
@@ -167,8 +167,7 @@ StatusOr<ReadResult> ReadBatches(SegmentList& segments, const LogOffsets& offset
   for (const UndecidedRange& range : segments.undecided()) {
     if (!options.aborted_transactions || options.offset >= range.damage_offset) continue;
     if (options.offset >= range.first_offset)
-      return MakeStatus(
-          StatusCode::kDataLoss,
+      return DataLossError(
           "the outcome of the transaction at offset {} is unknown, because offset {} is damaged",
           range.first_offset.value(), range.damage_offset.value());
     upper_bound = std::min(upper_bound, range.first_offset);

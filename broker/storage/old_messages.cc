@@ -63,8 +63,7 @@ Status CheckNoOldMessages(const env::File& file, const SegmentPlace& place, uint
       } else if ((magic == 0 || magic == 1) && kafka::LoadBigEndian<int32_t>(head + sizeof(int64_t)) > 0) {
         DOHLE_ASSIGN_OR_RETURN(const bool intact, IsIntactOldMessage(file, file_size, position, head));
         if (intact) {
-          return MakeStatus(
-              StatusCode::kFailedPrecondition,
+          return FailedPreconditionError(
               "{} contains records from before Kafka 0.11 at position {}, which Dohle cannot "
               "read and does not discard. Start Apache Kafka on this node again, and delete these "
               "records or copy the topic to a new one. `dohle-broker migrate check --config` "

@@ -103,8 +103,7 @@ Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> tr
         log.file_system().Exists(path))
       continue;
     const Status restored = log.file_system().Rename(SegmentPathIn(directory, *base), path);
-    if (!restored.ok())
-      return env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "{}", Message(restored)));
+    if (!restored.ok()) return env::MarkDeviceFailure(DataLossError("{}", Message(restored)));
   }
   // Otherwise, every failed attempt would leave another copy behind.
   if (log.size_bytes() == bytes && !env::IsDeviceFailure(status))

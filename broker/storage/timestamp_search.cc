@@ -31,8 +31,8 @@ StatusOr<std::optional<TimestampOffset>> SearchBatch(std::string_view batch, con
   }
   if (reader.status().ok()) return newest;
   if (absl::IsResourceExhausted(reader.status())) return reader.status();
-  return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} cannot be decoded: {}",
-                    view.base_offset().value(), Message(reader.status()));
+  return DataLossError("the batch at offset {} cannot be decoded: {}", view.base_offset().value(),
+                       Message(reader.status()));
 }
 
 StatusOr<std::optional<TimestampOffset>> DeferredRecordSearch::Search(std::string_view batch,
@@ -51,8 +51,8 @@ StatusOr<std::optional<TimestampOffset>> DeferredRecordSearch::Search(std::strin
   }
   pending_ = key;
   pending_location_ = std::move(location);
-  return MakeStatus(StatusCode::kUnavailable, "The batch at offset {} must be searched outside the lane",
-                    view.base_offset().value());
+  return UnavailableError("The batch at offset {} must be searched outside the lane",
+                          view.base_offset().value());
 }
 
 void DeferredRecordSearch::RunPending(size_t max_decompressed_bytes) {
@@ -76,8 +76,7 @@ StatusOr<std::optional<TimestampOffset>> TimestampSearch::SearchCurrentBatch(
   std::string batch(static_cast<size_t>(scanner.header().size()), '\0');
   DOHLE_RETURN_IF_ERROR(file->ReadAt(scanner.position(), batch.data(), batch.size()).status());
   if (!BatchCrcMatches(batch))
-    return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} has a wrong CRC",
-                      scanner.header().base_offset.value());
+    return DataLossError("the batch at offset {} has a wrong CRC", scanner.header().base_offset.value());
   if (deferred_ == nullptr) return SearchBatch(batch, query);
   return deferred_->Search(batch, {file, scanner.position(), batch.size()}, query);
 }

@@ -74,7 +74,7 @@ StatusOr<Arguments> Parse(std::string_view program, std::span<const char* const>
 }
 
 Status UsageError(std::string_view program, std::string_view problem) {
-  return MakeStatus(StatusCode::kInvalidArgument, "{}; see {} --help", problem, program);
+  return InvalidArgumentError("{}; see {} --help", problem, program);
 }
 
 }  // namespace dohle::cli

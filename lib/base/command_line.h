@@ -69,7 +69,7 @@ StatusOr<Action> FindCommand(std::string_view program, const Command<Action> (&c
   for (const Command<Action>& command : commands) {
     if (command.name != words[0]) continue;
     if (count >= command.min_arguments && count <= command.max_arguments) return command.action;
-    return MakeStatus(StatusCode::kInvalidArgument, "usage: {} {} {}", program, command.name, command.usage);
+    return InvalidArgumentError("usage: {} {} {}", program, command.name, command.usage);
   }
   return UsageError(program, "unknown command " + words[0]);
 }

@@ -28,6 +28,25 @@ Status MakeStatus(StatusCode code, fmt::format_string<Args...> format, Args&&...
   return Status(code, fmt::format(format, std::forward<Args>(args)...));
 }
 
+// These functions are MakeStatus() for the most frequent codes. Unlike Abseil's functions with the same
+// names, they format the message.
+template <typename... Args>
+Status InvalidArgumentError(fmt::format_string<Args...> format, Args&&... args) {
+  return Status(StatusCode::kInvalidArgument, fmt::format(format, std::forward<Args>(args)...));
+}
+template <typename... Args>
+Status FailedPreconditionError(fmt::format_string<Args...> format, Args&&... args) {
+  return Status(StatusCode::kFailedPrecondition, fmt::format(format, std::forward<Args>(args)...));
+}
+template <typename... Args>
+Status DataLossError(fmt::format_string<Args...> format, Args&&... args) {
+  return Status(StatusCode::kDataLoss, fmt::format(format, std::forward<Args>(args)...));
+}
+template <typename... Args>
+Status UnavailableError(fmt::format_string<Args...> format, Args&&... args) {
+  return Status(StatusCode::kUnavailable, fmt::format(format, std::forward<Args>(args)...));
+}
+
 // Returns the message of `status` as a std::string_view. In Debian's Abseil, absl::string_view is a distinct
 // type.
 inline std::string_view Message(const Status& status) {

@@ -12,7 +12,7 @@ constexpr absl::string_view kRefusedPayload = "dohle/refused";
 bool IsRefused(const Status& status) { return status.GetPayload(kRefusedPayload).has_value(); }
 
 Status Refused(const Endpoint& endpoint) {
-  Status status = MakeStatus(StatusCode::kUnavailable, "{} refused the connection", ToString(endpoint));
+  Status status = UnavailableError("{} refused the connection", ToString(endpoint));
   status.SetPayload(kRefusedPayload, absl::Cord());
   return status;
 }
@@ -32,8 +32,7 @@ Task<StatusOr<size_t>> ReadSome(Connection& connection, char* buffer, size_t n) 
       case IoResult::Kind::kEndOfStream:
         co_return size_t{0};
       case IoResult::Kind::kFailed:
-        co_return MakeStatus(StatusCode::kUnavailable, "the connection to {} was lost",
-                             ToString(connection.peer()));
+        co_return UnavailableError("the connection to {} was lost", ToString(connection.peer()));
       case IoResult::Kind::kWouldBlock:
         break;
     }
@@ -46,7 +45,7 @@ Task<Status> ReadExactly(Connection& connection, char* buffer, size_t n) {
     StatusOr<size_t> got = co_await ReadSome(connection, buffer, n);
     if (!got.ok()) co_return got.status();
     if (*got == 0) {
-      co_return MakeStatus(StatusCode::kUnavailable, "{} closed the connection", ToString(connection.peer()));
+      co_return UnavailableError("{} closed the connection", ToString(connection.peer()));
     }
     buffer += *got;
     n -= *got;
@@ -62,8 +61,7 @@ Task<Status> WriteAll(Connection& connection, std::string_view data) {
     } else if (result.kind == IoResult::Kind::kWouldBlock) {
       co_await Writable{&connection};
     } else {
-      co_return MakeStatus(StatusCode::kUnavailable, "the connection to {} was lost",
-                           ToString(connection.peer()));
+      co_return UnavailableError("the connection to {} was lost", ToString(connection.peer()));
     }
   }
   co_return OkStatus();

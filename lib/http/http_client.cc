@@ -14,8 +14,8 @@ namespace {
 constexpr size_t kMaxHeadBytes = size_t{16} << 10;
 constexpr size_t kReadBytes = size_t{16} << 10;
 
-Status Incomplete() { return MakeStatus(StatusCode::kFailedPrecondition, "the response is incomplete"); }
-Status NoHttp() { return MakeStatus(StatusCode::kUnavailable, "the response is not valid HTTP"); }
+Status Incomplete() { return FailedPreconditionError("the response is incomplete"); }
+Status NoHttp() { return UnavailableError("the response is not valid HTTP"); }
 
 std::optional<std::string_view> FieldOf(std::string_view head, std::string_view name) {
   while (!head.empty()) {
@@ -104,7 +104,7 @@ env::Task<StatusOr<HttpClientResponse>> PassBody(env::Connection& connection, He
     const StatusOr<size_t> got = co_await env::ReadSome(connection, buffer.data(), buffer.size());
     if (!got.ok()) co_return got.status();
     if (*got == 0 && !head.length) co_return response;
-    if (*got == 0) co_return MakeStatus(StatusCode::kUnavailable, "the response was truncated");
+    if (*got == 0) co_return UnavailableError("the response was truncated");
     piece = std::string_view(buffer).substr(0, *got);
   }
 }
@@ -130,7 +130,7 @@ env::Task<StatusOr<HttpClientResponse>> ReadHttpResponse(env::Connection& connec
       response->body.clear();
     }
     if (response.ok() || response.status().code() != StatusCode::kFailedPrecondition) co_return response;
-    if (*got == 0) co_return MakeStatus(StatusCode::kUnavailable, "the response was truncated");
+    if (*got == 0) co_return UnavailableError("the response was truncated");
   }
 }
 
@@ -169,7 +169,7 @@ env::Task<StatusOr<HttpClientResponse>> HttpGet(env::Transport& transport, env::
   if (!options.post_body.empty()) request += fmt::format("Content-Length: {}\r\n", options.post_body.size());
   request += "\r\n" + options.post_body;
   const Status written = co_await env::WriteAll(**connection, request);
-  StatusOr<HttpClientResponse> response = MakeStatus(StatusCode::kUnavailable, "{}", Message(written));
+  StatusOr<HttpClientResponse> response = UnavailableError("{}", Message(written));
   if (written.ok()) response = co_await ReadHttpResponse(**connection, options);
   if (deadline.passed())
     co_return MakeStatus(StatusCode::kDeadlineExceeded, "{} did not respond in time",

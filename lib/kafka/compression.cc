@@ -107,7 +107,7 @@ StatusOr<std::string> Compress(Codec codec, std::string_view data, int level) {
     case Codec::kZstd:
       return CompressZstd(data, level);
   }
-  return MakeStatus(StatusCode::kInvalidArgument, "unknown codec {}", static_cast<int>(codec));
+  return InvalidArgumentError("unknown codec {}", static_cast<int>(codec));
 }
 
 StatusOr<std::string> Decompress(Codec codec, std::string_view data, size_t max_size) {

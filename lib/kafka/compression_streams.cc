@@ -19,7 +19,7 @@ namespace {
 constexpr int kMaxZstdWindowLog = 27;
 
 Status Malformed(std::string_view codec, std::string_view what) {
-  return MakeStatus(StatusCode::kInvalidArgument, "malformed {} data: {}", codec, what);
+  return InvalidArgumentError("malformed {} data: {}", codec, what);
 }
 
 class Stored : public Decompressor {
@@ -266,7 +266,7 @@ StatusOr<std::unique_ptr<Decompressor>> Decompressor::Open(Codec codec, std::str
     case Codec::kZstd:
       return Opened<Zstd>(data);
   }
-  return MakeStatus(StatusCode::kInvalidArgument, "unknown codec {}", static_cast<int>(codec));
+  return InvalidArgumentError("unknown codec {}", static_cast<int>(codec));
 }
 
 }  // namespace dohle::kafka

@@ -16,8 +16,7 @@ constexpr int64_t kMaxStringLength = std::numeric_limits<int16_t>::max();
 
 absl::Status Reader::status() const {
   if (ok()) return absl::OkStatus();
-  return MakeStatus(StatusCode::kInvalidArgument, "malformed message: {} at byte {}", error_,
-                    error_position_);
+  return InvalidArgumentError("malformed message: {} at byte {}", error_, error_position_);
 }
 
 void Reader::Fail(const char* error) {

@@ -36,10 +36,8 @@ std::vector<RecordHeader> EncodedHeaders::Decode() const {
 
 StatusOr<RecordReader> RecordReader::Open(const RecordBatchView& batch, size_t max_size) {
   const std::optional<Codec> codec = batch.codec();
-  if (!codec.has_value())
-    return MakeStatus(StatusCode::kInvalidArgument, "unknown codec {}", batch.attributes() & kCodecMask);
-  if (batch.record_count() < 0)
-    return MakeStatus(StatusCode::kInvalidArgument, "invalid record count {}", batch.record_count());
+  if (!codec.has_value()) return InvalidArgumentError("unknown codec {}", batch.attributes() & kCodecMask);
+  if (batch.record_count() < 0) return InvalidArgumentError("invalid record count {}", batch.record_count());
   RecordReader reader(batch, max_size);
   if (*codec == Codec::kNone) {
     reader.available_ = batch.payload();
@@ -51,8 +49,8 @@ StatusOr<RecordReader> RecordReader::Open(const RecordBatchView& batch, size_t m
 
 bool RecordReader::Fail(std::string_view what) {
   if (status_.ok()) {
-    status_ = MakeStatus(StatusCode::kInvalidArgument, "record {} of the batch at offset {}: {}", index_,
-                         batch_.base_offset().value(), what);
+    status_ = InvalidArgumentError("record {} of the batch at offset {}: {}", index_,
+                                   batch_.base_offset().value(), what);
   }
   return false;
 }

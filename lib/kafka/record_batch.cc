@@ -18,7 +18,7 @@ void UpdateCrc(char* batch) {
 }
 
 Status Invalid(std::string_view what, int64_t value) {
-  return MakeStatus(StatusCode::kInvalidArgument, "record batch: {} ({})", what, value);
+  return InvalidArgumentError("record batch: {} ({})", what, value);
 }
 
 }  // namespace
@@ -58,8 +58,8 @@ uint32_t RecordBatchView::ComputeCrc() const { return Crc32c(bytes().substr(kAtt
 Status CheckCrc(const RecordBatchView& batch) {
   const uint32_t computed = batch.ComputeCrc();
   if (computed == batch.crc()) return OkStatus();
-  return MakeStatus(StatusCode::kDataLoss, "record batch at offset {}: CRC is {:08x}, computed {:08x}",
-                    batch.base_offset().value(), batch.crc(), computed);
+  return DataLossError("record batch at offset {}: CRC is {:08x}, computed {:08x}",
+                       batch.base_offset().value(), batch.crc(), computed);
 }
 
 Status CheckHeader(const RecordBatchView& batch) {

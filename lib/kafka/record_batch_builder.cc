@@ -130,8 +130,7 @@ StatusOr<std::string> RecordBatchBuilder::Build() {
   // The lengths of the batch, of its records and of their fields are all 32-bit numbers. Half of their range
   // leaves room for a codec that makes the records larger.
   if (size() > size_t{std::numeric_limits<int32_t>::max()} / 2) {
-    return MakeStatus(StatusCode::kInvalidArgument, "a record batch of {} bytes is too large to encode",
-                      size());
+    return InvalidArgumentError("a record batch of {} bytes is too large to encode", size());
   }
   std::string payload = std::move(records_);
   if (options_.codec != Codec::kNone) {

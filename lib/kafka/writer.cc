@@ -8,7 +8,7 @@ namespace dohle::kafka {
 namespace {
 
 absl::Status EncodingFailure(const char* reason) {
-  return MakeStatus(StatusCode::kInvalidArgument, "the message cannot be encoded because {}", reason);
+  return InvalidArgumentError("the message cannot be encoded because {}", reason);
 }
 
 }  // namespace
@@ -38,8 +38,7 @@ absl::StatusOr<std::string> Flatten(const EncodedMessage& message) {
     flat.resize(start + slice.length);
     DOHLE_ASSIGN_OR_RETURN(const size_t n,
                            slice.file->ReadAt(slice.position, flat.data() + start, slice.length));
-    if (n != slice.length)
-      return MakeStatus(StatusCode::kDataLoss, "file ends {} bytes early", slice.length - n);
+    if (n != slice.length) return DataLossError("file ends {} bytes early", slice.length - n);
   }
   flat.append(message.bytes, done);
   return flat;

@@ -192,7 +192,7 @@ StatusOr<SecurityContext::Accepted> SecurityContext::Accept(const Keytab& keytab
   if (!keytab.path.empty()) store.push_back({"keytab", keytab.path.c_str()});
   GssCredential credential;
   if (const Status read = AcquireCredential(own_name.value, GSS_C_ACCEPT, store, credential); !read.ok())
-    return MakeStatus(StatusCode::kUnavailable, "the keytab cannot be used: {}", Message(read));
+    return UnavailableError("the keytab cannot be used: {}", Message(read));
   OM_uint32 minor = 0;
   OM_uint32 flags = 0;
   gss_buffer_desc input = BufferOf(token);

@@ -48,7 +48,7 @@ class SharedTickets {
   // Returns the first token for `host`. It blocks.
   StatusOr<std::string> Initiate(SecurityContext& context, const std::string& host) {
     std::unique_lock<std::mutex> lock(mutex_);
-    if (tickets_ == nullptr) return absl::UnavailableError("this node has no Kerberos ticket yet");
+    if (tickets_ == nullptr) return UnavailableError("this node has no Kerberos ticket yet");
     // The attempts that have queued up behind a silent KDC must not each wait for it again.
     const auto failed = failures_.find(host);
     if (failed != failures_.end() && clock_.Now() < failed->second.retry_time) return failed->second.status;
@@ -147,9 +147,9 @@ class GssapiClient : public sasl::ClientMechanism {
   env::Task<Status> Start(env::Executor& executor) override {
     const StatusOr<absl::Duration> lifetime = co_await LogIn();
     if (!lifetime.ok() && lifetime.status().code() != StatusCode::kUnavailable) {
-      co_return MakeStatus(StatusCode::kInvalidArgument,
-                           "Failed to log in to Kerberos as {}: {}. Check krb5.conf and the keytab.",
-                           principal(), Message(lifetime.status()));
+      co_return InvalidArgumentError(
+          "Failed to log in to Kerberos as {}: {}. Check krb5.conf and the keytab.", principal(),
+          Message(lifetime.status()));
     }
     env::Spawn(executor, Renew(PlanNextLogin(lifetime), running_.Take()));
     co_return OkStatus();

@@ -122,8 +122,7 @@ class GssapiServer : public sasl::ServerMechanism {
     return env::RunBlocking<Status>(pool_, [settings = settings_] {
       const StatusOr<RealmSettings> realm = CheckKeytab(settings->keytab);
       if (!realm.ok()) {
-        return MakeStatus(
-            StatusCode::kInvalidArgument,
+        return InvalidArgumentError(
             "Failed to load the Kerberos key of {}: {}. Check krb5.conf, and the options keyTab and "
             "principal of the JAAS entry.",
             settings->keytab.principal, Message(realm.status()));

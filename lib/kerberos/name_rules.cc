@@ -17,7 +17,7 @@ bool TakePrefix(std::string_view& rest, std::string_view prefix) {
 // Removes the text up to and including `end` from `rest`, and returns it without `end`.
 StatusOr<std::string_view> TakeUntil(std::string_view& rest, char end) {
   const size_t at = rest.find(end);
-  if (at == std::string_view::npos) return MakeStatus(StatusCode::kInvalidArgument, "a '{}' is missing", end);
+  if (at == std::string_view::npos) return InvalidArgumentError("a '{}' is missing", end);
   const std::string_view part = rest.substr(0, at);
   rest.remove_prefix(at + 1);
   return part;
@@ -63,16 +63,15 @@ StatusOr<NameRules::Rule> NameRules::ParseRule(std::string_view rest) {
   Rule rule;
   rule.is_default = rest == "DEFAULT";
   if (rule.is_default) return rule;
-  if (!TakePrefix(rest, "RULE:["))
-    return absl::InvalidArgumentError("it must be DEFAULT or start with RULE:[");
+  if (!TakePrefix(rest, "RULE:[")) return InvalidArgumentError("it must be DEFAULT or start with RULE:[");
   DOHLE_ASSIGN_OR_RETURN(const std::string_view count, TakeUntil(rest, ':'));
   const int32_t components = ParseJavaInt(count).value_or(-1);
   if (components < 0 || components > 255)
-    return absl::InvalidArgumentError("the number of components must follow the bracket");
+    return InvalidArgumentError("the number of components must follow the bracket");
   rule.components = static_cast<size_t>(components);
   DOHLE_ASSIGN_OR_RETURN(rule.format, TakeUntil(rest, ']'));
   if (!ExpandFormat(rule.format, std::vector<std::string_view>(rule.components + 1)))
-    return MakeStatus(StatusCode::kInvalidArgument, "its format may refer only to $0 up to ${}", components);
+    return InvalidArgumentError("its format may refer only to $0 up to ${}", components);
   if (TakePrefix(rest, "(")) {
     DOHLE_ASSIGN_OR_RETURN(rule.filter, TakePattern(rest, ')'));
   }
@@ -85,7 +84,7 @@ StatusOr<NameRules::Rule> NameRules::ParseRule(std::string_view rest) {
   rule.to_lower = rest == "L";
   rule.to_upper = rest == "U";
   if (rest.empty() || rule.to_lower || rule.to_upper) return rule;
-  return MakeStatus(StatusCode::kInvalidArgument, "\"{}\" is not expected", rest);
+  return InvalidArgumentError("\"{}\" is not expected", rest);
 }
 
 StatusOr<NameRules> NameRules::Parse(const std::vector<std::string>& rules) {
@@ -94,8 +93,7 @@ StatusOr<NameRules> NameRules::Parse(const std::vector<std::string>& rules) {
     if (text.empty()) continue;
     StatusOr<Rule> rule = ParseRule(text);
     if (!rule.ok()) {
-      return MakeStatus(StatusCode::kInvalidArgument, "the rule \"{}\" is invalid: {}", text,
-                        Message(rule.status()));
+      return InvalidArgumentError("the rule \"{}\" is invalid: {}", text, Message(rule.status()));
     }
     parsed.rules_.push_back(*std::move(rule));
   }

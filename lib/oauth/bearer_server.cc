@@ -32,8 +32,8 @@ class BearerServer final : public sasl::ServerMechanism {
     if (options_.keys.url.scheme == Url::Scheme::kFile) {
       const StatusOr<absl::Duration> loaded = co_await LoadKeys();
       if (!loaded.ok()) {
-        co_return MakeStatus(StatusCode::kInvalidArgument, "Failed to read the OAuth keys from {}: {}.",
-                             options_.keys.url.ToString(), Message(loaded.status()));
+        co_return InvalidArgumentError("Failed to read the OAuth keys from {}: {}.",
+                                       options_.keys.url.ToString(), Message(loaded.status()));
       }
     }
     refresher_.Start(executor);
@@ -48,8 +48,7 @@ class BearerServer final : public sasl::ServerMechanism {
     const bool refreshed = co_await refresher_.DemandAndWait();
     valid = co_await ValidateWithCurrentKeys(token);
     if (refreshed || valid.status().code() != StatusCode::kNotFound) co_return valid;
-    co_return MakeStatus(StatusCode::kUnavailable, "{}, and the keys could not be fetched",
-                         Message(valid.status()));
+    co_return UnavailableError("{}, and the keys could not be fetched", Message(valid.status()));
   }
 
   // A token that is valid only thanks to the clock skew would otherwise get a session that has already ended.

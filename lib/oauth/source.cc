@@ -110,8 +110,7 @@ env::Task<StatusOr<std::string>> Fetch(env::Env& env, const Source& source, http
                                 std::move(request));
   DOHLE_CO_ASSIGN_OR_RETURN(http::HttpClientResponse response, co_await std::move(exchange));
   if (response.status != 200)
-    co_return MakeStatus(StatusCode::kUnavailable, "the server responded with the HTTP status {}",
-                         response.status);
+    co_return UnavailableError("the server responded with the HTTP status {}", response.status);
   co_return std::move(response.body);
 }
 

@@ -52,15 +52,15 @@ std::string DescribeProposal(const Proposal& proposal, const std::vector<Report>
 StatusOr<Proposal> Propose(const std::vector<Report>& reports, std::set<int32_t> expected,
                            int64_t used_generation) {
   if (const auto leader = std::ranges::find(reports, true, &Report::leads); leader != reports.end()) {
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "The metadata quorum needs no recovery, because node {} leads it.", leader->node);
+    return FailedPreconditionError("The metadata quorum needs no recovery, because node {} leads it.",
+                                   leader->node);
   }
   const auto best = std::ranges::max_element(reports, {}, [](const Report& node) {
     return std::tuple(node.generation(), node.last_epoch, node.end_offset, node.controller, -node.node);
   });
   if (best == reports.end() || best->end_offset == 0) {
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "No node that responds has the metadata. Start a node whose volume has survived.");
+    return FailedPreconditionError(
+        "No node that responds has the metadata. Start a node whose volume has survived.");
   }
   Proposal proposal{.request = {.generation = std::max(used_generation, best->generation()) + 1,
                                 .survivor = best->node,
@@ -76,10 +76,10 @@ StatusOr<Proposal> Propose(const std::vector<Report>& reports, std::set<int32_t>
   }
   const size_t majority = best->voters.size() / 2 + 1;
   if (voting.size() >= majority) {
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "The metadata quorum needs no recovery, because {} of {} voters can elect a leader. If "
-                      "they do not, check their logs and the network between them.",
-                      voting.size(), best->voters.size());
+    return FailedPreconditionError(
+        "The metadata quorum needs no recovery, because {} of {} voters can elect a leader. If "
+        "they do not, check their logs and the network between them.",
+        voting.size(), best->voters.size());
   }
   size_t possible = voting.size();
   for (const int32_t id : proposal.silent) possible += best->voters.count(id);

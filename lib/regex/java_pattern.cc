@@ -90,8 +90,7 @@ void AppendReplacement(const RE2& pattern, std::string_view rest, const std::vec
 StatusOr<JavaPattern> JavaPattern::Compile(std::string_view pattern) {
   auto compiled = std::make_shared<const RE2>(ToRe2Syntax(pattern), QuietRe2Options());
   if (compiled->ok()) return JavaPattern(std::move(compiled));
-  return MakeStatus(StatusCode::kInvalidArgument, "the pattern must have the syntax of RE2 ({})",
-                    compiled->error());
+  return InvalidArgumentError("the pattern must have the syntax of RE2 ({})", compiled->error());
 }
 
 StatusOr<JavaPattern> JavaPattern::CompileUntrusted(std::string_view pattern) {
@@ -105,7 +104,7 @@ StatusOr<JavaPattern> JavaPattern::CompileUntrusted(std::string_view pattern) {
   if (compiled->error_code() == RE2::ErrorMissingBracket) reason = "missing closing ]";
   if (compiled->error_code() == RE2::ErrorMissingParen) reason = "missing closing )";
   if (compiled->error_code() == RE2::ErrorBadPerlOp) reason = "invalid or unsupported Perl syntax";
-  return MakeStatus(StatusCode::kInvalidArgument, "{}", reason);
+  return InvalidArgumentError("{}", reason);
 }
 
 size_t JavaPattern::program_size() const { return static_cast<size_t>(compiled_->ProgramSize()); }

@@ -50,8 +50,8 @@ class JaasScanner {
   }
 
   Status Expected(std::string_view what) const {
-    return MakeStatus(StatusCode::kInvalidArgument, "line {} has a syntax error: expected {}",
-                      1 + std::ranges::count(text_.substr(0, at_), '\n'), what);
+    return InvalidArgumentError("line {} has a syntax error: expected {}",
+                                1 + std::ranges::count(text_.substr(0, at_), '\n'), what);
   }
 
  private:

@@ -89,17 +89,14 @@ StatusOr<PlainMessage> ParsePlainMessage(std::string_view token) {
   // Apache Kafka stops counting at four.
   const auto parts = std::min<std::ptrdiff_t>(1 + std::ranges::count(token, '\0'), 4);
   if (parts != 3) {
-    return MakeStatus(StatusCode::kInvalidArgument, "Invalid SASL/PLAIN response: expected 3 tokens, got {}",
-                      parts);
+    return InvalidArgumentError("Invalid SASL/PLAIN response: expected 3 tokens, got {}", parts);
   }
   const size_t first = token.find('\0');
   const size_t second = token.rfind('\0');
   const PlainMessage message{token.substr(0, first), token.substr(first + 1, second - first - 1),
                              token.substr(second + 1)};
-  if (message.user.empty())
-    return absl::InvalidArgumentError("Authentication failed: username not specified");
-  if (message.password.empty())
-    return absl::InvalidArgumentError("Authentication failed: password not specified");
+  if (message.user.empty()) return InvalidArgumentError("Authentication failed: username not specified");
+  if (message.password.empty()) return InvalidArgumentError("Authentication failed: password not specified");
   return message;
 }
 

@@ -23,7 +23,7 @@ constexpr long kMaxPeerChainBytes = 32 * 1024;
 constexpr size_t kMaxAnnouncedAuthorities = 100;
 
 Status OpenSslRejected(std::string_view what) {
-  return MakeStatus(StatusCode::kInvalidArgument, "{} cannot be used: {}", what, TakeOpenSslError());
+  return InvalidArgumentError("{} cannot be used: {}", what, TakeOpenSslError());
 }
 
 Status SetVersionsAndCiphers(SSL_CTX* context, const ContextOptions& options) {
@@ -32,15 +32,14 @@ Status SetVersionsAndCiphers(SSL_CTX* context, const ContextOptions& options) {
   for (const std::string& suite : options.cipher_suites) {
     if (suite == "TLS_EMPTY_RENEGOTIATION_INFO_SCSV") continue;  // Java lists this signal as a suite.
     const std::string_view name = OPENSSL_cipher_name(suite.c_str());
-    if (name == "(NONE)")
-      return MakeStatus(StatusCode::kInvalidArgument, "the cipher suite {} is not supported", suite);
+    if (name == "(NONE)") return InvalidArgumentError("the cipher suite {} is not supported", suite);
     std::string& list = suite.find("_WITH_") == std::string::npos ? tls13 : tls12;
     list.append(list.empty() ? "" : ":").append(name);
   }
   const bool use_tls12 = options.tls12 && !tls12.empty();
   const bool use_tls13 = options.tls13 && !tls13.empty();
   if (!use_tls12 && !use_tls13)
-    return absl::InvalidArgumentError("none of the cipher suites belongs to an enabled protocol version");
+    return InvalidArgumentError("none of the cipher suites belongs to an enabled protocol version");
   SSL_CTX_set_min_proto_version(context, use_tls12 ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_max_proto_version(context, use_tls13 ? TLS1_3_VERSION : TLS1_2_VERSION);
   if ((use_tls12 && SSL_CTX_set_cipher_list(context, (tls12 + ":!aNULL:!eNULL").c_str()) != 1) ||
@@ -61,7 +60,7 @@ Status SetIdentity(SSL_CTX* context, const Identity& identity) {
     if (&der != &identity.chain.front()) {
       if (SSL_CTX_add1_chain_cert(context, certificate.get()) != 1) return OpenSslRejected("the chain");
     } else if (X509_check_private_key(certificate.get(), key.get()) != 1) {
-      return absl::InvalidArgumentError("the private key does not belong to the first certificate");
+      return InvalidArgumentError("the private key does not belong to the first certificate");
     } else if (SSL_CTX_use_certificate(context, certificate.get()) != 1 ||
                SSL_CTX_use_PrivateKey(context, key.get()) != 1) {
       return OpenSslRejected("the certificate");

@@ -62,8 +62,7 @@ std::string FormatAttribute(const X509_NAME_ENTRY* entry) {
 
 StatusOr<std::string> JavaDistinguishedName(std::string_view der) {
   const Owned<X509_NAME, X509_NAME_free> name(FromDer(d2i_X509_NAME, der));
-  if (name == nullptr)
-    return MakeStatus(StatusCode::kInvalidArgument, "the name is invalid: {}", TakeOpenSslError());
+  if (name == nullptr) return InvalidArgumentError("the name is invalid: {}", TakeOpenSslError());
   std::vector<std::string> components;
   int previous_set = -1;
   for (int i = 0; i < X509_NAME_entry_count(name.get()); ++i) {

@@ -16,10 +16,10 @@ namespace {
 
 StatusOr<StoreEntries> ParseAnyFormat(std::string_view content, const StorePasswords& passwords,
                                       StoreUse use) {
-  if (content.empty()) return absl::InvalidArgumentError("it is empty");
+  if (content.empty()) return InvalidArgumentError("it is empty");
   if (content.starts_with("\xFE\xED\xFE\xED")) return ParseJks(content, passwords, use);
   if (content.starts_with("\xCE\xCE\xCE\xCE")) {
-    return absl::InvalidArgumentError(
+    return InvalidArgumentError(
         "the JCEKS format is not supported; convert the store with keytool -importkeystore -deststoretype "
         "PKCS12");
   }
@@ -59,9 +59,9 @@ std::vector<std::string> AlternativeNamesOf(const X509* certificate) {
 
 StatusOr<Identity> ParseKeyStore(std::string_view content, const StorePasswords& passwords) {
   DOHLE_ASSIGN_OR_RETURN(StoreEntries entries, ParseStore(content, passwords, StoreUse::kKeyStore));
-  if (entries.identity.private_key.empty()) return absl::InvalidArgumentError("it contains no private key");
+  if (entries.identity.private_key.empty()) return InvalidArgumentError("it contains no private key");
   if (entries.identity.chain.empty())
-    return absl::InvalidArgumentError("it contains no certificate for its private key");
+    return InvalidArgumentError("it contains no certificate for its private key");
   return std::move(entries.identity);
 }
 
@@ -69,14 +69,13 @@ StatusOr<std::vector<std::string>> ParseTrustStore(std::string_view content,
                                                    const std::optional<std::string>& password) {
   const StorePasswords passwords{password, std::nullopt};
   DOHLE_ASSIGN_OR_RETURN(StoreEntries entries, ParseStore(content, passwords, StoreUse::kTrustStore));
-  if (entries.trusted.empty()) return absl::InvalidArgumentError("it contains no trusted certificate");
+  if (entries.trusted.empty()) return InvalidArgumentError("it contains no trusted certificate");
   return std::move(entries.trusted);
 }
 
 StatusOr<CertificateInfo> DescribeCertificate(std::string_view der) {
   const OwnedCertificate certificate(FromDer(d2i_X509, der));
-  if (certificate == nullptr)
-    return MakeStatus(StatusCode::kInvalidArgument, "a certificate is invalid: {}", TakeOpenSslError());
+  if (certificate == nullptr) return InvalidArgumentError("a certificate is invalid: {}", TakeOpenSslError());
   CertificateInfo info;
   DOHLE_ASSIGN_OR_RETURN(
       info.subject, JavaDistinguishedName(ToDer(i2d_X509_NAME, X509_get_subject_name(certificate.get()))));

@@ -36,7 +36,7 @@ StatusOr<PrincipalMapper> PrincipalMapper::Parse(std::string_view rules) {
   while (!rest.empty()) {
     const std::string_view start = rest;
     const auto invalid = [&](std::string_view reason) {
-      return MakeStatus(StatusCode::kInvalidArgument, "the rule at \"{}\" is invalid: {}", start, reason);
+      return InvalidArgumentError("the rule at \"{}\" is invalid: {}", start, reason);
     };
     if (rest.starts_with(kRulePrefix)) {
       rest.remove_prefix(kRulePrefix.size());

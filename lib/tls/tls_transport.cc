@@ -26,8 +26,8 @@ env::Task<StatusOr<std::unique_ptr<env::Connection>>> TlsTransport::Connect(env:
   // Most callers retry silently, but only an administrator can repair a certificate.
   log::LimitedWarning("tls", "The TLS handshake with {} failed: {}.", env::ToString(endpoint),
                       Message(status));
-  co_return MakeStatus(StatusCode::kUnavailable, "the TLS handshake with {} failed: {}",
-                       env::ToString(endpoint), Message(status));
+  co_return UnavailableError("the TLS handshake with {} failed: {}", env::ToString(endpoint),
+                             Message(status));
 }
 
 }  // namespace dohle::tls

@@ -72,7 +72,7 @@ Status RestoreGroup(std::string_view value_bytes, ClassicGroup* group) {
   kafka::GroupMetadataValue value;
   DOHLE_RETURN_IF_ERROR(kafka::DecodeVersionPrefixed(value_bytes, &value));
   if (!value.members.empty() && !value.protocol) {
-    return MakeStatus(StatusCode::kDataLoss, "the record has members but no protocol");
+    return DataLossError("the record has members but no protocol");
   }
   std::optional<std::string> protocol_type;
   if (!value.protocol_type.empty()) protocol_type.emplace(value.protocol_type.view());
@@ -82,7 +82,7 @@ Status RestoreGroup(std::string_view value_bytes, ClassicGroup* group) {
   for (const auto& written : value.members) {
     if (group->FindMember(written.member_id) != nullptr ||
         (written.group_instance_id && group->StaticMemberId(*written.group_instance_id) != nullptr)) {
-      return MakeStatus(StatusCode::kDataLoss, "two members have the same member id or instance id");
+      return DataLossError("two members have the same member id or instance id");
     }
     group->AddMember(ToMember(written, value.protocol->view()), value.protocol_type);
   }

@@ -21,7 +21,7 @@ Status ReplayControl(const kafka::RecordBatchView& batch, std::string_view key, 
 }
 
 Status ReplayRecord(const kafka::RecordBatchView& batch, const kafka::Record& record, ReplayTarget* shard) {
-  if (!record.key) return MakeStatus(StatusCode::kDataLoss, "the record has no key");
+  if (!record.key) return DataLossError("the record has no key");
   if (batch.is_control()) return ReplayControl(batch, *record.key, shard);
   return shard->Replay(record.offset, batch.producer_id(), *record.key, record.value);
 }
@@ -65,13 +65,13 @@ Status ReplayBatches(std::string_view batches, ReplayTarget* shard, UnreadableRe
     // The checksum does not cover the base offset, so an impossible value means that this copy is damaged.
     const int64_t base_offset = batch->base_offset().value();
     if (base_offset < 0 || base_offset >= INT64_MAX - INT32_MAX) {
-      return MakeStatus(StatusCode::kDataLoss, "a batch has the invalid base offset {}", base_offset);
+      return DataLossError("a batch has the invalid base offset {}", base_offset);
     }
     const Status replayed = ReplayBatch(*batch, shard, unreadable);
     if (!replayed.ok() && unreadable != nullptr) unreadable->Add(batch->base_offset(), replayed);
   }
   DOHLE_RETURN_IF_ERROR(cursor.status());
-  if (!cursor.rest().empty()) return MakeStatus(StatusCode::kDataLoss, "the last batch is incomplete");
+  if (!cursor.rest().empty()) return DataLossError("the last batch is incomplete");
   return OkStatus();
 }
 
@@ -85,15 +85,15 @@ env::Task<Status> ReplayPartition(const ShardParts& parts, PartitionIndex partit
     if (!chunk.ok()) {
       // Other errors do not indicate damaged data, so they are reported as temporary.
       if (chunk.status().code() == StatusCode::kDataLoss) co_return chunk.status();
-      co_return MakeStatus(StatusCode::kUnavailable, "{}", Message(chunk.status()));
+      co_return UnavailableError("{}", Message(chunk.status()));
     }
     absl::AnyInvocable<Status()> replay = [&chunk, shard, unreadable] {
       return ReplayBatches(chunk->batches, shard, unreadable);
     };
     const Status replayed = co_await env::RunBlocking<Status>(parts.blocking_pool, std::move(replay));
-    if (!replayed.ok()) co_return MakeStatus(StatusCode::kDataLoss, "{}", Message(replayed));
+    if (!replayed.ok()) co_return DataLossError("{}", Message(replayed));
     if (chunk->next_offset <= next && !chunk->at_end) {
-      co_return MakeStatus(StatusCode::kDataLoss, "the read at offset {} returned no records", next.value());
+      co_return DataLossError("the read at offset {} returned no records", next.value());
     }
     next = chunk->next_offset;
     at_end = chunk->at_end;

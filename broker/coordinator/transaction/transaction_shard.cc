@@ -70,7 +70,7 @@ TransactionShard::TransactionShard(const TransactionConfig& config, TransactionH
 Status TransactionShard::Replay(Offset, ProducerId, std::string_view key,
                                 std::optional<std::string_view> value) {
   DOHLE_ASSIGN_OR_RETURN(const std::string_view id, DecodeTransactionKey(key));
-  if (id.empty()) return MakeStatus(StatusCode::kDataLoss, "the transactional id is empty");
+  if (id.empty()) return DataLossError("the transactional id is empty");
   if (!value) {
     table_.Set(id, std::nullopt, kLoaded);
     return OkStatus();
@@ -78,7 +78,7 @@ Status TransactionShard::Replay(Offset, ProducerId, std::string_view key,
   StatusOr<TransactionState> state = DecodeTransactionValue(*value);
   if (!state.ok()) {
     table_.Set(id, std::nullopt, kLoaded);
-    return MakeStatus(StatusCode::kDataLoss, "transactional id {}: {}", ShortId(id), Message(state.status()));
+    return DataLossError("transactional id {}: {}", ShortId(id), Message(state.status()));
   }
   table_.Set(id, *std::move(state), kLoaded);
   return OkStatus();

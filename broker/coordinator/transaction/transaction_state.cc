@@ -111,8 +111,8 @@ StatusOr<TransactionState> DecodeTransactionValue(std::string_view value) {
   DOHLE_RETURN_IF_ERROR(kafka::DecodeVersionPrefixed(value, &decoded));
   if (decoded.producer_id < 0 || decoded.producer_epoch < 0 || decoded.transaction_status < 0 ||
       decoded.transaction_status >= static_cast<int8_t>(TransactionStatus::kDead)) {
-    return MakeStatus(StatusCode::kDataLoss, "producer id {}, epoch {} and status {} are not a valid state",
-                      decoded.producer_id, decoded.producer_epoch, int{decoded.transaction_status});
+    return DataLossError("producer id {}, epoch {} and status {} are not a valid state", decoded.producer_id,
+                         decoded.producer_epoch, int{decoded.transaction_status});
   }
   TransactionState state;
   state.producer_id = ProducerId(decoded.producer_id);

@@ -45,10 +45,10 @@ Status KraftLog::Load() {
   if (options_.on_loaded) options_.on_loaded(images_.image());
   const raft::VoterSet& voters = log_.control().Latest().voters;
   if (voters.voters.empty() && options_.bootstrap_servers.empty()) {
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "{}: no voters are known. Format the directory with --standalone, or set "
-                      "controller.quorum.voters or controller.quorum.bootstrap.servers",
-                      log_.store().directory());
+    return FailedPreconditionError(
+        "{}: no voters are known. Format the directory with --standalone, or set "
+        "controller.quorum.voters or controller.quorum.bootstrap.servers",
+        log_.store().directory());
   }
   // No other node is known that could have a history.
   if (log_.repair().may_be_new() && log_.store().end_offset() == Offset(0) &&
@@ -58,8 +58,7 @@ Status KraftLog::Load() {
   // the tail of the log may be uncommitted. It is replayed again when the high watermark is known.
   if (!voters.IsOnlyVoter(member_.local()) || log_.repair().abstains()) {
     if (options_.transport == nullptr) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "a metadata quorum with several members requires a network transport");
+      return InvalidArgumentError("a metadata quorum with several members requires a network transport");
     }
     images_.Rewind();
     images_.ResetBytesSinceSnapshot();
@@ -180,9 +179,8 @@ void KraftLog::OnLeaderChange(raft::KnownLeader leader, bool led) {
   if (led) {
     images_.Rewind();
     waiters_.FailWrites(
-        MakeStatus(StatusCode::kUnavailable,
-                   "this node is no longer the leader of the metadata quorum, so the change may or "
-                   "may not have been committed"));
+        UnavailableError("this node is no longer the leader of the metadata quorum, so the change may or "
+                         "may not have been committed"));
     NotifyIfDrained();
   }
   notifier_.Notify({leader.id, leader.epoch, std::move(leader.endpoints), /*is_local=*/false});
@@ -249,9 +247,9 @@ QuorumDescription KraftLog::Describe() const {
 
 Status KraftLog::CheckWritable() const {
   if (member_.failed()) {
-    return MakeStatus(StatusCode::kUnavailable, "the metadata log failed: {}", Message(member_.failure()));
+    return UnavailableError("the metadata log failed: {}", Message(member_.failure()));
   }
-  return stopped_ ? MakeStatus(StatusCode::kUnavailable, "the metadata log is stopped") : OkStatus();
+  return stopped_ ? UnavailableError("the metadata log is stopped") : OkStatus();
 }
 
 env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
@@ -264,7 +262,7 @@ env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
     options_.metrics.queue_time_us.Record(absl::ToInt64Microseconds(began - arrived));
     DOHLE_CO_RETURN_IF_ERROR(CheckWritable());
     if (!member_.raft().is_leader()) {
-      co_return MakeStatus(StatusCode::kUnavailable, "this node is not the active controller");
+      co_return UnavailableError("this node is not the active controller");
     }
     DOHLE_CHECK(!images_.in_transaction());  // OnBecomeLeader() has aborted an inherited one.
     const WriteContext context{images_.image(), log_.store().end_offset(), member_.raft().epoch(),
@@ -276,8 +274,7 @@ env::Task<StatusOr<Offset>> KraftLog::Write(Decide decide) {
       // The log is unchanged, and there may be space for the next write.
       if (IsTransientDiskError(appended)) {
         co_await StepDownIfOthersCanLead(appended);
-        co_return MakeStatus(StatusCode::kUnavailable, "the metadata log cannot be written: {}",
-                             Message(appended));
+        co_return UnavailableError("the metadata log cannot be written: {}", Message(appended));
       }
       if (!appended.ok()) {
         member_.Fail(appended);
@@ -497,12 +494,11 @@ env::Task<StatusOr<raft::OffsetAndEpoch>> KraftLog::TakeSnapshot() {
   {
     const env::LaneGuard in_lane = co_await lane_.Enter();
     DOHLE_CO_RETURN_IF_ERROR(CheckWritable());
-    if (snapshots_.in_progress())
-      co_return MakeStatus(StatusCode::kUnavailable, "another snapshot is being written");
+    if (snapshots_.in_progress()) co_return UnavailableError("another snapshot is being written");
     image = cache_.Current();
     if (waiters_.published_end() <= Offset(0) ||
         image->provenance.end_offset() < log_.store().StartOffset()) {
-      co_return MakeStatus(StatusCode::kUnavailable, "nothing is committed yet");
+      co_return UnavailableError("nothing is committed yet");
     }
     control = log_.control().At(image->provenance.end_offset());
     snapshots_.Begin(WallTimeMs());

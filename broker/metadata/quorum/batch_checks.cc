@@ -13,7 +13,7 @@ Status CheckControlRecords(const kafka::RecordBatchView& batch) {
   ControlState state;
   state.voters.voters.emplace_back();
   DOHLE_RETURN_IF_ERROR(ApplyControlBatch(batch, &state));
-  if (state.voters.voters.empty()) return MakeStatus(StatusCode::kDataLoss, "the set of voters is empty");
+  if (state.voters.voters.empty()) return DataLossError("the set of voters is empty");
   return OkStatus();
 }
 
@@ -36,10 +36,9 @@ Status CheckNextBatch(const kafka::RecordBatchView& batch, raft::OffsetAndEpoch 
   if (batch.base_offset() == log_end.offset && batch.partition_leader_epoch() >= log_end.epoch) {
     return OkStatus();
   }
-  return MakeStatus(StatusCode::kDataLoss,
-                    "a batch with offset {} and epoch {} does not follow offset {} and epoch {}",
-                    batch.base_offset().value(), batch.partition_leader_epoch().value(),
-                    log_end.offset.value(), log_end.epoch.value());
+  return DataLossError("a batch with offset {} and epoch {} does not follow offset {} and epoch {}",
+                       batch.base_offset().value(), batch.partition_leader_epoch().value(),
+                       log_end.offset.value(), log_end.epoch.value());
 }
 
 StatusOr<std::string_view> CheckFetchedBatches(std::string_view records, raft::OffsetAndEpoch log_end,
@@ -48,15 +47,15 @@ StatusOr<std::string_view> CheckFetchedBatches(std::string_view records, raft::O
   while (const std::optional<kafka::RecordBatchView> batch = cursor.Next()) {
     DOHLE_RETURN_IF_ERROR(CheckNextBatch(*batch, log_end));
     if (batch->partition_leader_epoch() > leader_epoch) {
-      return MakeStatus(StatusCode::kDataLoss, "a batch has epoch {}, but the leader's epoch is {}",
-                        batch->partition_leader_epoch().value(), leader_epoch.value());
+      return DataLossError("a batch has epoch {}, but the leader's epoch is {}",
+                           batch->partition_leader_epoch().value(), leader_epoch.value());
     }
     DOHLE_RETURN_IF_ERROR(batch->is_control() ? CheckControlRecords(*batch) : CheckMetadataRecords(*batch));
     log_end = {batch->next_offset(), batch->partition_leader_epoch()};
   }
   DOHLE_RETURN_IF_ERROR(cursor.status());
   records.remove_suffix(cursor.rest().size());
-  if (records.empty()) return MakeStatus(StatusCode::kDataLoss, "the response contains no complete batch");
+  if (records.empty()) return DataLossError("the response contains no complete batch");
   return records;
 }
 

@@ -77,8 +77,8 @@ struct SegmentScan {
     // The checksum does not cover the epoch, but every epoch begins with a LeaderChange record.
     wrong_epoch = epoch < end.epoch || (epoch > end.epoch && !batch.is_control() && end.offset != *start);
     if (wrong_epoch) {
-      return MakeStatus(StatusCode::kDataLoss, "a batch with epoch {} cannot follow one with epoch {}",
-                        epoch.value(), end.epoch.value());
+      return DataLossError("a batch with epoch {} cannot follow one with epoch {}", epoch.value(),
+                           end.epoch.value());
     }
     end = {batch.next_offset(), epoch};
     return OkStatus();

@@ -61,8 +61,7 @@ bool LogRepair::CanFetchAgain() const {
 
 Status LogRepair::BeginRepair(const std::string& damage) {
   if (!CanFetchAgain()) {
-    return MakeStatus(
-        StatusCode::kDataLoss,
+    return DataLossError(
         "{}. This node cannot fetch the metadata again, because it does not know of enough other voters to "
         "elect a leader without it. Replace {} with a backup or with a copy from a stopped node that is up "
         "to date, and delete {}. If there is no such copy and the damage is in a .log file, deleting only "

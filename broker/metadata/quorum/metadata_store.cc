@@ -66,9 +66,8 @@ Status MetadataStore::AlignLogWithSnapshot() {
     DOHLE_RETURN_IF_ERROR(log_->AssignEpochStart(latest.epoch, latest.offset));
   }
   if (log_->log_start_offset() <= latest.offset) return OkStatus();
-  return MakeStatus(StatusCode::kDataLoss,
-                    "{}: the log begins at offset {}, but no snapshot covers the earlier records", directory_,
-                    log_->log_start_offset().value());
+  return DataLossError("{}: the log begins at offset {}, but no snapshot covers the earlier records",
+                       directory_, log_->log_start_offset().value());
 }
 
 raft::OffsetAndEpoch MetadataStore::End() const {
@@ -124,8 +123,7 @@ StatusOr<Offset> MetadataStore::Read(Offset from, Offset end, uint64_t max_bytes
     next = batch->next_offset();
   }
   if (next == from) {
-    return MakeStatus(StatusCode::kDataLoss, "{}: there is no complete batch at offset {}", directory_,
-                      next.value());
+    return DataLossError("{}: there is no complete batch at offset {}", directory_, next.value());
   }
   return next;
 }

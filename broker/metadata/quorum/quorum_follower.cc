@@ -285,8 +285,7 @@ env::Task<bool> QuorumFollower::HandleFetchResponse(const Plan& plan, const kafk
                      ? " The volumes of the two nodes belong to different clusters. Compare cluster.id in "
                        "their meta.properties files."
                      : "");
-    co_await ReportFailure(
-        plan, MakeStatus(StatusCode::kInvalidArgument, "the response has the error {}", kafka::Name(error)));
+    co_await ReportFailure(plan, InvalidArgumentError("the response has the error {}", kafka::Name(error)));
     co_return false;
   }
   FetchedRecords fetched{RecordsOf(message), std::nullopt, false};
@@ -420,8 +419,8 @@ env::Task<StatusOr<std::string>> QuorumFollower::HandleChunk(const Plan& plan,
                                                              Download* download) {
   const std::optional<raft::FetchResponse> response = FromWire(message, member_.names());
   if (!response)
-    co_return MakeStatus(StatusCode::kInvalidArgument, "the response has the error {}",
-                         kafka::Name(kafka::ErrorFromCode(message.error_code)));
+    co_return InvalidArgumentError("the response has the error {}",
+                                   kafka::Name(kafka::ErrorFromCode(message.error_code)));
   {
     const env::LaneGuard in_lane = co_await member_.lane().Enter();
     if (!IsStillValid(plan)) co_return PlanChanged();
@@ -431,21 +430,20 @@ env::Task<StatusOr<std::string>> QuorumFollower::HandleChunk(const Plan& plan,
   }
   const auto& chunk = message.topics[0].partitions[0];
   if (response->error != raft::RaftError::kNone)
-    co_return MakeStatus(StatusCode::kFailedPrecondition, "the response has the error {}",
-                         kafka::Name(kafka::ErrorFromCode(chunk.error_code)));
+    co_return FailedPreconditionError("the response has the error {}",
+                                      kafka::Name(kafka::ErrorFromCode(chunk.error_code)));
   const std::string_view bytes = chunk.unaligned_records.contiguous();
   const uint64_t end = download->position + bytes.size();
   const raft::OffsetAndEpoch id{Offset(chunk.snapshot_id.end_offset), LeaderEpoch(chunk.snapshot_id.epoch)};
   if (chunk.size > kMaxFetchedSnapshotBytes) {
-    co_return MakeStatus(StatusCode::kFailedPrecondition,
-                         "the snapshot has {} bytes, and the limit is {} bytes", chunk.size,
-                         kMaxFetchedSnapshotBytes);
+    co_return FailedPreconditionError("the snapshot has {} bytes, and the limit is {} bytes", chunk.size,
+                                      kMaxFetchedSnapshotBytes);
   }
   if (id != download->id || chunk.position != static_cast<int64_t>(download->position) || bytes.empty() ||
       chunk.size < static_cast<int64_t>(end)) {
-    co_return MakeStatus(StatusCode::kFailedPrecondition,
-                         "the leader sent an unexpected chunk of {} bytes (snapshot size {}, position {})",
-                         bytes.size(), chunk.size, chunk.position);
+    co_return FailedPreconditionError(
+        "the leader sent an unexpected chunk of {} bytes (snapshot size {}, position {})", bytes.size(),
+        chunk.size, chunk.position);
   }
   download->complete = chunk.size == static_cast<int64_t>(end);
   co_return std::string(bytes);

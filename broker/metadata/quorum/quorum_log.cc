@@ -204,8 +204,7 @@ Status QuorumLog::CheckSameHistory(const MetadataImage& snapshot) {
 }
 
 Status QuorumLog::OtherHistoryError(std::string_view evidence) const {
-  return MakeStatus(
-      StatusCode::kDataLoss,
+  return DataLossError(
       "The leader of the metadata quorum {0}. This node keeps its data and stops. Controllers may have "
       "started with empty directories or with older copies, so check their log.dirs and metadata.log.dir. To "
       "keep this node's metadata, stop all nodes, replace the metadata log of the other nodes with a copy of "

@@ -127,7 +127,7 @@ env::Task<Status> QuorumMember::Perform(raft::Effects effects, FetchedRecords* f
     fetch_event_.Notify();
   }
   handler_.OnStepped();
-  co_return failed() ? MakeStatus(StatusCode::kUnavailable, "the metadata log failed") : OkStatus();
+  co_return failed() ? UnavailableError("the metadata log failed") : OkStatus();
 }
 
 Status QuorumMember::PerformWithoutWaiting(const raft::Effect& effect, FetchedRecords* fetched,

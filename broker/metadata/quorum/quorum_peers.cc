@@ -10,7 +10,7 @@ env::Task<StatusOr<kafka::client::RawResponse>> QuorumPeers::CallRaw(env::Endpoi
 }
 
 env::Task<StatusOr<QuorumPeers::LinkPtr>> QuorumPeers::Open(env::Endpoint to) {
-  if (closed_) co_return MakeStatus(StatusCode::kUnavailable, "this node is stopping");
+  if (closed_) co_return UnavailableError("this node is stopping");
   // There is no backoff here, because a remembered refusal would report a restarted peer as dead.
   const kafka::client::NodeClientOptions options{
       .connection = {"raft-client", request_timeout_, request_timeout_},

@@ -191,15 +191,15 @@ env::Task<Status> HandleRaiseKraftVersion(QuorumMember& member, int16_t level, b
     case RaftError::kNone:
       co_return OkStatus();
     case RaftError::kVoterNotFound:
-      co_return MakeStatus(StatusCode::kFailedPrecondition,
-                           "Not all voters have reported their directory ids to the active controller yet.");
+      co_return FailedPreconditionError(
+          "Not all voters have reported their directory ids to the active controller yet.");
     case RaftError::kUnsupportedVersion:
-      co_return MakeStatus(StatusCode::kFailedPrecondition, "Not all voters support this version.");
+      co_return FailedPreconditionError("Not all voters support this version.");
     case RaftError::kRequestTimedOut:
       co_return MakeStatus(StatusCode::kDeadlineExceeded,
                            "another voter change is in progress, or this change was not committed in time");
     default:
-      co_return MakeStatus(StatusCode::kUnavailable, "this node is not the active controller");
+      co_return UnavailableError("this node is not the active controller");
   }
 }
 

@@ -71,9 +71,8 @@ env::Task<Status> TruncateLog(const PendingTruncation& pending) {
 env::Task<Status> RestartAtFirstBatch(ReplicaFollower& follower, LeaderEpoch leader_epoch,
                                       std::string_view records, Offset leader_log_start) {
   const FetchPosition position = co_await follower.Position();
-  Status refused =
-      MakeStatus(StatusCode::kInvalidArgument, "the fetched records do not continue at the log end offset {}",
-                 position.fetch_offset.value());
+  Status refused = InvalidArgumentError("the fetched records do not continue at the log end offset {}",
+                                        position.fetch_offset.value());
   if (records.size() < storage::kBatchHeaderBytes) co_return refused;
   const storage::BatchHeader first = storage::DecodeBatchHeader(records.data());
   const bool within =

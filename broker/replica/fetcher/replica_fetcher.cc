@@ -179,7 +179,7 @@ env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
   const SessionResult session = partitions_.plan().OnResponse(response);
   if (session == SessionResult::kBackOff) {
     const auto error = static_cast<kafka::ErrorCode>(response.error_code);
-    OnConnectionLost("fetch request", MakeStatus(StatusCode::kUnavailable, "{}", kafka::Name(error)));
+    OnConnectionLost("fetch request", UnavailableError("{}", kafka::Name(error)));
   }
   if (session != SessionResult::kOk) co_return;
   connect_failures_ = 0;
@@ -292,8 +292,7 @@ env::Task<void> ReplicaFetcher::RunTruncations([[maybe_unused]] std::shared_ptr<
 env::Task<Status> ReplicaFetcher::ListOffsets(std::vector<PendingTruncation>& truncations, LogBound bound) {
   kafka::ListOffsetsRequest request = MakeBoundsRequest(options_.node_id, truncations, bound);
   if (request.topics.empty()) co_return OkStatus();
-  if (!leader_.connected())
-    co_return MakeStatus(StatusCode::kUnavailable, "there is no connection to the leader");
+  if (!leader_.connected()) co_return UnavailableError("there is no connection to the leader");
   const int16_t version = ReplicaListOffsetsVersion(options_.metadata_version());
   const kafka::VersionRange only_version{version, version};
   const auto reply = co_await leader_.Call<kafka::ListOffsetsResponse>(std::move(request), only_version);

@@ -54,9 +54,8 @@ StatusOr<std::span<const char>> SelectBatchesToAppend(std::span<const char> batc
   const bool starts_with_gap = batch->base_offset > log.log_end_offset;
   const bool overlapped = next && next->base_offset < batch->next_offset();
   if (batch->leader_epoch > log.leader_epoch || (starts_with_gap && overlapped)) {
-    return MakeStatus(StatusCode::kDataLoss,
-                      "the batch for offset {} has the implausible base offset {} or leader epoch {}",
-                      log.log_end_offset.value(), batch->base_offset.value(), batch->leader_epoch.value());
+    return DataLossError("the batch for offset {} has the implausible base offset {} or leader epoch {}",
+                         log.log_end_offset.value(), batch->base_offset.value(), batch->leader_epoch.value());
   }
   // The leader has not checked a gap behind skipped batches, so the follower fetches again.
   if (starts_with_gap && skipped) return batches.first(0);

@@ -19,12 +19,12 @@ LocalLog::LocalLog(storage::LoadedLog loaded, Offset high_watermark, env::Blocki
 
 Status LocalLog::NotLeaderError() const {
   if (!offline_.ok()) return offline_;
-  return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not the leader of {}", ToString(name_));
+  return FailedPreconditionError("this broker is not the leader of {}", ToString(name_));
 }
 
 Status LocalLog::UnusableError() const {
   if (!offline_.ok()) return offline_;
-  return MakeStatus(StatusCode::kFailedPrecondition, "{} is no longer on this broker", ToString(name_));
+  return FailedPreconditionError("{} is no longer on this broker", ToString(name_));
 }
 
 Offset LocalLog::LastStableOffset() const {

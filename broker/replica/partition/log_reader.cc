@@ -20,8 +20,7 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
         damage.DecideRead(read.offset, waits_for_repair, fetch.follower.has_value());
     if (decision.action == ReadDecision::Action::kRetry) return retry_later();
     if (decision.action == ReadDecision::Action::kCorrupt)
-      return MakeStatus(StatusCode::kDataLoss, "offset {} in {} is corrupt", read.offset.value(),
-                        log.directory());
+      return DataLossError("offset {} in {} is corrupt", read.offset.value(), log.directory());
     read.upper_bound = std::min(read.upper_bound, decision.upper_bound);
   }
   StatusOr<storage::ReadResult> result = log.Read(read);

@@ -92,8 +92,7 @@ env::Task<StatusOr<Appended>> Partition::AppendBatches(std::span<char> batches, 
     co_return rejected_producers_.OnAppend(batches, local_.NotLeaderError()).status();
   if (options.origin == storage::AppendOrigin::kClient) DOHLE_CO_RETURN_IF_ERROR(CheckOrder(batches));
   if (options.expected_offset != kNoOffset && options.expected_offset != local_.log().log_end_offset())
-    co_return MakeStatus(StatusCode::kFailedPrecondition, "{} has records that the writer has not read",
-                         ToString(name()));
+    co_return FailedPreconditionError("{} has records that the writer has not read", ToString(name()));
   Status created;
   if (!local_.log().has_files()) created = co_await local_.CreateFiles();
   const LeaderEpoch epoch = role_.leadership().leader_epoch;
@@ -221,9 +220,8 @@ Status Partition::CheckOrder(std::span<const char> batches) {
   DOHLE_RETURN_IF_ERROR(rejected_producers_.TakeErrorBefore(*sequence));
   if (sequence->base_sequence == 0 || !role_.took_over()) return OkStatus();
   if (!role_.leader_state()->ShouldWaitForEarlierBatch(sequence->producer)) return OkStatus();
-  return MakeStatus(StatusCode::kFailedPrecondition,
-                    "an earlier batch from producer {} for {} may still arrive", sequence->producer.value(),
-                    ToString(name()));
+  return FailedPreconditionError("an earlier batch from producer {} for {} may still arrive",
+                                 sequence->producer.value(), ToString(name()));
 }
 
 void Partition::OnAppend(Appended& result, int64_t now_ms, Notifications& notifications) {

@@ -37,15 +37,15 @@ Offset TruncationOffset(const storage::Log& log, Offset high_watermark, storage:
 // Checks an offset that comes from the leader.
 Status CheckNotNegative(Offset offset) {
   if (offset >= Offset(0)) return OkStatus();
-  return MakeStatus(StatusCode::kInvalidArgument, "the leader sent the negative offset {}", offset.value());
+  return InvalidArgumentError("the leader sent the negative offset {}", offset.value());
 }
 
 }  // namespace
 
 Status ReplicaFollower::NotFollowerError(LeaderEpoch leader_epoch) const {
   DOHLE_RETURN_IF_ERROR(local_.offline_cause());
-  return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not a follower of {} in leader epoch {}",
-                    ToString(local_.name()), leader_epoch.value());
+  return FailedPreconditionError("this broker is not a follower of {} in leader epoch {}",
+                                 ToString(local_.name()), leader_epoch.value());
 }
 
 env::Task<FetchPosition> ReplicaFollower::Position() {

@@ -81,8 +81,7 @@ env::Task<Status> VerifyBeforeLoading(Partition& partition, env::BlockingPool& p
   }
   auto check = [&partition](const ReplicaAccess& replica) -> Status {
     if (replica.leadership.replicas.size() <= 1 || !replica.damage.HasRepairableDamage()) return OkStatus();
-    return MakeStatus(StatusCode::kUnavailable, "{} is damaged and is being repaired",
-                      ToString(partition.name()));
+    return UnavailableError("{} is damaged and is being repaired", ToString(partition.name()));
   };
   co_return co_await partition.Inspect(check);
 }

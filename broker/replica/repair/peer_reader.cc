@@ -22,8 +22,7 @@ constexpr absl::Duration kPeerConnectTimeout = absl::Seconds(2);
 constexpr absl::Duration kPeerRequestTimeout = absl::Seconds(5);
 
 Status Unavailable(NodeId peer, std::string_view reason) {
-  return MakeStatus(StatusCode::kUnavailable, "broker {} cannot provide the records: {}", peer.value(),
-                    reason);
+  return UnavailableError("broker {} cannot provide the records: {}", peer.value(), reason);
 }
 
 kafka::FetchRequest MakeRequest(const TopicIdPartition& partition, Offset offset) {
@@ -47,7 +46,7 @@ StatusOr<std::string> BatchesOf(NodeId peer, const kafka::FetchResponse& respons
   const auto& data = response.responses.front().partitions.front();
   const auto error = static_cast<ErrorCode>(data.error_code);
   if (error == ErrorCode::kCorruptMessage)
-    return MakeStatus(StatusCode::kDataLoss, "the copy on broker {} is corrupt as well", peer.value());
+    return DataLossError("the copy on broker {} is corrupt as well", peer.value());
   if (error != ErrorCode::kNone && error != ErrorCode::kOffsetOutOfRange)
     return Unavailable(peer, kafka::Name(error));
   if (!data.records || data.records->empty())

@@ -241,8 +241,7 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
 // may succeed, and kDataLoss if every peer has responded and none has a usable batch.
 env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offset) {
   const TopicIdPartition key{attempt.partition.topic_id(), attempt.partition.name().partition};
-  Status failure =
-      MakeStatus(StatusCode::kDataLoss, "no other replica has an intact copy of offset {}", offset.value());
+  Status failure = DataLossError("no other replica has an intact copy of offset {}", offset.value());
   std::map<Offset, std::string> gaps;  // Responses that start after `offset`, by their first offset.
   bool in_sync_peer_responded = false;
   bool peer_may_have_records = false;
@@ -261,7 +260,7 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
     attempt.peer_unreachable = attempt.peer_unreachable || unavailable;
     const bool absent = absl::IsNotFound(batches.status());
     if (unavailable || (absent && !absence_is_final))
-      failure = MakeStatus(StatusCode::kUnavailable, "{}", Message(batches.status()));
+      failure = UnavailableError("{}", Message(batches.status()));
     // A peer hides the records above its high watermark, which may merely lag behind. After a crash, that is
     // also true of a peer outside the ISR that holds the only copy of a lost range.
     const bool hidden = absent && (in_sync || attempt.damage->kind == Damage::Kind::kMissing);
@@ -284,7 +283,7 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
   // A peer may lack the records because it is damaged itself, so a gap is accepted only as a last resort.
   // Even a replica outside the ISR may hold the only copy.
   if (gaps.empty() || !in_sync_peer_responded) co_return failure;
-  if (peer_may_have_records) co_return MakeStatus(StatusCode::kUnavailable, "{}", Message(failure));
+  if (peer_may_have_records) co_return UnavailableError("{}", Message(failure));
   const StatusOr<bool> accepted = co_await Offer(attempt, gaps.begin()->second);
   if (!accepted.ok() || *accepted) co_return accepted.status();
   co_return failure;

@@ -12,8 +12,7 @@
 namespace dohle::server {
 
 Status InternalTopicLog::NotLeader() const {
-  return MakeStatus(StatusCode::kFailedPrecondition, "this broker is not the leader of the partition of {}",
-                    topic_);
+  return FailedPreconditionError("this broker is not the leader of the partition of {}", topic_);
 }
 
 env::Task<StatusOr<Offset>> InternalTopicLog::AppendAt(PartitionIndex index, Offset log_end,
@@ -49,7 +48,7 @@ env::Task<StatusOr<Offset>> InternalTopicLog::AppendAt(PartitionIndex index, Off
       // Other errors, including a failed disk, are reported as lost leadership, because another replica will
       // soon take over.
       if (absl::IsDeadlineExceeded(committed)) co_return committed;
-      co_return MakeStatus(StatusCode::kFailedPrecondition, "{}", Message(committed));
+      co_return FailedPreconditionError("{}", Message(committed));
     }
   }
   co_return appended->first_offset;
@@ -137,11 +136,11 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> InternalTopicLog::Read(Par
     chunk.next_offset = batch->next_offset();
     whole += batch->size();
   }
-  if (!cursor.status().ok()) co_return MakeStatus(StatusCode::kDataLoss, "{}", Message(cursor.status()));
+  if (!cursor.status().ok()) co_return DataLossError("{}", Message(cursor.status()));
   // Neither the length nor the base offset of a batch has a checksum. Damage to them must not look like the
   // end of the log, or the coordinator would serve outdated offsets.
   if (whole == 0 || chunk.next_offset > end) {
-    co_return MakeStatus(StatusCode::kDataLoss, "the batches after offset {} are damaged", from.value());
+    co_return DataLossError("the batches after offset {} are damaged", from.value());
   }
   chunk.batches.resize(whole);
   chunk.at_end = chunk.next_offset >= end;

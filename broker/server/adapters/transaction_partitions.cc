@@ -14,7 +14,7 @@ env::Task<StatusOr<coordinator::PartitionLog::Chunk>> TransactionPartitionLog::R
                                                                                     Offset from,
                                                                                     size_t max_bytes) {
   const auto partition = replicas_.Find(kTransactionStateTopic, index);
-  if (partition == nullptr) co_return MakeStatus(StatusCode::kFailedPrecondition, "the replica was removed");
+  if (partition == nullptr) co_return FailedPreconditionError("the replica was removed");
   // The epoch is read first, so that the wait fails if the log was truncated after the read.
   const replica::PartitionSummary before = co_await partition->Summarize();
   StatusOr<Chunk> chunk = co_await InternalTopicLog::Read(index, from, max_bytes);

@@ -21,16 +21,14 @@ constexpr std::string_view kDefaultKerberosClasses[] = {
 StatusOr<kerberos::Keytab> KeytabOf(const SaslMechanismConfig& config) {
   for (const auto& [key, name] : config.classes) {
     if (IsBuiltInKerberosClass(name)) continue;
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "{}={} cannot be honoured for GSSAPI on listener {}, because Java classes cannot be loaded. "
         "Remove the key to use the built-in mechanism.",
         key, name, config.listener);
   }
   kerberos::Keytab keytab{config.jaas.Option("keyTab"), config.jaas.Option("principal")};
   if (absl::AsciiStrToLower(config.jaas.Option("useKeyTab")) != "true" || keytab.principal.empty()) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "{} must have the options useKeyTab=true, keyTab and principal, because a node takes its "
         "Kerberos keys only from a keytab.",
         config.jaas_origin);
@@ -44,17 +42,16 @@ StatusOr<std::string> KerberosServiceOf(const SaslMechanismConfig& config) {
   const std::string& in_key = config.kerberos.at("sasl.kerberos.service.name");
   const std::string in_jaas = config.jaas.Option("serviceName");
   if (in_key.empty() && in_jaas.empty()) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "Nodes log in to listener {} with GSSAPI, so sasl.kerberos.service.name must be set to the "
         "first part of their principals, for example kafka.",
         config.listener);
   }
   if (in_key.empty()) return in_jaas;
   if (in_jaas.empty() || in_jaas == in_key) return in_key;
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "{} has serviceName={}, but sasl.kerberos.service.name is {}. Remove one of them.",
-                    config.jaas_origin, in_jaas, in_key);
+  return InvalidArgumentError(
+      "{} has serviceName={}, but sasl.kerberos.service.name is {}. Remove one of them.", config.jaas_origin,
+      in_jaas, in_key);
 }
 
 }  // namespace
@@ -69,8 +66,7 @@ StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeGssapiServer(const SaslMech
   DOHLE_ASSIGN_OR_RETURN(kerberos::Keytab keytab, KeytabOf(config));
   StatusOr<kerberos::NameRules> rules = kerberos::NameRules::Parse(SplitList(config.kerberos.at(kKey)));
   if (!rules.ok()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "In {} of listener {}, {}.", kKey, config.listener,
-                      Message(rules.status()));
+    return InvalidArgumentError("In {} of listener {}, {}.", kKey, config.listener, Message(rules.status()));
   }
   return kerberos::MakeServer(std::move(keytab), *std::move(rules), dependencies.kerberos_acceptor);
 }

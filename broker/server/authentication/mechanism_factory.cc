@@ -25,8 +25,7 @@ constexpr std::string_view kDefaultPasswordClasses[] = {
 Status CheckPasswordClasses(const SaslMechanismConfig& config) {
   for (const auto& [key, name] : config.classes) {
     if (std::ranges::count(kDefaultPasswordClasses, name) > 0) continue;
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "{}={} cannot be honoured for the mechanism {} of listener {}, because Java classes cannot "
         "be loaded. Remove the key to use the built-in mechanism.",
         key, name, config.mechanism, config.listener);

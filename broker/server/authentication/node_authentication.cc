@@ -18,8 +18,7 @@ StatusOr<sasl::JaasFile> NodeAuthentication::ReadJaasFile() const {
   const StatusOr<std::string> text = env_.file_system.ReadFileToString(path);
   StatusOr<sasl::JaasFile> file = text.ok() ? sasl::ParseJaasFile(*text) : text.status();
   if (file.ok()) return file;
-  return MakeStatus(StatusCode::kInvalidArgument, "Failed to read the JAAS file {}: {}.", path,
-                    Message(file.status()));
+  return InvalidArgumentError("Failed to read the JAAS file {}: {}.", path, Message(file.status()));
 }
 
 Status NodeAuthentication::AddListener(const std::string& name, const sasl::JaasFile& file) {
@@ -48,9 +47,9 @@ StatusOr<env::Transport*> NodeAuthentication::AddLogin(const SaslMechanismConfig
   const auto listener = listeners_.find(login.listener);
   const auto is_chosen = [&](const auto& enabled) { return enabled.server->name() == login.mechanism; };
   if (listener != listeners_.end() && std::ranges::none_of(listener->second.mechanisms, is_chosen)) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{} is {}, so sasl.enabled.mechanisms must include that mechanism for listener {}.",
-                      mechanism_key, login.mechanism, login.listener);
+    return InvalidArgumentError(
+        "{} is {}, so sasl.enabled.mechanisms must include that mechanism for listener {}.", mechanism_key,
+        login.mechanism, login.listener);
   }
   NodeLogin added;
   DOHLE_ASSIGN_OR_RETURN(added.mechanism,

@@ -45,8 +45,7 @@ Status CheckOauthClasses(const SaslMechanismConfig& config) {
   for (const ConfigMap* settings : {&config.classes, &config.oauth}) {
     for (const auto& [key, name] : *settings) {
       if (!key.ends_with(".class") || IsBuiltInOauthClass(name)) continue;
-      return MakeStatus(
-          StatusCode::kInvalidArgument,
+      return InvalidArgumentError(
           "{}={} cannot be honoured for OAUTHBEARER on listener {}, because Java classes cannot be "
           "loaded. Remove the key, and set {} to use the built-in validation.",
           key, name, config.listener, kJwksUrlKey);
@@ -68,9 +67,9 @@ absl::Duration OauthDuration(const SaslMechanismConfig& config, const char* key)
 StatusOr<oauth::Source> ReadOauthSource(const SaslMechanismConfig& config, const char* key) {
   const std::optional<oauth::Url> url = oauth::ParseUrl(OauthValue(config, key));
   if (!url) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{} of listener {} must be an absolute file, http or https URL without a user name.",
-                      key, config.listener);
+    return InvalidArgumentError(
+        "{} of listener {} must be an absolute file, http or https URL without a user name.", key,
+        config.listener);
   }
   if (url->scheme == oauth::Url::Scheme::kHttp)
     log::Warning("sasl", "{} of listener {} is not encrypted. Use https outside of tests.", key,
@@ -82,9 +81,8 @@ StatusOr<oauth::Source> ReadOauthSource(const SaslMechanismConfig& config, const
   // Ignoring these options would trust the authorities of the operating system instead of the named ones.
   for (const char* option : {"ssl.truststore.certificates", "ssl.keystore.key"}) {
     if (!config.jaas.options.contains(option)) continue;
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{} has the unsupported option {}. Put the store into a file.", config.jaas_origin,
-                      option);
+    return InvalidArgumentError("{} has the unsupported option {}. Put the store into a file.",
+                                config.jaas_origin, option);
   }
   return oauth::Source{*url,
                        config.jaas.Option("ssl.truststore.location"),
@@ -111,8 +109,7 @@ oauth::TokenRules ReadTokenRules(const SaslMechanismConfig& config) {
 Status CheckUnsignedListener(const SaslMechanismConfig& config) {
   for (const auto& [option, value] : config.jaas.options) {
     if (!option.starts_with("unsecuredValidator")) continue;
-    return MakeStatus(StatusCode::kInvalidArgument, "{} has the unsupported option {}. Remove it.",
-                      config.jaas_origin, option);
+    return InvalidArgumentError("{} has the unsupported option {}. Remove it.", config.jaas_origin, option);
   }
   log::Warning("sasl", "Listener {} accepts unsigned OAuth tokens, so anyone can log in as any user.",
                config.listener);
@@ -135,8 +132,7 @@ StatusOr<std::unique_ptr<sasl::ServerMechanism>> MakeOauthServer(const SaslMecha
     return oauth::MakeBearerServer(env, std::move(options));
   }
   if (OauthValue(config, kJwksUrlKey).empty()) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "Listener {} uses OAUTHBEARER, so {} must name the keys of the issuer. To accept unsigned "
         "tokens in a test, set {}={}{} instead.",
         config.listener, kJwksUrlKey, kServerHandlerKey, kOauthPackage, kUnsignedValidator);
@@ -176,8 +172,7 @@ StatusOr<std::unique_ptr<sasl::ClientMechanism>> MakeOauthClient(const SaslMecha
   options.scope = OauthValue(config, "sasl.oauthbearer.scope", "scope");
   if (options.source->url.scheme != oauth::Url::Scheme::kFile &&
       (options.client_id.empty() || options.client_secret.empty())) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "Listener {} has a token endpoint, so sasl.oauthbearer.client.credentials.client.id and "
         "sasl.oauthbearer.client.credentials.client.secret must be set.",
         config.listener);

@@ -346,7 +346,7 @@ std::set<std::string> RemoveInvalidValues(ConfigMap& properties, ConfigIssues& e
 Status JoinErrors(const ConfigIssues& errors) {
   std::string text;
   for (const ConfigIssue& error : errors) text += (text.empty() ? "" : "\n") + error.message;
-  return MakeStatus(StatusCode::kInvalidArgument, "{}", text);
+  return InvalidArgumentError("{}", text);
 }
 
 }  // namespace

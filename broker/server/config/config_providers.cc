@@ -20,11 +20,6 @@ constexpr std::string_view kDirectoryClass =
     "org.apache.kafka.common.config.provider.DirectoryConfigProvider";
 constexpr std::string_view kEnvironmentClass = "org.apache.kafka.common.config.provider.EnvVarConfigProvider";
 
-template <typename... Args>
-Status Invalid(fmt::format_string<Args...> format, Args&&... args) {
-  return MakeStatus(StatusCode::kInvalidArgument, format, std::forward<Args>(args)...);
-}
-
 // Returns an absolute path without "." and repeated slashes, and with a slash at its end. A path with ".." is
 // refused, because its meaning depends on symbolic links.
 std::optional<std::string> Normalize(std::string_view path) {
@@ -47,14 +42,14 @@ bool IsBelow(const std::vector<std::string>& allowed_paths, std::string_view pat
 StatusOr<std::string> ReadProperty(std::string_view text, const Placeholder& placeholder) {
   // The parser's message is dropped, because it can quote the file.
   const StatusOr<ConfigMap> properties = ParseProperties(text);
-  if (!properties.ok()) return Invalid("the file is not a valid properties file");
+  if (!properties.ok()) return InvalidArgumentError("the file is not a valid properties file");
   const auto found = properties->find(placeholder.key);
-  if (found == properties->end()) return Invalid("the file does not have this key");
+  if (found == properties->end()) return InvalidArgumentError("the file does not have this key");
   return found->second;
 }
 
 Status Unresolved(const Placeholder& placeholder, const Status& reason) {
-  return Invalid("{} cannot be resolved: {}.", placeholder.text, Message(reason));
+  return InvalidArgumentError("{} cannot be resolved: {}.", placeholder.text, Message(reason));
 }
 
 }  // namespace
@@ -96,8 +91,8 @@ StatusOr<ConfigProviders::Provider> ConfigProviders::CreateProvider(const Config
   const std::string_view type =
       java_class == settings.end() ? std::string_view() : JavaTrim(java_class->second);
   if (type != kFileClass && type != kDirectoryClass && type != kEnvironmentClass) {
-    return Invalid("{}class must be {}, {} or {}, because Java classes cannot be loaded.", prefix, kFileClass,
-                   kDirectoryClass, kEnvironmentClass);
+    return InvalidArgumentError("{}class must be {}, {} or {}, because Java classes cannot be loaded.",
+                                prefix, kFileClass, kDirectoryClass, kEnvironmentClass);
   }
   Provider provider;
   provider.kind = type == kFileClass        ? Kind::kFile
@@ -109,14 +104,16 @@ StatusOr<ConfigProviders::Provider> ConfigProviders::CreateProvider(const Config
   // A misspelled allowlist would silently allow everything.
   for (const auto& [key, value] : settings) {
     if (key.starts_with(prefix + "param.") && key != allowlist_key)
-      return Invalid("{} is unknown. The only parameter of this provider is {}.", key, allowlist_key);
+      return InvalidArgumentError("{} is unknown. The only parameter of this provider is {}.", key,
+                                  allowlist_key);
   }
   const auto allowlist = settings.find(allowlist_key);
   provider.has_allowlist = allowlist != settings.end();
   if (!reads_files) {
     const RE2 pattern(provider.has_allowlist ? allowlist->second : std::string(".*"), RE2::Quiet);
     if (!pattern.ok())
-      return Invalid("{} is not a valid regular expression: {}.", allowlist_key, pattern.error());
+      return InvalidArgumentError("{} is not a valid regular expression: {}.", allowlist_key,
+                                  pattern.error());
     for (const auto& [variable, value] : environment) {
       if (RE2::FullMatch(variable, pattern)) provider.variables.emplace(variable, value);
     }
@@ -124,7 +121,8 @@ StatusOr<ConfigProviders::Provider> ConfigProviders::CreateProvider(const Config
     for (const std::string& path : SplitList(allowlist->second)) {
       std::optional<std::string> normal = Normalize(path);
       if (!normal)
-        return Invalid("{} must list absolute paths without \"..\", but has \"{}\".", allowlist_key, path);
+        return InvalidArgumentError("{} must list absolute paths without \"..\", but has \"{}\".",
+                                    allowlist_key, path);
       provider.allowed_paths.push_back(std::move(*normal));
     }
     // As in Apache Kafka, an empty list is the same as no list.
@@ -146,23 +144,23 @@ StatusOr<ConfigProviders> ConfigProviders::Create(const ConfigMap& settings, con
 StatusOr<std::string> ConfigProviders::Read(env::FileSystem& file_system, const Provider& provider,
                                             const Placeholder& placeholder) {
   if (provider.kind == Kind::kEnvironment) {
-    if (!placeholder.path.empty()) return Invalid("a variable has no path");
+    if (!placeholder.path.empty()) return InvalidArgumentError("a variable has no path");
     const auto found = provider.variables.find(placeholder.key);
     if (found == provider.variables.end())
-      return Invalid("the variable is not set, or allowlist.pattern does not match its name");
+      return InvalidArgumentError("the variable is not set, or allowlist.pattern does not match its name");
     return found->second;
   }
   // The system would ignore the rest of a path after a null character.
   if (placeholder.path.empty() || placeholder.text.find('\0') != std::string_view::npos)
-    return Invalid("it has no valid path");
+    return InvalidArgumentError("it has no valid path");
   std::string path(placeholder.path);
   // This check precedes every access, so that the message does not reveal which other files exist.
   if (provider.has_allowlist && !IsBelow(provider.allowed_paths, path))
-    return Invalid("the path is not in allowed.paths");
+    return InvalidArgumentError("the path is not in allowed.paths");
   if (provider.kind == Kind::kDirectory) {
     if (placeholder.key.empty() || placeholder.key == ".." ||
         placeholder.key.find('/') != std::string_view::npos)
-      return Invalid("the key is not the name of a file");
+      return InvalidArgumentError("the key is not the name of a file");
     path = env::JoinPath(path, placeholder.key);
   }
   DOHLE_ASSIGN_OR_RETURN(std::string text, file_system.ReadFileToString(path, kMaxPropertiesBytes));
@@ -201,18 +199,19 @@ StatusOr<std::string> ConfigProviders::ResolveDynamic(env::FileSystem& file_syst
   // The broker describes, logs or acts on every other type of value.
   const ConfigKey* key = FindBrokerKey(name);
   if (key == nullptr || !key->sensitive())
-    return Invalid(
+    return InvalidArgumentError(
         "A dynamic setting can have a placeholder only if it is a password, a key or a certificate.");
   // A client could otherwise embed a secret in a certificate, which the broker sends during handshakes.
   const std::vector<Placeholder> placeholders = FindPlaceholders(value);
   if (placeholders.empty() || placeholders.front().text != value)
-    return Invalid("In a dynamic setting, a placeholder must be the whole value.");
+    return InvalidArgumentError("In a dynamic setting, a placeholder must be the whole value.");
   const Placeholder& placeholder = placeholders.front();
   const auto provider = providers_.find(placeholder.provider);
   if (provider == providers_.end())
-    return Invalid("The provider of the placeholder is not in config.providers of the static configuration.");
+    return InvalidArgumentError(
+        "The provider of the placeholder is not in config.providers of the static configuration.");
   if (!provider->second.has_allowlist) {
-    return Invalid(
+    return InvalidArgumentError(
         "A dynamic setting can use the provider {} only if the static configuration limits it with "
         "allowed.paths or allowlist.pattern.",
         placeholder.provider);

@@ -172,10 +172,10 @@ StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources) {
   if (!errors.empty()) {
     // A misspelled key is a mistake too, and it often explains one of the errors.
     errors.insert(errors.end(), warnings.begin(), warnings.end());
-    if (errors.size() == 1) return MakeStatus(StatusCode::kInvalidArgument, "{}", errors.front().text);
+    if (errors.size() == 1) return InvalidArgumentError("{}", errors.front().text);
     const std::vector<std::string> texts = InOrderOfPlaces(std::move(errors));
-    return MakeStatus(StatusCode::kInvalidArgument, "The configuration has {} problems:\n  {}", texts.size(),
-                      fmt::join(texts, "\n  "));
+    return InvalidArgumentError("The configuration has {} problems:\n  {}", texts.size(),
+                                fmt::join(texts, "\n  "));
   }
   for (const auto& [key, value] : settings.values()) {
     if (auto reason = IgnoredStaticSettingReason(key))

@@ -19,7 +19,7 @@ StatusOr<EffectiveValues> EffectiveValues::Parse(const ConfigMap& set) {
     const ConfigKey* key = base ? FindKey(ConfigResource::kBroker, *base) : nullptr;
     if (key == nullptr) continue;
     auto text = ParseConfigValue(*key, value);
-    if (!text.ok()) return MakeStatus(StatusCode::kInvalidArgument, "{}: {}", name, Message(text.status()));
+    if (!text.ok()) return InvalidArgumentError("{}: {}", name, Message(text.status()));
   }
   return values;
 }

@@ -38,10 +38,10 @@ StatusOr<ProtocolMap> ParseProtocolMap(const EffectiveValues& values,
     const std::string protocol = colon == std::string::npos ? "" : Upper(JavaTrim(entry.substr(colon + 1)));
     const auto known = ProtocolNamed(protocol);
     if (!known) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "Invalid value {} for configuration {}: each entry must have the form NAME:PROTOCOL, "
-                        "where PROTOCOL is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
-                        entry, kKey);
+      return InvalidArgumentError(
+          "Invalid value {} for configuration {}: each entry must have the form NAME:PROTOCOL, "
+          "where PROTOCOL is PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL",
+          entry, kKey);
     }
     map[Upper(JavaTrim(entry.substr(0, colon)))] = *known;
   }
@@ -60,8 +60,7 @@ SecurityProtocol ControllerProtocol(const ProtocolMap& map, const std::vector<st
 // Parses a listener of the form "NAME://host:port", "NAME://[::1]:port" or "NAME://:port".
 StatusOr<ListenerConfig> ParseListener(std::string_view key, std::string_view text, const ProtocolMap& map) {
   const auto refuse = [&](std::string_view reason) {
-    return MakeStatus(StatusCode::kInvalidArgument, "Invalid value {} for configuration {}: {}", text, key,
-                      reason);
+    return InvalidArgumentError("Invalid value {} for configuration {}: {}", text, key, reason);
   };
   const size_t scheme = text.find("://");
   const size_t colon = text.rfind(':');
@@ -95,10 +94,10 @@ StatusOr<std::vector<ListenerConfig>> ParseListenerList(const EffectiveValues& v
     DOHLE_ASSIGN_OR_RETURN(ListenerConfig listener, ParseListener(key, text, map));
     for (const ListenerConfig& other : listeners) {
       if (other.name == listener.name) {
-        return MakeStatus(StatusCode::kInvalidArgument,
-                          "Invalid value for configuration {}: each listener must have a different name, but "
-                          "{} is listed more than once",
-                          key, listener.name);
+        return InvalidArgumentError(
+            "Invalid value for configuration {}: each listener must have a different name, but "
+            "{} is listed more than once",
+            key, listener.name);
       }
     }
     listeners.push_back(std::move(listener));
@@ -133,8 +132,8 @@ Status ReadAdvertised(const EffectiveValues& values, const ProtocolMap& map, Lis
       } else if (config.broker.empty()) {
         continue;  // Apache Kafka lets a dedicated controller share its file with the brokers.
       } else if (Named(config.broker, listener.name) == nullptr) {
-        return MakeStatus(StatusCode::kInvalidArgument,
-                          "advertised.listeners names {}, which is not among the listeners", listener.name);
+        return InvalidArgumentError("advertised.listeners names {}, which is not among the listeners",
+                                    listener.name);
       } else {
         config.advertised.push_back(listener);
       }
@@ -147,10 +146,10 @@ Status ReadAdvertised(const EffectiveValues& values, const ProtocolMap& map, Lis
   }
   for (const ListenerConfig& listener : config.advertised) {
     if (listener.endpoint.host == "0.0.0.0") {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "advertised.listeners cannot use the address {}, to which no client can connect; set "
-                        "advertised.listeners to the name by which clients reach this broker",
-                        listener.endpoint.host);
+      return InvalidArgumentError(
+          "advertised.listeners cannot use the address {}, to which no client can connect; set "
+          "advertised.listeners to the name by which clients reach this broker",
+          listener.endpoint.host);
     }
   }
   return OkStatus();
@@ -174,9 +173,9 @@ void ReplaceControllerWildcards(const EffectiveValues& values, ListenersConfig& 
 Status ChooseInterBroker(const EffectiveValues& values, ListenersConfig& config) {
   if (const auto name = values.OptionalString("inter.broker.listener.name")) {
     if (values.Set("security.inter.broker.protocol") != nullptr) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "Only one of inter.broker.listener.name and security.inter.broker.protocol should be "
-                        "set");
+      return InvalidArgumentError(
+          "Only one of inter.broker.listener.name and security.inter.broker.protocol should be "
+          "set");
     }
     config.inter_broker_listener = Upper(*name);
   } else {
@@ -185,10 +184,10 @@ Status ChooseInterBroker(const EffectiveValues& values, ListenersConfig& config)
   if (Named(config.advertised, config.inter_broker_listener) == nullptr) {
     std::vector<std::string> names;
     for (const ListenerConfig& listener : config.advertised) names.push_back(listener.name);
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "inter.broker.listener.name must be a listener name defined in advertised.listeners. "
-                      "The valid options based on currently configured listeners are {}, and {} is not one",
-                      fmt::join(names, ","), config.inter_broker_listener);
+    return InvalidArgumentError(
+        "inter.broker.listener.name must be a listener name defined in advertised.listeners. "
+        "The valid options based on currently configured listeners are {}, and {} is not one",
+        fmt::join(names, ","), config.inter_broker_listener);
   }
   return OkStatus();
 }
@@ -204,8 +203,7 @@ StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const No
   }
   const bool alone = roles.standalone && roles.broker;
   if (config.controller_listener_names.empty() && !alone) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "controller.listener.names must contain at least one value, because the quorum includes other nodes");
   }
   DOHLE_ASSIGN_OR_RETURN(const ProtocolMap map, ParseProtocolMap(values, config.controller_listener_names));
@@ -217,14 +215,13 @@ StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const No
         static_cast<int32_t>(OverriddenInt(values, listener.name, "max.connection.creation.rate"));
     const bool controller = absl::c_linear_search(config.controller_listener_names, listener.name);
     if (controller && !roles.controller) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "listeners must not include the controller listener {}, because process.roles does "
-                        "not include controller",
-                        listener.name);
+      return InvalidArgumentError(
+          "listeners must not include the controller listener {}, because process.roles does "
+          "not include controller",
+          listener.name);
     }
     if (!controller && !roles.broker) {
-      return MakeStatus(
-          StatusCode::kInvalidArgument,
+      return InvalidArgumentError(
           "The listeners config must only contain KRaft controller listeners from controller.listener.names "
           "when process.roles=controller; {} is not a controller listener",
           listener.name);
@@ -232,14 +229,13 @@ StatusOr<ListenersConfig> ParseListeners(const EffectiveValues& values, const No
     (controller ? config.controller : config.broker).push_back(std::move(listener));
   }
   if (roles.controller && !alone && config.controller.empty()) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "controller.listener.names must contain at least one value appearing in the 'listeners' "
         "configuration when running the KRaft controller role");
   }
   if (roles.broker && config.broker.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "listeners must include at least one listener that is not a controller listener");
+    return InvalidArgumentError(
+        "listeners must include at least one listener that is not a controller listener");
   }
   DOHLE_RETURN_IF_ERROR(ReadAdvertised(values, map, config));
   ReplaceControllerWildcards(values, config);

@@ -122,9 +122,8 @@ PropertyLine ParseLogicalLine(std::string_view line, int number) {
 
 StatusOr<std::vector<PropertyLine>> ParsePropertyLines(std::string_view text) {
   if (text.size() > kMaxPropertiesBytes) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "the file has {} bytes, which exceeds the limit of {} bytes", text.size(),
-                      kMaxPropertiesBytes);
+    return InvalidArgumentError("the file has {} bytes, which exceeds the limit of {} bytes", text.size(),
+                                kMaxPropertiesBytes);
   }
   // Some editors write a byte order mark. As a part of the first key, it would disable that setting.
   constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
@@ -152,8 +151,7 @@ StatusOr<ConfigMap> ParseProperties(std::string_view text) {
   DOHLE_ASSIGN_OR_RETURN(std::vector<PropertyLine> lines, ParsePropertyLines(text));
   ConfigMap properties;
   for (PropertyLine& line : lines) {
-    if (!line.error.empty())
-      return MakeStatus(StatusCode::kInvalidArgument, "line {}: {}", line.number, line.error);
+    if (!line.error.empty()) return InvalidArgumentError("line {}: {}", line.number, line.error);
     properties[std::move(line.key)] = std::move(line.value);
   }
   return properties;

@@ -38,7 +38,7 @@ StatusOr<std::string> SaslValue(const EffectiveValues& values, std::string_view 
     if (text == nullptr) continue;
     StatusOr<std::string> parsed = ParseConfigValue(*FindBrokerKey(key), *text);
     if (parsed.ok()) return parsed;
-    return MakeStatus(StatusCode::kInvalidArgument, "{}{}: {}", prefix, key, Message(parsed.status()));
+    return InvalidArgumentError("{}{}: {}", prefix, key, Message(parsed.status()));
   }
   return values.OptionalString(key).value_or("");
 }
@@ -76,13 +76,12 @@ StatusOr<std::vector<sasl::JaasEntry>> FindJaasEntries(const EffectiveValues& va
     config.jaas_origin = key;
     StatusOr<sasl::JaasEntry> entry = sasl::ParseJaasEntry(*text);
     if (entry.ok()) return std::vector<sasl::JaasEntry>{*std::move(entry)};
-    return MakeStatus(StatusCode::kInvalidArgument, "{} is invalid: {}.", key, Message(entry.status()));
+    return InvalidArgumentError("{} is invalid: {}.", key, Message(entry.status()));
   }
   auto section = file.find(absl::AsciiStrToLower(config.listener) + ".KafkaServer");
   if (section == file.end()) section = file.find("KafkaServer");
   if (section == file.end()) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "Listener {} uses the mechanism {}, but has no JAAS configuration for it. Set {}, or name "
         "a JAAS file with a section KafkaServer in dohle.sasl.jaas.file or KAFKA_OPTS.",
         config.listener, config.mechanism, key);
@@ -94,10 +93,10 @@ StatusOr<std::vector<sasl::JaasEntry>> FindJaasEntries(const EffectiveValues& va
     for (auto& [option, value] : entry.options) {
       if (ExpandSystemProperties(java_options, value)) continue;
       // Taking the reference literally would make its text the password.
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "{} refers to a Java system property in the option {}, but that property is not set. "
-                        "Add it to KAFKA_OPTS, or write the value itself.",
-                        config.jaas_origin, option);
+      return InvalidArgumentError(
+          "{} refers to a Java system property in the option {}, but that property is not set. "
+          "Add it to KAFKA_OPTS, or write the value itself.",
+          config.jaas_origin, option);
     }
   }
   return entries;
@@ -106,10 +105,10 @@ StatusOr<std::vector<sasl::JaasEntry>> FindJaasEntries(const EffectiveValues& va
 Status ChooseJaasEntry(const std::vector<sasl::JaasEntry>& entries, SaslMechanismConfig& config) {
   for (const sasl::JaasEntry& entry : entries) {
     if (std::ranges::count(kStandardLoginModules, entry.login_module) > 0) continue;
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{} names the login module {}, but Java classes cannot be loaded. Use one of Apache "
-                      "Kafka's own login modules.",
-                      config.jaas_origin, entry.login_module);
+    return InvalidArgumentError(
+        "{} names the login module {}, but Java classes cannot be loaded. Use one of Apache "
+        "Kafka's own login modules.",
+        config.jaas_origin, entry.login_module);
   }
   std::string_view preferred;
   for (const auto& [mechanism, module] : kLoginModules) {
@@ -120,8 +119,8 @@ Status ChooseJaasEntry(const std::vector<sasl::JaasEntry>& entries, SaslMechanis
     config.jaas = *entry;
     return OkStatus();
   }
-  return MakeStatus(StatusCode::kInvalidArgument, "{} has no login module for the mechanism {}. Add {}.",
-                    config.jaas_origin, config.mechanism, preferred);
+  return InvalidArgumentError("{} has no login module for the mechanism {}. Add {}.", config.jaas_origin,
+                              config.mechanism, preferred);
 }
 
 // `origin_key` is the key that names the mechanism.
@@ -133,9 +132,9 @@ StatusOr<SaslMechanismConfig> ReadSaslMechanism(const EffectiveValues& values, c
     if (std::ranges::count(supported, row.first) == 0) supported.push_back(row.first);
   }
   if (std::ranges::count(supported, mechanism) == 0) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{} selects the SASL mechanism {} for listener {}, but only these are supported: {}.",
-                      origin_key, mechanism, listener, fmt::join(supported, ", "));
+    return InvalidArgumentError(
+        "{} selects the SASL mechanism {} for listener {}, but only these are supported: {}.", origin_key,
+        mechanism, listener, fmt::join(supported, ", "));
   }
   SaslMechanismConfig config;
   config.listener = listener;
@@ -184,8 +183,7 @@ StatusOr<SaslListenerConfig> ReadSaslListener(const EffectiveValues& values, con
                            ReadSaslMechanism(values, file, listener, mechanism, kKey));
   }
   if (config.mechanisms.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "Listener {} uses SASL, so {} must name a mechanism.",
-                      listener, kKey);
+    return InvalidArgumentError("Listener {} uses SASL, so {} must name a mechanism.", listener, kKey);
   }
   DOHLE_ASSIGN_OR_RETURN(const int64_t max_bytes,
                          SaslNumber(values, "sasl.server.max.receive.size", listener));

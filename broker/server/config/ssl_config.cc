@@ -40,12 +40,11 @@ Status CheckStoreType(const SslValues& values, std::string_view type_key, const 
   if (!store.configured()) return OkStatus();
   const std::string type = absl::AsciiStrToUpper(values.Text(type_key));
   if (type != "JKS" && type != "PKCS12" && type != "PEM") {
-    return MakeStatus(StatusCode::kInvalidArgument, "{} is {}, but it must be JKS, PKCS12 or PEM", type_key,
-                      type);
+    return InvalidArgumentError("{} is {}, but it must be JKS, PKCS12 or PEM", type_key, type);
   }
   if (!store.pem.empty() && type != "PEM") {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{} must be PEM, because the configuration itself contains the store", type_key);
+    return InvalidArgumentError("{} must be PEM, because the configuration itself contains the store",
+                                type_key);
   }
   return OkStatus();
 }
@@ -54,11 +53,11 @@ StatusOr<StoreConfig> ReadKeyStoreConfig(const SslValues& values) {
   const std::string key = values.Text("ssl.keystore.key");
   const std::string chain = values.Text("ssl.keystore.certificate.chain");
   if (key.empty() != chain.empty())
-    return absl::InvalidArgumentError("ssl.keystore.key and ssl.keystore.certificate.chain must both be set");
+    return InvalidArgumentError("ssl.keystore.key and ssl.keystore.certificate.chain must both be set");
   StoreConfig store{values.Text("ssl.keystore.location"), key.empty() ? "" : key + "\n" + chain,
                     values.Optional("ssl.keystore.password"), values.Optional("ssl.key.password")};
   if (!store.pem.empty() && !store.location.empty())
-    return absl::InvalidArgumentError("only one of ssl.keystore.key and ssl.keystore.location may be set");
+    return InvalidArgumentError("only one of ssl.keystore.key and ssl.keystore.location may be set");
   DOHLE_RETURN_IF_ERROR(CheckStoreType(values, "ssl.keystore.type", store));
   return store;
 }
@@ -67,7 +66,7 @@ StatusOr<StoreConfig> ReadTrustStoreConfig(const SslValues& values) {
   StoreConfig store{values.Text("ssl.truststore.location"), values.Text("ssl.truststore.certificates"),
                     values.Optional("ssl.truststore.password"), std::nullopt};
   if (!store.pem.empty() && !store.location.empty()) {
-    return absl::InvalidArgumentError(
+    return InvalidArgumentError(
         "only one of ssl.truststore.certificates and ssl.truststore.location may be set");
   }
   DOHLE_RETURN_IF_ERROR(CheckStoreType(values, "ssl.truststore.type", store));
@@ -89,7 +88,7 @@ Status ReadEnabledProtocols(const SslValues& values, SslConfig& config) {
     }
   }
   if (config.tls12 || config.tls13) return OkStatus();
-  return absl::InvalidArgumentError("ssl.enabled.protocols must include TLSv1.2 or TLSv1.3");
+  return InvalidArgumentError("ssl.enabled.protocols must include TLSv1.2 or TLSv1.3");
 }
 
 }  // namespace
@@ -109,9 +108,8 @@ StatusOr<SslConfig> ReadSslConfig(const EffectiveValues& values, std::string_vie
   // A custom engine may check more than Dohle would, for example revocation lists.
   if (const std::string factory = own.Text("ssl.engine.factory.class");
       !factory.empty() && factory != kDefaultEngineFactory) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "ssl.engine.factory.class={} cannot be honoured, because Java classes cannot be loaded",
-                      factory);
+    return InvalidArgumentError(
+        "ssl.engine.factory.class={} cannot be honoured, because Java classes cannot be loaded", factory);
   }
   SslConfig config;
   DOHLE_ASSIGN_OR_RETURN(config.key_store, ReadKeyStoreConfig(own));
@@ -129,7 +127,7 @@ StatusOr<SslConfig> ReadSslConfig(const EffectiveValues& values, std::string_vie
   config.principal_mapping_rules = own.Text("ssl.principal.mapping.rules");
   const std::string algorithm = own.Text("ssl.endpoint.identification.algorithm");
   if (!algorithm.empty() && !absl::EqualsIgnoreCase(algorithm, "https"))
-    return absl::InvalidArgumentError("ssl.endpoint.identification.algorithm must be https or empty");
+    return InvalidArgumentError("ssl.endpoint.identification.algorithm must be https or empty");
   config.verify_host_name = !algorithm.empty();
   config.allow_dn_changes = own.Text("ssl.allow.dn.changes") == "true";
   config.allow_san_changes = own.Text("ssl.allow.san.changes") == "true";

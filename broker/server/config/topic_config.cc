@@ -49,7 +49,7 @@ kafka::TopicSettings WithOverrides(kafka::TopicSettings config, const ConfigMap&
 Status ValidateTopicOverrides(const ConfigMap& overrides, kafka::TopicSettings topic) {
   for (const auto& [name, value] : overrides) {
     if (FindKey(ConfigResource::kTopic, name) == nullptr) {
-      return MakeStatus(StatusCode::kInvalidArgument, "Unknown topic config name: {}", name);
+      return InvalidArgumentError("Unknown topic config name: {}", name);
     }
   }
   for (const auto& [name, value] : overrides) {
@@ -58,14 +58,14 @@ Status ValidateTopicOverrides(const ConfigMap& overrides, kafka::TopicSettings t
     topic.Set(name, *text);
   }
   if (topic.min_compaction_lag_ms > topic.max_compaction_lag_ms) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
-                      topic.min_compaction_lag_ms, topic.max_compaction_lag_ms);
+    return InvalidArgumentError(
+        "conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
+        topic.min_compaction_lag_ms, topic.max_compaction_lag_ms);
   }
   if (topic.remote_storage_enable) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "Tiered Storage functionality is disabled in the broker. Topic cannot be configured "
-                      "with remote log storage.");
+    return InvalidArgumentError(
+        "Tiered Storage functionality is disabled in the broker. Topic cannot be configured "
+        "with remote log storage.");
   }
   return OkStatus();
 }

@@ -427,7 +427,7 @@ env::Task<Status> ClientConnection::WriteBatch(const Responses& responses) {
       if (memory_.must_not_keep_memory()) CloseForMemory();
       if (!info_.closed) co_await env::Writable{stream_.get()};
     } else {
-      co_return MakeStatus(StatusCode::kUnavailable, "the connection to {} was closed", info_.client_host);
+      co_return UnavailableError("the connection to {} was closed", info_.client_host);
     }
   }
   memory_.EndWait(Wait::kOutput);

@@ -34,9 +34,7 @@ std::optional<std::string_view> ExplainOtherProtocol(std::string_view start) {
   return std::nullopt;
 }
 
-Status ConnectionEnded() {
-  return absl::UnavailableError("The connection failed or ended inside a request.");
-}
+Status ConnectionEnded() { return UnavailableError("The connection failed or ended inside a request."); }
 
 // All connections of a thread share this buffer. Its content is copied out before the next suspension.
 thread_local std::array<char, kReadChunkBytes> t_chunk;
@@ -112,11 +110,10 @@ std::optional<Frame> FrameReader::TakeWhole(std::string_view bytes) {
 Status FrameReader::InvalidSize(int32_t size) const {
   if (const auto explanation = ExplainOtherProtocol(unconsumed().substr(0, kFrameSizeBytes)))
     return Status(StatusCode::kUnimplemented, std::string(*explanation));
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "The client announced a request of {} bytes, but the size must be between 1 and {} "
-                    "({}).",
-                    size, max_frame_bytes_,
-                    limited_ ? "the limit during SASL authentication" : "socket.request.max.bytes");
+  return InvalidArgumentError(
+      "The client announced a request of {} bytes, but the size must be between 1 and {} "
+      "({}).",
+      size, max_frame_bytes_, limited_ ? "the limit during SASL authentication" : "socket.request.max.bytes");
 }
 
 env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {

@@ -131,7 +131,7 @@ std::optional<env::Endpoint> ControllerChannel::LeaderEndpoint() const {
 env::Task<StatusOr<RawResponse>> ControllerChannel::CallRemotely(AnyRequest request,
                                                                  absl::Duration attempt_timeout) {
   std::optional<env::Endpoint> endpoint = LeaderEndpoint();
-  if (!endpoint) co_return MakeStatus(StatusCode::kUnavailable, "no active controller is known");
+  if (!endpoint) co_return UnavailableError("no active controller is known");
   kafka::client::NodeClient& link = IsOnBehalfOfClient(request.key()) ? client_link_ : node_link_;
   link.SetEndpoint(std::move(endpoint));
   // The request borrows from the caller, so it must not still wait for a connection after a timeout.
@@ -170,7 +170,7 @@ env::Task<StatusOr<DecodedResponse<Response>>> ControllerChannel::Call(const Req
       unresponsive_ = false;
       co_return result;
     }
-    if (result.ok()) reason = MakeStatus(StatusCode::kUnavailable, "NOT_CONTROLLER");
+    if (result.ok()) reason = UnavailableError("NOT_CONTROLLER");
     if (stopped_) co_return MakeStatus(StatusCode::kCancelled, "this node is stopping");
     // If the local controller is still active but cannot serve the request, its metadata log has failed and a
     // retry would not help.

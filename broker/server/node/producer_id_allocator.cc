@@ -22,8 +22,8 @@ env::Task<Status> ProducerIdAllocator::FetchBlock() {
   if (!response.ok()) co_return response.status();
   const kafka::AllocateProducerIdsResponse& block = response->message;
   if (block.error_code != 0) {
-    co_return MakeStatus(StatusCode::kUnavailable, "the controller did not allocate producer ids: {}",
-                         kafka::Name(static_cast<kafka::ErrorCode>(block.error_code)));
+    co_return UnavailableError("the controller did not allocate producer ids: {}",
+                               kafka::Name(static_cast<kafka::ErrorCode>(block.error_code)));
   }
   env::LaneGuard in_lane = co_await lane_.Enter();
   // Concurrent callers may each fetch a block. The later block replaces the earlier one, whose remaining ids

@@ -66,11 +66,9 @@ bool ProgressMonitor::DiskHangs() const { return std::ranges::any_of(probes_, &P
 
 Status ProgressMonitor::Check() const {
   for (const auto& probe : probes_) {
-    if (probe->hangs())
-      return MakeStatus(StatusCode::kUnavailable, "the disk of {} does not respond", probe->directory);
+    if (probe->hangs()) return UnavailableError("the disk of {} does not respond", probe->directory);
   }
-  return metadata_stale_ ? MakeStatus(StatusCode::kUnavailable, "it has stopped applying metadata")
-                         : OkStatus();
+  return metadata_stale_ ? UnavailableError("it has stopped applying metadata") : OkStatus();
 }
 
 bool ProgressMonitor::ShouldWithdraw(const metadata::MetadataImage& image, NodeId own_id) const {

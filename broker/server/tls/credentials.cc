@@ -44,8 +44,9 @@ std::vector<std::string> FingerprintsOf(const std::vector<std::string>& certific
 }
 
 Status StoreError(std::string_view kind, const StoreConfig& store, const Status& cause) {
-  return MakeStatus(StatusCode::kInvalidArgument, "the {} {} cannot be loaded: {}", kind,
-                    store.location.empty() ? "in the configuration" : store.location, Message(cause));
+  return InvalidArgumentError("the {} {} cannot be loaded: {}", kind,
+                              store.location.empty() ? "in the configuration" : store.location,
+                              Message(cause));
 }
 
 StatusOr<int64_t> EarliestExpiryMs(const std::vector<std::string>& certificates) {
@@ -95,14 +96,13 @@ tls::ContextOptions ToContextOptions(const SslConfig& config, const TlsUse& use)
 Status CheckNames(const tls::CertificateInfo& current, const tls::CertificateInfo& next,
                   const SslConfig& config) {
   if (current.subject != next.subject && !config.allow_dn_changes) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "the subject would change from {} to {}, which requires ssl.allow.dn.changes=true",
-                      current.subject, next.subject);
+    return InvalidArgumentError(
+        "the subject would change from {} to {}, which requires ssl.allow.dn.changes=true", current.subject,
+        next.subject);
   }
   for (const std::string& name : current.alternative_names) {
     if (config.allow_san_changes || std::ranges::count(next.alternative_names, name) > 0) continue;
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "the new certificate lacks the alternative name {}, which requires ssl.allow.san.changes=true", name);
   }
   return OkStatus();
@@ -117,10 +117,10 @@ Status CheckBetweenNodes(const tls::Context& current, const tls::Context& next, 
   if (status.ok()) status = tls::Session::TryHandshake(current, next, now_ms);
   if (status.ok()) status = tls::Session::TryHandshake(next, current, now_ms);
   if (status.ok()) return status;
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "the nodes could no longer connect to each other ({}); all nodes must trust an authority "
-                    "for as long as any node uses it",
-                    Message(status));
+  return InvalidArgumentError(
+      "the nodes could no longer connect to each other ({}); all nodes must trust an authority "
+      "for as long as any node uses it",
+      Message(status));
 }
 
 }  // namespace
@@ -140,7 +140,7 @@ StatusOr<std::shared_ptr<const Credentials>> MakeCredentials(CredentialSource so
     const Status loaded = LoadKeyStore(source, options, *credentials);
     if (!loaded.ok()) return StoreError("key store", config.key_store, loaded);
   } else if (use.accepts) {
-    return absl::InvalidArgumentError("it has no certificate; set ssl.keystore.location or ssl.keystore.key");
+    return InvalidArgumentError("it has no certificate; set ssl.keystore.location or ssl.keystore.key");
   }
   if (config.trust_store.configured()) {
     const Status loaded = LoadTrustStore(source, options, *credentials);
@@ -149,8 +149,7 @@ StatusOr<std::shared_ptr<const Credentials>> MakeCredentials(CredentialSource so
   DOHLE_ASSIGN_OR_RETURN(credentials->context, tls::Context::Create(options));
   StatusOr<tls::PrincipalMapper> mapper = tls::PrincipalMapper::Parse(config.principal_mapping_rules);
   if (!mapper.ok()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "in ssl.principal.mapping.rules, {}",
-                      Message(mapper.status()));
+    return InvalidArgumentError("in ssl.principal.mapping.rules, {}", Message(mapper.status()));
   }
   credentials->principal_mapper = std::move(*mapper);
   credentials->source = std::move(source);
@@ -161,10 +160,10 @@ Status CheckValidityPeriod(const Credentials& credentials, int64_t now_ms) {
   if (!credentials.certificate) return OkStatus();
   const tls::CertificateInfo& certificate = *credentials.certificate;
   if (now_ms >= certificate.not_before_ms && now_ms <= certificate.not_after_ms) return OkStatus();
-  return MakeStatus(StatusCode::kInvalidArgument, "the certificate of {} is only valid from {} to {}{}",
-                    certificate.subject, FormatCertificateTime(certificate.not_before_ms),
-                    FormatCertificateTime(certificate.not_after_ms),
-                    now_ms > certificate.not_after_ms ? ", so it has expired" : "");
+  return InvalidArgumentError("the certificate of {} is only valid from {} to {}{}", certificate.subject,
+                              FormatCertificateTime(certificate.not_before_ms),
+                              FormatCertificateTime(certificate.not_after_ms),
+                              now_ms > certificate.not_after_ms ? ", so it has expired" : "");
 }
 
 Status CheckUsable(const Credentials& credentials, const TlsUse& use, int64_t now_ms) {
@@ -172,9 +171,9 @@ Status CheckUsable(const Credentials& credentials, const TlsUse& use, int64_t no
   if (usable.ok() && use.accepts && use.connects)
     usable = tls::Session::TryHandshake(*credentials.context, *credentials.context, now_ms);
   if (usable.ok()) return usable;
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "Connections on listener {} will probably fail: {}. Check its key store and trust store.",
-                    use.listener, Message(usable));
+  return InvalidArgumentError(
+      "Connections on listener {} will probably fail: {}. Check its key store and trust store.", use.listener,
+      Message(usable));
 }
 
 Status CheckReplacement(const Credentials& current, const Credentials& next, const TlsUse& use,
@@ -183,7 +182,7 @@ Status CheckReplacement(const Credentials& current, const Credentials& next, con
   const SslConfig& after = next.source.config;
   if (before.key_store.configured() != after.key_store.configured() ||
       before.trust_store.configured() != after.trust_store.configured()) {
-    return absl::InvalidArgumentError("a store cannot be added to or removed from a running listener");
+    return InvalidArgumentError("a store cannot be added to or removed from a running listener");
   }
   if (next.certificate && next.source.key_store != current.source.key_store) {
     DOHLE_RETURN_IF_ERROR(CheckValidityPeriod(next, now_ms));

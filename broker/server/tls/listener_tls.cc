@@ -35,8 +35,8 @@ StatusOr<std::unique_ptr<ListenerTls>> ListenerTls::Open(env::Env& env, metrics:
                                                          TlsUse use, const EffectiveValues& values) {
   StatusOr<std::shared_ptr<const Credentials>> first = LoadFirstCredentials(env.file_system, use, values);
   if (!first.ok()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "Cannot set up TLS for listener {}: {}.", use.listener,
-                      Message(first.status()));
+    return InvalidArgumentError("Cannot set up TLS for listener {}: {}.", use.listener,
+                                Message(first.status()));
   }
   WarnAboutFirstCredentials(**first, use, env.clock.WallTimeMs());
   return std::unique_ptr<ListenerTls>(new ListenerTls(env, registry, std::move(use), std::move(*first)));

@@ -28,8 +28,8 @@ void AppendEmptied(std::string_view batch, std::string& out) {
 }
 
 Status Corrupt(const BatchHeader& header, const Status& cause) {
-  return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} cannot be read: {}",
-                    header.base_offset.value(), Message(cause));
+  return DataLossError("the batch at offset {} cannot be read: {}", header.base_offset.value(),
+                       Message(cause));
 }
 
 }  // namespace
@@ -149,8 +149,8 @@ Status BatchCleaner::Clean(std::string_view batch, std::string& out) {
   const BatchHeader header = DecodeBatchHeader(batch.data());
   DOHLE_CHECK(static_cast<size_t>(header.size()) == batch.size());
   if (!BatchCrcMatches(batch))
-    return MakeStatus(StatusCode::kDataLoss, "the batch at offset {} is corrupt: its CRC does not match",
-                      header.base_offset.value());
+    return DataLossError("the batch at offset {} is corrupt: its CRC does not match",
+                         header.base_offset.value());
   bool discard = false;
   bool useless_marker = false;
   if (header.control()) {

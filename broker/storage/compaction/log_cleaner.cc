@@ -71,8 +71,7 @@ StatusOr<std::unique_ptr<LogCleaner>> LogCleaner::Plan(Log& log, const Cleanline
                                                        const CleaningLimits& limits, const HashKey& hash_key,
                                                        int64_t now_ms) {
   if (!log.segments().undecided().empty())
-    return MakeStatus(StatusCode::kDataLoss, "damage hides the outcome of a transaction in {}",
-                      ToString(log.partition()));
+    return DataLossError("damage hides the outcome of a transaction in {}", ToString(log.partition()));
   auto round = std::unique_ptr<LogCleaner>(new LogCleaner(log, cleanliness, limits, hash_key, now_ms));
   DOHLE_ASSIGN_OR_RETURN(round->segments_, InactiveSegments(log, false));
   std::erase_if(round->segments_, [&](const SegmentToClean& segment) {
@@ -124,8 +123,8 @@ StatusOr<bool> LogCleaner::MapBatch(std::string_view batch) {
     }
     if (status.ok()) status = reader->status();
     if (!status.ok())
-      return MakeStatus(StatusCode::kDataLoss, "{}: the batch at offset {} cannot be read: {}", name_,
-                        header.base_offset.value(), Message(status));
+      return DataLossError("{}: the batch at offset {} cannot be read: {}", name_, header.base_offset.value(),
+                           Message(status));
   }
   latest_offset_ = std::max(latest_offset_, header.last_offset());
   return true;
@@ -150,8 +149,8 @@ StatusOr<bool> LogCleaner::VisitBatches(size_t end_segment, uint64_t max_bytes, 
       DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
       if (batch.empty()) {
         DOHLE_CHECK(reader.damage().has_value());
-        return MakeStatus(StatusCode::kDataLoss, "in {}, {}",
-                          PlaceOf(segment.base_offset, "").Path(kLogSuffix), Describe(*reader.damage()));
+        return DataLossError("in {}, {}", PlaceOf(segment.base_offset, "").Path(kLogSuffix),
+                             Describe(*reader.damage()));
       }
       step_bytes_ += batch.size();
       cursor_->position = reader.position();
@@ -275,9 +274,8 @@ Status LogCleaner::Install(Log& log) {
   // takes the log offline.
   const CleanedSegment cleaned = *std::exchange(cleaned_, std::nullopt);
   if (const Status replaced = log.InstallCleaned(cleaned, now_ms_); !replaced.ok()) {
-    return env::MarkDeviceFailure(
-        MakeStatus(StatusCode::kDataLoss, "{}: cannot replace the old segments with the compacted ones: {}",
-                   name_, Message(replaced)));
+    return env::MarkDeviceFailure(DataLossError(
+        "{}: cannot replace the old segments with the compacted ones: {}", name_, Message(replaced)));
   }
   result_.bytes_before += replaced_bytes;
   result_.segments_before += group.count;

@@ -16,7 +16,7 @@ Status ParseCheckpoint(std::string_view text, absl::FunctionRef<bool(std::string
     return TakeLine(text);
   };
   const auto error = [&](std::string_view what) {
-    return MakeStatus(StatusCode::kDataLoss, "checkpoint: line {}: {}", line_number, what);
+    return DataLossError("checkpoint: line {}: {}", line_number, what);
   };
   if (next_line() != "0") return error("the version is not 0");
   const int32_t count = ParseNumber<int32_t>(next_line()).value_or(-1);
@@ -85,7 +85,7 @@ std::string EncodeEpochCheckpoint(const std::vector<EpochStart>& epochs) {
 
 StatusOr<std::vector<EpochStart>> ParseEpochCheckpoint(std::string_view text) {
   // The file is not synced immediately, so a power failure may shorten "3 383" to "3 38", which would parse.
-  if (!text.ends_with('\n')) return MakeStatus(StatusCode::kDataLoss, "the last line is incomplete");
+  if (!text.ends_with('\n')) return DataLossError("the last line is incomplete");
   std::vector<EpochStart> epochs;
   DOHLE_RETURN_IF_ERROR(ParseCheckpoint(text, [&](std::string_view line) {
     const size_t space = line.find(' ');

@@ -32,7 +32,7 @@ StatusOr<T> ReadOptionalFile(env::FileSystem& file_system, const std::string& pa
   if (!text.ok()) return text.status();
   StatusOr<T> parsed = parse(*text);
   if (parsed.ok()) return parsed;
-  return MakeStatus(StatusCode::kDataLoss, "{}: {}", path, Message(parsed.status()));
+  return DataLossError("{}: {}", path, Message(parsed.status()));
 }
 
 // The content of recovery-point-offset-checkpoint, log-start-offset-checkpoint, replication-offset-checkpoint

@@ -5,7 +5,7 @@ namespace dohle::storage {
 Status FlushPlan::ClassifySyncResult(Status synced) {
   const bool refused = absl::IsResourceExhausted(synced) || absl::IsPermissionDenied(synced);
   if (!refused) return synced;
-  return env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "{}", Message(synced)));
+  return env::MarkDeviceFailure(DataLossError("{}", Message(synced)));
 }
 
 Status FlushPlan::Execute() const {

@@ -72,7 +72,7 @@ StatusOr<TopicId> ParsePartitionMetadata(std::string_view text) {
   if (text.starts_with(kStart)) {
     if (const auto id = Uuid::Parse(text.substr(kStart.size())); id && !id->is_zero()) return *id;
   }
-  return MakeStatus(StatusCode::kDataLoss, "malformed partition.metadata");
+  return DataLossError("malformed partition.metadata");
 }
 
 StatusOr<TopicId> ReadPartitionMetadata(env::FileSystem& file_system, const std::string& directory) {
@@ -85,8 +85,7 @@ Status PartitionDirectory::Create(absl::FunctionRef<Status()> create_segment) {
   if (file_system_.Exists(path_)) {
     // The directory was neither loaded at startup nor created by this log, so its content must not be
     // overwritten.
-    return MakeStatus(StatusCode::kDataLoss,
-                      "{} already exists, but it is not a log that this broker has loaded", path_);
+    return DataLossError("{} already exists, but it is not a log that this broker has loaded", path_);
   }
   Status created = CreateWithMetadata();
   if (created.ok()) created = create_segment();

@@ -57,18 +57,16 @@ StatusOr<std::string> EncodeSnapshot(const ProducerStates& states) {
 }
 
 Status DecodeSnapshot(std::string_view bytes, ProducerStates& into) {
-  if (bytes.size() < kSnapshotHeaderBytes)
-    return MakeStatus(StatusCode::kDataLoss, "the producer snapshot is incomplete");
+  if (bytes.size() < kSnapshotHeaderBytes) return DataLossError("the producer snapshot is incomplete");
   kafka::Reader reader(bytes);
   if (const int16_t version = reader.Int16(); version != kSnapshotVersion)
-    return MakeStatus(StatusCode::kDataLoss, "the producer snapshot has the unsupported version {}", version);
+    return DataLossError("the producer snapshot has the unsupported version {}", version);
   if (reader.Uint32() != Crc32c(bytes.substr(kSnapshotCrcEnd)))
-    return MakeStatus(StatusCode::kDataLoss, "the producer snapshot is corrupt: its CRC does not match");
+    return DataLossError("the producer snapshot is corrupt: its CRC does not match");
   const int32_t count = reader.Int32();
   if (count < 0 || reader.remaining() != static_cast<size_t>(count) * kSnapshotEntryBytes)
-    return MakeStatus(StatusCode::kDataLoss,
-                      "the producer snapshot has {} bytes, which is the wrong size for {} producers",
-                      bytes.size(), count);
+    return DataLossError("the producer snapshot has {} bytes, which is the wrong size for {} producers",
+                         bytes.size(), count);
   for (int32_t i = 0; i < count; ++i) {
     const ProducerId id(reader.Int64());
     ProducerEntry entry;
@@ -127,8 +125,7 @@ StatusOr<SnapshotDigest> ProducerSnapshotFiles::Read(Offset offset, ProducerStat
   DOHLE_RETURN_IF_ERROR(DecodeSnapshot(bytes, states));
   const SnapshotDigest digest{offset, Crc32c(bytes)};
   if (offset == digest_.offset && digest.crc != digest_.crc)
-    return MakeStatus(StatusCode::kDataLoss,
-                      "the producer snapshot is not the one that the broker has written");
+    return DataLossError("the producer snapshot is not the one that the broker has written");
   states.set_end_offset(offset);
   return digest;
 }

@@ -127,8 +127,8 @@ FutureLog::Outcome FutureLog::Replace(std::unique_ptr<Log>& current, const Uuid&
   if (back.ok()) return done;
   // The next start deletes a directory with this name, so the log must go offline before it accepts more
   // records.
-  done.current = env::MarkDeviceFailure(MakeStatus(StatusCode::kDataLoss, "cannot rename {} back to {}: {}",
-                                                   removed, current_path, Message(back)));
+  done.current = env::MarkDeviceFailure(
+      DataLossError("cannot rename {} back to {}: {}", removed, current_path, Message(back)));
   return done;
 }
 

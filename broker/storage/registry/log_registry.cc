@@ -41,8 +41,7 @@ StatusOr<std::unique_ptr<LogRegistry>> LogRegistry::Open(env::FileSystem& file_s
   for (const auto& directory : registry->directories_) {
     const MetaProperties& own = directory->properties();
     if (own.cluster_id != first.cluster_id || own.node_id != first.node_id)
-      return MakeStatus(
-          StatusCode::kFailedPrecondition,
+      return FailedPreconditionError(
           "{} belongs to node {} of cluster {}, but {} belongs to node {} of cluster {}. Check log.dirs",
           registry->directories_.front()->path(), first.node_id.value(), first.cluster_id, directory->path(),
           own.node_id.value(), own.cluster_id);
@@ -90,8 +89,7 @@ void LogRegistry::ResolveInterruptedMoves(std::vector<StoredLog>& logs, LoadRepo
         report.moves.push_back({stored.partition, directory});
       }
     } else if (!offline_paths_.empty() || future[stored.partition] > 1) {
-      resolved = MakeStatus(StatusCode::kFailedPrecondition,
-                            "it may be an incomplete copy of a log in an offline log directory");
+      resolved = FailedPreconditionError("it may be an incomplete copy of a log in an offline log directory");
     } else {
       // No current log exists. FutureLog::Replace() renames the current log only after the copy is complete,
       // so the copy can be used.
@@ -234,7 +232,7 @@ StatusOr<std::unique_ptr<Log>> LogRegistry::CreateFutureLog(const TopicPartition
                                                             int64_t now_ms, const DirectoryId& directory) {
   const LogDirectory* chosen = FindDirectory(directory);
   if (chosen == nullptr || chosen->offline())
-    return MakeStatus(StatusCode::kDataLoss, "the log directory for {} is offline", ToString(partition));
+    return DataLossError("the log directory for {} is offline", ToString(partition));
   const std::string name =
       PartitionDirectoryNameOf(partition, PartitionDirectoryKind::kFuture, random_.NextUuid());
   LogOpenOptions options{&file_system_, env::JoinPath(chosen->path(), name), partition, std::move(config)};
@@ -349,7 +347,7 @@ StatusOr<DirectoryId> LogRegistry::FindOnline(std::string_view path) const {
     if (!directory->offline() && same(directory->path())) return directory->id();
   }
   if (std::any_of(offline_paths_.begin(), offline_paths_.end(), same))
-    return MakeStatus(StatusCode::kDataLoss, "the log directory {} is offline", path);
+    return DataLossError("the log directory {} is offline", path);
   return MakeStatus(StatusCode::kNotFound, "{} is not a log directory of this broker", path);
 }
 

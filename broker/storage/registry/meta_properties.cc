@@ -39,9 +39,7 @@ std::map<std::string, std::string, std::less<>> ParseProperties(std::string_view
   return properties;
 }
 
-Status Malformed(std::string_view what) {
-  return MakeStatus(StatusCode::kDataLoss, "meta.properties: {}", what);
-}
+Status Malformed(std::string_view what) { return DataLossError("meta.properties: {}", what); }
 
 }  // namespace
 
@@ -79,7 +77,7 @@ StatusOr<MetaProperties> ReadMetaProperties(env::FileSystem& file_system, const 
   DOHLE_ASSIGN_OR_RETURN(const std::string text, file_system.ReadFileToString(path, kMaxFileBytes));
   auto properties = ParseMetaProperties(text);
   if (properties.ok()) return properties;
-  return MakeStatus(StatusCode::kDataLoss, "{}: {}", path, Message(properties.status()));
+  return DataLossError("{}: {}", path, Message(properties.status()));
 }
 
 Status FormatLogDirectory(env::FileSystem& file_system, const std::string& directory,

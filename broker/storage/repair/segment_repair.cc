@@ -264,7 +264,7 @@ Status SegmentRepair::WriteBuffer() {
   DOHLE_ASSIGN_OR_RETURN(const ParsedBatches batches, ParsedBatches::Parse(buffer_));
   if (copy_->size() + buffer_.size() > INT32_MAX ||
       !copy_->place().CanHold(batches.headers.back().last_offset()))
-    return MakeStatus(StatusCode::kDataLoss, "the missing records do not fit into one segment");
+    return DataLossError("the missing records do not fit into one segment");
   DOHLE_CHECK(batches.bytes.size() == buffer_.size());
   DOHLE_RETURN_IF_ERROR(copy_->Append(batches, index_interval_bytes_));
   buffer_.clear();

@@ -9,8 +9,7 @@ StatusOr<ParsedBatches> ParsedBatches::Parse(std::string_view bytes) {
   size_t at = 0;
   while (bytes.size() - at >= kBatchHeaderBytes) {
     const BatchHeader header = DecodeBatchHeader(bytes.data() + at);
-    if (!header.plausible())
-      return MakeStatus(StatusCode::kDataLoss, "there is no v2 record batch at byte {}", at);
+    if (!header.plausible()) return DataLossError("there is no v2 record batch at byte {}", at);
     const auto size = static_cast<uint64_t>(header.size());
     if (size > bytes.size() - at) break;
     batches.headers.push_back(header);
@@ -29,8 +28,7 @@ Status ParsedBatches::AssignOffsets(std::span<char> writable, Offset next, Leade
     kafka::SetPartitionLeaderEpoch(at, epoch);
     if (append_time_ms && !header.control()) kafka::SetLogAppendTime(at, *append_time_ms);
     header = DecodeBatchHeader(at);
-    if (!header.plausible())
-      return MakeStatus(StatusCode::kInvalidArgument, "a batch cannot start at offset {}", next.value());
+    if (!header.plausible()) return InvalidArgumentError("a batch cannot start at offset {}", next.value());
     next = header.next_offset();
     at += header.size();
   }
@@ -41,14 +39,12 @@ Status ParsedBatches::CheckReplicated(Offset next, const TopicPartition& partiti
   size_t position = 0;
   for (const BatchHeader& header : headers) {
     if (header.base_offset < next)
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "the batch at offset {} of {} is out of order: the next offset is {}",
-                        header.base_offset.value(), ToString(partition), next.value());
+      return InvalidArgumentError("the batch at offset {} of {} is out of order: the next offset is {}",
+                                  header.base_offset.value(), ToString(partition), next.value());
     const auto size = static_cast<size_t>(header.size());
     if (!BatchCrcMatches(bytes.substr(position, size)))
-      return MakeStatus(StatusCode::kDataLoss,
-                        "the batch at offset {} of {} is corrupt: its CRC does not match",
-                        header.base_offset.value(), ToString(partition));
+      return DataLossError("the batch at offset {} of {} is corrupt: its CRC does not match",
+                           header.base_offset.value(), ToString(partition));
     next = header.next_offset();
     position += size;
   }

@@ -14,26 +14,23 @@ Status BatchScanner::Fill() {
                                                   : file_.ReadAtIfCached(next_, window_.data(), wanted));
   window_start_ = next_;
   if (window_size_ >= kBatchHeaderBytes) return OkStatus();
-  if (!may_block_) return MakeStatus(StatusCode::kUnavailable, "batch header is not in the page cache");
-  return MakeStatus(StatusCode::kDataLoss, "the segment ends within the batch header at position {}", next_);
+  if (!may_block_) return UnavailableError("batch header is not in the page cache");
+  return DataLossError("the segment ends within the batch header at position {}", next_);
 }
 
 StatusOr<bool> BatchScanner::Next() {
   if (next_ >= limit_) return false;
   position_ = next_;
   if (limit_ - next_ < kBatchHeaderBytes)
-    return MakeStatus(StatusCode::kDataLoss, "the {} bytes at position {} are too few for a batch",
-                      limit_ - next_, next_);
+    return DataLossError("the {} bytes at position {} are too few for a batch", limit_ - next_, next_);
   DOHLE_RETURN_IF_ERROR(Fill());
   DOHLE_CHECK(window_start_ <= next_ && next_ + kBatchHeaderBytes <= window_start_ + window_size_);
   header_ = DecodeBatchHeader(window_.data() + (next_ - window_start_));
-  if (!header_.plausible())
-    return MakeStatus(StatusCode::kDataLoss, "there is no v2 record batch at position {}", next_);
+  if (!header_.plausible()) return DataLossError("there is no v2 record batch at position {}", next_);
   const auto size = static_cast<uint64_t>(header_.size());
   if (size > limit_ - next_)
-    return MakeStatus(StatusCode::kDataLoss,
-                      "the batch at position {} has a size of {} bytes, but only {} bytes remain", next_,
-                      size, limit_ - next_);
+    return DataLossError("the batch at position {} has a size of {} bytes, but only {} bytes remain", next_,
+                         size, limit_ - next_);
   next_ += size;
   return true;
 }

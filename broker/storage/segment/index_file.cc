@@ -78,10 +78,8 @@ StatusOr<std::string_view> IndexFile::Entries(const SegmentPlace& place, uint64_
   DOHLE_ASSIGN_OR_RETURN(const size_t read, place.may_block ? file->ReadAt(position, buffer, wanted)
                                                             : file->ReadAtIfCached(position, buffer, wanted));
   if (read >= entry_size_) return std::string_view(buffer, read - read % entry_size_);
-  if (!place.may_block)
-    return MakeStatus(StatusCode::kUnavailable, "{} is not in the page cache", place.Path(suffix_));
-  return MakeStatus(StatusCode::kDataLoss, "the index file {} is too short for its number of entries",
-                    place.Path(suffix_));
+  if (!place.may_block) return UnavailableError("{} is not in the page cache", place.Path(suffix_));
+  return DataLossError("the index file {} is too short for its number of entries", place.Path(suffix_));
 }
 
 StatusOr<IndexFile::Prefix> IndexFile::FindPrefix(const SegmentPlace& place,

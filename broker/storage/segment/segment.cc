@@ -287,9 +287,8 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
       const bool at_entry = scanner.position() == start.position && start.position > 0;
       if (at_entry && absl::IsDataLoss(next.status())) break;
       if (absl::IsDataLoss(next.status()) && !env::IsDeviceFailure(next.status()))
-        return MakeStatus(StatusCode::kDataLoss,
-                          "{} is corrupt: {}. Restore the file, or make consumers seek past the damage",
-                          place_.Path(kLogSuffix), Message(next.status()));
+        return DataLossError("{} is corrupt: {}. Restore the file, or make consumers seek past the damage",
+                             place_.Path(kLogSuffix), Message(next.status()));
       if (!next.ok()) return next.status();
       if (!*next) return std::nullopt;
       const BatchHeader& header = scanner.header();
@@ -300,23 +299,21 @@ StatusOr<std::optional<BatchPosition>> Segment::Find(Offset offset, bool may_blo
       const bool too_low = header.base_offset < expected;
       expected = std::max(expected, header.base_offset) + header.last_offset_delta + 1;
       if (too_low && offset < expected)
-        return MakeStatus(StatusCode::kDataLoss, "the batch at position {} of {} has a damaged base offset",
-                          scanner.position(), place_.Path(kLogSuffix));
+        return DataLossError("the batch at position {} of {} has a damaged base offset", scanner.position(),
+                             place_.Path(kLogSuffix));
       if (header.last_offset() >= offset)
         return BatchPosition{scanner.position(),  static_cast<uint64_t>(header.size()),
                              header.base_offset,  header.last_offset(),
                              header.leader_epoch, header.max_timestamp};
     }
     if (attempt == 1) break;
-    if (!may_block)
-      return MakeStatus(StatusCode::kUnavailable, "the index of {} must be rebuilt", place_.Path(kLogSuffix));
+    if (!may_block) return UnavailableError("the index of {} must be rebuilt", place_.Path(kLogSuffix));
     log::Warning("storage", "The index {} does not match its segment at position {}. Rebuilding it.",
                  place_.Path(kIndexSuffix), start.position);
     DOHLE_RETURN_IF_ERROR(RebuildIndexes());
     DOHLE_ASSIGN_OR_RETURN(start, index_.LookupOffset(offset));
   }
-  return MakeStatus(StatusCode::kDataLoss, "{} has no batch at the position that its index gives",
-                    place_.Path(kLogSuffix));
+  return DataLossError("{} has no batch at the position that its index gives", place_.Path(kLogSuffix));
 }
 
 StatusOr<uint64_t> Segment::EndOfBatchesBelow(Offset offset, bool may_block) {

@@ -14,8 +14,8 @@ Status RestoreFiles(PartitionDirectory& directory, const std::vector<std::string
     const Status restored = directory.file_system().Rename(DeletedPath(*path), *path);
     if (restored.ok()) continue;
     // The next start completes the deletion, so the log must go offline before it accepts more records.
-    return env::MarkDeviceFailure(MakeStatus(
-        StatusCode::kDataLoss, "cannot restore {} after a failed deletion: {}", *path, Message(restored)));
+    return env::MarkDeviceFailure(
+        DataLossError("cannot restore {} after a failed deletion: {}", *path, Message(restored)));
   }
   return OkStatus();
 }

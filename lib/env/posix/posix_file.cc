@@ -80,7 +80,7 @@ StatusOr<size_t> PosixFile::ReadAtIfCached(uint64_t position, char* buffer, size
     // file systems without the flag, every read goes through the I/O threads, which is slower but never
     // stalls.
     if (errno != EAGAIN && LivesInMemory(fd_.get())) return ReadAt(position, buffer, n);
-    return MakeStatus(StatusCode::kUnavailable, "{} at {} is not cached", path_, position);
+    return UnavailableError("{} at {} is not cached", path_, position);
   }
 }
 

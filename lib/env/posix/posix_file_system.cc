@@ -189,9 +189,8 @@ StatusOr<std::unique_ptr<FileLock>> PosixFileSystem::Lock(const std::string& pat
   LockTable& table = Locks();
   const std::lock_guard<std::mutex> guard(table.mutex);
   const auto held = [&] {
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "{} is locked by another broker; stop that broker, or configure another directory",
-                      path);
+    return FailedPreconditionError(
+        "{} is locked by another broker; stop that broker, or configure another directory", path);
   };
   if (const auto identity = IdentityOf(path); identity && table.held.contains(*identity)) return held();
   UniqueFd fd(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, kFileMode));

@@ -112,8 +112,7 @@ struct Plan {
 
 Status CodeOfExec(int error, const std::string& program) {
   if (error == ENOEXEC || error == E2BIG || error == ENOTDIR)
-    return MakeStatus(StatusCode::kInvalidArgument, "cannot run {}: {}", program,
-                      std::generic_category().message(error));
+    return InvalidArgumentError("cannot run {}: {}", program, std::generic_category().message(error));
   return ErrnoStatus(error, "run", program);
 }
 
@@ -195,7 +194,7 @@ void KeepChildExitStatuses() { ::signal(SIGCHLD, SIG_DFL); }
 StatusOr<std::unique_ptr<Process>> PosixProcessLauncher::Launch(Executor& executor, const ProcessSpec& spec) {
   auto* loop = dynamic_cast<EventLoop*>(&executor);
   DOHLE_CHECK(loop != nullptr && Executor::Current() == &executor);
-  if (spec.argv.empty()) return MakeStatus(StatusCode::kInvalidArgument, "the command is empty");
+  if (spec.argv.empty()) return InvalidArgumentError("the command is empty");
   KeepChildExitStatuses();
   std::vector<std::string> argv = spec.argv;
   std::vector<std::string> environment;
@@ -237,7 +236,7 @@ StatusOr<std::unique_ptr<Process>> PosixProcessLauncher::Launch(Executor& execut
 }
 
 StatusOr<std::string> RunAndCaptureOutput(const CommandSpec& command) {
-  if (command.argv.empty()) return MakeStatus(StatusCode::kInvalidArgument, "the command is empty");
+  if (command.argv.empty()) return InvalidArgumentError("the command is empty");
   KeepChildExitStatuses();
   const std::string& program = command.argv[0];
   int ends[2];
@@ -253,11 +252,10 @@ StatusOr<std::string> RunAndCaptureOutput(const CommandSpec& command) {
   int status = 0;
   while (::waitpid(pid, &status, 0) < 0 && errno == EINTR) continue;
   if (response.size() > kMaxOutputBytes)
-    return MakeStatus(StatusCode::kInvalidArgument, "{} wrote more than {} bytes of output", program,
-                      kMaxOutputBytes);
+    return InvalidArgumentError("{} wrote more than {} bytes of output", program, kMaxOutputBytes);
   const ExitStatus exit = ExitOf(status);
   if (exit.code == 0 && exit.signal == 0) return response;
-  return MakeStatus(StatusCode::kInvalidArgument, "{} failed with {}", program, ToString(exit));
+  return InvalidArgumentError("{} failed with {}", program, ToString(exit));
 }
 
 std::string OwnProgramPath() {

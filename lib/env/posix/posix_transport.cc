@@ -72,7 +72,7 @@ Task<StatusOr<std::unique_ptr<Connection>>> PosixTransport::Connect(Executor& ex
   NameLookups::Addresses addresses = ParseNumeric(endpoint);
   if (addresses->empty()) addresses = co_await lookups_.Find(endpoint, timeout);
   if (!addresses.ok()) co_return addresses.status();
-  Status last = MakeStatus(StatusCode::kUnavailable, "{} has no address", endpoint.host);
+  Status last = UnavailableError("{} has no address", endpoint.host);
   for (size_t i = 0; i < addresses->size(); ++i) {
     // Split the remaining time, so that an unresponsive address leaves time for the addresses after it.
     const MonotonicTime now = loop->clock().Now();

@@ -48,8 +48,8 @@ StatusOr<std::vector<SocketAddress>> LookUp(const Endpoint& endpoint, int flags)
   const std::string port = std::to_string(endpoint.port);
   const int error = ::getaddrinfo(endpoint.host.c_str(), port.c_str(), &hints, &list);
   if (error != 0) {
-    return MakeStatus(StatusCode::kUnavailable, "cannot resolve {}: {}", endpoint.host,
-                      error == EAI_SYSTEM ? std::strerror(errno) : ::gai_strerror(error));
+    return UnavailableError("cannot resolve {}: {}", endpoint.host,
+                            error == EAI_SYSTEM ? std::strerror(errno) : ::gai_strerror(error));
   }
   const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owner(list, &::freeaddrinfo);
   std::vector<SocketAddress> addresses;
@@ -127,7 +127,7 @@ StatusOr<UniqueFd> OpenListener(const Endpoint& endpoint, const Resolver& resolv
     std::stable_partition(addresses.begin(), addresses.end(),
                           [](const SocketAddress& address) { return address.family() == AF_INET; });
   }
-  Status last = MakeStatus(StatusCode::kUnavailable, "{} has no address", endpoint.host);
+  Status last = UnavailableError("{} has no address", endpoint.host);
   for (const SocketAddress& address : addresses) {
     auto fd = BindAndListen(address, false, endpoint);
     if (fd.ok()) return fd;

@@ -90,7 +90,7 @@ env::Task<StatusOr<QuorumDescription>> ClusterAdmin::DescribeQuorum() {
   const DescribeQuorumResponse& message = response->message;
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(message));
   if (message.topics.size() != 1 || message.topics[0].partitions.size() != 1) {
-    co_return MakeStatus(StatusCode::kUnavailable, "the response does not include the metadata partition");
+    co_return UnavailableError("the response does not include the metadata partition");
   }
   const auto& partition = message.topics[0].partitions[0];
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(partition));
@@ -157,8 +157,7 @@ env::Task<StatusOr<std::map<std::string, std::string>>> ClusterAdmin::DescribeBr
   auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
   if (!response.ok()) co_return response.status();
   if (response->message.results.size() != 1) {
-    co_return MakeStatus(StatusCode::kUnavailable,
-                         "the response does not include the default broker configuration");
+    co_return UnavailableError("the response does not include the default broker configuration");
   }
   const auto& result = response->message.results[0];
   DOHLE_CO_RETURN_IF_ERROR(StatusOfEntry(result));

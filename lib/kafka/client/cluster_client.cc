@@ -27,7 +27,7 @@ StatusOr<env::Endpoint> ParseEndpoint(std::string_view part) {
   if (host.size() > 2 && host.front() == '[' && host.back() == ']') host = host.substr(1, host.size() - 2);
   if (host.empty() || !absl::SimpleAtoi(std::string(part.substr(colon + 1)), &port) || port == 0 ||
       port > 65535) {
-    return MakeStatus(StatusCode::kInvalidArgument, "'{}' does not have the form host:port", part);
+    return InvalidArgumentError("'{}' does not have the form host:port", part);
   }
   return env::Endpoint{std::string(host), static_cast<uint16_t>(port)};
 }
@@ -54,7 +54,7 @@ StatusOr<std::vector<env::Endpoint>> ParseBootstrapServers(std::string_view text
     DOHLE_ASSIGN_OR_RETURN(env::Endpoint endpoint, ParseEndpoint(server));
     endpoints.push_back(std::move(endpoint));
   }
-  if (endpoints.empty()) return MakeStatus(StatusCode::kInvalidArgument, "no bootstrap server is specified");
+  if (endpoints.empty()) return InvalidArgumentError("no bootstrap server is specified");
   return endpoints;
 }
 
@@ -105,8 +105,7 @@ env::Task<StatusOr<ClusterClient::Links>> ClusterClient::Candidates(Route route)
   }
   if (route.kind == Route::Kind::kBroker) {
     if (const BrokerAddress* broker = FindBroker(route.broker)) co_return Links{LinkTo(broker->endpoint)};
-    co_return MakeStatus(StatusCode::kUnavailable, "broker {} is currently unavailable",
-                         route.broker.value());
+    co_return UnavailableError("broker {} is currently unavailable", route.broker.value());
   }
   Links links;
   if (const BrokerAddress* controller = FindBroker(view->controller)) {
@@ -169,7 +168,7 @@ env::Task<std::vector<StatusOr<NodeId>>> ClusterClient::FindCoordinators(std::ve
                                   unknown.begin() + static_cast<ptrdiff_t>(end));
     lookup = co_await FindCoordinatorsOf(std::move(part));
   }
-  if (lookup.ok()) lookup = MakeStatus(StatusCode::kUnavailable, "the response does not include the group");
+  if (lookup.ok()) lookup = UnavailableError("the response does not include the group");
   std::vector<StatusOr<NodeId>> found;
   for (const std::string& group : groups) {
     const auto it = coordinators_.find(std::string_view(group));

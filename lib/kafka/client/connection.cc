@@ -53,9 +53,7 @@ env::Task<StatusOr<std::unique_ptr<BrokerConnection>>> BrokerConnection::Open(en
 
 BrokerConnection::~BrokerConnection() { Close(); }
 
-void BrokerConnection::Close() {
-  state_->Fail(MakeStatus(StatusCode::kUnavailable, "the client closed the connection"));
-}
+void BrokerConnection::Close() { state_->Fail(UnavailableError("the client closed the connection")); }
 
 bool BrokerConnection::closed() const { return !state_->failure.ok(); }
 
@@ -139,15 +137,14 @@ env::Task<StatusOr<std::string>> BrokerConnection::ReadResponse(State& state, st
     const StatusOr<size_t> got = co_await env::ReadSome(*state.stream, t_chunk.data(), t_chunk.size());
     if (!got.ok()) co_return got.status();
     if (*got == 0) {
-      co_return MakeStatus(StatusCode::kUnavailable, "{} closed the connection",
-                           env::ToString(state.stream->peer()));
+      co_return UnavailableError("{} closed the connection", env::ToString(state.stream->peer()));
     }
     arrived.append(t_chunk.data(), *got);
   }
   const auto size = LoadBigEndian<int32_t>(arrived.data());
   if (size < 4 || static_cast<size_t>(size) > state.options.max_response_bytes) {
-    co_return MakeStatus(StatusCode::kInvalidArgument, "{} sent a response with an invalid size of {} bytes",
-                         env::ToString(state.stream->peer()), size);
+    co_return InvalidArgumentError("{} sent a response with an invalid size of {} bytes",
+                                   env::ToString(state.stream->peer()), size);
   }
   const auto whole = static_cast<size_t>(size);
   std::string bytes(arrived, kSizeBytes, whole);
@@ -171,9 +168,8 @@ env::Task<void> BrokerConnection::ReadResponses(std::shared_ptr<State> state) {
     }
     const auto found = state->waiting.find(LoadBigEndian<int32_t>(bytes->data()));
     if (found == state->waiting.end()) {
-      state->Fail(MakeStatus(StatusCode::kInvalidArgument,
-                             "{} sent a response that does not match a pending request",
-                             env::ToString(state->stream->peer())));
+      state->Fail(InvalidArgumentError("{} sent a response that does not match a pending request",
+                                       env::ToString(state->stream->peer())));
       break;
     }
     const auto waiter = found->second;

@@ -74,8 +74,7 @@ env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::EarliestOffsets(
 
 env::Task<std::vector<StatusOr<int64_t>>> LogAdmin::ListOffsets(std::vector<PartitionWithLeader> partitions,
                                                                 int64_t timestamp, bool read_committed) {
-  std::vector<StatusOr<int64_t>> results(partitions.size(),
-                                         MakeStatus(StatusCode::kUnavailable, "the partition has no leader"));
+  std::vector<StatusOr<int64_t>> results(partitions.size(), UnavailableError("the partition has no leader"));
   std::map<NodeId, std::vector<size_t>> by_leader;
   for (size_t i = 0; i < partitions.size(); ++i) {
     if (partitions[i].leader != kNoNode) by_leader[partitions[i].leader].push_back(i);

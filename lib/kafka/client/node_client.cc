@@ -129,7 +129,7 @@ void NodeClient::StartSession() {
 env::Task<Status> NodeClient::Connect(absl::Duration max_wait) {
   if (connected()) co_return OkStatus();
   if (closed_) co_return MakeStatus(StatusCode::kCancelled, "the client is closed");
-  if (!endpoint_) co_return MakeStatus(StatusCode::kUnavailable, "the address of the node is unknown");
+  if (!endpoint_) co_return UnavailableError("the address of the node is unknown");
   if (session_ == nullptr || (session_->result && !backing_off())) StartSession();
   const std::shared_ptr<Session> session = session_;
   co_await session->has_result.SleepFor(max_wait);

@@ -20,9 +20,7 @@ constexpr VersionRange kProduceVersions{7, 9};  // These versions use topic name
 constexpr VersionRange kFetchVersions{7, 12};   // These versions use topic names.
 constexpr int32_t kMaxBytes = 64 << 10;
 
-Status Omitted() {
-  return MakeStatus(StatusCode::kUnavailable, "the broker's response does not include the partition");
-}
+Status Omitted() { return UnavailableError("the broker's response does not include the partition"); }
 
 StatusOr<std::string> ValueAt(std::string_view bytes, int64_t offset) {
   BatchCursor cursor(bytes);

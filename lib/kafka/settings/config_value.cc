@@ -25,8 +25,7 @@ std::string Lower(std::string_view text) {
 }
 
 Status Invalid(const ConfigKey& key, std::string_view value, std::string_view what) {
-  return MakeStatus(StatusCode::kInvalidArgument, "Invalid value {} for configuration {}: {}", value,
-                    key.name, what);
+  return InvalidArgumentError("Invalid value {} for configuration {}: {}", value, key.name, what);
 }
 
 template <typename Int>
@@ -79,14 +78,12 @@ std::string Spaced(std::string_view values) {
 Status CheckList(const ConfigKey& key, const std::vector<std::string>& items) {
   const Validator& rule = key.validator;
   if (items.empty() && !rule.may_be_empty) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "Configuration '{}' must not be empty. Valid values include: {}", key.name,
-                      rule.a.empty() ? "any non-empty value" : "[" + Spaced(rule.a) + "]");
+    return InvalidArgumentError("Configuration '{}' must not be empty. Valid values include: {}", key.name,
+                                rule.a.empty() ? "any non-empty value" : "[" + Spaced(rule.a) + "]");
   }
   for (const std::string& item : items) {
     if (item.empty()) {
-      return MakeStatus(StatusCode::kInvalidArgument, "Configuration '{}' values must not be empty.",
-                        key.name);
+      return InvalidArgumentError("Configuration '{}' values must not be empty.", key.name);
     }
   }
   if (rule.a.empty()) return OkStatus();
@@ -122,20 +119,19 @@ Status CheckQuorumVoters(const ConfigKey& key, const std::vector<std::string>& i
   for (const std::string& item : items) {
     const size_t at = item.find('@');
     if (at == std::string::npos) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "Invalid configuration value for {}. Each entry should be in the form "
-                        "`{{id}}@{{host}}:{{port}}`.",
-                        key.name);
+      return InvalidArgumentError(
+          "Invalid configuration value for {}. Each entry should be in the form "
+          "`{{id}}@{{host}}:{{port}}`.",
+          key.name);
     }
     if (!ParseInteger<int32_t>(item.substr(0, at))) {
-      return MakeStatus(StatusCode::kInvalidArgument, "Failed to parse voter ID as an integer from {}",
-                        item.substr(0, at));
+      return InvalidArgumentError("Failed to parse voter ID as an integer from {}", item.substr(0, at));
     }
     if (!ParseHostPort(std::string_view(item).substr(at + 1))) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "Failed to parse host name from entry {} for the configuration {}. Each entry should "
-                        "be in the form `{{id}}@{{host}}:{{port}}`.",
-                        item, key.name);
+      return InvalidArgumentError(
+          "Failed to parse host name from entry {} for the configuration {}. Each entry should "
+          "be in the form `{{id}}@{{host}}:{{port}}`.",
+          item, key.name);
     }
   }
   return OkStatus();
@@ -144,10 +140,10 @@ Status CheckQuorumVoters(const ConfigKey& key, const std::vector<std::string>& i
 Status CheckBootstrapServers(const ConfigKey& key, const std::vector<std::string>& items) {
   for (const std::string& item : items) {
     if (!ParseHostPort(item)) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "Failed to parse host name from {} for the configuration {}. Each entry should be in "
-                        "the form \"{{host}}:{{port}}\"",
-                        item, key.name);
+      return InvalidArgumentError(
+          "Failed to parse host name from {} for the configuration {}. Each entry should be in "
+          "the form \"{{host}}:{{port}}\"",
+          item, key.name);
     }
   }
   return OkStatus();
