@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/storage/files/partition_directory.h"
 #include "broker/storage/registry/log_directory.h"
 #include "broker/storage/registry/meta_properties.h"
 #include "lib/base/log.h"

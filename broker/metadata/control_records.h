@@ -3,7 +3,6 @@
 // batches that have the control bit set. The functions keep no state and may be called from any thread.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 

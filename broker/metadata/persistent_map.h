@@ -14,7 +14,6 @@
 #include <bit>
 #include <cstdint>
 #include <functional>
-#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>

@@ -2,7 +2,6 @@
 // types and is slow to compile. Include it only in sources, and forward-declare VersionedRecord in headers.
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include "lib/kafka/messages/metadata_record.h"

@@ -1,6 +1,5 @@
 #include "broker/startup/component_options.h"
 
-#include <algorithm>
 #include <utility>
 
 namespace dohle {

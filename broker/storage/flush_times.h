@@ -2,8 +2,6 @@
 // histogram. It is thread-safe.
 #pragma once
 
-#include <utility>
-
 #include "lib/base/metrics.h"
 #include "lib/base/status.h"
 #include "lib/env/clock.h"

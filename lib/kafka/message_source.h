@@ -6,7 +6,6 @@
 #include <string_view>
 #include <vector>
 
-#include "lib/base/check.h"
 #include "lib/kafka/reader.h"
 #include "lib/kafka/writer.h"
 

@@ -6,7 +6,6 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "lib/base/check.h"
 #include "lib/kafka/reader.h"
 #include "lib/kafka/writer.h"
 

@@ -5,7 +5,6 @@
 #include <cstdlib>
 #include <memory>
 #include <optional>
-#include <string>
 #include <string_view>
 #include <vector>
 

@@ -2,7 +2,6 @@
 #include <openssl/provider.h>
 #include <openssl/x509v3.h>
 
-#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>

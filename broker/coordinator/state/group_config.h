@@ -8,7 +8,6 @@
 #include <vector>
 
 #include "broker/coordinator/state/transaction_rules.h"
-#include "lib/kafka/compression.h"
 #include "lib/kafka/settings/settings.h"
 
 namespace dohle::coordinator {

@@ -8,7 +8,6 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "broker/coordinator/runtime/effects.h"
 #include "broker/coordinator/state/offset_store.h"

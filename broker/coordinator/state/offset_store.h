@@ -13,7 +13,6 @@
 #include "broker/coordinator/state/pending_offsets.h"
 #include "lib/base/ids.h"
 #include "lib/base/string_map.h"
-#include "lib/base/uuid.h"
 
 namespace dohle::coordinator {
 

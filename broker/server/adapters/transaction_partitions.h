@@ -2,8 +2,6 @@
 // of leadership changes.
 #pragma once
 
-#include <string>
-
 #include "broker/coordinator/transaction/transaction_coordinator.h"
 #include "broker/server/adapters/coordinator_leadership.h"
 #include "broker/server/adapters/internal_topic_log.h"

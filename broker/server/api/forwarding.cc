@@ -1,10 +1,7 @@
 #include "broker/server/api/forwarding.h"
 
-#include <algorithm>
-
 #include "broker/server/api/throttling.h"
 #include "broker/server/network/limits.h"
-#include "lib/env/env.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/error_code.h"
 

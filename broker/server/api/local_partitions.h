@@ -2,7 +2,6 @@
 #pragma once
 
 #include <memory>
-#include <string_view>
 #include <type_traits>
 
 #include "broker/metadata/publisher.h"

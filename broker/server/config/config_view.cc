@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
 #include "broker/server/config/setting_effect.h"
 #include "broker/server/config/topic_config.h"

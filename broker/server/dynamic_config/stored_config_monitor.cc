@@ -1,7 +1,6 @@
 #include "broker/server/dynamic_config/stored_config_monitor.h"
 
 #include <string>
-#include <vector>
 
 #include "broker/server/config/abbreviate.h"
 #include "broker/server/config/setting_effect.h"

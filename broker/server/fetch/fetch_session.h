@@ -22,7 +22,6 @@
 #include "lib/base/ids.h"
 #include "lib/env/clock.h"
 #include "lib/env/lane.h"
-#include "lib/env/task.h"
 
 namespace dohle::server {
 

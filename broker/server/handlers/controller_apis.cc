@@ -13,7 +13,6 @@
 #include "broker/server/node/envelope.h"
 #include "lib/base/check.h"
 #include "lib/env/address_bytes.h"
-#include "lib/kafka/codec.h"
 #include "lib/kafka/messages/allocate_producer_ids_request.h"
 #include "lib/kafka/messages/allocate_producer_ids_response.h"
 #include "lib/kafka/messages/alter_partition_request.h"

@@ -10,7 +10,6 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "broker/server/metrics/catalogue.h"
 #include "broker/server/metrics/close_reason.h"

@@ -13,7 +13,6 @@
 #include "broker/replica/partition/partition_registry.h"
 #include "broker/server/config/broker_config.h"
 #include "lib/env/env.h"
-#include "lib/env/one_shot.h"
 #include "lib/env/task.h"
 #include "lib/kafka/lag/lag_meter.h"
 

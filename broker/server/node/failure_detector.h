@@ -13,7 +13,6 @@
 
 #include <functional>
 #include <map>
-#include <memory>
 #include <set>
 #include <string>
 #include <utility>
@@ -21,7 +20,6 @@
 #include "broker/metadata/publisher.h"
 #include "lib/base/ids.h"
 #include "lib/env/env.h"
-#include "lib/env/one_shot.h"
 #include "lib/env/task.h"
 
 namespace dohle::controller {

@@ -1,9 +1,7 @@
 #include "broker/server/participant/transaction_verifier.h"
 
 #include <algorithm>
-#include <tuple>
 
-#include "broker/server/api/error_mapping.h"
 #include "broker/server/metrics/catalogue.h"
 #include "lib/env/sleep.h"
 #include "lib/env/time_slice.h"

@@ -1,8 +1,6 @@
 // PosixConnection implements env::Connection on a non-blocking TCP socket.
 #pragma once
 
-#include <string>
-
 #include "lib/env/kernel_tls.h"
 #include "lib/env/posix/event_loop.h"
 #include "lib/env/posix/unique_fd.h"

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <charconv>
 #include <map>
-#include <tuple>
 
 #include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"

@@ -5,7 +5,6 @@
 #include "absl/strings/numbers.h"
 #include "lib/base/text_list.h"
 #include "lib/kafka/client/admin_requests.h"
-#include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/find_coordinator_request.h"
 #include "lib/kafka/messages/find_coordinator_response.h"
 #include "lib/kafka/messages/metadata_request.h"

@@ -22,7 +22,6 @@
 #include "lib/base/status.h"
 #include "lib/env/transport.h"
 #include "lib/kafka/client/any_message.h"
-#include "lib/kafka/codec.h"
 #include "lib/kafka/messages/api_keys.h"
 
 namespace dohle::kafka::client {
