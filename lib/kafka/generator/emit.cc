@@ -11,9 +11,7 @@ int MinFieldSize(const Message& message, const Field& field, int version) {
   if (field.array) return flexible ? 1 : 4;
   // A lower bound is enough, and every struct takes at least one byte.
   if (field.base == Base::kStruct) return 1;
-  const bool has_length =
-      field.base == Base::kString || field.base == Base::kBytes || field.base == Base::kRecords;
-  return has_length && flexible ? 1 : PrimitiveOf(field.base).min_bytes;
+  return field.has_length() && flexible ? 1 : PrimitiveOf(field.base).min_bytes;
 }
 
 }  // namespace

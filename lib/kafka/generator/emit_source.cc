@@ -116,20 +116,9 @@ class SourceEmitter {
   }
 
   void WriteElement(const std::string& sink, const Field& field, const std::string& value) {
-    switch (field.base) {
-      case Base::kStruct:
-        return out_.Add("WriteFields(" + sink + ", " + value + ", version);");
-      case Base::kString:
-        return out_.Add(sink + ".String(" + value + ", " + Flexible(field) + ");");
-      case Base::kBytes:
-        return out_.Add(sink + ".Bytes(" + value + ", " + Flexible(field) + ");");
-      case Base::kRecords:
-        return out_.Add(sink + ".WriteRecords(" + value + ", " + Flexible(field) + ");");
-      case Base::kUuid:
-        return out_.Add(sink + ".WriteUuid(" + value + ");");
-      default:
-        return out_.Add(sink + "." + PrimitiveOf(field.base).number_method + "(" + value + ");");
-    }
+    if (field.base == Base::kStruct) return out_.Add("WriteFields(" + sink + ", " + value + ", version);");
+    const std::string arguments = field.has_length() ? value + ", " + Flexible(field) : value;
+    out_.Add(sink + "." + PrimitiveOf(field.base).write_method + "(" + arguments + ");");
   }
 
   void WriteArray(const std::string& sink, const Field& field, const std::string& array) {
@@ -178,10 +167,7 @@ class SourceEmitter {
       }
       return "(!" + value + ".has_value() || !" + value + "->empty())";
     }
-    if (field.array || field.base == Base::kString || field.base == Base::kBytes ||
-        field.base == Base::kRecords) {
-      return "!" + value + ".empty()";
-    }
+    if (field.array || field.has_length()) return "!" + value + ".empty()";
     if (field.base == Base::kUuid) return "!" + value + ".is_zero()";
     if (field.base == Base::kStruct)
       return "!(" + value + " == " + message.name + "::" + field.struct_name + "())";
@@ -221,18 +207,8 @@ class SourceEmitter {
   }
 
   std::string ReadElement(const std::string& reader, const Field& field) const {
-    switch (field.base) {
-      case Base::kString:
-        return reader + ".String(" + Flexible(field) + ")";
-      case Base::kBytes:
-        return reader + ".Bytes(" + Flexible(field) + ")";
-      case Base::kRecords:
-        return reader + ".ReadRecords(" + Flexible(field) + ")";
-      case Base::kUuid:
-        return reader + ".ReadUuid()";
-      default:
-        return reader + "." + PrimitiveOf(field.base).number_method + "()";
-    }
+    const std::string arguments = field.has_length() ? Flexible(field) : "";
+    return reader + "." + PrimitiveOf(field.base).read_method + "(" + arguments + ")";
   }
 
   void ReadArray(const std::string& reader, const Field& field) {

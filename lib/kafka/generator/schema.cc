@@ -10,12 +10,18 @@ namespace dohle::kafka::generator {
 namespace {
 
 const std::vector<Primitive> kPrimitives = {
-    {Base::kBool, "bool", "bool", 1, "Bool"},       {Base::kInt8, "int8", "int8_t", 1, "Int8"},
-    {Base::kInt16, "int16", "int16_t", 2, "Int16"}, {Base::kUint16, "uint16", "uint16_t", 2, "Uint16"},
-    {Base::kInt32, "int32", "int32_t", 4, "Int32"}, {Base::kUint32, "uint32", "uint32_t", 4, "Uint32"},
-    {Base::kInt64, "int64", "int64_t", 8, "Int64"}, {Base::kFloat64, "float64", "double", 8, "Float64"},
-    {Base::kUuid, "uuid", "Uuid", 16, ""},          {Base::kString, "string", "Text", 2, ""},
-    {Base::kBytes, "bytes", "Text", 4, ""},         {Base::kRecords, "records", "Records", 4, ""},
+    {Base::kBool, "bool", "bool", 1, "Bool", "Bool"},
+    {Base::kInt8, "int8", "int8_t", 1, "Int8", "Int8"},
+    {Base::kInt16, "int16", "int16_t", 2, "Int16", "Int16"},
+    {Base::kUint16, "uint16", "uint16_t", 2, "Uint16", "Uint16"},
+    {Base::kInt32, "int32", "int32_t", 4, "Int32", "Int32"},
+    {Base::kUint32, "uint32", "uint32_t", 4, "Uint32", "Uint32"},
+    {Base::kInt64, "int64", "int64_t", 8, "Int64", "Int64"},
+    {Base::kFloat64, "float64", "double", 8, "Float64", "Float64"},
+    {Base::kUuid, "uuid", "Uuid", 16, "ReadUuid", "WriteUuid"},
+    {Base::kString, "string", "Text", 2, "String", "String"},
+    {Base::kBytes, "bytes", "Text", 4, "Bytes", "Bytes"},
+    {Base::kRecords, "records", "Records", 4, "ReadRecords", "WriteRecords"},
 };
 
 const std::set<std::string, std::less<>> kKinds = {

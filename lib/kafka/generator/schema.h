@@ -40,8 +40,9 @@ struct Primitive {
   Base base;
   std::string name;  // The name in a schema.
   std::string cpp_type;
-  int min_bytes;              // The size of the smallest value in a version that is not flexible.
-  std::string number_method;  // The method of Reader and Writer. It is empty unless the type is a number.
+  int min_bytes;             // The size of the smallest value in a version that is not flexible.
+  std::string read_method;   // The method of Reader.
+  std::string write_method;  // The method of Writer.
 };
 
 // Returns the static description of `base`, which must not be kStruct.
@@ -58,6 +59,8 @@ struct Field {
   std::optional<std::string> default_value;  // The default as it is written in the schema.
   bool inflexible = false;                   // If true, the length is not compact even in flexible versions.
 
+  // Returns whether each value begins with its length, whose encoding depends on the version being flexible.
+  bool has_length() const { return base == Base::kString || base == Base::kBytes || base == Base::kRecords; }
   bool can_be_null() const { return !nullable.empty(); }
   bool defaults_to_null() const { return default_value == "null"; }
 };
