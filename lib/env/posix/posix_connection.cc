@@ -6,6 +6,7 @@
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -58,20 +59,17 @@ PosixConnection::~PosixConnection() {
 IoResult PosixConnection::TryRead(char* buffer, size_t n) {
   if (closed()) return kFailed;
   if (!may_read_) return kWouldBlock;
-  for (;;) {
-    const ssize_t got = ::recv(fd_.get(), buffer, n, 0);
-    if (got > 0) {
-      // A short read has drained the socket, so further data causes a new event. The end of the stream does
-      // not cause one if it has already been reported.
-      may_read_ = hung_up_ || static_cast<size_t>(got) == n;
-      return Done(got);
-    }
-    if (got == 0) return n == 0 ? Done(0) : kEndOfStream;
-    if (errno == EINTR) continue;
-    if (errno != EAGAIN) return kFailed;
-    may_read_ = false;
-    return kWouldBlock;
+  const ssize_t got = TEMP_FAILURE_RETRY(::recv(fd_.get(), buffer, n, 0));
+  if (got > 0) {
+    // A short read has drained the socket, so further data causes a new event. The end of the stream does
+    // not cause one if it has already been reported.
+    may_read_ = hung_up_ || static_cast<size_t>(got) == n;
+    return Done(got);
   }
+  if (got == 0) return n == 0 ? Done(0) : kEndOfStream;
+  if (errno != EAGAIN) return kFailed;
+  may_read_ = false;
+  return kWouldBlock;
 }
 
 IoResult PosixConnection::TryWrite(std::span<const std::string_view> parts) { return Write(parts, 0); }
@@ -89,14 +87,11 @@ IoResult PosixConnection::Write(std::span<const std::string_view> parts, int fla
   msghdr message{};
   message.msg_iov = vector.data();
   message.msg_iovlen = count;
-  for (;;) {
-    const ssize_t put = ::sendmsg(fd_.get(), &message, MSG_NOSIGNAL | flags);
-    if (put >= 0) return Done(put);
-    if (errno == EINTR) continue;
-    if (errno != EAGAIN) return kFailed;
-    may_write_ = false;
-    return kWouldBlock;
-  }
+  const ssize_t put = TEMP_FAILURE_RETRY(::sendmsg(fd_.get(), &message, MSG_NOSIGNAL | flags));
+  if (put >= 0) return Done(put);
+  if (errno != EAGAIN) return kFailed;
+  may_write_ = false;
+  return kWouldBlock;
 }
 
 IoResult PosixConnection::TrySend(const FileSlice& slice, uint64_t done) {
@@ -107,15 +102,12 @@ IoResult PosixConnection::TrySend(const FileSlice& slice, uint64_t done) {
   if (file == nullptr) return SendCopied(slice, done);
   auto offset = static_cast<off_t>(slice.position + done);
   const auto n = static_cast<size_t>(std::min(slice.length - done, kMaxBytesPerSend));
-  for (;;) {
-    const ssize_t put = ::sendfile(fd_.get(), file->fd(), &offset, n);
-    if (put > 0) return Done(put);
-    if (put == 0) return kFailed;  // The offset is past the end of the file.
-    if (errno == EINTR) continue;
-    if (errno != EAGAIN) return kFailed;
-    may_write_ = false;
-    return kWouldBlock;
-  }
+  const ssize_t put = TEMP_FAILURE_RETRY(::sendfile(fd_.get(), file->fd(), &offset, n));
+  if (put > 0) return Done(put);
+  if (put == 0) return kFailed;  // The offset is past the end of the file.
+  if (errno != EAGAIN) return kFailed;
+  may_write_ = false;
+  return kWouldBlock;
 }
 
 IoResult PosixConnection::SendCopied(const FileSlice& slice, uint64_t done) {

@@ -54,11 +54,9 @@ bool PosixFile::SeemsCached(uint64_t position, uint64_t length) const {
 StatusOr<size_t> PosixFile::ReadAt(uint64_t position, char* buffer, size_t n) const {
   size_t done = 0;
   while (done < n) {
-    const ssize_t got = ::pread(fd_.get(), buffer + done, n - done, static_cast<off_t>(position + done));
-    if (got < 0) {
-      if (errno == EINTR) continue;
-      return ErrnoStatus(errno, "read", path_);
-    }
+    const ssize_t got =
+        TEMP_FAILURE_RETRY(::pread(fd_.get(), buffer + done, n - done, static_cast<off_t>(position + done)));
+    if (got < 0) return ErrnoStatus(errno, "read", path_);
     if (got == 0) break;
     done += static_cast<size_t>(got);
   }
@@ -68,20 +66,18 @@ StatusOr<size_t> PosixFile::ReadAt(uint64_t position, char* buffer, size_t n) co
 StatusOr<size_t> PosixFile::ReadAtIfCached(uint64_t position, char* buffer, size_t n) const {
   if (n == 0) return size_t{0};
   const iovec part{buffer, n};
-  for (;;) {
-    const ssize_t got = ::preadv2(fd_.get(), &part, 1, static_cast<off_t>(position), RWF_NOWAIT);
-    if (got > 0) return static_cast<size_t>(got);
-    // Before Linux 5.11, a page that is marked for readahead returns 0 bytes instead of EAGAIN. Only a
-    // blocking read can distinguish that from the end of the file.
-    if (got == 0) errno = EAGAIN;
-    if (errno == EINTR) continue;
-    if (errno != EAGAIN && errno != EOPNOTSUPP && errno != ENOSYS) return ErrnoStatus(errno, "read", path_);
-    // On older kernels tmpfs does not support RWF_NOWAIT, but it never waits for a device either. On other
-    // file systems without the flag, every read goes through the I/O threads, which is slower but never
-    // stalls.
-    if (errno != EAGAIN && LivesInMemory(fd_.get())) return ReadAt(position, buffer, n);
-    return UnavailableError("{} at {} is not cached", path_, position);
-  }
+  const ssize_t got =
+      TEMP_FAILURE_RETRY(::preadv2(fd_.get(), &part, 1, static_cast<off_t>(position), RWF_NOWAIT));
+  if (got > 0) return static_cast<size_t>(got);
+  // Before Linux 5.11, a page that is marked for readahead returns 0 bytes instead of EAGAIN. Only a
+  // blocking read can distinguish that from the end of the file.
+  if (got == 0) errno = EAGAIN;
+  if (errno != EAGAIN && errno != EOPNOTSUPP && errno != ENOSYS) return ErrnoStatus(errno, "read", path_);
+  // On older kernels tmpfs does not support RWF_NOWAIT, but it never waits for a device either. On other
+  // file systems without the flag, every read goes through the I/O threads, which is slower but never
+  // stalls.
+  if (errno != EAGAIN && LivesInMemory(fd_.get())) return ReadAt(position, buffer, n);
+  return UnavailableError("{} at {} is not cached", path_, position);
 }
 
 Status PosixFile::WriteAt(uint64_t position, std::span<const std::string_view> parts) {
@@ -98,12 +94,9 @@ Status PosixFile::WriteAt(uint64_t position, std::span<const std::string_view> p
       const std::string_view part = i == 0 ? parts[i].substr(skip) : parts[i];
       vector[i] = {const_cast<char*>(part.data()), part.size()};
     }
-    const ssize_t put =
-        ::pwritev(fd_.get(), vector.data(), static_cast<int>(count), static_cast<off_t>(position));
-    if (put < 0) {
-      if (errno == EINTR) continue;
-      return ErrnoStatus(errno, "write", path_);
-    }
+    const ssize_t put = TEMP_FAILURE_RETRY(
+        ::pwritev(fd_.get(), vector.data(), static_cast<int>(count), static_cast<off_t>(position)));
+    if (put < 0) return ErrnoStatus(errno, "write", path_);
     position += static_cast<uint64_t>(put);
     for (skip += static_cast<size_t>(put); !parts.empty() && skip >= parts.front().size();
          parts = parts.subspan(1)) {

@@ -119,11 +119,8 @@ Status CodeOfExec(int error, const std::string& program) {
 // Returns the errno value that the child reported, or 0 if its exec succeeded.
 int ErrorOfChild(int descriptor) {
   int error = 0;
-  for (;;) {
-    const ssize_t got = ::read(descriptor, &error, sizeof(error));
-    if (got == sizeof(error)) return error;
-    if (got >= 0 || errno != EINTR) return 0;
-  }
+  const ssize_t got = TEMP_FAILURE_RETRY(::read(descriptor, &error, sizeof(error)));
+  return got == sizeof(error) ? error : 0;
 }
 
 std::vector<char*> Pointers(std::vector<std::string>& strings) {
@@ -178,8 +175,7 @@ std::string ReadProgramOutput(int descriptor) {
   std::string response;
   char buffer[4096];
   while (response.size() <= kMaxOutputBytes) {
-    const ssize_t got = ::read(descriptor, buffer, sizeof(buffer));
-    if (got < 0 && errno == EINTR) continue;
+    const ssize_t got = TEMP_FAILURE_RETRY(::read(descriptor, buffer, sizeof(buffer)));
     if (got <= 0) break;
     response.append(buffer, static_cast<size_t>(got));
   }
