@@ -3,13 +3,12 @@
 // immutable and may be used on any thread.
 //
 // The subset consists of:
-// - literals (numbers, strings, raw strings, true, false, null and lists), self and oldSelf;
-// - field selection, has(), indexing, `in`, comparisons, arithmetic, and the logical and conditional
-//   operators;
+// - literals (decimal integers, strings in single quotes, true, false and lists), self and oldSelf;
+// - field selection, has(), `in` for lists, comparisons, %, and the logical and conditional operators;
 // - the macros all, exists and exists_one;
-// - the functions size, matches, startsWith, type and isQuantity.
+// - the functions size, matches (with a literal pattern), startsWith, type and isQuantity.
 //
-// Local mode evaluates no other CRDs, so add a function here when one of our rules needs it.
+// Local mode evaluates no other CRDs, so add syntax or a function here when one of our rules needs it.
 //
 // As in CEL, an error in one operand of && or || is ignored if the other operand determines the result.
 #pragma once
@@ -42,8 +41,6 @@ class CelProgram {
   // evaluation fails, for example on a missing field, a wrong type or a division by zero. Returns
   // kResourceExhausted after kMaxCelCost steps.
   StatusOr<bool> Evaluate(const k8s::Json& self, const k8s::Json* old_self) const;
-  // Works like Evaluate(), but allows a result of any type.
-  StatusOr<k8s::Json> EvaluateToJson(const k8s::Json& self, const k8s::Json* old_self) const;
 
  private:
   std::shared_ptr<const CelNode> root_;

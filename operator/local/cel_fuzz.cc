@@ -9,6 +9,6 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       R"({"n": 3, "name": "a", "list": [1, 2, {"x": "y"}], "map": {"k": 1.5}, "on": true})");
   const std::string_view text(reinterpret_cast<const char*>(data), size);
   const dohle::StatusOr<CelProgram> program = CelProgram::Parse(text);
-  if (program.ok()) program->EvaluateToJson(self, &self).IgnoreError();
+  if (program.ok()) program->Evaluate(self, &self).IgnoreError();
   return 0;
 }

@@ -15,28 +15,25 @@ namespace dohle::local {
 struct CelNode {
   enum class Kind {
     kLiteral,
-    kName,      // `name`
-    kSelect,    // parts[0].name
-    kHas,       // has(parts[0].name)
-    kIndex,     // parts[0][parts[1]]
-    kList,      // [parts...]
-    kAnd,       // parts[0] && parts[1]
-    kOr,        // parts[0] || parts[1]
-    kTernary,   // parts[0] ? parts[1] : parts[2]
-    kOperator,  // The unary or binary operator `name`: ! - + * / % == != < <= > >= in
-    kCall,      // name(parts...), where parts[0] is the receiver of a method
-    kMacro,     // parts[0].name(variable, parts[1])
+    kName,     // `name`
+    kSelect,   // parts[0].name
+    kHas,      // has(parts[0].name)
+    kList,     // [parts...]
+    kLogical,  // parts[0] && parts[1], or the same with ||
+    kTernary,  // parts[0] ? parts[1] : parts[2]
+    kCall,     // The function or operator `name`. The receiver of a method is parts[0].
+    kMacro,    // parts[0].name(variable, parts[1])
   };
   Kind kind = Kind::kLiteral;
   std::string name;
+  std::vector<CelNode> parts;
   std::string variable;
   nlohmann::json literal;
-  std::vector<CelNode> parts;
-  std::optional<api::RegularExpression> expression;  // The compiled pattern of matches(), if it is a literal.
+  std::optional<api::RegularExpression> expression;  // The compiled pattern of matches().
 };
 
 // Parses `text`, and sets `*uses_old_self` to whether it refers to oldSelf. Returns kInvalidArgument with the
-// position of a syntax error, or with the name of an unsupported function or variable.
+// position of a syntax error or of an unsupported function or variable.
 StatusOr<CelNode> ParseCel(std::string_view text, bool* uses_old_self);
 
 }  // namespace dohle::local

@@ -133,9 +133,9 @@ TEST_F(SchemaValidatorTest, RejectsInvalidDefinition) {
   EXPECT_FALSE(SchemaValidator::FromDefinition(k8s::ReadJson(kDefinition), "v2").ok());
   Json bad = k8s::ReadJson(kDefinition);
   bad["spec"]["versions"][0]["schema"]["openAPIV3Schema"]["properties"]["spec"]["x-kubernetes-validations"][0]
-     ["rule"] = "self +";
+     ["rule"] = "self %";
   EXPECT_EQ(Message(SchemaValidator::FromDefinition(bad, "v1alpha1").status()),
-            "openAPIV3Schema.properties.spec: self +: invalid CEL expression at character 7: the expression "
+            "openAPIV3Schema.properties.spec: self %: invalid CEL expression at character 7: the expression "
             "is incomplete");
 }
 
