@@ -184,6 +184,8 @@ TEST_F(ApiStoreTest, ListsInPages) {
   EXPECT_EQ(pages, (std::vector<size_t>{3, 3, 1}));
   k8s::ListOptions even;
   even.selector.labels = "even in (yes, maybe)";
+  EXPECT_EQ(Do(store().List(k8s::kConfigMaps, even)).status().code(), StatusCode::kInvalidArgument);
+  even.selector.labels = "even,even=yes";
   EXPECT_EQ(Do(store().List(k8s::kConfigMaps, even)).value().items.size(), 4u);
   even.selector.fields = "metadata.name=a-2";
   EXPECT_EQ(Do(store().List(k8s::kConfigMaps, even)).value().items.size(), 1u);

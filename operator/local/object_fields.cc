@@ -9,6 +9,12 @@ namespace dohle::local {
 
 using k8s::Json;
 
+std::optional<std::string> MapEntry(const Json& object, std::string_view path, const std::string& key) {
+  const Json* map = k8s::Find(object, path);
+  if (map == nullptr || !map->contains(key) || !(*map)[key].is_string()) return std::nullopt;
+  return (*map)[key].get<std::string>();
+}
+
 std::string UidOf(const Json& object) { return k8s::FindString(object, "metadata.uid"); }
 
 bool IsDeleting(const Json& object) { return k8s::Find(object, "metadata.deletionTimestamp") != nullptr; }

@@ -6,10 +6,14 @@
 #include <string>
 #include <string_view>
 
+#include <optional>
 #include "operator/k8s/json.h"
 #include "operator/k8s/resource.h"
 
 namespace dohle::local {
+
+// Returns the string for `key`, which may contain dots, in the map at `path`, such as "metadata.labels".
+std::optional<std::string> MapEntry(const k8s::Json& object, std::string_view path, const std::string& key);
 
 std::string UidOf(const k8s::Json& object);
 // Returns true if `object` has a deletionTimestamp.

@@ -293,10 +293,7 @@ class Planner {
         const std::string prefix = std::string(map) + "['";
         if (!reference.starts_with(prefix) || !reference.ends_with("']")) continue;
         const std::string key = reference.substr(prefix.size(), reference.size() - prefix.size() - 2);
-        const Json* pairs = k8s::Find(pod_, map);
-        value.clear();
-        if (pairs != nullptr && pairs->is_object() && pairs->contains(key) && (*pairs)[key].is_string())
-          value = (*pairs)[key].get<std::string>();
+        value = MapEntry(pod_, map, key).value_or("");
         return true;
       }
       return false;

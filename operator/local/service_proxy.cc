@@ -10,7 +10,6 @@
 #include "absl/strings/numbers.h"
 #include "operator/k8s/object.h"
 #include "operator/local/object_fields.h"
-#include "operator/local/selector.h"
 
 namespace dohle::local {
 namespace {
@@ -21,13 +20,16 @@ uint16_t AsPort(int64_t number) { return number > 0 && number < 65536 ? static_c
 
 // Returns the port in the Service's annotation, or 0 if there is none.
 uint16_t LocalPortOf(const Json& service) {
-  const Json* annotations = k8s::Find(service, "metadata.annotations");
-  if (annotations == nullptr || !annotations->is_object()) return 0;
-  const auto annotation = annotations->find(kLocalPortAnnotation);
+  const std::string text = MapEntry(service, "metadata.annotations", kLocalPortAnnotation).value_or("");
   int32_t port = 0;
-  const bool is_number = annotation != annotations->end() && annotation->is_string() &&
-                         absl::SimpleAtoi(annotation->get_ref<const std::string&>(), &port);
-  return is_number ? AsPort(port) : 0;
+  return absl::SimpleAtoi(text, &port) ? AsPort(port) : 0;
+}
+
+bool HasLabels(const Json& pod, const Json& labels) {
+  for (const auto& [key, value] : labels.items()) {
+    if (!value.is_string() || MapEntry(pod, "metadata.labels", key) != value.get<std::string>()) return false;
+  }
+  return true;
 }
 
 // Resolves the targetPort of a Service for `pod`. Returns 0 if the Pod has no port with that name.
@@ -148,10 +150,10 @@ std::optional<env::Endpoint> ServiceProxy::Choose(const Wanted& wanted) {
   const Json* ports = k8s::Find(*wanted.object, "spec.ports");
   // A Service without a selector selects no Pods.
   if (labels == nullptr || !labels->is_object() || labels->empty()) return std::nullopt;
-  const ObjectSelector selector = ObjectSelector::FromMap(*labels);
   std::vector<env::Endpoint> ready;
   for (const auto& [name, pod] : pods_.objects()) {
-    if (name.ns != wanted.service.ns || k8s::ReadyStatus(*pod) != "True" || !selector.Matches(*pod)) continue;
+    if (name.ns != wanted.service.ns || k8s::ReadyStatus(*pod) != "True" || !HasLabels(*pod, *labels))
+      continue;
     const env::Endpoint endpoint{k8s::FindString(*pod, "status.podIP"),
                                  TargetPort((*ports)[wanted.port_index], *pod)};
     if (endpoint.port != 0 && !endpoint.host.empty()) ready.push_back(endpoint);
