@@ -1,7 +1,7 @@
 dohle_library(operator_local
   SRCS admission_error.cc api_store.cc cel.cc cel_parser.cc claim_directories.cc container_log.cc container_runner.cc
        deletion_request.cc field_ownership.cc file_set.cc garbage_collector.cc kinds.cc manifest_directory.cc object_fields.cc
-       object_follower.cc object_log.cc object_registry.cc object_store.cc pod_plan.cc pod_runner.cc schema.cc
+       object_follower.cc object_log.cc object_registry.cc object_store.cc pod_plan.cc pod_runner.cc
        schema_validator.cc secret_files.cc secret_rules.cc selector.cc service_proxy.cc store_watch.cc
        yaml_document.cc yaml_scalar.cc
   THROWING_SRCS yaml_builder.cc

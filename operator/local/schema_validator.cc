@@ -3,18 +3,30 @@
 #include <algorithm>
 #include <utility>
 
+#include <map>
+#include <nlohmann/json.hpp>
 #include "operator/api/crd.h"
 #include "operator/api/nearest_name.h"
+#include "operator/api/regular_expression.h"
 #include "operator/k8s/object.h"
-#include "operator/local/object_fields.h"
-#include "operator/local/schema.h"
+#include "operator/local/cel.h"
 
 namespace dohle::local {
+
+// An openAPIV3Schema, and the compiled forms of its rules and patterns by their text.
+struct Schema {
+  k8s::Json root;
+  std::map<std::string, CelProgram> rules;
+  std::map<std::string, api::RegularExpression> patterns;
+};
+
 namespace {
 
 using k8s::Json;
 
 constexpr size_t kMaxShownBytes = 100;
+constexpr int kMaxSchemaDepth = 40;
+constexpr std::string_view kRulesKeyword = "x-kubernetes-validations";
 
 std::string Below(const std::string& path, const std::string& field) {
   return path.empty() ? field : path + "." + field;
@@ -30,9 +42,49 @@ std::string FormatValue(const Json& value) {
   return text;
 }
 
-std::string Nearest(const std::string& name, const Schema& schema) {
+const Json::object_t& PropertiesOf(const Json& schema) {
+  static const auto* const none = new Json::object_t();
+  const Json* properties = k8s::Find(schema, "properties");
+  return properties != nullptr && properties->is_object() ? properties->get_ref<const Json::object_t&>()
+                                                          : *none;
+}
+
+// Returns the schema of the field `name` of an object, or null if the field is unknown.
+const Json* SchemaOfField(const Json& schema, const std::string& name) {
+  const auto found = PropertiesOf(schema).find(name);
+  return found == PropertiesOf(schema).end() ? k8s::Find(schema, "additionalProperties") : &found->second;
+}
+
+// Adds the rules and patterns of `schema` and of all schemas within it to `compiled`.
+Status Compile(const Json& schema, const std::string& path, int depth, Schema& compiled) {
+  const auto invalid = [&](std::string_view reason) {
+    return MakeStatus(StatusCode::kInvalidArgument, "{}: {}", path, reason);
+  };
+  if (!schema.is_object()) return invalid("the schema must be an object");
+  if (depth > kMaxSchemaDepth) return invalid("the schema is nested too deeply");
+  for (const Json& rule : k8s::FindList(schema, kRulesKeyword)) {
+    const std::string text = k8s::FindString(rule, "rule");
+    const StatusOr<CelProgram> program = CelProgram::Parse(text);
+    if (!program.ok()) return invalid(fmt::format("{}: {}", text, Message(program.status())));
+    compiled.rules.emplace(text, *program);
+  }
+  if (const std::string pattern = k8s::FindString(schema, "pattern"); !pattern.empty()) {
+    const StatusOr<api::RegularExpression> expression = api::RegularExpression::Parse(pattern);
+    if (!expression.ok()) return invalid(Message(expression.status()));
+    compiled.patterns.emplace(pattern, *expression);
+  }
+  for (const char* key : {"items", "additionalProperties"}) {
+    if (schema.contains(key))
+      DOHLE_RETURN_IF_ERROR(Compile(schema[key], Below(path, key), depth + 1, compiled));
+  }
+  for (const auto& [name, property] : PropertiesOf(schema))
+    DOHLE_RETURN_IF_ERROR(Compile(property, path + ".properties." + name, depth + 1, compiled));
+  return OkStatus();
+}
+
+std::string Nearest(const std::string& name, const Json& schema) {
   std::vector<std::string_view> known;
-  for (const auto& [property, unused] : schema.properties) known.push_back(property);
+  for (const auto& [property, unused] : PropertiesOf(schema)) known.push_back(property);
   return std::string(api::NearestName(name, known));
 }
 
@@ -42,64 +94,60 @@ const Json* Child(const Json* object, const std::string& name) {
   return found == object->end() ? nullptr : &*found;
 }
 
-// Returns the item of `before` that has the same keys as `item`. Returns null for a list without keys.
-const Json* PreviousItem(const Schema& list, const Json& item, const Json* before) {
-  if (before == nullptr || !before->is_array() || list.list_keys.empty() || !item.is_object()) return nullptr;
+// Returns the fields that identify `item` in a list with the schema `list`, or null if the list has no keys.
+Json KeysOfItem(const Json& list, const Json& item) {
+  const Json& names = k8s::FindList(list, "x-kubernetes-list-map-keys");
+  Json keys = names.empty() ? Json() : Json::object();
+  for (const Json& name : names) {
+    const std::string key = name.is_string() ? name.get<std::string>() : "";
+    if (item.contains(key)) keys[key] = item[key];
+  }
+  return keys;
+}
+
+// Returns the item of `before` that has the same keys as `item`. Returns null for an item without keys.
+const Json* PreviousItem(const Json& list, const Json& item, const Json* before) {
+  const Json keys = KeysOfItem(list, item);
+  if (before == nullptr || !before->is_array() || keys.empty()) return nullptr;
   for (const Json& former : *before) {
-    const bool same = std::all_of(list.list_keys.begin(), list.list_keys.end(), [&](const std::string& key) {
-      const Json* a = Child(&item, key);
-      const Json* b = Child(&former, key);
-      return a != nullptr && b != nullptr && *a == *b;
-    });
-    if (same) return &former;
+    if (KeysOfItem(list, former) == keys) return &former;
   }
   return nullptr;
 }
 
-void SetDefaults(const Schema& schema, Json& value) {
+void SetDefaults(const Json& schema, Json& value) {
   if (value.is_object()) {
-    for (const auto& [name, property] : schema.properties) {
+    for (const auto& [name, property] : PropertiesOf(schema)) {
       const auto found = value.find(name);
       if (found != value.end() && found->is_null()) value.erase(found);
-      if (!value.contains(name) && property.default_value) value[name] = *property.default_value;
+      if (!value.contains(name) && property.contains("default")) value[name] = property["default"];
     }
     for (auto& [name, inner] : value.items()) {
-      const auto property = schema.properties.find(name);
-      if (property != schema.properties.end()) {
-        SetDefaults(property->second, inner);
-      } else if (schema.additional != nullptr) {
-        SetDefaults(*schema.additional, inner);
-      }
+      if (const Json* field = SchemaOfField(schema, name)) SetDefaults(*field, inner);
     }
-  } else if (value.is_array() && schema.items != nullptr) {
-    for (Json& item : value) SetDefaults(*schema.items, item);
+  } else if (value.is_array() && schema.contains("items")) {
+    for (Json& item : value) SetDefaults(schema["items"], item);
   }
 }
 
-bool HasType(const Json& value, const Schema& schema) {
-  if (schema.int_or_string) return value.is_number_integer() || value.is_string();
-  if (schema.type.empty()) return true;
-  if (schema.type == "object") return value.is_object();
-  if (schema.type == "array") return value.is_array();
-  if (schema.type == "string") return value.is_string();
-  if (schema.type == "boolean") return value.is_boolean();
-  if (schema.type == "integer") return value.is_number_integer();
-  return schema.type == "number" && value.is_number();
+bool HasType(const Json& value, const std::string& type) {
+  if (type == "integer or string") return value.is_number_integer() || value.is_string();
+  return type == "integer" ? value.is_number_integer() : type.empty() || type == value.type_name();
 }
 
 class Validation {
  public:
+  explicit Validation(const Schema& compiled) : compiled_(compiled) {}
+
   std::vector<AdmissionError> errors;
 
   // Checks the type, the bounds and the structure of a value.
-  void Check(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
+  void Check(const Json& schema, const Json& value, const Json* before, const std::string& path) {
     if (Full()) return;
-    if (!HasType(value, schema)) {
-      return Invalid(
-          path, value,
-          fmt::format("must be of type {}: \"{}\"", schema.int_or_string ? "integer or string" : schema.type,
-                      value.type_name()));
-    }
+    const bool int_or_string = k8s::FindBool(schema, "x-kubernetes-int-or-string", false);
+    const std::string type = int_or_string ? "integer or string" : k8s::FindString(schema, "type");
+    if (!HasType(value, type))
+      return Invalid(path, value, fmt::format("must be of type {}: \"{}\"", type, value.type_name()));
     CheckChoices(schema, value, path);
     if (value.is_number()) CheckNumber(schema, value, path);
     if (value.is_string()) CheckString(schema, value, path);
@@ -108,21 +156,17 @@ class Validation {
   }
 
   // Evaluates the CEL rules for a value that has passed Check().
-  void EvaluateRules(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
+  void EvaluateRules(const Json& schema, const Json& value, const Json* before, const std::string& path) {
     if (Full() || value.is_null()) return;
-    for (const SchemaRule& rule : schema.rules) EvaluateRule(rule, value, before, path);
-    if (value.is_array() && schema.items != nullptr) {
+    for (const Json& rule : k8s::FindList(schema, kRulesKeyword)) EvaluateRule(rule, value, before, path);
+    if (value.is_array() && schema.contains("items")) {
       for (size_t i = 0; i < value.size(); ++i)
-        EvaluateRules(*schema.items, value[i], PreviousItem(schema, value[i], before), At(path, i));
+        EvaluateRules(schema["items"], value[i], PreviousItem(schema, value[i], before), At(path, i));
     }
     if (!value.is_object()) return;
     for (const auto& [name, inner] : value.items()) {
-      const auto property = schema.properties.find(name);
-      if (property != schema.properties.end()) {
-        EvaluateRules(property->second, inner, Child(before, name), Below(path, name));
-      } else if (schema.additional != nullptr) {
-        EvaluateRules(*schema.additional, inner, Child(before, name), Below(path, name));
-      }
+      if (const Json* field = SchemaOfField(schema, name))
+        EvaluateRules(*field, inner, Child(before, name), Below(path, name));
     }
   }
 
@@ -132,98 +176,94 @@ class Validation {
     errors.push_back({path, fmt::format("Invalid value: {}: {}", FormatValue(value), reason)});
   }
 
-  void EvaluateRule(const SchemaRule& rule, const Json& value, const Json* before, const std::string& path) {
-    if (rule.program.uses_old_self() && before == nullptr) return;
-    const StatusOr<bool> holds = rule.program.Evaluate(value, before);
+  void EvaluateRule(const Json& rule, const Json& value, const Json* before, const std::string& path) {
+    const CelProgram& program = compiled_.rules.at(k8s::FindString(rule, "rule"));
+    if (program.uses_old_self() && before == nullptr) return;
+    const StatusOr<bool> holds = program.Evaluate(value, before);
     if (holds.ok() && *holds) return;
-    Invalid(path, value,
-            holds.ok() ? rule.message : fmt::format("{} ({})", rule.message, Message(holds.status())));
+    const std::string message = k8s::FindString(rule, "message", "failed rule");
+    Invalid(path, value, holds.ok() ? message : fmt::format("{} ({})", message, Message(holds.status())));
   }
 
-  void CheckChoices(const Schema& schema, const Json& value, const std::string& path) {
-    if (schema.choices.empty()) return;
-    if (std::find(schema.choices.begin(), schema.choices.end(), value) != schema.choices.end()) return;
+  void CheckChoices(const Json& schema, const Json& value, const std::string& path) {
+    const Json& choices = k8s::FindList(schema, "enum");
+    if (choices.empty() || std::find(choices.begin(), choices.end(), value) != choices.end()) return;
     std::string supported;
-    for (const Json& choice : schema.choices)
-      supported += (supported.empty() ? "" : ", ") + FormatValue(choice);
+    for (const Json& choice : choices) supported += (supported.empty() ? "" : ", ") + FormatValue(choice);
     errors.push_back(
         {path, fmt::format("Unsupported value: {}: supported values: {}", FormatValue(value), supported)});
   }
 
-  void CheckNumber(const Schema& schema, const Json& value, const std::string& path) {
+  void CheckNumber(const Json& schema, const Json& value, const std::string& path) {
     const auto number = value.get<double>();
-    if (schema.minimum && number < *schema.minimum)
-      Invalid(path, value, fmt::format("should be greater than or equal to {}", *schema.minimum));
-    if (schema.maximum && number > *schema.maximum)
-      Invalid(path, value, fmt::format("should be less than or equal to {}", *schema.maximum));
-    if (schema.format == "int32" && (number < INT32_MIN || number > INT32_MAX))
+    if (const Json* min = k8s::Find(schema, "minimum");
+        min && min->is_number() && number < min->get<double>())
+      Invalid(path, value, "should be greater than or equal to " + FormatValue(*min));
+    if (const Json* max = k8s::Find(schema, "maximum");
+        max && max->is_number() && number > max->get<double>())
+      Invalid(path, value, "should be less than or equal to " + FormatValue(*max));
+    if (k8s::FindString(schema, "format") == "int32" && (number < INT32_MIN || number > INT32_MAX))
       Invalid(path, value, "should fit in 32 bits");
     const bool beyond = value.is_number_unsigned() && value.get<uint64_t>() > uint64_t{INT64_MAX};
-    if (schema.type == "integer" && beyond) Invalid(path, value, "should fit in 64 bits");
+    if (k8s::FindString(schema, "type") == "integer" && beyond) Invalid(path, value, "should fit in 64 bits");
   }
 
-  void CheckString(const Schema& schema, const Json& value, const std::string& path) {
+  void CheckString(const Json& schema, const Json& value, const std::string& path) {
     const auto& text = value.get_ref<const std::string&>();
     const auto characters = static_cast<int64_t>(std::count_if(
         text.begin(), text.end(), [](char c) { return (static_cast<uint8_t>(c) & 0xc0) != 0x80; }));
-    if (schema.min_length && characters < *schema.min_length)
-      Invalid(path, value, fmt::format("should be at least {} chars long", *schema.min_length));
-    if (schema.max_length && characters > *schema.max_length)
-      errors.push_back({path, fmt::format("Too long: may not be more than {} bytes", *schema.max_length)});
-    if (schema.expression && !schema.expression->MatchesPartOf(text)) {
+    if (const int64_t min = k8s::FindInt(schema, "minLength", 0); characters < min)
+      Invalid(path, value, fmt::format("should be at least {} chars long", min));
+    if (const int64_t max = k8s::FindInt(schema, "maxLength", INT64_MAX); characters > max)
+      errors.push_back({path, fmt::format("Too long: may not be more than {} bytes", max)});
+    const std::string pattern = k8s::FindString(schema, "pattern");
+    if (!pattern.empty() && !compiled_.patterns.at(pattern).MatchesPartOf(text)) {
       // A rule of the same field explains the format better than the pattern does.
       const size_t before = errors.size();
-      for (const SchemaRule& rule : schema.rules) EvaluateRule(rule, value, nullptr, path);
-      if (errors.size() == before) Invalid(path, value, fmt::format("should match '{}'", schema.pattern));
+      for (const Json& rule : k8s::FindList(schema, kRulesKeyword)) EvaluateRule(rule, value, nullptr, path);
+      if (errors.size() == before) Invalid(path, value, fmt::format("should match '{}'", pattern));
     }
   }
 
-  void CheckArray(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
+  void CheckArray(const Json& schema, const Json& value, const Json* before, const std::string& path) {
     const auto size = static_cast<int64_t>(value.size());
-    if (schema.min_items && size < *schema.min_items)
-      Invalid(path, value, fmt::format("should have at least {} items", *schema.min_items));
-    if (schema.max_items && size > *schema.max_items) {
-      errors.push_back(
-          {path, fmt::format("Too many: {}: must have at most {} items", size, *schema.max_items)});
+    if (const int64_t min = k8s::FindInt(schema, "minItems", 0); size < min)
+      Invalid(path, value, fmt::format("should have at least {} items", min));
+    if (const int64_t max = k8s::FindInt(schema, "maxItems", INT64_MAX); size > max) {
+      errors.push_back({path, fmt::format("Too many: {}: must have at most {} items", size, max)});
       return;
     }
     CheckDuplicates(schema, value, path);
-    if (schema.items == nullptr) return;
+    if (!schema.contains("items")) return;
     for (size_t i = 0; i < value.size() && !Full(); ++i)
-      Check(*schema.items, value[i], PreviousItem(schema, value[i], before), At(path, i));
+      Check(schema["items"], value[i], PreviousItem(schema, value[i], before), At(path, i));
   }
 
-  void CheckDuplicates(const Schema& schema, const Json& value, const std::string& path) {
-    if (schema.list_keys.empty()) return;
+  void CheckDuplicates(const Json& schema, const Json& value, const std::string& path) {
+    if (!schema.contains("x-kubernetes-list-map-keys")) return;
     std::vector<std::string> seen;
     for (size_t i = 0; i < value.size(); ++i) {
-      Json key = Json::object();
-      for (const std::string& name : schema.list_keys) {
-        if (const Json* part = Child(&value[i], name)) key[name] = *part;
-      }
-      std::string text = k8s::WriteJson(key);
+      std::string text = k8s::WriteJson(KeysOfItem(schema, value[i]));
       if (std::find(seen.begin(), seen.end(), text) != seen.end())
         errors.push_back({At(path, i), "Duplicate value: " + text});
       seen.push_back(std::move(text));
     }
   }
 
-  void CheckObject(const Schema& schema, const Json& value, const Json* before, const std::string& path) {
+  void CheckObject(const Json& schema, const Json& value, const Json* before, const std::string& path) {
     const auto size = static_cast<int64_t>(value.size());
-    if (schema.max_properties && size > *schema.max_properties)
-      errors.push_back(
-          {path, fmt::format("Too many: {}: must have at most {} items", size, *schema.max_properties)});
-    for (const std::string& name : schema.required) {
+    if (const int64_t max = k8s::FindInt(schema, "maxProperties", INT64_MAX); size > max)
+      errors.push_back({path, fmt::format("Too many: {}: must have at most {} items", size, max)});
+    for (const Json& required : k8s::FindList(schema, "required")) {
+      const std::string name = required.is_string() ? required.get<std::string>() : "";
       if (!value.contains(name)) errors.push_back({Below(path, name), "Required value"});
     }
     for (const auto& [name, inner] : value.items()) {
       if (Full()) return;
-      const auto property = schema.properties.find(name);
-      if (property != schema.properties.end()) {
-        Check(property->second, inner, Child(before, name), Below(path, name));
-      } else if (schema.additional != nullptr) {
-        Check(*schema.additional, inner, Child(before, name), Below(path, name));
-      } else if (!schema.preserve_unknown && Child(before, name) == nullptr) {
+      if (const Json* field = SchemaOfField(schema, name)) {
+        Check(*field, inner, Child(before, name), Below(path, name));
+      } else if (!k8s::FindBool(schema, "x-kubernetes-preserve-unknown-fields", false) &&
+                 Child(before, name) == nullptr) {
         const std::string nearest = Nearest(name, schema);
         errors.push_back({Below(path, name), nearest.empty()
                                                  ? "unknown field"
@@ -231,6 +271,8 @@ class Validation {
       }
     }
   }
+
+  const Schema& compiled_;
 };
 
 }  // namespace
@@ -243,13 +285,12 @@ StatusOr<SchemaValidator> SchemaValidator::FromDefinition(const Json& definition
   for (const Json& candidate : k8s::FindList(definition, "spec.versions")) {
     const Json* schema = k8s::Find(candidate, "schema.openAPIV3Schema");
     if (k8s::FindString(candidate, "name") != version || schema == nullptr) continue;
-    DOHLE_ASSIGN_OR_RETURN(Schema read, ReadSchema(*schema, "openAPIV3Schema", 0));
+    Schema read{.root = *schema};
+    DOHLE_RETURN_IF_ERROR(Compile(read.root, "openAPIV3Schema", 0, read));
     // Every object has these fields, and ApiStore validates them.
-    for (const char* field : {"apiVersion", "kind", "metadata"}) {
-      Schema& property = read.properties[field];
-      property = Schema();
-      property.preserve_unknown = true;
-    }
+    Json& properties = read.root["properties"] = PropertiesOf(*schema);
+    for (const char* field : {"apiVersion", "kind", "metadata"})
+      properties[field] = {{"x-kubernetes-preserve-unknown-fields", true}};
     SchemaValidator validator;
     validator.schema_ = std::make_shared<const Schema>(std::move(read));
     return validator;
@@ -260,10 +301,10 @@ StatusOr<SchemaValidator> SchemaValidator::FromDefinition(const Json& definition
 }
 
 std::vector<AdmissionError> SchemaValidator::Admit(Json& object, const Json* before) const {
-  SetDefaults(*schema_, object);
-  Validation validation;
-  validation.Check(*schema_, object, before, "");
-  if (validation.errors.empty()) validation.EvaluateRules(*schema_, object, before, "");
+  SetDefaults(schema_->root, object);
+  Validation validation(*schema_);
+  validation.Check(schema_->root, object, before, "");
+  if (validation.errors.empty()) validation.EvaluateRules(schema_->root, object, before, "");
   return std::move(validation.errors);
 }
 
