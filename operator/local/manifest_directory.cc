@@ -59,14 +59,6 @@ std::string CommandLineName(const k8s::ObjectName& name) {
   return name.ns.empty() || name.ns == "default" ? name.name : name.ns + "/" + name.name;
 }
 
-ManifestDirectory::ManifestDirectory(env::Env& env, k8s::Client& client, std::string directory,
-                                     ErrorCallback on_errors, std::string ns)
-    : env_(env),
-      client_(client),
-      directory_(std::move(directory)),
-      on_errors_(std::move(on_errors)),
-      namespace_(std::move(ns)) {}
-
 StatusOr<std::pair<int64_t, uint64_t>> ManifestDirectory::SignatureOf(const std::string& path) const {
   DOHLE_ASSIGN_OR_RETURN(const int64_t modified_ms, env_.file_system.ModifiedTimeMs(path));
   DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> file,
@@ -123,15 +115,8 @@ void ManifestDirectory::KeepSettled(const File& before, File& file) {
     const auto found = known.find(item.key);
     if (found == known.end() || found->second->object != item.object) continue;
     item.settled = true;
-    item.lines.clear();
+    item.source.lines.clear();
   }
-}
-
-int ManifestDirectory::LineOf(const Item& item, const std::string& path) {
-  YamlDocument document;
-  document.line = item.line;
-  document.lines = item.lines;
-  return document.LineOf(path);
 }
 
 ManifestDirectory::File ManifestDirectory::ReadFile(const std::string& name) const {
@@ -179,7 +164,7 @@ void ManifestDirectory::AddItem(const std::string& name, YamlDocument document, 
   if (k8s::FindString(value, "metadata.name").empty()) return error("metadata.name", "Required value");
   Json object = value;
   if (kind->resource.namespaced && k8s::FindString(object, "metadata.namespace").empty())
-    object["metadata"]["namespace"] = namespace_;
+    object["metadata"]["namespace"] = "default";
   // The garbage collector would delete a resource whose owner does not exist.
   if (object["metadata"].erase("ownerReferences") > 0)
     error("metadata.ownerReferences", "The field is ignored in local mode. Remove it.");
@@ -191,9 +176,8 @@ void ManifestDirectory::AddItem(const std::string& name, YamlDocument document, 
   item.key = {kind, k8s::NameOf(object)};
   item.object = k8s::WriteJson(object);
   item.object.shrink_to_fit();
-  item.line = document.line;
   item.name_line = document.LineOf("metadata.name");
-  item.lines = std::move(document.lines);
+  item.source = {.line = document.line, .lines = std::move(document.lines)};
   file.items.push_back(std::move(item));
 }
 
@@ -201,7 +185,7 @@ void ManifestDirectory::FindDuplicates() {
   std::map<Key, std::pair<const std::string*, int>> places;
   for (auto& [name, file] : files_) {
     for (Item& item : file.items) {
-      const auto [place, first] = places.try_emplace(item.key, &name, item.line);
+      const auto [place, first] = places.try_emplace(item.key, &name, item.source.line);
       const bool was_duplicate =
           !item.errors.empty() && item.errors.front().message.starts_with("Duplicate of ");
       if (first) {
@@ -235,17 +219,17 @@ env::Task<void> ManifestDirectory::ApplyItem(const std::string& name, Item& item
   item.settled = !deleting && (applied.ok() || refused);
   if (deleting) co_return;
   if (applied.ok()) {
-    item.lines.clear();
+    item.source.lines.clear();
     log::Info("manifests", "Applied {} {}.", item.key.first->resource.kind, k8s::ToString(item.key.second));
     co_return;
   }
   for (const AdmissionError& error : AdmissionErrorsOf(applied.status()))
-    item.errors.push_back({name, LineOf(item, error.path), error.path, error.message});
+    item.errors.push_back({name, item.source.LineOf(error.path), error.path, error.message});
   if (!item.errors.empty()) co_return;
   std::string message(Message(applied.status()));
   const std::string field = LeadingFieldPath(message);
   if (!field.empty()) message = message.substr(field.size() + 2);
-  item.errors.push_back({name, LineOf(item, field), field, std::move(message)});
+  item.errors.push_back({name, item.source.LineOf(field), field, std::move(message)});
 }
 
 std::set<ManifestDirectory::Key> ManifestDirectory::DescribedResources() const {
@@ -323,9 +307,6 @@ void ManifestDirectory::ReportErrors() {
     errors_.insert(errors_.end(), of_file.begin(), of_file.end());
   }
   errors_.insert(errors_.end(), kept_.begin(), kept_.end());
-  std::string all;
-  for (const ManifestError& error : errors_) all += ToString(error) + "\n";
-  if (std::exchange(reported_errors_, all) != all) on_errors_(errors_);
 }
 
 env::Task<void> ManifestDirectory::Synchronise() {

@@ -7,7 +7,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <set>
@@ -47,12 +46,9 @@ std::string CommandLineName(const k8s::ObjectName& name);
 
 class ManifestDirectory {
  public:
-  // Is called with all current errors whenever they change. An empty list means that all are resolved.
-  using ErrorCallback = std::function<void(const std::vector<ManifestError>&)>;
-
-  // `env` and `client` must outlive this object. Objects without a namespace are placed in `ns`.
-  ManifestDirectory(env::Env& env, k8s::Client& client, std::string directory, ErrorCallback on_errors,
-                    std::string ns = "default");
+  // `env` and `client` must outlive this object. Objects without a namespace are placed in "default".
+  ManifestDirectory(env::Env& env, k8s::Client& client, std::string directory)
+      : env_(env), client_(client), directory_(std::move(directory)) {}
 
   // Applies the files that have changed, and carries out the deletion requests. The directory need not exist.
   env::Task<void> Synchronise();
@@ -67,10 +63,10 @@ class ManifestDirectory {
   struct Item {
     Key key;
     std::string object;  // The JSON to apply. It is kept as text to save memory.
-    int line = 1;
     int name_line = 1;
-    std::map<std::string, int> lines;  // A copy of YamlDocument::lines, until the item is applied.
-    bool settled = false;              // True if the item was applied or permanently rejected.
+    YamlDocument
+        source;  // It has no value, and it has the lines of the fields only until the item is applied.
+    bool settled = false;  // True if the item was applied or permanently rejected.
     std::vector<ManifestError> errors;
   };
   struct File {
@@ -90,7 +86,6 @@ class ManifestDirectory {
   void AddItem(const std::string& name, YamlDocument document, File& file) const;
   // Marks the items that are unchanged since `before`, so that they are not applied again.
   static void KeepSettled(const File& before, File& file);
-  static int LineOf(const Item& item, const std::string& path);
   void FindDuplicates();
   env::Task<void> ApplyItem(const std::string& name, Item& item);
   std::set<Key> DescribedResources() const;
@@ -102,8 +97,6 @@ class ManifestDirectory {
   env::Env& env_;
   k8s::Client& client_;
   const std::string directory_;
-  const ErrorCallback on_errors_;
-  const std::string namespace_;
   std::map<std::string, File> files_;
   bool scanned_ = false;
   bool kept_is_stale_ = true;
@@ -112,7 +105,6 @@ class ManifestDirectory {
   bool done_ = false;
   std::vector<ManifestError> errors_;
   std::string directory_error_;
-  std::string reported_errors_;
   env::StopSignal stop_;
 };
 

@@ -29,12 +29,7 @@ class ManifestDirectoryTest : public StoreTest {
       if (k8s::FindInt(object, "spec.partitions", 0) > 0) return OkStatus();
       return StatusOf({{"spec.partitions", "Invalid value: 0: should be greater than or equal to 1"}});
     });
-    manifests_ = std::make_unique<ManifestDirectory>(node().env(), store(), "/manifests",
-                                                     [this](const std::vector<ManifestError>& errors) {
-                                                       reported_errors_.clear();
-                                                       for (const ManifestError& error : errors)
-                                                         reported_errors_ += ToString(error) + "\n";
-                                                     });
+    manifests_ = std::make_unique<ManifestDirectory>(node().env(), store(), "/manifests");
   }
   void Write(const std::string& file, const std::string& text) {
     ASSERT_TRUE(node().env().file_system.CreateDirectories("/manifests").ok());
@@ -65,18 +60,23 @@ class ManifestDirectoryTest : public StoreTest {
     return topics;
   }
 
+  std::string Errors() const {
+    std::string text;
+    for (const ManifestError& error : manifests_->errors()) text += ToString(error) + "\n";
+    return text;
+  }
+
   std::unique_ptr<ManifestDirectory> manifests_;
-  std::string reported_errors_;
 };
 
 TEST_F(ManifestDirectoryTest, TheStoreFollowsTheDirectory) {
   Synchronise();
-  EXPECT_NE(reported_errors_, "") << "The missing directory must be reported.";
+  EXPECT_NE(Errors(), "") << "The missing directory must be reported.";
   Write("a.yaml", Topic("a", 1) + "---\n" + Topic("b", 2));
   Write("note.txt", "x: [");
   Synchronise();
   EXPECT_EQ(Topics(), "a=1 b=2 ");
-  EXPECT_EQ(reported_errors_, "");
+  EXPECT_EQ(Errors(), "");
   Write("a.yaml", Topic("a", 3));
   Write("c.yml", Topic("c", 1));
   Synchronise();
@@ -94,13 +94,13 @@ TEST_F(ManifestDirectoryTest, AResourceWithoutAManifestIsKeptUntilItsDeletionIsR
   for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), "order=1 orders=1 ");
   EXPECT_EQ(
-      reported_errors_,
+      Errors(),
       "a.yaml:1: Topic orders is kept, although no manifest describes it any more. Restore its document, "
       "or delete it with `dohle-operator delete topic orders --local /manifests`.\n");
   RequestDeletion("orders");
   Synchronise();
   EXPECT_EQ(Topics(), "order=1 ");
-  EXPECT_EQ(reported_errors_, "");
+  EXPECT_EQ(Errors(), "");
 }
 
 TEST_F(ManifestDirectoryTest, AnOutdatedDeletionRequestHasNoEffect) {
@@ -144,8 +144,7 @@ TEST_F(ManifestDirectoryTest, AnOwnerThatDoesNotExistDeletesNothing) {
               "  ownerReferences: [{apiVersion: v1, kind: ConfigMap, name: x, uid: y}]\n");
   Write("a.yaml", text);
   Synchronise();
-  EXPECT_THAT(reported_errors_,
-              testing::HasSubstr("a.yaml:5: metadata.ownerReferences: The field is ignored"));
+  EXPECT_THAT(Errors(), testing::HasSubstr("a.yaml:5: metadata.ownerReferences: The field is ignored"));
   Restart();
   Begin();
   world().RunFor(absl::Seconds(1));
@@ -158,7 +157,7 @@ TEST_F(ManifestDirectoryTest, AnUnreadableDirectoryDeletesNothing) {
   ASSERT_TRUE(node().env().file_system.RemoveRecursively("/manifests").ok());
   for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), "a=1 ");
-  EXPECT_THAT(reported_errors_, testing::StartsWith("/manifests:1: "));
+  EXPECT_THAT(Errors(), testing::StartsWith("/manifests:1: "));
 }
 
 // Simulates `generate > FILE`, which truncates the file and then writes it in pieces.
@@ -190,13 +189,13 @@ TEST_F(ManifestDirectoryTest, AnEmptyOrRemovedFileDeletesNothing) {
   const std::string all = Topics();
   Write("a.yaml", "# Later.\n");
   for (int i = 0; i < 3; ++i) Synchronise();
-  EXPECT_THAT(reported_errors_, testing::HasSubstr("In total, 25 resources are kept"));
+  EXPECT_THAT(Errors(), testing::HasSubstr("In total, 25 resources are kept"));
   Remove("a.yaml");
   for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), all);
   Write("b.yaml", text);
   for (int i = 0; i < 2; ++i) Synchronise();
-  EXPECT_EQ(reported_errors_, "");
+  EXPECT_EQ(Errors(), "");
 }
 
 // Deleting a Topic takes time, because the operator deletes the Kafka topic first.
@@ -219,7 +218,7 @@ TEST_F(ManifestDirectoryTest, RecreatesResourceThatIsRestoredDuringDeletion) {
   EXPECT_EQ(Topics(), "a=2 b=2 ") << "Both Topics are still being deleted.";
   Write("a.yaml", Topic("a", 3) + "---\n" + Topic("b", 1));
   for (int i = 0; i < 3; ++i) Synchronise();
-  EXPECT_EQ(reported_errors_, "") << "The lower partition count is invalid only for the old Topic.";
+  EXPECT_EQ(Errors(), "") << "The lower partition count is invalid only for the old Topic.";
   for (const char* name : {"a", "b"}) ASSERT_TRUE(set_finalizers(name, nullptr).ok());
   EXPECT_EQ(Topics(), "");
   Synchronise();
@@ -255,10 +254,10 @@ TEST_F(ManifestDirectoryTest, ReportsErrorsWithFileLineAndField) {
       "a.yaml:25: metadata.name: Invalid value: \"Big\": a name must consist of lower case",
       "b.yaml:5: metadata.name: Duplicate of the resource at a.yaml:8. Remove one of the two.\n"};
   for (const std::string& line : expected)
-    EXPECT_NE(reported_errors_.find(line), std::string::npos) << line << reported_errors_;
+    EXPECT_NE(Errors().find(line), std::string::npos) << line << Errors();
   Write("a.yaml", Topic("a", 1));
   Synchronise();
-  EXPECT_EQ(reported_errors_, "");
+  EXPECT_EQ(Errors(), "");
   EXPECT_EQ(Topics(), "a=1 b=3 ");
 }
 
@@ -278,7 +277,7 @@ TEST_F(ManifestDirectoryTest, KeepsResourceThatMovedToInvalidFile) {
   Write("b.yaml", moved.replace(moved.find("Topic"), 5, "Topics"));
   for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), "a=1 b=1 ");
-  EXPECT_THAT(reported_errors_, testing::HasSubstr("Topic b is kept"));
+  EXPECT_THAT(Errors(), testing::HasSubstr("Topic b is kept"));
 }
 
 TEST_F(ManifestDirectoryTest, ExceedingFileLimitDeletesNothing) {
@@ -289,7 +288,7 @@ TEST_F(ManifestDirectoryTest, ExceedingFileLimitDeletesNothing) {
   Write("a.yaml", Topic("a", 1));
   for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), "a=1 last=1 ");
-  EXPECT_EQ(reported_errors_,
+  EXPECT_EQ(Errors(),
             "/manifests:1: The directory has more than 1000 manifest files. Combine several resources in one "
             "file.\n");
 }
@@ -303,7 +302,7 @@ TEST_F(ManifestDirectoryTest, AFileThatIsMissingAtTheStartDeletesNothing) {
   Remove("a.yaml");
   for (int i = 0; i < 3; ++i) Synchronise();
   EXPECT_EQ(Topics(), "a=1 b=1 ");
-  EXPECT_THAT(reported_errors_, testing::HasSubstr("Topic a is kept"));
+  EXPECT_THAT(Errors(), testing::HasSubstr("Topic a is kept"));
 }
 
 TEST_F(ManifestDirectoryTest, RunPollsTheDirectory) {

@@ -55,8 +55,7 @@ class ManifestMistakesTest : public StoreTest {
   ~ManifestMistakesTest() override { log::SetLevel(log::Level::kInfo); }
 
   void StartOperator() {
-    manifests_ = std::make_unique<ManifestDirectory>(node().env(), store(), "/manifests",
-                                                     [](const std::vector<ManifestError>&) {});
+    manifests_ = std::make_unique<ManifestDirectory>(node().env(), store(), "/manifests");
   }
   // Writes the manifest, and scans it often enough for any delayed reaction.
   void Apply(std::string_view text) {

@@ -67,17 +67,14 @@ http::HttpRoute LocalMode::ObjectsRoute() {
 Status LocalMode::Start(const env::Endpoint& http) {
   DOHLE_RETURN_IF_ERROR(
       env_.file_system.WriteFileAtomically(HttpAddressFile(options_.data_directory), ToString(http)));
-  local::PodRunner::Options pods;
-  pods.data_directory = options_.data_directory;
-  pods.program_directory = options_.program_directory;
+  local::PodRunner::Options pods{options_.data_directory, options_.program_directory};
   pods_ = std::make_unique<local::PodRunner>(env_, executor_, *store_, launcher_, std::move(pods));
   env::Spawn(executor_, pods_->Run());
   proxy_ = std::make_unique<local::ServiceProxy>(env_, executor_, *store_);
   env::Spawn(executor_, proxy_->Run());
   client_configs_ = std::make_unique<ClientConfigWriter>(env_, executor_, *store_, options_.data_directory);
   env::Spawn(executor_, client_configs_->Run());
-  manifests_ = std::make_unique<local::ManifestDirectory>(env_, *store_, options_.directory,
-                                                          [this](const auto& errors) { errors_ = errors; });
+  manifests_ = std::make_unique<local::ManifestDirectory>(env_, *store_, options_.directory);
   env::Spawn(executor_, manifests_->Run());
   return OkStatus();
 }
@@ -95,15 +92,10 @@ env::Task<void> LocalMode::Stop() {
 
 std::vector<std::string> LocalMode::errors() const {
   std::vector<std::string> all;
-  for (const local::ManifestError& error : errors_) all.push_back(ToString(error));
-  if (proxy_ != nullptr) {
-    const std::vector<std::string>& proxy_errors = proxy_->errors();
-    all.insert(all.end(), proxy_errors.begin(), proxy_errors.end());
-  }
-  if (client_configs_ != nullptr) {
-    const std::vector<std::string>& hints = client_configs_->hints();
-    all.insert(all.end(), hints.begin(), hints.end());
-  }
+  if (manifests_ == nullptr) return all;  // Start() creates all components together.
+  for (const local::ManifestError& error : manifests_->errors()) all.push_back(ToString(error));
+  all.insert(all.end(), proxy_->errors().begin(), proxy_->errors().end());
+  all.insert(all.end(), client_configs_->hints().begin(), client_configs_->hints().end());
   return all;
 }
 

@@ -70,7 +70,6 @@ class LocalMode {
   std::unique_ptr<local::ServiceProxy> proxy_;
   std::unique_ptr<local::ManifestDirectory> manifests_;
   std::unique_ptr<ClientConfigWriter> client_configs_;
-  std::vector<local::ManifestError> errors_;  // The current errors in the manifests.
 };
 
 // Returns the path of the file in which a running local operator stores its HTTP address as "host:port".
