@@ -160,10 +160,8 @@ env::Task<StatusOr<std::unique_ptr<k8s::Watch>>> ApiStore::StartWatch(Resource r
     co_return MakeStatus(StatusCode::kInvalidArgument, "resourceVersion: Invalid value: \"{}\"",
                          options.resource_version);
   }
-  DOHLE_CO_ASSIGN_OR_RETURN(
-      std::unique_ptr<StoreWatch> watch,
-      StoreWatch::Start(store_, *kind, std::move(options.ns), std::move(selector), version, clock_));
-  co_return std::unique_ptr<k8s::Watch>(std::move(watch));
+  if (version != 0) DOHLE_CO_RETURN_IF_ERROR(store_->NextChange(version).status());
+  co_return std::make_unique<StoreWatch>(store_, *kind, options.ns, std::move(selector), version, clock_);
 }
 
 env::Task<StatusOr<Json>> ApiStore::Create(Resource resource, Json object) {

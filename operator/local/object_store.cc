@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include <utility>
 #include "absl/strings/numbers.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"
@@ -100,12 +101,7 @@ Status ObjectStore::Replay(const Json& record) {
       return MakeStatus(StatusCode::kDataLoss, "{} has no valid resourceVersion", k8s::ToString(meta.name));
     version_ = std::max(version_, version);
     const Json* applied = k8s::Find(record, "applied");
-    Json fields_of = applied != nullptr && applied->is_object() ? *applied : Json::object();
-    // Versions before 0.1.1 stored the fields as a string that contains JSON.
-    for (auto& [manager, fields] : fields_of.items()) {
-      if (fields.is_string()) fields = k8s::ReadJson(fields.get<std::string>());
-    }
-    Insert(*kind, meta.name, NewRecord(*put, std::move(fields_of)), *put);
+    Insert(*kind, meta.name, NewRecord(*put, applied == nullptr ? Json() : *applied), *put);
   } else {
     Remove(*kind, {k8s::FindString(record, "namespace"), k8s::FindString(record, "name")});
   }
@@ -233,13 +229,12 @@ std::vector<ObjectStore::Key> ObjectStore::DependentsOf(const std::string& uid) 
   return {found->second.begin(), found->second.end()};
 }
 
-bool ObjectStore::NextChange(uint64_t version, const Change** change) const {
-  *change = nullptr;
-  if (version < forgotten_version_) return false;
+StatusOr<const ObjectStore::Change*> ObjectStore::NextChange(uint64_t version) const {
+  if (version < forgotten_version_)
+    return MakeStatus(StatusCode::kOutOfRange, "too old resource version: {} ({})", version, version_);
   const auto found = std::upper_bound(history_.begin(), history_.end(), version,
                                       [](uint64_t v, const Change& c) { return v < c.version; });
-  if (found != history_.end()) *change = &*found;
-  return true;
+  return found == history_.end() ? nullptr : &*found;
 }
 
 std::shared_ptr<env::OneShot<bool>> ObjectStore::Wakeup() {
@@ -255,9 +250,7 @@ void ObjectStore::Close() {
 }
 
 void ObjectStore::WakeAll() {
-  std::vector<std::weak_ptr<env::OneShot<bool>>> waiters;
-  waiters.swap(waiters_);
-  for (const auto& weak : waiters) {
+  for (const auto& weak : std::exchange(waiters_, {})) {
     if (const auto waiter = weak.lock()) waiter->Set(true);
   }
 }

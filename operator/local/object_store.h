@@ -80,9 +80,9 @@ class ObjectStore {
   // Returns the objects that have an owner reference to `uid`.
   std::vector<Key> DependentsOf(const std::string& uid) const;
 
-  // Sets `*change` to the first change after `version`, or to null if there is none yet. Returns false if the
-  // history no longer reaches back to `version`. The next Put() or Erase() may invalidate the pointer.
-  bool NextChange(uint64_t version, const Change** change) const;
+  // Returns the first change after `version`, or null if there is none yet. Returns kOutOfRange if the history
+  // no longer reaches back to `version`. The next Put() or Erase() may invalidate the pointer.
+  StatusOr<const Change*> NextChange(uint64_t version) const;
   // Returns a signal that is set on the next change, or by Close(). Check closed() first, because an earlier
   // Close() does not set the signal.
   std::shared_ptr<env::OneShot<bool>> Wakeup();

@@ -12,36 +12,23 @@ using k8s::Json;
 using k8s::WatchEvent;
 
 StoreWatch::StoreWatch(std::shared_ptr<ObjectStore> store, const Kind& kind, std::string ns,
-                       ObjectSelector selector, const env::Clock& clock)
+                       ObjectSelector selector, uint64_t version, const env::Clock& clock)
     : store_(std::move(store)),
       kind_(kind),
       ns_(std::move(ns)),
       selector_(std::move(selector)),
       clock_(clock),
-      last_event_time_(clock.Now()) {}
+      version_(version == 0 ? store_->version() : version),
+      last_event_time_(clock.Now()) {
+  if (version != 0) return;
+  for (const auto& [name, record] : store_->All(kind)) {
+    if (!InScope(name)) continue;
+    auto object = std::make_shared<const Json>(record.Object());
+    if (selector_.Matches(*object)) first_.push_back({WatchEvent::Type::kAdded, object});
+  }
+}
 
 StoreWatch::~StoreWatch() { StoreWatch::Close(); }
-
-StatusOr<std::unique_ptr<StoreWatch>> StoreWatch::Start(std::shared_ptr<ObjectStore> store, const Kind& kind,
-                                                        std::string ns, ObjectSelector selector,
-                                                        uint64_t version, const env::Clock& clock) {
-  std::unique_ptr<StoreWatch> watch(
-      new StoreWatch(std::move(store), kind, std::move(ns), std::move(selector), clock));
-  watch->version_ = version == 0 ? watch->store_->version() : version;
-  const ObjectStore::Change* change = nullptr;
-  if (!watch->store_->NextChange(watch->version_, &change)) {
-    return MakeStatus(StatusCode::kOutOfRange, "too old resource version: {} ({})", version,
-                      watch->store_->version());
-  }
-  if (version == 0) {
-    for (const auto& [name, record] : watch->store_->All(kind)) {
-      if (!watch->InScope(name)) continue;
-      auto object = std::make_shared<const Json>(record.Object());
-      if (watch->selector_.Matches(*object)) watch->first_.push_back({WatchEvent::Type::kAdded, object});
-    }
-  }
-  return watch;
-}
 
 bool StoreWatch::Wanted(const ObjectStore::Text& object) const {
   if (object == nullptr || selector_.MatchesAll()) return object != nullptr;
@@ -55,11 +42,7 @@ StatusOr<WatchEvent> StoreWatch::Take() {
     return event;
   }
   for (;;) {
-    const ObjectStore::Change* change = nullptr;
-    if (!store_->NextChange(version_, &change)) {
-      return MakeStatus(StatusCode::kOutOfRange, "the watch of {} fell behind: version {} is too old",
-                        kind_.resource.plural, version_);
-    }
+    DOHLE_ASSIGN_OR_RETURN(const ObjectStore::Change* change, store_->NextChange(version_));
     if (change == nullptr) return MakeStatus(StatusCode::kNotFound, "no event is pending");
     version_ = change->version;
     if (change->kind != &kind_ || !InScope(change->name)) continue;

@@ -18,20 +18,16 @@ inline constexpr absl::Duration kBookmarkInterval = absl::Seconds(60);
 
 class StoreWatch : public k8s::Watch {
  public:
-  // Starts a watch for the changes after `version`. If `version` is 0, the watch first reports all existing
-  // objects as added. `ns` is empty for all namespaces. Returns kOutOfRange if `version` is older than the
-  // history.
-  static StatusOr<std::unique_ptr<StoreWatch>> Start(std::shared_ptr<ObjectStore> store, const Kind& kind,
-                                                     std::string ns, ObjectSelector selector,
-                                                     uint64_t version, const env::Clock& clock);
+  // Watches the changes after `version`. If `version` is 0, the watch first reports all existing objects as
+  // added. `ns` is empty for all namespaces.
+  StoreWatch(std::shared_ptr<ObjectStore> store, const Kind& kind, std::string ns, ObjectSelector selector,
+             uint64_t version, const env::Clock& clock);
   ~StoreWatch() override;
 
   env::Task<StatusOr<k8s::WatchEvent>> Next(absl::Duration timeout) override;
   void Close() override;
 
  private:
-  StoreWatch(std::shared_ptr<ObjectStore> store, const Kind& kind, std::string ns, ObjectSelector selector,
-             const env::Clock& clock);
   bool InScope(const k8s::ObjectName& name) const { return ns_.empty() || name.ns == ns_; }
   // Returns true if `object` is not null and matches the selector.
   bool Wanted(const ObjectStore::Text& object) const;
