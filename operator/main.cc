@@ -163,8 +163,7 @@ env::Task<void> ShowLines(const LocalMode* local, const Operator* dohle, env::St
       logged_topic_changes = changes;
       LogLines(topic_lines.Update({{}, dohle->topics(), {}}));
     }
-    const bool stopped = co_await stop->SleepFor(kTableInterval);
-    if (stopped) break;
+    co_await stop->SleepFor(kTableInterval);
   }
 }
 
@@ -189,8 +188,7 @@ env::Task<void> ShowTable(env::BlockingPool* pool, const LocalMode* local, const
         "\x1b[H\x1b[2J" + StatusTable(input) + "\nPress Ctrl-C to stop the brokers. Their data is kept.\n";
     const bool shown = co_await Show(pool, std::move(text));
     if (!shown) co_return;
-    const bool stopped = co_await stop->SleepFor(kTableInterval);
-    if (stopped) break;
+    co_await stop->SleepFor(kTableInterval);
   }
   co_await Show(pool, fmt::format("{}\n", kStopping));
 }

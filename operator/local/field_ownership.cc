@@ -152,9 +152,8 @@ Json Merge(const Json* live, const Json& applied, const std::string& path) {
   for (size_t i = 0; i < applied.size(); ++i)
     merged.push_back(Merge(live == nullptr ? nullptr : node.Child(*live, ids[i]), applied[i], path));
   if (live == nullptr) return merged;
-  const std::vector<std::string> live_ids = node.Ids(*live);
-  for (size_t i = 0; i < live->size(); ++i) {
-    if (std::find(ids.begin(), ids.end(), live_ids[i]) == ids.end()) merged.push_back((*live)[i]);
+  for (const Json& item : *live) {
+    if (std::ranges::count(ids, IdOf(item, *FindKeys(path))) == 0) merged.push_back(item);
   }
   return merged;
 }

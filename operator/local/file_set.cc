@@ -23,13 +23,10 @@ Status FileSet::Update(env::FileSystem& file_system, const Contents& contents) {
     DOHLE_RETURN_IF_ERROR(file_system.Rename(draft(i), env::JoinPath(directory_, changed[i])));
     written_[changed[i]] = contents.at(changed[i]);
   }
-  for (auto it = written_.begin(); it != written_.end();) {
-    if (contents.contains(it->first)) {
-      ++it;
-    } else {
-      DOHLE_RETURN_IF_ERROR(file_system.Remove(env::JoinPath(directory_, it->first)));
-      it = written_.erase(it);
-    }
+  for (const auto& [name, content] : Contents(written_)) {
+    if (contents.contains(name)) continue;
+    DOHLE_RETURN_IF_ERROR(file_system.Remove(env::JoinPath(directory_, name)));
+    written_.erase(name);
   }
   return OkStatus();
 }

@@ -371,7 +371,7 @@ PodDependencies DependenciesOf(const Json& pod) {
       needs.claims.push_back(claim);
     const std::string map = k8s::FindString(volume, "configMap.name");
     const bool optional = k8s::FindBool(volume, "configMap.optional", false);
-    if (!map.empty()) (optional ? needs.optional_config_maps : needs.config_maps).push_back(map);
+    if (!map.empty()) needs.config_maps.emplace_back(map, optional);
   }
   return needs;
 }

@@ -82,8 +82,7 @@ std::string ContainerLogFile(const std::string& data_directory, const k8s::Objec
 // The objects that must exist before a Pod can start.
 struct PodDependencies {
   std::vector<std::string> claims;
-  std::vector<std::string> config_maps;
-  std::vector<std::string> optional_config_maps;  // These are mounted if they exist.
+  std::vector<std::pair<std::string, bool>> config_maps;  // Each name, and whether the ConfigMap is optional.
 };
 PodDependencies DependenciesOf(const k8s::Json& pod);
 

@@ -82,7 +82,7 @@ TEST_F(PodPlanTest, TranslatesBrokerPod) {
   EXPECT_EQ(broker.liveness->period, absl::Seconds(10));
   const PodDependencies needs = DependenciesOf(k8s::ReadJson(kPod));
   EXPECT_THAT(needs.claims, ElementsAre("data-c-0"));
-  EXPECT_THAT(needs.config_maps, ElementsAre("c-config"));
+  EXPECT_THAT(needs.config_maps, ElementsAre(testing::Pair("c-config", false)));
 }
 
 TEST_F(PodPlanTest, NamesInHeadlessServicesBecomeAddresses) {

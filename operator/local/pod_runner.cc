@@ -38,8 +38,6 @@ int RestartsOf(const Json& pod, const std::string& container) {
   return 0;
 }
 
-k8s::ApplyOptions ByKubelet() { return {kKubeletManager, true, k8s::Subresource::kStatus}; }
-
 }  // namespace
 
 struct PodRunner::Pod {
@@ -109,7 +107,7 @@ env::Task<void> PodRunner::RegisterNode() {
                        {"reason", "LocalMode"},
                        {"message", "The Node represents the local machine."},
                        {"lastTransitionTime", k8s::FormatTime(now_ms)}}}}};
-  const k8s::ApplyOptions by_kubelet = ByKubelet();
+  const k8s::ApplyOptions by_kubelet{kKubeletManager, true, k8s::Subresource::kStatus};
   const StatusOr<Json> status_update = co_await client_.Apply(k8s::kNodes, node, by_kubelet);
   if (!made.ok() || !status_update.ok())
     log::Warning("pods", "Cannot register the local Node: {}",
@@ -203,9 +201,7 @@ env::Task<void> PodRunner::Remove(std::shared_ptr<Pod> pod) {
   options.grace_period_s = 0;
   for (;;) {
     const Status deleted = co_await client_.Delete(k8s::kPods, pod->name, options);
-    const bool gone =
-        deleted.ok() || deleted.code() == StatusCode::kNotFound || deleted.code() == StatusCode::kAborted;
-    if (gone) break;
+    if (deleted.ok() || absl::IsNotFound(deleted) || absl::IsAborted(deleted)) break;
     log::Warning("pods", "Cannot delete Pod {}: {}", k8s::ToString(pod->name), Message(deleted));
     const bool stopped = co_await stop_.SleepFor(kRetryDelay);
     if (stopped) co_return;
@@ -235,18 +231,11 @@ env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
       co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is not bound yet", claim);
   }
   std::map<std::string, Json> maps;
-  for (const std::string& map : needs.config_maps) {
+  for (const auto& [map, optional] : needs.config_maps) {
     const ObjectName name{pod->name.ns, map};
     StatusOr<Json> found = co_await client_.Get(k8s::kConfigMaps, name);
-    if (!found.ok()) co_return found.status();
-    maps[map] = std::move(*found);
-  }
-  for (const std::string& map : needs.optional_config_maps) {
-    const ObjectName name{pod->name.ns, map};
-    StatusOr<Json> found = co_await client_.Get(k8s::kConfigMaps, name);
-    if (absl::IsNotFound(found.status())) continue;
-    if (!found.ok()) co_return found.status();
-    maps[map] = std::move(*found);
+    if (optional && absl::IsNotFound(found.status())) continue;
+    DOHLE_CO_ASSIGN_OR_RETURN(maps[map], std::move(found));
   }
   PodContext pod_context;
   pod_context.data_directory = options_.data_directory;
@@ -311,8 +300,7 @@ env::Task<bool> PodRunner::Prepare(std::shared_ptr<Pod> pod) {
         log::Error("pods", "Cannot start Pod {}: {}", k8s::ToString(pod->name), message);
       MarkChanged(pod);
     }
-    const bool stopped = co_await pod->stop.SleepFor(kPrepareBackoff.Delay(failures++));
-    if (stopped) break;
+    co_await pod->stop.SleepFor(kPrepareBackoff.Delay(failures++));
   }
   co_return false;
 }
@@ -353,15 +341,12 @@ void PodRunner::MarkChanged(const std::shared_ptr<Pod>& pod) {
 
 env::Task<void> PodRunner::WriteStatus(std::shared_ptr<Pod> pod) {
   while (std::exchange(pod->changed, false)) {
-    Json object = k8s::NewObject(k8s::kPods, pod->name);
-    object["metadata"]["uid"] = pod->uid;
-    object["status"] = StatusOf(*pod);
-    const k8s::ApplyOptions options = ByKubelet();
-    const StatusOr<Json> written = co_await client_.Apply(k8s::kPods, object, options);
-    const StatusCode code = written.status().code();
-    if (written.ok() || code == StatusCode::kNotFound || code == StatusCode::kAborted) continue;
+    const k8s::ObjectMeta meta{pod->name, pod->uid};
+    const Status written =
+        co_await k8s::ApplyStatus(&client_, k8s::kPods, meta, StatusOf(*pod), kKubeletManager);
+    if (written.ok() || absl::IsNotFound(written) || absl::IsAborted(written)) continue;
     log::Warning("pods", "Cannot update the status of Pod {}: {}", k8s::ToString(pod->name),
-                 Message(written.status()));
+                 Message(written));
     pod->changed = true;
     const bool stopped = co_await stop_.SleepFor(kRetryDelay);
     if (stopped) break;

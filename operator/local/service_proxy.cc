@@ -119,11 +119,7 @@ void ServiceProxy::OnService() {
 }
 
 env::Task<void> ServiceProxy::ListenAgain() {
-  for (;;) {
-    const bool stopped = co_await stop_.SleepFor(kListenRetryDelay);
-    if (stopped) break;
-    Listen();
-  }
+  while (!co_await stop_.SleepFor(kListenRetryDelay)) Listen();
 }
 
 void ServiceProxy::Listen() {
