@@ -74,22 +74,21 @@ std::span<const ForbiddenKey> ForbiddenConfigKeys() {
 }
 
 void DescribeListener(FieldVisitor& v, Listener& listener) {
-  v.PlainText({.name = "name",
-               .doc = "The name of the listener. Kafka's clients and tools see it in upper case.",
-               .restart = Restart::kRolling,
-               .required = true,
-               .max_length = 12,
-               .form = &kListenerNameFormat,
-               .rules = ListenerNameRules()},
-              listener.name);
-  v.Integer32(
-      {.name = "port",
-       .doc = "The port on each broker and on the bootstrap Service. Internal TLS reserves port 9091.",
-       .restart = Restart::kRolling,
-       .minimum = 1,
-       .maximum = 65535,
-       .rules = PortRules()},
-      listener.port);
+  v.Scalar({.name = "name",
+            .doc = "The name of the listener. Kafka's clients and tools see it in upper case.",
+            .restart = Restart::kRolling,
+            .required = true,
+            .max_length = 12,
+            .form = &kListenerNameFormat,
+            .rules = ListenerNameRules()},
+           listener.name);
+  v.Scalar({.name = "port",
+            .doc = "The port on each broker and on the bootstrap Service. Internal TLS reserves port 9091.",
+            .restart = Restart::kRolling,
+            .minimum = 1,
+            .maximum = 65535,
+            .rules = PortRules()},
+           listener.port);
   auto type = static_cast<size_t>(listener.type);
   v.Choice(
       {.name = "type",
@@ -100,7 +99,7 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
       kListenerTypes, type);
   listener.type =
       kListenerTypes[type] == "internal" ? ListenerType::kInternal : static_cast<ListenerType>(type);
-  v.OptionalText(
+  v.Scalar(
       {.name = "advertisedHost",
        .doc = "The host that brokers advertise to clients. It may contain the placeholders `{id}`, `{pod}`, "
               "`{podIP}`, `{nodeIP}`, `{cluster}` and `{namespace}`. If omitted, brokers advertise the Pod's "
@@ -110,20 +109,20 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
        .min_length = 1,
        .max_length = 253},
       listener.advertised_host);
-  v.OptionalText({.name = "advertisedPort",
-                  .doc = "The port that brokers advertise to clients. If omitted, brokers advertise their "
-                         "node port for the type `NodePort`, their port on the Gateway for the type "
-                         "`Gateway`, and `port` for the other types.",
-                  .restart = Restart::kRolling,
-                  .max_length = 32,
-                  .form = &kAdvertisedPortFormat},
-                 listener.advertised_port);
-  v.OptionalInteger32({.name = "nodePort",
-                       .doc = "The node port of the bootstrap Service of a listener of type `NodePort`. If "
-                              "omitted, Kubernetes chooses a port.",
-                       .minimum = 1,
-                       .maximum = 65535},
-                      listener.node_port);
+  v.Scalar({.name = "advertisedPort",
+            .doc = "The port that brokers advertise to clients. If omitted, brokers advertise their "
+                   "node port for the type `NodePort`, their port on the Gateway for the type "
+                   "`Gateway`, and `port` for the other types.",
+            .restart = Restart::kRolling,
+            .max_length = 32,
+            .form = &kAdvertisedPortFormat},
+           listener.advertised_port);
+  v.Scalar({.name = "nodePort",
+            .doc = "The node port of the bootstrap Service of a listener of type `NodePort`. If "
+                   "omitted, Kubernetes chooses a port.",
+            .minimum = 1,
+            .maximum = 65535},
+           listener.node_port);
   DescribeExternalAccess(v, listener.external);
   DescribeListenerSecurity(v, listener);
 }
@@ -139,7 +138,7 @@ std::span<const CelRule> BrokerAutoscalingRules() {
 }
 
 void DescribeTargets(FieldVisitor& v, ClusterAutoscaling& a) {
-  v.OptionalText(
+  v.Scalar(
       {.name = "targetBytesPerSecondPerBroker",
        .doc =
            "The target for the bytes per second that clients write to and read from each broker, as a "
@@ -147,68 +146,68 @@ void DescribeTargets(FieldVisitor& v, ClusterAutoscaling& a) {
        .max_length = 32,
        .form = &kSizeFormat},
       a.target_bytes_per_second);
-  v.OptionalInteger32(
+  v.Scalar(
       {.name = "targetCpuPercent",
        .doc = "The target for the average CPU use of the brokers, in percent of their CPU limit, or of their "
               "request if they have no limit. If omitted, CPU use does not affect the number of brokers.",
        .minimum = 1,
        .maximum = 1000},
       a.target_cpu_percent);
-  v.OptionalInteger32({.name = "targetDiskPercent",
-                       .doc = "The target for the average disk use of the brokers, in percent of their "
-                              "volumes. If omitted, disk use does not affect the number of brokers.",
-                       .minimum = 1,
-                       .maximum = 95},
-                      a.target_disk_percent);
+  v.Scalar({.name = "targetDiskPercent",
+            .doc = "The target for the average disk use of the brokers, in percent of their "
+                   "volumes. If omitted, disk use does not affect the number of brokers.",
+            .minimum = 1,
+            .maximum = 95},
+           a.target_disk_percent);
 }
 
 void DescribeSpecAutoscaling(FieldVisitor& v, ClusterAutoscaling& a) {
-  v.Integer32({.name = "minBrokers",
-               .doc = "The smallest number of brokers that the autoscaler chooses. If omitted, the previous "
-                      "minimum stays in effect. If autoscaling is added to an existing cluster without this "
-                      "field, the minimum is the current number of brokers.",
-               .kept_if_omitted = true,
-               .minimum = 1,
-               .maximum = kMaxBrokers},
-              a.min_brokers);
-  v.Integer32({.name = "maxBrokers",
-               .doc = "The largest number of brokers that the autoscaler chooses.",
-               .required = true,
-               .minimum = 1,
-               .maximum = kMaxBrokers},
-              a.max_brokers);
+  v.Scalar({.name = "minBrokers",
+            .doc = "The smallest number of brokers that the autoscaler chooses. If omitted, the previous "
+                   "minimum stays in effect. If autoscaling is added to an existing cluster without this "
+                   "field, the minimum is the current number of brokers.",
+            .kept_if_omitted = true,
+            .minimum = 1,
+            .maximum = kMaxBrokers},
+           a.min_brokers);
+  v.Scalar({.name = "maxBrokers",
+            .doc = "The largest number of brokers that the autoscaler chooses.",
+            .required = true,
+            .minimum = 1,
+            .maximum = kMaxBrokers},
+           a.max_brokers);
   DescribeTargets(v, a);
-  v.Integer32({.name = "scaleOutStabilizationSeconds",
-               .doc = "Sets how long the load must require more brokers before the autoscaler adds any.",
-               .minimum = 0,
-               .maximum = 3600},
-              a.out_stabilization_seconds);
-  v.Integer32({.name = "scaleInStabilizationSeconds",
-               .doc = "Sets how long fewer brokers must be sufficient before the autoscaler removes any.",
-               .minimum = 0,
-               .maximum = 604800},
-              a.in_stabilization_seconds);
-  v.Integer32(
+  v.Scalar({.name = "scaleOutStabilizationSeconds",
+            .doc = "Sets how long the load must require more brokers before the autoscaler adds any.",
+            .minimum = 0,
+            .maximum = 3600},
+           a.out_stabilization_seconds);
+  v.Scalar({.name = "scaleInStabilizationSeconds",
+            .doc = "Sets how long fewer brokers must be sufficient before the autoscaler removes any.",
+            .minimum = 0,
+            .maximum = 604800},
+           a.in_stabilization_seconds);
+  v.Scalar(
       {.name = "cooldownSeconds",
        .doc = "Sets how long the autoscaler waits after a change before it scales again. It does not wait "
               "to add brokers after it has removed some.",
        .minimum = 0,
        .maximum = 86400},
       a.cooldown_seconds);
-  v.Boolean({.name = "dryRun",
-             .doc = "If true, the autoscaler reports its decisions but does not change `brokers`."},
-            a.dry_run);
+  v.Scalar({.name = "dryRun",
+            .doc = "If true, the autoscaler reports its decisions but does not change `brokers`."},
+           a.dry_run);
 }
 
 void DescribePodsAndServices(FieldVisitor& v, ClusterSpec& s) {
   v.Group({.name = "rack", .doc = "Configures rack awareness."}, [&](FieldVisitor& w) {
-    w.OptionalText({.name = "topologyKey",
-                    .doc = "The node label whose value becomes a broker's `broker.rack`, such as "
-                           "`topology.kubernetes.io/zone`. If omitted, brokers have no rack.",
-                    .restart = Restart::kRolling,
-                    .min_length = 1,
-                    .max_length = 317},
-                   s.rack_topology_key);
+    w.Scalar({.name = "topologyKey",
+              .doc = "The node label whose value becomes a broker's `broker.rack`, such as "
+                     "`topology.kubernetes.io/zone`. If omitted, brokers have no rack.",
+              .restart = Restart::kRolling,
+              .min_length = 1,
+              .max_length = 317},
+             s.rack_topology_key);
   });
   v.Group({.name = "podTemplate", .doc = "Configures the Pods of the brokers."}, s.pod_template,
           DescribePodTemplate);
@@ -226,47 +225,47 @@ void DescribeBalance(FieldVisitor& v, Balance& b) {
               "In every mode, the operator moves replicas to drain a "
               "broker, to change a replication factor, to satisfy racks and to relieve a full disk."},
       kBalanceModes, b.mode);
-  v.Integer32({.name = "tolerancePercent",
-               .doc = "Sets how far a broker's replicas, bytes, traffic and leaders may differ from the mean "
-                      "of all brokers.",
-               .minimum = 1,
-               .maximum = 100},
-              b.tolerance_percent);
-  v.Integer32({.name = "maxMovesInFlight",
-               .doc = "The largest number of partitions that are copied at the same time.",
-               .minimum = 1,
-               .maximum = 10000},
-              b.max_moves_in_flight);
-  v.PlainText({.name = "throttle",
-               .doc = "Limits the bytes per second that each broker sends and receives for replicas that are "
-                      "being copied. `Auto` uses 80% of the part of `networkBytesPerSecond` that the busiest "
-                      "broker leaves free, but at least 20% of that broker's traffic and 1 MiB. `Disabled` "
-                      "sets no limit. The operator sets the throttle before it moves replicas and removes it "
-                      "afterwards. It does not change a cluster-wide throttle that an administrator has set.",
+  v.Scalar({.name = "tolerancePercent",
+            .doc = "Sets how far a broker's replicas, bytes, traffic and leaders may differ from the mean "
+                   "of all brokers.",
+            .minimum = 1,
+            .maximum = 100},
+           b.tolerance_percent);
+  v.Scalar({.name = "maxMovesInFlight",
+            .doc = "The largest number of partitions that are copied at the same time.",
+            .minimum = 1,
+            .maximum = 10000},
+           b.max_moves_in_flight);
+  v.Scalar({.name = "throttle",
+            .doc = "Limits the bytes per second that each broker sends and receives for replicas that are "
+                   "being copied. `Auto` uses 80% of the part of `networkBytesPerSecond` that the busiest "
+                   "broker leaves free, but at least 20% of that broker's traffic and 1 MiB. `Disabled` "
+                   "sets no limit. The operator sets the throttle before it moves replicas and removes it "
+                   "afterwards. It does not change a cluster-wide throttle that an administrator has set.",
 
-               .max_length = 32,
-               .form = &kThrottleFormat},
-              b.throttle);
-  v.PlainText({.name = "networkBytesPerSecond",
-               .doc = "The capacity of a broker's network in each direction. Only `throttle: Auto` uses it.",
-               .max_length = 32,
-               .form = &kSizeFormat},
-              b.network_bytes_per_second);
+            .max_length = 32,
+            .form = &kThrottleFormat},
+           b.throttle);
+  v.Scalar({.name = "networkBytesPerSecond",
+            .doc = "The capacity of a broker's network in each direction. Only `throttle: Auto` uses it.",
+            .max_length = 32,
+            .form = &kSizeFormat},
+           b.network_bytes_per_second);
 }
 
 void DescribeRoll(FieldVisitor& v, Roll& roll) {
-  v.PlainText({.name = "maxUnavailable",
-               .doc = "The largest number of brokers that restart at the same time, as a number or as a "
-                      "percentage of all brokers, which is rounded up. The operator restarts fewer brokers "
-                      "if a partition or the quorum requires it.",
-               .max_length = 8,
-               .form = &kIntOrPercentFormat},
-              roll.max_unavailable);
-  v.Boolean({.name = "canary",
-             .doc = "If true, the operator sends records through the topic `__dohle_canary` during a rolling "
-                    "restart, and halts the restart if it cannot read them back."},
-            roll.canary);
-  v.Integer32(
+  v.Scalar({.name = "maxUnavailable",
+            .doc = "The largest number of brokers that restart at the same time, as a number or as a "
+                   "percentage of all brokers, which is rounded up. The operator restarts fewer brokers "
+                   "if a partition or the quorum requires it.",
+            .max_length = 8,
+            .form = &kIntOrPercentFormat},
+           roll.max_unavailable);
+  v.Scalar({.name = "canary",
+            .doc = "If true, the operator sends records through the topic `__dohle_canary` during a rolling "
+                   "restart, and halts the restart if it cannot read them back."},
+           roll.canary);
+  v.Scalar(
       {.name = "readyTimeoutSeconds",
        .doc = "Sets how long a restarted broker may take to become ready before the rolling restart halts.",
        .minimum = 10,
@@ -281,13 +280,13 @@ void DescribeUpgrade(FieldVisitor& v, Upgrade& upgrade) {
            "Selects what happens to a Cluster without `image` when an upgraded operator has another default "
            "image. `Keep` keeps the current image. `Follow` restarts the brokers with the new default."},
       kDefaultImages, upgrade.default_image);
-  v.Integer32({.name = "soakSeconds",
-               .doc = "Sets how long all brokers must run a new version without problems before the operator "
-                      "raises the feature levels, such as `metadata.version`. Until then, you can set "
-                      "`image` back to the previous version. With 0, the operator raises the levels at once.",
-               .minimum = 0,
-               .maximum = 31536000},
-              upgrade.soak_seconds);
+  v.Scalar({.name = "soakSeconds",
+            .doc = "Sets how long all brokers must run a new version without problems before the operator "
+                   "raises the feature levels, such as `metadata.version`. Until then, you can set "
+                   "`image` back to the previous version. With 0, the operator raises the levels at once.",
+            .minimum = 0,
+            .maximum = 31536000},
+           upgrade.soak_seconds);
   v.EnumChoice(
       {.name = "features",
        .doc =
@@ -306,7 +305,7 @@ void DescribeHealing(FieldVisitor& v, Healing& healing) {
            "out of service, and replaces claims whose volume is unusable if that loses no data. With "
            "`Report`, it only describes these steps in `status.plan` and in the condition `Degraded`."},
       kHealingModes, healing.mode);
-  v.Integer32(
+  v.Scalar(
       {.name = "replaceAfterSeconds",
        .doc = "Sets how long the operator waits for a lost or damaged volume to recover. After that time "
               "it replaces the claim, and the broker copies its data from the other brokers.",
@@ -334,21 +333,21 @@ void DescribeAutomation(FieldVisitor& v, ClusterSpec& s) {
   v.Group({.name = "upgrade", .doc = "Configures how the brokers are upgraded to another version."},
           s.upgrade, DescribeUpgrade);
   DescribeMaintenance(v, s.maintenance);
-  v.Boolean(
+  v.Scalar(
       {.name = "paused",
        .doc =
            "If true, the operator only reports the status of the cluster and does not change the cluster."},
       s.paused);
-  v.Boolean({.name = "hibernated",
-             .doc = "If true, the operator stops all brokers and keeps their volumes. Set it to false to "
-                    "start the cluster again with all its data."},
-            s.hibernated);
+  v.Scalar({.name = "hibernated",
+            .doc = "If true, the operator stops all brokers and keeps their volumes. Set it to false to "
+                   "start the cluster again with all its data."},
+           s.hibernated);
 }
 
 }  // namespace
 
 void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
-  v.Integer32(
+  v.Scalar(
       {.name = "brokers",
        .doc = "The number of brokers. New brokers receive their share of the replicas. When you lower the "
               "number, the operator drains and removes the brokers with the highest ids, or those that the "
@@ -364,12 +363,12 @@ void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
            .doc = "Configures the voters of the metadata quorum.",
            .rules = ControllersRules()},
           s.controllers, DescribeControllers);
-  v.PlainText({.name = "image",
-               .doc = "The container image of the brokers. If omitted, the brokers keep the image in "
-                      "`status.upgrade.image`, and a new cluster uses the operator's default.",
-               .restart = Restart::kRolling,
-               .max_length = 512},
-              s.image);
+  v.Scalar({.name = "image",
+            .doc = "The container image of the brokers. If omitted, the brokers keep the image in "
+                   "`status.upgrade.image`, and a new cluster uses the operator's default.",
+            .restart = Restart::kRolling,
+            .max_length = 512},
+           s.image);
   v.TextChoice(
       {.name = "imagePullPolicy", .doc = "The pull policy for the image.", .restart = Restart::kRolling},
       kPullPolicies, s.image_pull_policy);

@@ -12,82 +12,77 @@ constexpr std::array<std::string_view, 9> kPhases = {
     "Pending", "Creating", "Ready", "Updating", "Degraded", "Paused", "Hibernated", "Deleting", "Invalid"};
 
 void DescribeController(FieldVisitor& v, ControllerStatus& c) {
-  v.Integer32({.name = "id", .doc = "The controller's id (`node.id`).", .required = true}, c.id);
-  v.PlainText({.name = "pod", .doc = "The name of the controller's Pod."}, c.pod);
-  v.PlainText({.name = "node", .doc = "The Node on which the controller runs."}, c.node);
-  v.PlainText({.name = "version", .doc = "The version of the controller."}, c.version);
-  v.Boolean({.name = "ready", .doc = "True if the controller is ready."}, c.ready);
-  v.ObservedBoolean(
-      {.name = "votes",
-       .doc = "True if the controller votes in the metadata quorum. It is absent while it is unknown."},
-      c.votes);
-  v.ObservedBoolean(
+  v.Scalar({.name = "id", .doc = "The controller's id (`node.id`).", .required = true}, c.id);
+  v.Scalar({.name = "pod", .doc = "The name of the controller's Pod."}, c.pod);
+  v.Scalar({.name = "node", .doc = "The Node on which the controller runs."}, c.node);
+  v.Scalar({.name = "version", .doc = "The version of the controller."}, c.version);
+  v.Scalar({.name = "ready", .doc = "True if the controller is ready."}, c.ready);
+  v.Scalar({.name = "votes",
+            .doc = "True if the controller votes in the metadata quorum. It is absent while it is unknown."},
+           c.votes);
+  v.Scalar(
       {.name = "active", .doc = "True if this is the active controller. It is absent while it is unknown."},
       c.active);
 }
 
 void DescribeBroker(FieldVisitor& v, BrokerStatus& b) {
-  v.Integer32({.name = "id", .doc = "The broker's id (`node.id`).", .required = true}, b.id);
-  v.PlainText({.name = "pod", .doc = "The name of the broker's Pod."}, b.pod);
-  v.PlainText({.name = "node", .doc = "The Node on which the broker runs."}, b.node);
-  v.PlainText({.name = "version", .doc = "The version of the broker."}, b.version);
-  v.Boolean({.name = "ready", .doc = "True if the broker serves clients."}, b.ready);
-  v.ObservedInteger(
-      {.name = "leaders",
-       .doc = "The number of partitions that the broker leads. It is absent while it is unknown."},
-      b.leaders);
-  v.ObservedInteger(
+  v.Scalar({.name = "id", .doc = "The broker's id (`node.id`).", .required = true}, b.id);
+  v.Scalar({.name = "pod", .doc = "The name of the broker's Pod."}, b.pod);
+  v.Scalar({.name = "node", .doc = "The Node on which the broker runs."}, b.node);
+  v.Scalar({.name = "version", .doc = "The version of the broker."}, b.version);
+  v.Scalar({.name = "ready", .doc = "True if the broker serves clients."}, b.ready);
+  v.Scalar({.name = "leaders",
+            .doc = "The number of partitions that the broker leads. It is absent while it is unknown."},
+           b.leaders);
+  v.Scalar(
       {.name = "replicas", .doc = "The number of replicas on the broker. It is absent while it is unknown."},
       b.replicas);
-  v.ObservedInteger(
-      {.name = "bytes",
-       .doc = "The total size of the broker's replicas in bytes. It is absent while it is unknown."},
-      b.bytes);
+  v.Scalar({.name = "bytes",
+            .doc = "The total size of the broker's replicas in bytes. It is absent while it is unknown."},
+           b.bytes);
 }
 
 void DescribeLastKnownVoter(FieldVisitor& v, int32_t& id) {
-  v.Integer32({.name = "id", .doc = "The id of the broker or dedicated controller.", .required = true}, id);
+  v.Scalar({.name = "id", .doc = "The id of the broker or dedicated controller.", .required = true}, id);
 }
 
 void DescribeListenerStatus(FieldVisitor& v, ListenerStatus& l) {
-  v.PlainText({.name = "name", .doc = "The name of the listener in the spec.", .required = true}, l.name);
-  v.PlainText({.name = "type", .doc = "The type of the listener."}, l.type);
-  v.PlainText({.name = "bootstrap", .doc = "The address that clients use as `bootstrap.servers`."},
-              l.bootstrap);
-  v.PlainText({.name = "protocol", .doc = "The value that clients use as `security.protocol`."}, l.protocol);
+  v.Scalar({.name = "name", .doc = "The name of the listener in the spec.", .required = true}, l.name);
+  v.Scalar({.name = "type", .doc = "The type of the listener."}, l.type);
+  v.Scalar({.name = "bootstrap", .doc = "The address that clients use as `bootstrap.servers`."}, l.bootstrap);
+  v.Scalar({.name = "protocol", .doc = "The value that clients use as `security.protocol`."}, l.protocol);
 }
 
 void DescribePlanStep(FieldVisitor& v, PlanStep& step) {
-  v.PlainText({.name = "action", .doc = "The kind of step, such as `RestartBroker`."}, step.action);
-  v.PlainText({.name = "object", .doc = "The object that the step changes, such as `Pod/NAME`."},
-              step.object);
-  v.PlainText({.name = "reason", .doc = "Explains why the step is needed."}, step.reason);
-  v.PlainText(
+  v.Scalar({.name = "action", .doc = "The kind of step, such as `RestartBroker`."}, step.action);
+  v.Scalar({.name = "object", .doc = "The object that the step changes, such as `Pod/NAME`."}, step.object);
+  v.Scalar({.name = "reason", .doc = "Explains why the step is needed."}, step.reason);
+  v.Scalar(
       {.name = "blockedBy", .doc = "Explains why the step has to wait. It is absent if the step can run."},
       step.blocked_by);
 }
 
 void DescribeImageRecord(FieldVisitor& v, ImageRecord& record) {
-  v.PlainText({.name = "image", .doc = "The name of the image.", .required = true}, record.image);
-  v.PlainText({.name = "version", .doc = "The version of the broker in the image."}, record.version);
+  v.Scalar({.name = "image", .doc = "The name of the image.", .required = true}, record.image);
+  v.Scalar({.name = "version", .doc = "The version of the broker in the image."}, record.version);
   v.Pairs({.name = "levels", .doc = "The highest level that the image supports for each feature."},
           record.levels);
 }
 
 void DescribeUpgradeStatus(FieldVisitor& v, UpgradeStatus& u) {
-  v.PlainText({.name = "image", .doc = "The most recent image with which all brokers were ready."}, u.image);
-  v.PlainText({.name = "version", .doc = "The version of the broker in that image."}, u.version);
+  v.Scalar({.name = "image", .doc = "The most recent image with which all brokers were ready."}, u.image);
+  v.Scalar({.name = "version", .doc = "The version of the broker in that image."}, u.version);
   v.Time({.name = "since", .doc = "The time since which all brokers have run that image."}, u.since_ms);
-  v.PlainText({.name = "availableImage",
-               .doc = "The operator's default image. It is present if the brokers run another image and "
-                      "`spec.image` is not set."},
-              u.available);
+  v.Scalar({.name = "availableImage",
+            .doc = "The operator's default image. It is present if the brokers run another image and "
+                   "`spec.image` is not set."},
+           u.available);
   v.Pairs({.name = "levels", .doc = "The feature levels that are in effect."}, u.levels);
-  v.PlainText({.name = "finalizedVersion",
-               .doc = "The version to which the feature levels were last raised. Brokers cannot return to an "
-                      "older version."},
-              u.finalized_version);
-  v.PlainText(
+  v.Scalar({.name = "finalizedVersion",
+            .doc = "The version to which the feature levels were last raised. Brokers cannot return to an "
+                   "older version."},
+           u.finalized_version);
+  v.Scalar(
       {.name = "plan", .doc = "The id with which a pending raise of the feature levels can be approved."},
       u.plan);
   v.ListOf({.name = "images",
@@ -96,52 +91,49 @@ void DescribeUpgradeStatus(FieldVisitor& v, UpgradeStatus& u) {
 }
 
 void DescribeQuorumRecovery(FieldVisitor& v, QuorumRecoveryStatus& status) {
-  v.PlainText({.name = "phase",
-               .doc = "`Observing` while nodes may only be restarting, `Proposed` while a plan waits for "
-                      "approval, and `Recovering` after the approval."},
-              status.phase);
-  v.PlainText({.name = "plan", .doc = "The id with which the proposed recovery can be approved."},
-              status.plan);
-  v.PlainText(
+  v.Scalar({.name = "phase",
+            .doc = "`Observing` while nodes may only be restarting, `Proposed` while a plan waits for "
+                   "approval, and `Recovering` after the approval."},
+           status.phase);
+  v.Scalar({.name = "plan", .doc = "The id with which the proposed recovery can be approved."}, status.plan);
+  v.Scalar(
       {.name = "message", .doc = "Describes the proposal and what may be lost, or why there is no proposal."},
       status.message);
-  v.PlainText({.name = "request",
-               .doc = "The approved request, until the survivor has carried it out. Its format is internal."},
-              status.request);
-  v.Integer64({.name = "generation", .doc = "Increases with each finished recovery."}, status.generation);
+  v.Scalar({.name = "request",
+            .doc = "The approved request, until the survivor has carried it out. Its format is internal."},
+           status.request);
+  v.Scalar({.name = "generation", .doc = "Increases with each finished recovery."}, status.generation);
 }
 
 void DescribePendingTopicDeletion(FieldVisitor& v, PendingTopicDeletion& d) {
-  v.PlainText({.name = "topicName", .doc = "The name of the Kafka topic."}, d.topic_name);
-  v.PlainText({.name = "topicId", .doc = "The id of the Kafka topic."}, d.topic_id);
-  v.PlainText({.name = "resource", .doc = "The deleted Topic, as `namespace/name`."}, d.resource);
+  v.Scalar({.name = "topicName", .doc = "The name of the Kafka topic."}, d.topic_name);
+  v.Scalar({.name = "topicId", .doc = "The id of the Kafka topic."}, d.topic_id);
+  v.Scalar({.name = "resource", .doc = "The deleted Topic, as `namespace/name`."}, d.resource);
   v.Time({.name = "deletionTime", .doc = "The time at which the grace period ends."}, d.delete_after_ms);
 }
 
 void DescribeTopicAtRisk(FieldVisitor& v, TopicAtRisk& topic) {
-  v.PlainText({.name = "name", .doc = "The name of the Kafka topic."}, topic.name);
-  v.PlainText({.name = "message", .doc = "Explains why the topic is at risk."}, topic.message);
+  v.Scalar({.name = "name", .doc = "The name of the Kafka topic."}, topic.name);
+  v.Scalar({.name = "message", .doc = "Explains why the topic is at risk."}, topic.message);
 }
 
 void DescribeFaultTolerance(FieldVisitor& v, FaultToleranceStatus& status) {
-  v.ObservedInteger(
-      {.name = "topicsAtRisk",
-       .doc = "The number of topics that the failure of one broker would take offline or make "
-              "unavailable to producers that use `acks=all`. It is absent while it is unknown."},
-      status.topics_at_risk);
+  v.Scalar({.name = "topicsAtRisk",
+            .doc = "The number of topics that the failure of one broker would take offline or make "
+                   "unavailable to producers that use `acks=all`. It is absent while it is unknown."},
+           status.topics_at_risk);
   v.ListOf({.name = "topics", .doc = "The first 50 of those topics, sorted by name."}, status.topics,
            DescribeTopicAtRisk);
 }
 
 void DescribeOperation(FieldVisitor& v, ProgressStatus& p) {
-  v.PlainText({.name = "operation", .doc = "The kind of operation, such as `RollingRestart`."}, p.operation);
-  v.PlainText({.name = "unit", .doc = "The thing that is counted, such as `restart` or `replica`."}, p.unit);
-  v.Integer64({.name = "total", .doc = "The largest value that `remaining` has had."}, p.total);
-  v.Integer64({.name = "remaining", .doc = "The number of units that are not finished."}, p.remaining);
-  v.Integer64({.name = "totalBytes", .doc = "The largest value that `remainingBytes` has had."},
-              p.total_bytes);
-  v.Integer64({.name = "remainingBytes", .doc = "The number of bytes that still have to be copied."},
-              p.remaining_bytes);
+  v.Scalar({.name = "operation", .doc = "The kind of operation, such as `RollingRestart`."}, p.operation);
+  v.Scalar({.name = "unit", .doc = "The thing that is counted, such as `restart` or `replica`."}, p.unit);
+  v.Scalar({.name = "total", .doc = "The largest value that `remaining` has had."}, p.total);
+  v.Scalar({.name = "remaining", .doc = "The number of units that are not finished."}, p.remaining);
+  v.Scalar({.name = "totalBytes", .doc = "The largest value that `remainingBytes` has had."}, p.total_bytes);
+  v.Scalar({.name = "remainingBytes", .doc = "The number of bytes that still have to be copied."},
+           p.remaining_bytes);
 }
 
 // Describes status.lastHeartbeatTime, status.progress and status.summary.
@@ -154,39 +146,35 @@ void DescribeProgress(FieldVisitor& v, ClusterStatus& s) {
                    s.progress, DescribeOperation);
   v.Group({.name = "summary", .doc = "The texts that `kubectl get` shows. Programs should not parse them."},
           [&](FieldVisitor& w) {
-            w.PlainText({.name = "brokers", .doc = "The ready and the desired brokers, such as `2/3`."},
-                        s.brokers_summary);
+            w.Scalar({.name = "brokers", .doc = "The ready and the desired brokers, such as `2/3`."},
+                     s.brokers_summary);
           });
 }
 
 void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
-  v.Integer64({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
-              s.observed_generation);
+  v.Scalar({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
+           s.observed_generation);
   v.EnumChoice({.name = "phase", .doc = "Summarises the conditions in one word."}, kPhases, s.phase);
   DescribeConditions(v, s.conditions);
-  v.Integer32({.name = "replicas", .doc = "The number of brokers that have a Pod."}, s.replicas);
-  v.Integer32({.name = "readyReplicas", .doc = "The number of brokers that serve clients."},
-              s.ready_replicas);
+  v.Scalar({.name = "replicas", .doc = "The number of brokers that have a Pod."}, s.replicas);
+  v.Scalar({.name = "readyReplicas", .doc = "The number of brokers that serve clients."}, s.ready_replicas);
   DescribeProgress(v, s);
-  v.PlainText(
-      {.name = "selector", .doc = "The label selector of the broker Pods, for the scale subresource."},
-      s.selector);
-  v.PlainText({.name = "clusterId", .doc = "Kafka's id of the cluster."}, s.cluster_id);
+  v.Scalar({.name = "selector", .doc = "The label selector of the broker Pods, for the scale subresource."},
+           s.selector);
+  v.Scalar({.name = "clusterId", .doc = "Kafka's id of the cluster."}, s.cluster_id);
   v.ListOf({.name = "brokers", .doc = "Describes each broker.", .list_key = "id"}, s.brokers, DescribeBroker);
   v.ListOf({.name = "controllers", .doc = "Describes each dedicated controller.", .list_key = "id"},
            s.controllers, DescribeController);
   v.ListOf({.name = "listeners", .doc = "The addresses to which clients connect.", .list_key = "name"},
            s.listeners, DescribeListenerStatus);
   DescribeSecurityStatus(v, s);
-  v.ObservedInteger(
-      {.name = "offlinePartitions",
-       .doc = "The number of partitions that have no leader. It is absent while it is unknown."},
-      s.offline_partitions);
-  v.ObservedInteger(
-      {.name = "underReplicatedPartitions",
-       .doc = "The number of partitions with a replica that is out of sync. Replicas that are still "
-              "being added do not count. It is absent while it is unknown."},
-      s.under_replicated_partitions);
+  v.Scalar({.name = "offlinePartitions",
+            .doc = "The number of partitions that have no leader. It is absent while it is unknown."},
+           s.offline_partitions);
+  v.Scalar({.name = "underReplicatedPartitions",
+            .doc = "The number of partitions with a replica that is out of sync. Replicas that are still "
+                   "being added do not count. It is absent while it is unknown."},
+           s.under_replicated_partitions);
   v.ListOf({.name = "lastKnownVoters", .doc = "The voters of the metadata quorum when it last had a leader."},
            s.last_known_voters, DescribeLastKnownVoter);
   v.Group({.name = "faultTolerance", .doc = "Reports which topics depend on a single broker."},
@@ -194,10 +182,10 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   v.ListOf({.name = "plan", .doc = "The operator's next steps, in order."}, s.plan, DescribePlanStep);
   v.Group({.name = "balance", .doc = "The ids of balancing plans, for `balance.mode: Approve`."},
           [&](FieldVisitor& w) {
-            w.PlainText({.name = "plan", .doc = "The plan that waits for approval or is being carried out."},
-                        s.balance.plan);
-            w.PlainText({.name = "finished", .doc = "The last plan that was approved and carried out."},
-                        s.balance.finished);
+            w.Scalar({.name = "plan", .doc = "The plan that waits for approval or is being carried out."},
+                     s.balance.plan);
+            w.Scalar({.name = "finished", .doc = "The last plan that was approved and carried out."},
+                     s.balance.finished);
           });
   v.Group({.name = "upgrade", .doc = "Describes the image and the feature levels of the brokers."}, s.upgrade,
           DescribeUpgradeStatus);

@@ -14,7 +14,7 @@ std::span<const CelRule> OddRules() {
 }
 
 void DescribeStorageOfController(FieldVisitor& v, Controllers& controllers) {
-  v.PlainText(
+  v.Scalar(
       {.name = "size",
        .doc = "The size of each controller's volume, as a Kubernetes quantity. When you raise it, the "
               "volumes grow while they are in use, if their StorageClass allows that. When you lower it, the "
@@ -23,14 +23,14 @@ void DescribeStorageOfController(FieldVisitor& v, Controllers& controllers) {
        .max_length = 32,
        .form = &kSizeFormat},
       controllers.size);
-  v.OptionalText({.name = "storageClassName",
-                  .doc = "The StorageClass of the volumes. When you change it, the operator replaces one "
-                         "volume at a time. If omitted, the volumes keep their class, and new controllers "
-                         "use the default class of the Kubernetes cluster.",
-                  .kept_if_omitted = true,
-                  .min_length = 1,
-                  .max_length = 253},
-                 controllers.storage_class_name);
+  v.Scalar({.name = "storageClassName",
+            .doc = "The StorageClass of the volumes. When you change it, the operator replaces one "
+                   "volume at a time. If omitted, the volumes keep their class, and new controllers "
+                   "use the default class of the Kubernetes cluster.",
+            .kept_if_omitted = true,
+            .min_length = 1,
+            .max_length = 253},
+           controllers.storage_class_name);
 }
 
 }  // namespace
@@ -43,7 +43,7 @@ void DescribeControllers(FieldVisitor& v, Controllers& controllers) {
               "the quorum and restarts the brokers in their new role. If omitted, the mode stays as it is.",
        .kept_if_omitted = true},
       kControllerModes, controllers.mode);
-  v.OptionalInteger32(
+  v.Scalar(
       {.name = "replicas",
        .doc =
            "The number of voters, which must be odd. You can change it while the cluster runs. If "

@@ -22,38 +22,38 @@ bool HasMetadata(const Metadata& metadata) {
 }
 
 void DescribeTcpRoutes(FieldVisitor& v, TcpRoutes& routes) {
-  v.Integer32({.name = "bootstrapPort",
-               .doc = "The port of the Gateway that leads to any ready broker.",
-               .required = true,
-               .minimum = 1,
-               .maximum = 65535},
-              routes.bootstrap_port);
-  v.Integer32({.name = "firstBrokerPort",
-               .doc = "The port of the Gateway that leads to broker 0. Broker N uses this port plus N.",
-               .required = true,
-               .minimum = 1,
-               .maximum = kMaxFirstBrokerPort},
-              routes.first_broker_port);
+  v.Scalar({.name = "bootstrapPort",
+            .doc = "The port of the Gateway that leads to any ready broker.",
+            .required = true,
+            .minimum = 1,
+            .maximum = 65535},
+           routes.bootstrap_port);
+  v.Scalar({.name = "firstBrokerPort",
+            .doc = "The port of the Gateway that leads to broker 0. Broker N uses this port plus N.",
+            .required = true,
+            .minimum = 1,
+            .maximum = kMaxFirstBrokerPort},
+           routes.first_broker_port);
 }
 
 void DescribeGatewayAccess(FieldVisitor& v, GatewayAccess& gateway) {
-  v.PlainText({.name = "name",
-               .doc = "The name of the Gateway.",
-               .required = true,
-               .min_length = 1,
-               .max_length = 253},
-              gateway.name);
-  v.PlainText({.name = "namespace",
-               .doc = "The namespace of the Gateway. If omitted, it is the namespace of the Cluster.",
-               .max_length = 63},
-              gateway.ns);
-  v.PlainText({.name = "host",
-               .doc = "The DNS name or IP address at which clients reach the Gateway. Brokers advertise it, "
-                      "so a change restarts them.",
-               .required = true,
-               .min_length = 1,
-               .max_length = 253},
-              gateway.host);
+  v.Scalar({.name = "name",
+            .doc = "The name of the Gateway.",
+            .required = true,
+            .min_length = 1,
+            .max_length = 253},
+           gateway.name);
+  v.Scalar({.name = "namespace",
+            .doc = "The namespace of the Gateway. If omitted, it is the namespace of the Cluster.",
+            .max_length = 63},
+           gateway.ns);
+  v.Scalar({.name = "host",
+            .doc = "The DNS name or IP address at which clients reach the Gateway. Brokers advertise it, "
+                   "so a change restarts them.",
+            .required = true,
+            .min_length = 1,
+            .max_length = 253},
+           gateway.host);
   v.Group({.name = "tcpRoutes",
            .doc = "Creates one TCPRoute for the bootstrap address and one for each broker. The Gateway needs "
                   "a TCP listener on each of their ports.",
@@ -106,13 +106,12 @@ std::vector<std::string> ExternalAccess::StatedFields() const {
 }
 
 void DescribeExternalAccess(FieldVisitor& v, ExternalAccess& access) {
-  v.OptionalInteger32(
-      {.name = "firstBrokerNodePort",
-       .doc = "The node port of broker 0 in a listener of type `NodePort`. Broker N uses this "
-              "port plus N. If omitted, Kubernetes chooses the ports.",
-       .minimum = 1,
-       .maximum = kMaxFirstBrokerPort},
-      access.first_broker_node_port);
+  v.Scalar({.name = "firstBrokerNodePort",
+            .doc = "The node port of broker 0 in a listener of type `NodePort`. Broker N uses this "
+                   "port plus N. If omitted, Kubernetes chooses the ports.",
+            .minimum = 1,
+            .maximum = kMaxFirstBrokerPort},
+           access.first_broker_node_port);
   v.OptionalEnumChoice({.name = "externalTrafficPolicy",
                         .doc = "The policy of all Services of a listener of type `NodePort` or "
                                "`LoadBalancer`. If omitted, the bootstrap Service has `Cluster`, and the "

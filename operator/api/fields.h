@@ -89,37 +89,40 @@ std::string DescriptionOf(const Field& field);
 
 struct ListAccess;
 
-// Visits the fields of a description. The parameter `present` indicates whether an optional value is set. A
-// visitor that sets the value also sets `present` to true.
+// Visits the fields of a description. A visitor may set an optional value, but it never resets one.
 class FieldVisitor {
  public:
   virtual ~FieldVisitor() = default;
 
-  virtual void Flag(const Field& field, bool& value, bool& present) = 0;
-  virtual void Integer(const Field& field, int64_t& value, bool& present) = 0;
-  virtual void Real(const Field& field, double& value, bool& present) = 0;
-  virtual void Text(const Field& field, std::string& value, bool& present) = 0;
+  virtual void Scalar(const Field& field, std::optional<bool>& value) = 0;
+  virtual void Scalar(const Field& field, std::optional<int64_t>& value) = 0;
+  virtual void Scalar(const Field& field, std::optional<double>& value) = 0;
+  virtual void Scalar(const Field& field, std::optional<std::string>& value) = 0;
   // Visits a time in milliseconds since the Unix epoch, whose JSON form is RFC 3339. 0 means unknown.
   virtual void Time(const Field& field, int64_t& ms) = 0;
   virtual void Choice(const Field& field, std::span<const std::string_view> names, size_t& index) = 0;
   virtual void Pairs(const Field& field, StringPairs& value) = 0;
   virtual void Raw(const Field& field, RawJson& value) = 0;
+  // `present` indicates whether the object exists. A visitor that sets its fields also sets `present`.
   virtual void Object(const Field& field, bool& present, absl::FunctionRef<void(FieldVisitor&)> describe) = 0;
   virtual void List(const Field& field, const ListAccess& list) = 0;
 
   // The following methods adapt common C++ types to the virtual methods above.
-  void Boolean(const Field& field, bool& value);
-  void OptionalBoolean(const Field& field, std::optional<bool>& value);
-  void ObservedBoolean(const Field& field, Observed<bool>& value);
-  void Number(const Field& field, double& value);
-  void ObservedNumber(const Field& field, Observed<double>& value);
-  void Integer32(const Field& field, int32_t& value);
-  void OptionalInteger32(const Field& field, std::optional<int32_t>& value);
-  void Integer64(const Field& field, int64_t& value);
-  void ObservedInteger(const Field& field, Observed<int64_t>& value);
+  template <typename T>
+  void Scalar(const Field& field, T& value) {
+    std::optional<T> optional = value;
+    Scalar(field, optional);
+    value = *optional;
+  }
+  template <typename T>
+  void Scalar(const Field& field, Observed<T>& value) {
+    std::optional<T> optional = value.known() ? std::optional(*value.get()) : std::nullopt;
+    Scalar(field, optional);
+    if (optional) value = Observed(*optional);
+  }
+  void Scalar(const Field& field, std::optional<int32_t>& value);
+  void Scalar(const Field& field, std::string& value);        // An empty string means unset.
   void NonZeroInteger32(const Field& field, int32_t& value);  // 0 means unset.
-  void PlainText(const Field& field, std::string& value);     // An empty string means unset.
-  void OptionalText(const Field& field, std::optional<std::string>& value);
   void TextChoice(const Field& field, std::span<const std::string_view> names, std::string& value);
   template <typename E>
   void EnumChoice(const Field& field, std::span<const std::string_view> names, E& value) {

@@ -23,24 +23,24 @@ size_t DayIndex(std::string_view name) {
 }
 
 void DescribeWindow(FieldVisitor& v, MaintenanceWindow& window) {
-  v.PlainText({.name = "days",
-               .doc = "The days on which the window opens, such as `Sat`, `Mon-Fri` or `Tue,Thu-Sat`.",
-               .max_length = 64,
-               .form = &kDaysFormat},
-              window.days);
-  v.PlainText({.name = "start",
-               .doc = "The time of day at which the window opens, such as `22:00`.",
-               .required = true,
-               .max_length = 8,
-               .form = &kTimeOfDayFormat},
-              window.start);
-  v.PlainText({.name = "end",
-               .doc = "The time of day at which the window closes. If it is not later than `start`, the "
-                      "window closes on the next day.",
-               .required = true,
-               .max_length = 8,
-               .form = &kTimeOfDayFormat},
-              window.end);
+  v.Scalar({.name = "days",
+            .doc = "The days on which the window opens, such as `Sat`, `Mon-Fri` or `Tue,Thu-Sat`.",
+            .max_length = 64,
+            .form = &kDaysFormat},
+           window.days);
+  v.Scalar({.name = "start",
+            .doc = "The time of day at which the window opens, such as `22:00`.",
+            .required = true,
+            .max_length = 8,
+            .form = &kTimeOfDayFormat},
+           window.start);
+  v.Scalar({.name = "end",
+            .doc = "The time of day at which the window closes. If it is not later than `start`, the "
+                   "window closes on the next day.",
+            .required = true,
+            .max_length = 8,
+            .form = &kTimeOfDayFormat},
+           window.end);
   v.EnumChoice({.name = "appliesTo",
                 .doc = "The work that the window is meant for. Work to which no window applies may run at "
                        "any time."},
@@ -48,12 +48,12 @@ void DescribeWindow(FieldVisitor& v, MaintenanceWindow& window) {
 }
 
 void DescribeWindows(FieldVisitor& v, Maintenance& maintenance) {
-  v.PlainText({.name = "timeZone",
-               .doc = "The IANA time zone of the windows, such as `Europe/Berlin`. The windows follow its "
-                      "daylight saving time.",
-               .min_length = 1,
-               .max_length = 64},
-              maintenance.time_zone);
+  v.Scalar({.name = "timeZone",
+            .doc = "The IANA time zone of the windows, such as `Europe/Berlin`. The windows follow its "
+                   "daylight saving time.",
+            .min_length = 1,
+            .max_length = 64},
+           maintenance.time_zone);
   v.ListOf({.name = "windows",
             .doc = "The weekly periods in which the work may start. They may overlap.",
             .required = true,
@@ -63,7 +63,7 @@ void DescribeWindows(FieldVisitor& v, Maintenance& maintenance) {
 }
 
 void DescribeWindowStatus(FieldVisitor& v, WindowStatus& status) {
-  v.Boolean({.name = "open", .doc = "True if the work may start now."}, status.open);
+  v.Scalar({.name = "open", .doc = "True if the work may start now."}, status.open);
   v.Time(
       {.name = "opensAt", .doc = "The time at which the next window opens. It is absent while one is open."},
       status.opens_ms);

@@ -190,19 +190,19 @@ class PodTemplateChecker {
 };
 
 void DescribeProbe(FieldVisitor& v, Probe& probe) {
-  v.Integer32(
+  v.Scalar(
       {.name = "periodSeconds", .doc = "The interval between two probes.", .minimum = 1, .maximum = 3600},
       probe.period_seconds);
-  v.Integer32({.name = "timeoutSeconds",
-               .doc = "The time after which a probe without a response fails.",
-               .minimum = 1,
-               .maximum = 3600},
-              probe.timeout_seconds);
-  v.Integer32({.name = "failureThreshold",
-               .doc = "The number of consecutive failures after which Kubernetes acts.",
-               .minimum = 1,
-               .maximum = 1000},
-              probe.failure_threshold);
+  v.Scalar({.name = "timeoutSeconds",
+            .doc = "The time after which a probe without a response fails.",
+            .minimum = 1,
+            .maximum = 3600},
+           probe.timeout_seconds);
+  v.Scalar({.name = "failureThreshold",
+            .doc = "The number of consecutive failures after which Kubernetes acts.",
+            .minimum = 1,
+            .maximum = 1000},
+           probe.failure_threshold);
 }
 
 void DescribePodSpec(FieldVisitor& v, PodTemplate& pod) {
@@ -230,17 +230,17 @@ void DescribePodSpec(FieldVisitor& v, PodTemplate& pod) {
            .max_items = 64,
            .accepts_any_scalar = true},
           pod.node_selector);
-  v.PlainText({.name = "priorityClassName",
-               .doc = "The PriorityClass of the Pods. If omitted, they have the default priority.",
-               .restart = Restart::kRolling,
-               .max_length = 253},
-              pod.priority_class_name);
-  v.Integer32({.name = "terminationGracePeriodSeconds",
-               .doc = "Sets how long a node may take to shut down before it is killed.",
-               .restart = Restart::kRolling,
-               .minimum = 1,
-               .maximum = 3600},
-              pod.termination_grace_period_seconds);
+  v.Scalar({.name = "priorityClassName",
+            .doc = "The PriorityClass of the Pods. If omitted, they have the default priority.",
+            .restart = Restart::kRolling,
+            .max_length = 253},
+           pod.priority_class_name);
+  v.Scalar({.name = "terminationGracePeriodSeconds",
+            .doc = "Sets how long a node may take to shut down before it is killed.",
+            .restart = Restart::kRolling,
+            .minimum = 1,
+            .maximum = 3600},
+           pod.termination_grace_period_seconds);
   v.Raw({.name = "securityContext",
          .doc = "The operator merges these settings into its own.",
          .restart = Restart::kAfterTrial,
@@ -271,12 +271,12 @@ void DescribePodTemplate(FieldVisitor& v, PodTemplate& pod_template) {
                                "omitted, the operator's default applies.",
                         .restart = Restart::kAfterTrial},
                        kUserIdsNames, pod_template.user_ids);
-  v.Integer32({.name = "trialSeconds",
-               .doc = "Sets how long the first Pod with a changed template must stay ready before the "
-                      "operator restarts the other Pods.",
-               .minimum = 0,
-               .maximum = 3600},
-              pod_template.trial_seconds);
+  v.Scalar({.name = "trialSeconds",
+            .doc = "Sets how long the first Pod with a changed template must stay ready before the "
+                   "operator restarts the other Pods.",
+            .minimum = 0,
+            .maximum = 3600},
+           pod_template.trial_seconds);
   v.Group({.name = "livenessProbe",
            .doc = "Configures when Kubernetes restarts a node that does not respond.",
            .restart = Restart::kRolling},

@@ -92,15 +92,14 @@ const Json* Reader::FindField(const Field& field) {
   return nullptr;
 }
 
-void Reader::Flag(const Field& field, bool& value, bool& present) {
+void Reader::Scalar(const Field& field, std::optional<bool>& value) {
   const Json* json = FindField(field);
   if (json == nullptr) return;
   if (!json->is_boolean()) return ReportWrongType(field, "true or false", *json);
   value = json->get<bool>();
-  present = true;
 }
 
-void Reader::Integer(const Field& field, int64_t& value, bool& present) {
+void Reader::Scalar(const Field& field, std::optional<int64_t>& value) {
   const Json* json = FindField(field);
   if (json == nullptr) return;
   if (!FitsInt64(*json)) return ReportWrongType(field, "an integer", *json);
@@ -112,18 +111,16 @@ void Reader::Integer(const Field& field, int64_t& value, bool& present) {
     return ReportError(field, fmt::format("must be at most {}, not {}", *field.maximum, read));
   }
   value = read;
-  present = true;
 }
 
-void Reader::Real(const Field& field, double& value, bool& present) {
+void Reader::Scalar(const Field& field, std::optional<double>& value) {
   const Json* json = FindField(field);
   if (json == nullptr) return;
   if (!json->is_number()) return ReportWrongType(field, "a number", *json);
   value = json->get<double>();
-  present = true;
 }
 
-void Reader::Text(const Field& field, std::string& value, bool& present) {
+void Reader::Scalar(const Field& field, std::optional<std::string>& value) {
   const Json* json = FindField(field);
   if (json == nullptr) return;
   const bool accepts_integers = field.form != nullptr && field.form->max_integer > 0;
@@ -140,7 +137,6 @@ void Reader::Text(const Field& field, std::string& value, bool& present) {
     return ReportError(field, fmt::format("{}, not \"{}\"", field.form->message, Abbreviate(text)));
   }
   value = std::move(text);
-  present = true;
 }
 
 void Reader::Time(const Field& field, int64_t& ms) {

@@ -27,15 +27,16 @@ class ReferenceWriter : public FieldVisitor {
   ReferenceWriter(std::string prefix, bool with_defaults, Reference& out)
       : prefix_(std::move(prefix)), with_defaults_(with_defaults), out_(out) {}
 
-  void Flag(const Field& field, bool& value, bool& present) override {
-    Row(field, "boolean", present ? fmt::format("{}", value) : "");
+  void Scalar(const Field& field, std::optional<bool>& value) override {
+    Row(field, "boolean", value ? fmt::format("{}", *value) : "");
   }
-  void Integer(const Field& field, int64_t& value, bool& present) override {
-    Row(field, Bounds(field), present ? fmt::format("{}", value) : "");
+  void Scalar(const Field& field, std::optional<int64_t>& value) override {
+    Row(field, Bounds(field), value ? fmt::format("{}", *value) : "");
   }
-  void Real(const Field& field, double&, bool&) override { Row(field, "number", ""); }
-  void Text(const Field& field, std::string& value, bool&) override {
-    Row(field, field.form != nullptr && field.form->max_integer > 0 ? "string or integer" : "string", value);
+  void Scalar(const Field& field, std::optional<double>&) override { Row(field, "number", ""); }
+  void Scalar(const Field& field, std::optional<std::string>& value) override {
+    Row(field, field.form != nullptr && field.form->max_integer > 0 ? "string or integer" : "string",
+        value.value_or(""));
   }
   void Time(const Field& field, int64_t&) override { Row(field, "time", ""); }
   void Choice(const Field& field, std::span<const std::string_view> names, size_t& index) override {

@@ -79,11 +79,11 @@ void SchemaWriter::Add(const Field& field, Json property, const Json& default_va
   schema_["properties"][std::string(field.name)] = std::move(property);
 }
 
-void SchemaWriter::Flag(const Field& field, bool& value, bool& present) {
-  Add(field, {{"type", "boolean"}}, present ? Json(value) : Json());
+void SchemaWriter::Scalar(const Field& field, std::optional<bool>& value) {
+  Add(field, {{"type", "boolean"}}, value ? Json(*value) : Json());
 }
 
-void SchemaWriter::Integer(const Field& field, int64_t& value, bool& present) {
+void SchemaWriter::Scalar(const Field& field, std::optional<int64_t>& value) {
   const bool fits =
       field.minimum && *field.minimum >= INT32_MIN && field.maximum && *field.maximum <= INT32_MAX;
   Json property = {{"type", "integer"}, {"format", fits ? "int32" : "int64"}};
@@ -91,19 +91,21 @@ void SchemaWriter::Integer(const Field& field, int64_t& value, bool& present) {
     if (field.minimum && *field.minimum != INT32_MIN) property["minimum"] = *field.minimum;
     if (field.maximum && *field.maximum != INT32_MAX) property["maximum"] = *field.maximum;
   }
-  Add(field, std::move(property), present ? Json(value) : Json());
+  Add(field, std::move(property), value ? Json(*value) : Json());
 }
 
-void SchemaWriter::Real(const Field& field, double&, bool&) { Add(field, {{"type", "number"}}, nullptr); }
+void SchemaWriter::Scalar(const Field& field, std::optional<double>&) {
+  Add(field, {{"type", "number"}}, nullptr);
+}
 
-void SchemaWriter::Text(const Field& field, std::string& value, bool& present) {
+void SchemaWriter::Scalar(const Field& field, std::optional<std::string>& value) {
   Json property = {{"type", "string"}};
   if (part_ == SchemaPart::kSpec) {
     if (field.form != nullptr && field.form->max_integer > 0) property = StringOrInteger(*field.form);
     if (field.min_length != 0) property["minLength"] = field.min_length;
     if (field.max_length != 0) property["maxLength"] = field.max_length;
   }
-  Add(field, std::move(property), present ? Json(value) : Json());
+  Add(field, std::move(property), value ? Json(*value) : Json());
 }
 
 void SchemaWriter::Time(const Field& field, int64_t&) {

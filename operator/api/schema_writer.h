@@ -19,10 +19,10 @@ class SchemaWriter : public FieldVisitor {
   // Adds the visited fields to `schema`, which is the schema of an object and must outlive the writer.
   SchemaWriter(nlohmann::json& schema, SchemaPart part) : schema_(schema), part_(part) {}
 
-  void Flag(const Field& field, bool& value, bool& present) override;
-  void Integer(const Field& field, int64_t& value, bool& present) override;
-  void Real(const Field& field, double& value, bool& present) override;
-  void Text(const Field& field, std::string& value, bool& present) override;
+  void Scalar(const Field& field, std::optional<bool>& value) override;
+  void Scalar(const Field& field, std::optional<int64_t>& value) override;
+  void Scalar(const Field& field, std::optional<double>& value) override;
+  void Scalar(const Field& field, std::optional<std::string>& value) override;
   void Time(const Field& field, int64_t& ms) override;
   void Choice(const Field& field, std::span<const std::string_view> names, size_t& index) override;
   void Pairs(const Field& field, StringPairs& value) override;

@@ -16,17 +16,17 @@ constexpr int64_t kMaxCertificateSeconds = int64_t{30} * 365 * 86'400;
 
 void DescribeSecretReference(FieldVisitor& v, std::string_view name, std::string_view doc,
                              std::optional<std::string>& secret) {
-  v.OptionalText({.name = name, .doc = doc, .max_length = 253, .form = &kSecretReferenceFormat}, secret);
+  v.Scalar({.name = name, .doc = doc, .max_length = 253, .form = &kSecretReferenceFormat}, secret);
 }
 
 void DescribeListenerTls(FieldVisitor& v, ListenerTls& tls) {
-  v.OptionalText({.name = "secretName",
-                  .doc = "A Secret of type `kubernetes.io/tls` with the certificate and the key of the "
-                         "listener. If omitted, the cluster CA issues the certificate.",
-                  .restart = Restart::kRolling,
-                  .max_length = 253,
-                  .form = &kSecretReferenceFormat},
-                 tls.secret_name);
+  v.Scalar({.name = "secretName",
+            .doc = "A Secret of type `kubernetes.io/tls` with the certificate and the key of the "
+                   "listener. If omitted, the cluster CA issues the certificate.",
+            .restart = Restart::kRolling,
+            .max_length = 253,
+            .form = &kSecretReferenceFormat},
+           tls.secret_name);
   DescribeNameList(
       v,
       {.name = "alternativeNames",
@@ -37,29 +37,29 @@ void DescribeListenerTls(FieldVisitor& v, ListenerTls& tls) {
 }
 
 void DescribeListenerOAuth(FieldVisitor& v, OAuthAuthentication& oauth) {
-  v.PlainText({.name = "issuer",
-               .doc = "The value that the claim `iss` of a token must have.",
-               .required = true,
-               .min_length = 1,
-               .max_length = 1024},
-              oauth.issuer);
-  v.PlainText({.name = "audience",
-               .doc = "A comma-separated list of audiences. The claim `aud` must contain one of them.",
-               .required = true,
-               .min_length = 1,
-               .max_length = 1024},
-              oauth.audience);
-  v.PlainText({.name = "jwksUrl",
-               .doc = "The URL of the identity provider's public keys.",
-               .required = true,
-               .max_length = 1024,
-               .form = &kHttpUrlFormat},
-              oauth.jwks_url);
-  v.PlainText({.name = "userNameClaim",
-               .doc = "The claim that holds the name of the user. Users must not be able to edit it.",
-               .min_length = 1,
-               .max_length = 253},
-              oauth.user_name_claim);
+  v.Scalar({.name = "issuer",
+            .doc = "The value that the claim `iss` of a token must have.",
+            .required = true,
+            .min_length = 1,
+            .max_length = 1024},
+           oauth.issuer);
+  v.Scalar({.name = "audience",
+            .doc = "A comma-separated list of audiences. The claim `aud` must contain one of them.",
+            .required = true,
+            .min_length = 1,
+            .max_length = 1024},
+           oauth.audience);
+  v.Scalar({.name = "jwksUrl",
+            .doc = "The URL of the identity provider's public keys.",
+            .required = true,
+            .max_length = 1024,
+            .form = &kHttpUrlFormat},
+           oauth.jwks_url);
+  v.Scalar({.name = "userNameClaim",
+            .doc = "The claim that holds the name of the user. Users must not be able to edit it.",
+            .min_length = 1,
+            .max_length = 253},
+           oauth.user_name_claim);
   DescribeSecretReference(v, "caSecretName",
                           "A Secret whose key `ca.crt` holds the authorities of `jwksUrl`. If omitted, the "
                           "brokers trust the public authorities.",
@@ -67,7 +67,7 @@ void DescribeListenerOAuth(FieldVisitor& v, OAuthAuthentication& oauth) {
 }
 
 void DescribeListenerCustom(FieldVisitor& v, CustomAuthentication& custom) {
-  v.Boolean({.name = "sasl", .doc = "If true, clients log in with SASL."}, custom.sasl);
+  v.Scalar({.name = "sasl", .doc = "If true, clients log in with SASL."}, custom.sasl);
   v.Pairs(
       {.name = "config",
        .doc = "Kafka's properties for this listener, without the prefix `listener.name.NAME.`. If omitted, "
@@ -120,27 +120,26 @@ void DescribeCertificateAuthority(FieldVisitor& v, CertificateAuthority& authori
                           "A Secret with the certificate (`tls.crt`) and the key (`tls.key`) of your own "
                           "authority. If omitted, the operator creates and replaces the authority.",
                           authority.secret_name);
-  v.Integer32({.name = "validitySeconds",
-               .doc = "The lifetime of an authority that the operator creates.",
-               .minimum = kMinCertificateSeconds,
-               .maximum = kMaxCertificateSeconds},
-              authority.validity_seconds);
+  v.Scalar({.name = "validitySeconds",
+            .doc = "The lifetime of an authority that the operator creates.",
+            .minimum = kMinCertificateSeconds,
+            .maximum = kMaxCertificateSeconds},
+           authority.validity_seconds);
 }
 
 void DescribeCertificateSettings(FieldVisitor& v, Certificates& certificates) {
-  v.Integer32({.name = "validitySeconds",
-               .doc = "The lifetime of the certificates of the nodes, the listeners, the operator and Users.",
-               .minimum = kMinCertificateSeconds,
-               .maximum = kMaxCertificateSeconds},
-              certificates.validity_seconds);
-  v.Integer32(
-      {.name = "renewAtPercent",
-       .doc = "The operator renews a certificate or replaces an authority when this percentage of its "
-              "lifetime has passed.",
-       .minimum = 10,
-       .maximum = 90},
-      certificates.renew_at_percent);
-  v.Integer32(
+  v.Scalar({.name = "validitySeconds",
+            .doc = "The lifetime of the certificates of the nodes, the listeners, the operator and Users.",
+            .minimum = kMinCertificateSeconds,
+            .maximum = kMaxCertificateSeconds},
+           certificates.validity_seconds);
+  v.Scalar({.name = "renewAtPercent",
+            .doc = "The operator renews a certificate or replaces an authority when this percentage of its "
+                   "lifetime has passed.",
+            .minimum = 10,
+            .maximum = 90},
+           certificates.renew_at_percent);
+  v.Scalar(
       {.name = "clientGraceSeconds",
        .doc = "The time that clients get to load a new cluster CA before the brokers use it, and to load "
               "their new certificates before the brokers stop trusting the old clients CA.",
@@ -154,8 +153,8 @@ void DescribeCertificateSettings(FieldVisitor& v, Certificates& certificates) {
 }
 
 void DescribeNetworkPolicySettings(FieldVisitor& v, NetworkPolicy& policy) {
-  v.Boolean({.name = "enabled", .doc = "If false, the operator maintains no NetworkPolicy for the Cluster."},
-            policy.enabled);
+  v.Scalar({.name = "enabled", .doc = "If false, the operator maintains no NetworkPolicy for the Cluster."},
+           policy.enabled);
   v.Raw(
       {.name = "metricsPeers",
        .doc = "The peers that may read the metrics (networking.k8s.io/v1 NetworkPolicyPeer). If omitted, all "
@@ -166,11 +165,11 @@ void DescribeNetworkPolicySettings(FieldVisitor& v, NetworkPolicy& policy) {
 }
 
 void DescribeCertificateStatus(FieldVisitor& v, CertificateStatus& status) {
-  v.PlainText({.name = "name", .doc = "The name of the authority or the certificate.", .required = true},
-              status.name);
-  v.PlainText({.name = "secretName", .doc = "The Secret that holds the certificate."}, status.secret_name);
-  v.PlainText({.name = "phase", .doc = "The state of the certificate, or the step of its replacement."},
-              status.phase);
+  v.Scalar({.name = "name", .doc = "The name of the authority or the certificate.", .required = true},
+           status.name);
+  v.Scalar({.name = "secretName", .doc = "The Secret that holds the certificate."}, status.secret_name);
+  v.Scalar({.name = "phase", .doc = "The state of the certificate, or the step of its replacement."},
+           status.phase);
   v.Time({.name = "notAfter", .doc = "The time at which the certificate expires."}, status.not_after_ms);
   v.Time({.name = "renewalTime", .doc = "The time at which the operator renews the certificate."},
          status.renewal_ms);
@@ -214,11 +213,11 @@ void DescribeSecurity(FieldVisitor& v, ClusterSpec& spec) {
               "internal TLS. If omitted, every client may do everything.",
        .restart = Restart::kRolling},
       spec.authorization, DescribeClusterAuthorization);
-  v.OptionalBoolean({.name = "internalTls",
-                     .doc = "If true, the nodes and the operator connect to each other with mutual TLS. "
-                            "A change takes up to three rolling restarts. If omitted, a new cluster gets "
-                            "`true`, and an existing cluster keeps what it has."},
-                    spec.internal_tls);
+  v.Scalar({.name = "internalTls",
+            .doc = "If true, the nodes and the operator connect to each other with mutual TLS. "
+                   "A change takes up to three rolling restarts. If omitted, a new cluster gets "
+                   "`true`, and an existing cluster keeps what it has."},
+           spec.internal_tls);
   v.Group({.name = "certificates", .doc = "Configures the certificates that the operator issues."},
           spec.certificates, DescribeCertificateSettings);
   v.Group({.name = "networkPolicy", .doc = "Configures the NetworkPolicy that protects the nodes."},

@@ -14,34 +14,34 @@ std::span<const CelRule> VolumesRules() {
 }
 
 void DescribeAutoGrow(FieldVisitor& v, AutoGrow& grow) {
-  v.PlainText({.name = "maxSize",
-               .doc = "The largest size to which a volume grows, as a Kubernetes quantity. A volume that has "
-                      "already grown beyond this size is replaced by a smaller one.",
-               .required = true,
-               .max_length = 32,
-               .form = &kSizeFormat},
-              grow.max_size);
-  v.Integer32({.name = "whenUsedPercent",
-               .doc = "A volume grows when more than this percentage of it is used.",
-               .minimum = 1,
-               .maximum = 99},
-              grow.when_used_percent);
-  v.Integer32({.name = "stepPercent",
-               .doc = "The smallest step by which a volume grows, in percent of its size.",
-               .minimum = 1,
-               .maximum = 1000},
-              grow.step_percent);
+  v.Scalar({.name = "maxSize",
+            .doc = "The largest size to which a volume grows, as a Kubernetes quantity. A volume that has "
+                   "already grown beyond this size is replaced by a smaller one.",
+            .required = true,
+            .max_length = 32,
+            .form = &kSizeFormat},
+           grow.max_size);
+  v.Scalar({.name = "whenUsedPercent",
+            .doc = "A volume grows when more than this percentage of it is used.",
+            .minimum = 1,
+            .maximum = 99},
+           grow.when_used_percent);
+  v.Scalar({.name = "stepPercent",
+            .doc = "The smallest step by which a volume grows, in percent of its size.",
+            .minimum = 1,
+            .maximum = 1000},
+           grow.step_percent);
 }
 
 void DescribeVolume(FieldVisitor& v, StorageVolume& volume) {
-  v.PlainText({.name = "name",
-               .doc = "The name of the volume. The claim of broker N is called `NAME-CLUSTER-N`.",
-               .restart = Restart::kRolling,
-               .required = true,
-               .max_length = 20,
-               .form = &kNameFormat},
-              volume.name);
-  v.PlainText(
+  v.Scalar({.name = "name",
+            .doc = "The name of the volume. The claim of broker N is called `NAME-CLUSTER-N`.",
+            .restart = Restart::kRolling,
+            .required = true,
+            .max_length = 20,
+            .form = &kNameFormat},
+           volume.name);
+  v.Scalar(
       {.name = "size",
        .doc = "The size of the volume, as a Kubernetes quantity. When you raise it, the volumes grow while "
               "they are in use, if their StorageClass allows that. When you lower it, the operator drains "
@@ -50,14 +50,14 @@ void DescribeVolume(FieldVisitor& v, StorageVolume& volume) {
        .max_length = 32,
        .form = &kSizeFormat},
       volume.size);
-  v.OptionalText({.name = "storageClassName",
-                  .doc = "The StorageClass of the volume. When you change it, the operator drains one broker "
-                         "at a time and replaces its volume. If omitted, the volume keeps its class, and a "
-                         "new volume uses the default class of the Kubernetes cluster.",
-                  .kept_if_omitted = true,
-                  .min_length = 1,
-                  .max_length = 253},
-                 volume.storage_class_name);
+  v.Scalar({.name = "storageClassName",
+            .doc = "The StorageClass of the volume. When you change it, the operator drains one broker "
+                   "at a time and replaces its volume. If omitted, the volume keeps its class, and a "
+                   "new volume uses the default class of the Kubernetes cluster.",
+            .kept_if_omitted = true,
+            .min_length = 1,
+            .max_length = 253},
+           volume.storage_class_name);
   v.OptionalObject({.name = "autoGrow",
                     .doc = "Overrides `storage.autoGrow` for this volume. If omitted, `storage.autoGrow` "
                            "applies, unless its `maxSize` is lower than that of the removed override. In "

@@ -71,13 +71,13 @@ std::span<const CelRule> AutoscalingRules() {
 }
 
 void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
-  v.Integer32({.name = "maxPartitions",
-               .doc = "The number of partitions at which autoscaling stops.",
-               .required = true,
-               .minimum = 1,
-               .maximum = 10000},
-              a.max_partitions);
-  v.OptionalText(
+  v.Scalar({.name = "maxPartitions",
+            .doc = "The number of partitions at which autoscaling stops.",
+            .required = true,
+            .minimum = 1,
+            .maximum = 10000},
+           a.max_partitions);
+  v.Scalar(
       {.name = "targetBytesPerSecondPerPartition",
        .doc = "The produce rate that one partition should handle, as a Kubernetes quantity such as `10Mi`. "
               "The operator adds partitions when the rate exceeds the target for a minute, or twice the "
@@ -85,7 +85,7 @@ void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
        .max_length = 32,
        .form = &kSizeFormat},
       a.target_bytes_per_second);
-  v.OptionalInteger32(
+  v.Scalar(
       {.name = "targetLagSeconds",
        .doc = "The lag in seconds that a consumer group may have. The operator adds partitions only if that "
               "can help: the group has a consumer for each partition, all partitions make progress, and most "
@@ -104,13 +104,12 @@ void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
 }
 
 void DescribeTopicTls(FieldVisitor& v, TopicTls& tls) {
-  v.OptionalText(
-      {.name = "caSecretName",
-       .doc = "A Secret in this namespace whose key `ca.crt` holds the authorities of the brokers' "
-              "certificates. If omitted, the authorities in the operator's image are trusted.",
-       .max_length = 253,
-       .form = &kSecretReferenceFormat},
-      tls.ca_secret_name);
+  v.Scalar({.name = "caSecretName",
+            .doc = "A Secret in this namespace whose key `ca.crt` holds the authorities of the brokers' "
+                   "certificates. If omitted, the authorities in the operator's image are trusted.",
+            .max_length = 253,
+            .form = &kSecretReferenceFormat},
+           tls.ca_secret_name);
 }
 
 void DescribeTopicAuthentication(FieldVisitor& v, TopicAuthentication& a) {
@@ -119,30 +118,30 @@ void DescribeTopicAuthentication(FieldVisitor& v, TopicAuthentication& a) {
        .doc = "A client certificate (`TLS`), or a SASL mechanism. `TLS` and `Plain` require `spec.tls`.",
        .required = true},
       kTopicAuthenticationTypes, a.type);
-  v.PlainText({.name = "secretName",
-               .doc = "A Secret in this namespace with the keys `tls.crt` and `tls.key`, or `username` and "
-                      "`password`. The Secret of a User works too. Its annotation "
-                      "`dohle.dev/bootstrap-servers` must list all addresses in `bootstrapServers`.",
-               .required = true,
-               .max_length = 253,
-               .form = &kSecretReferenceFormat},
-              a.secret_name);
+  v.Scalar({.name = "secretName",
+            .doc = "A Secret in this namespace with the keys `tls.crt` and `tls.key`, or `username` and "
+                   "`password`. The Secret of a User works too. Its annotation "
+                   "`dohle.dev/bootstrap-servers` must list all addresses in `bootstrapServers`.",
+            .required = true,
+            .max_length = 253,
+            .form = &kSecretReferenceFormat},
+           a.secret_name);
 }
 
 void DescribeAddress(FieldVisitor& v, TopicSpec& s) {
-  v.OptionalText({.name = "cluster",
-                  .doc = "The name of the Cluster in the same namespace that holds the topic. Omit it only "
-                         "if you set `bootstrapServers`. It cannot be changed or removed.",
-                  .max_length = 40,
-                  .form = &kNameFormat},
-                 s.cluster);
-  v.OptionalText({.name = "bootstrapServers",
-                  .doc = "The addresses of any Kafka cluster, as `host:port,host:port`. Omit it if you set "
-                         "`cluster`. It cannot be changed or removed. On Kubernetes, an administrator must "
-                         "allow this field for the namespace.",
-                  .max_length = 1024,
-                  .form = &kBootstrapServersFormat},
-                 s.bootstrap_servers);
+  v.Scalar({.name = "cluster",
+            .doc = "The name of the Cluster in the same namespace that holds the topic. Omit it only "
+                   "if you set `bootstrapServers`. It cannot be changed or removed.",
+            .max_length = 40,
+            .form = &kNameFormat},
+           s.cluster);
+  v.Scalar({.name = "bootstrapServers",
+            .doc = "The addresses of any Kafka cluster, as `host:port,host:port`. Omit it if you set "
+                   "`cluster`. It cannot be changed or removed. On Kubernetes, an administrator must "
+                   "allow this field for the namespace.",
+            .max_length = 1024,
+            .form = &kBootstrapServersFormat},
+           s.bootstrap_servers);
   v.OptionalObject({.name = "tls",
                     .doc = "Encrypts the connections to `bootstrapServers`. If omitted, they are plaintext."},
                    s.tls, DescribeTopicTls);
@@ -150,25 +149,25 @@ void DescribeAddress(FieldVisitor& v, TopicSpec& s) {
       {.name = "authentication",
        .doc = "The operator's credentials for `bootstrapServers`. If omitted, it presents none."},
       s.authentication, DescribeTopicAuthentication);
-  v.OptionalText({.name = "topicName",
-                  .doc = "The name of the topic in Kafka. If omitted, it is the name of this resource. It "
-                         "cannot be changed or removed.",
-                  .max_length = 249,
-                  .form = &kTopicNameFormat,
-                  .rules = TopicNameRules()},
-                 s.topic_name);
+  v.Scalar({.name = "topicName",
+            .doc = "The name of the topic in Kafka. If omitted, it is the name of this resource. It "
+                   "cannot be changed or removed.",
+            .max_length = 249,
+            .form = &kTopicNameFormat,
+            .rules = TopicNameRules()},
+           s.topic_name);
 }
 
 void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
   DescribeAddress(v, s);
-  v.OptionalInteger32({.name = "partitions",
-                       .doc = "The number of partitions. It can be raised but not lowered. If omitted, a new "
-                              "topic gets one partition, and an existing topic keeps its partitions.",
-                       .minimum = 1,
-                       .maximum = 10000,
-                       .rules = PartitionsRules()},
-                      s.partitions);
-  v.OptionalInteger32(
+  v.Scalar({.name = "partitions",
+            .doc = "The number of partitions. It can be raised but not lowered. If omitted, a new "
+                   "topic gets one partition, and an existing topic keeps its partitions.",
+            .minimum = 1,
+            .maximum = 10000,
+            .rules = PartitionsRules()},
+           s.partitions);
+  v.Scalar(
       {.name = "replicas",
        .doc = "The number of brokers that hold each partition. If omitted, the topic gets the cluster's "
               "default: `default.replication.factor` in the Cluster's `config`, or otherwise 3, but no more "
@@ -194,13 +193,13 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
               "and an adopted topic is retained. Removing `Retain` keeps `Retain` in effect. "
               "`status.deletionPolicy` shows the policy in effect."},
       DeletionPolicyNames(), s.deletion_policy);
-  v.OptionalInteger32({.name = "deletionGracePeriodSeconds",
-                       .doc = "The time for which a topic that may hold records is kept after this resource "
-                              "was deleted. Applying the Topic again in that time cancels the deletion. With "
-                              "0, the topic is deleted at once. If omitted, it is 86400, which is 24 hours.",
-                       .minimum = 0,
-                       .maximum = 365 * 86400},
-                      s.deletion_grace_period_seconds);
+  v.Scalar({.name = "deletionGracePeriodSeconds",
+            .doc = "The time for which a topic that may hold records is kept after this resource "
+                   "was deleted. Applying the Topic again in that time cancels the deletion. With "
+                   "0, the topic is deleted at once. If omitted, it is 86400, which is 24 hours.",
+            .minimum = 0,
+            .maximum = 365 * 86400},
+           s.deletion_grace_period_seconds);
   v.EnumChoice(
       {.name = "adoptionPolicy",
        .doc = "Selects what happens if the topic already exists. `Adopt` manages it from now on, and "
@@ -215,23 +214,23 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
 }
 
 void DescribeLag(FieldVisitor& v, TopicLag& lag) {
-  v.PlainText({.name = "group", .doc = "The name of the consumer group."}, lag.group);
-  v.Integer64({.name = "records", .doc = "The number of records that the group has not read."}, lag.records);
-  v.Number({.name = "seconds",
+  v.Scalar({.name = "group", .doc = "The name of the consumer group."}, lag.group);
+  v.Scalar({.name = "records", .doc = "The number of records that the group has not read."}, lag.records);
+  v.Scalar({.name = "seconds",
             .doc = "The time since the oldest unread record arrived, in seconds. It is a lower bound if the "
                    "arrival was not observed."},
            lag.seconds);
-  v.Integer32({.name = "members", .doc = "The number of members of the group."}, lag.members);
-  v.Integer32({.name = "idleMembers",
-               .doc = "The number of members of the group that have no partition of any topic."},
-              lag.idle_members);
+  v.Scalar({.name = "members", .doc = "The number of members of the group."}, lag.members);
+  v.Scalar({.name = "idleMembers",
+            .doc = "The number of members of the group that have no partition of any topic."},
+           lag.idle_members);
 }
 
 void DescribeOwnership(FieldVisitor& v, TopicStatus& s) {
-  v.PlainText({.name = "clusterId", .doc = "The id of the Kafka cluster."}, s.cluster_id);
-  v.PlainText({.name = "topicName", .doc = "The name of the topic in Kafka."}, s.topic_name);
-  v.PlainText({.name = "topicId", .doc = "The id of the topic, if this resource manages the topic."},
-              s.topic_id);
+  v.Scalar({.name = "clusterId", .doc = "The id of the Kafka cluster."}, s.cluster_id);
+  v.Scalar({.name = "topicName", .doc = "The name of the topic in Kafka."}, s.topic_name);
+  v.Scalar({.name = "topicId", .doc = "The id of the topic, if this resource manages the topic."},
+           s.topic_id);
   v.OptionalEnumChoice({.name = "origin", .doc = "Whether this resource created the topic or adopted it."},
                        kTopicOrigins, s.origin);
   v.OptionalEnumChoice({.name = "deletionPolicy", .doc = "The deletion policy that is in effect."},
@@ -246,18 +245,17 @@ void DescribeSummary(FieldVisitor& v, const TopicStatus& s) {
   // Only a topic that has been measured is known to have no consumers.
   std::string lag(s.records_in_per_second.known() ? "-" : kUnknown);
   if (s.largest_lag) lag = ShortDuration(std::llround(s.largest_lag->seconds));
-  v.PlainText({.name = "in", .doc = "`bytesInPerSecond` with a unit, such as `1.5 MiB/s`."}, in);
-  v.PlainText({.name = "out", .doc = "`bytesOutPerSecond` with a unit."}, out);
-  v.PlainText(
-      {.name = "lag",
-       .doc = "`largestLag.seconds` as a duration, such as `45s` or `3m20s`. It is `-` if no consumer "
-              "group reads the topic."},
-      lag);
+  v.Scalar({.name = "in", .doc = "`bytesInPerSecond` with a unit, such as `1.5 MiB/s`."}, in);
+  v.Scalar({.name = "out", .doc = "`bytesOutPerSecond` with a unit."}, out);
+  v.Scalar({.name = "lag",
+            .doc = "`largestLag.seconds` as a duration, such as `45s` or `3m20s`. It is `-` if no consumer "
+                   "group reads the topic."},
+           lag);
 }
 
 void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
-  v.Integer64({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
-              s.observed_generation);
+  v.Scalar({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
+           s.observed_generation);
   DescribeConditions(v, s.conditions);
   DescribeOwnership(v, s);
   v.Pairs({.name = "keptConfig",
@@ -267,18 +265,18 @@ void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
   v.NonZeroInteger32({.name = "partitions", .doc = "The last known number of partitions."}, s.partitions);
   v.NonZeroInteger32({.name = "replicas", .doc = "The lowest number of replicas that any partition has."},
                      s.replicas);
-  v.ObservedInteger({.name = "bytes",
-                     .doc = "The size of all replicas on disk, in bytes. It is absent while it is unknown."},
-                    s.bytes);
-  v.ObservedNumber({.name = "bytesInPerSecond",
-                    .doc = "The bytes per second that producers write. It is absent while it is unknown."},
-                   s.bytes_in_per_second);
-  v.ObservedNumber({.name = "bytesOutPerSecond",
-                    .doc = "The bytes per second that consumers read. It is absent while it is unknown."},
-                   s.bytes_out_per_second);
-  v.ObservedNumber({.name = "recordsInPerSecond",
-                    .doc = "The records per second that producers write. It is absent while it is unknown."},
-                   s.records_in_per_second);
+  v.Scalar({.name = "bytes",
+            .doc = "The size of all replicas on disk, in bytes. It is absent while it is unknown."},
+           s.bytes);
+  v.Scalar({.name = "bytesInPerSecond",
+            .doc = "The bytes per second that producers write. It is absent while it is unknown."},
+           s.bytes_in_per_second);
+  v.Scalar({.name = "bytesOutPerSecond",
+            .doc = "The bytes per second that consumers read. It is absent while it is unknown."},
+           s.bytes_out_per_second);
+  v.Scalar({.name = "recordsInPerSecond",
+            .doc = "The records per second that producers write. It is absent while it is unknown."},
+           s.records_in_per_second);
   v.OptionalObject({.name = "largestLag", .doc = "The consumer group that is furthest behind."},
                    s.largest_lag, DescribeLag);
   v.Group({.name = "summary", .doc = "The texts that `kubectl get` shows. Programs should not parse them."},

@@ -22,15 +22,15 @@ constexpr std::array<std::string_view, 11> kUserAclOperations = {
     "Describe", "ClusterAction", "DescribeConfigs", "AlterConfigs", "IdempotentWrite"};
 
 void DescribePasswordSecret(FieldVisitor& v, PasswordSecret& s) {
-  v.PlainText({.name = "name",
-               .doc = "The name of a Secret in the same namespace. It must have the label "
-                      "`dohle.dev/user-password: \"true\"`.",
-               .required = true,
-               .min_length = 1,
-               .max_length = 253},
-              s.name);
-  v.PlainText({.name = "key", .doc = "The key that holds the password.", .min_length = 1, .max_length = 253},
-              s.key);
+  v.Scalar({.name = "name",
+            .doc = "The name of a Secret in the same namespace. It must have the label "
+                   "`dohle.dev/user-password: \"true\"`.",
+            .required = true,
+            .min_length = 1,
+            .max_length = 253},
+           s.name);
+  v.Scalar({.name = "key", .doc = "The key that holds the password.", .min_length = 1, .max_length = 253},
+           s.key);
 }
 
 void DescribeUserAuthentication(FieldVisitor& v, UserAuthentication& a) {
@@ -41,13 +41,12 @@ void DescribeUserAuthentication(FieldVisitor& v, UserAuthentication& a) {
               "`OAuth`, the client brings a token, or logs in on a `Custom` listener.",
        .required = true},
       kUserAuthenticationTypes, a.type);
-  v.OptionalText(
-      {.name = "username",
-       .doc = "The name in the token for `OAuth`, or the certificate's subject for `TLSExternal`. "
-              "If omitted, it is the name of this resource, with the prefix `CN=` for a certificate.",
-       .min_length = 1,
-       .max_length = 512},
-      a.username);
+  v.Scalar({.name = "username",
+            .doc = "The name in the token for `OAuth`, or the certificate's subject for `TLSExternal`. "
+                   "If omitted, it is the name of this resource, with the prefix `CN=` for a certificate.",
+            .min_length = 1,
+            .max_length = 512},
+           a.username);
   v.OptionalObject({.name = "passwordSecret",
                     .doc = "The source of the password for `SCRAM`. If omitted, the operator generates one."},
                    a.password_secret, DescribePasswordSecret);
@@ -56,12 +55,12 @@ void DescribeUserAuthentication(FieldVisitor& v, UserAuthentication& a) {
 void DescribeUserAclResource(FieldVisitor& v, UserAcl& acl) {
   v.EnumChoice({.name = "type", .doc = "The type of the resource.", .required = true}, kUserAclResourceTypes,
                acl.resource_type);
-  v.OptionalText({.name = "name",
-                  .doc = "The name or the prefix. The literal name `*` matches all resources of the type. "
-                         "Omit it for the type `Cluster`.",
-                  .min_length = 1,
-                  .max_length = 255},
-                 acl.resource_name);
+  v.Scalar({.name = "name",
+            .doc = "The name or the prefix. The literal name `*` matches all resources of the type. "
+                   "Omit it for the type `Cluster`.",
+            .min_length = 1,
+            .max_length = 255},
+           acl.resource_name);
   v.EnumChoice({.name = "patternType", .doc = "Whether `name` is a whole name or a prefix."},
                kUserAclPatternTypes, acl.pattern_type);
 }
@@ -92,41 +91,40 @@ void DescribeUserAcl(FieldVisitor& v, UserAcl& acl) {
            .rules = kResourceRules},
           acl, DescribeUserAclResource);
   DescribeUserAclOperations(v, acl.operations);
-  v.PlainText({.name = "host",
-               .doc = "The client's IP address, or `*` for all addresses.",
-               .min_length = 1,
-               .max_length = 64},
-              acl.host);
+  v.Scalar({.name = "host",
+            .doc = "The client's IP address, or `*` for all addresses.",
+            .min_length = 1,
+            .max_length = 64},
+           acl.host);
 }
 
 void DescribeUserQuotas(FieldVisitor& v, UserQuotaSpec& q) {
-  v.OptionalText({.name = "producerByteRate",
-                  .doc = "The bytes per second that the user may write to each broker.",
-                  .max_length = 32,
-                  .form = &kSizeFormat},
-                 q.producer_byte_rate);
-  v.OptionalText({.name = "consumerByteRate",
-                  .doc = "The bytes per second that the user may read from each broker.",
-                  .max_length = 32,
-                  .form = &kSizeFormat},
-                 q.consumer_byte_rate);
-  v.OptionalInteger32({.name = "requestPercentage",
-                       .doc = "The percentage of one thread's time that the user may take on each broker.",
-                       .minimum = 1},
-                      q.request_percentage);
-  v.Number({.name = "controllerMutationRate",
+  v.Scalar({.name = "producerByteRate",
+            .doc = "The bytes per second that the user may write to each broker.",
+            .max_length = 32,
+            .form = &kSizeFormat},
+           q.producer_byte_rate);
+  v.Scalar({.name = "consumerByteRate",
+            .doc = "The bytes per second that the user may read from each broker.",
+            .max_length = 32,
+            .form = &kSizeFormat},
+           q.consumer_byte_rate);
+  v.Scalar({.name = "requestPercentage",
+            .doc = "The percentage of one thread's time that the user may take on each broker.",
+            .minimum = 1},
+           q.request_percentage);
+  v.Scalar({.name = "controllerMutationRate",
             .doc = "The number of partitions per second that the user may create or delete."},
            q.controller_mutation_rate);
 }
 
 void DescribeUserSecret(FieldVisitor& v, UserSpec& s) {
-  v.OptionalText(
-      {.name = "secretName",
-       .doc = "The name of the Secret that the operator writes for `TLS` and `SCRAM`. If omitted, it "
-              "is the name of this resource. It cannot be changed.",
-       .min_length = 1,
-       .max_length = 253},
-      s.secret_name);
+  v.Scalar({.name = "secretName",
+            .doc = "The name of the Secret that the operator writes for `TLS` and `SCRAM`. If omitted, it "
+                   "is the name of this resource. It cannot be changed.",
+            .min_length = 1,
+            .max_length = 253},
+           s.secret_name);
   v.Group({.name = "secretTemplate", .doc = "Additional metadata for that Secret."}, [&](FieldVisitor& w) {
     w.Pairs({.name = "labels", .doc = "The labels of the Secret.", .max_items = 32}, s.secret_labels);
     w.Pairs({.name = "annotations", .doc = "The annotations of the Secret.", .max_items = 32},
@@ -142,13 +140,13 @@ void DescribeUserSpec(FieldVisitor& v, UserSpec& s) {
        "username applies only to the types TLSExternal and OAuth. Remove it."},
       {"!has(self.passwordSecret) || self.type in ['SCRAM']",
        "passwordSecret applies only to the type SCRAM. Remove it."}};
-  v.PlainText({.name = "cluster",
-               .doc = "The name of the Cluster in the same namespace. It cannot be changed.",
-               .required = true,
-               .max_length = 40,
-               .form = &kNameFormat,
-               .rules = kClusterRules},
-              s.cluster);
+  v.Scalar({.name = "cluster",
+            .doc = "The name of the Cluster in the same namespace. It cannot be changed.",
+            .required = true,
+            .max_length = 40,
+            .form = &kNameFormat,
+            .rules = kClusterRules},
+           s.cluster);
   v.Group(
       {.name = "authentication",
        .doc =
@@ -169,12 +167,12 @@ void DescribeUserSpec(FieldVisitor& v, UserSpec& s) {
 }
 
 void DescribeUserStatus(FieldVisitor& v, UserStatus& s) {
-  v.Integer64({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
-              s.observed_generation);
+  v.Scalar({.name = "observedGeneration", .doc = "The generation of the spec that this status describes."},
+           s.observed_generation);
   DescribeConditions(v, s.conditions);
-  v.PlainText({.name = "username", .doc = "The name in Kafka. ACLs write it with the prefix `User:`."},
-              s.username);
-  v.PlainText({.name = "secret", .doc = "The name of the Secret with the credentials."}, s.secret);
+  v.Scalar({.name = "username", .doc = "The name in Kafka. ACLs write it with the prefix `User:`."},
+           s.username);
+  v.Scalar({.name = "secret", .doc = "The name of the Secret with the credentials."}, s.secret);
   v.Time({.name = "certificateExpiry", .doc = "The time at which the certificate in that Secret expires."},
          s.certificate_expiry_ms);
 }

@@ -21,20 +21,20 @@ void Writer::Set(const Field& field, Json value) {
   if (!value.is_null()) object_[name] = std::move(value);
 }
 
-void Writer::Flag(const Field& field, bool& value, bool& present) {
-  Set(field, present ? Json(value) : Json());
+void Writer::Scalar(const Field& field, std::optional<bool>& value) {
+  Set(field, value ? Json(*value) : Json());
 }
 
-void Writer::Integer(const Field& field, int64_t& value, bool& present) {
-  Set(field, present ? Json(value) : Json());
+void Writer::Scalar(const Field& field, std::optional<int64_t>& value) {
+  Set(field, value ? Json(*value) : Json());
 }
 
-void Writer::Real(const Field& field, double& value, bool& present) {
-  Set(field, present ? Json(value) : Json());
+void Writer::Scalar(const Field& field, std::optional<double>& value) {
+  Set(field, value ? Json(*value) : Json());
 }
 
-void Writer::Text(const Field& field, std::string& value, bool& present) {
-  Set(field, present ? Json(value) : Json());
+void Writer::Scalar(const Field& field, std::optional<std::string>& value) {
+  Set(field, value ? Json(*value) : Json());
 }
 
 void Writer::Time(const Field& field, int64_t& ms) {

@@ -21,10 +21,10 @@ class Writer : public FieldVisitor {
   explicit Writer(nlohmann::json& object, nlohmann::json* marked = nullptr, std::string prefix = "")
       : object_(object), marked_(marked), prefix_(std::move(prefix)) {}
 
-  void Flag(const Field& field, bool& value, bool& present) override;
-  void Integer(const Field& field, int64_t& value, bool& present) override;
-  void Real(const Field& field, double& value, bool& present) override;
-  void Text(const Field& field, std::string& value, bool& present) override;
+  void Scalar(const Field& field, std::optional<bool>& value) override;
+  void Scalar(const Field& field, std::optional<int64_t>& value) override;
+  void Scalar(const Field& field, std::optional<double>& value) override;
+  void Scalar(const Field& field, std::optional<std::string>& value) override;
   void Time(const Field& field, int64_t& ms) override;
   void Choice(const Field& field, std::span<const std::string_view> names, size_t& index) override;
   void Pairs(const Field& field, StringPairs& value) override;
