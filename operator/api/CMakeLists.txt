@@ -1,7 +1,7 @@
 dohle_library(operator_api
   SRCS cluster_fields.cc cluster_status_fields.cc condition.cc config_keys.cc config_value.cc controller_fields.cc crd.cc
-       decode.cc encode.cc fields.cc kinds.cc nearest_name.cc owned_config.cc quantity.cc reader.cc reference.cc
-       regular_expression.cc schema_writer.cc storage_fields.cc string_formats.cc time_text.cc topic_fields.cc validate.cc
+       decode.cc encode.cc fields.cc kinds.cc nearest_name.cc owned_config.cc quantity.cc reference.cc
+       regular_expression.cc storage_fields.cc string_formats.cc time_text.cc topic_fields.cc validate.cc
        external_access.cc kubernetes_types.cc maintenance_fields.cc pod_template.cc security_checks.cc security_fields.cc writer.cc
        user_fields.cc
   THROWING_SRCS yaml.cc

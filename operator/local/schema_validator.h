@@ -2,7 +2,7 @@
 // the openAPIV3Schema, and then evaluates the x-kubernetes-validations (see cel.h). An instance is immutable
 // and may be used on any thread.
 //
-// It supports the keywords that api/schema_writer.h writes: type, properties, additionalProperties, items,
+// It supports the keywords that api/crd.cc writes: type, properties, additionalProperties, items,
 // required, enum, minimum, maximum, minLength, maxLength, pattern, minItems, maxItems, maxProperties, format
 // (int32 and int64) and default. The supported x-kubernetes extensions are int-or-string,
 // preserve-unknown-fields, list-map-keys and validations. A field that is null counts as omitted.
