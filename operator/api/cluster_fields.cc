@@ -19,46 +19,32 @@ constexpr std::array<std::string_view, 2> kDefaultImages = {"Keep", "Follow"};
 constexpr std::array<std::string_view, 5> kListenerTypes = {"Internal", "NodePort", "LoadBalancer", "Gateway",
                                                             "internal"};
 
-std::span<const CelRule> ListenersRules() {
-  static const CelRule kRules[] = {{"self.all(l, self.exists_one(m, m.port == l.port))",
-                                    "Two listeners have the same port. Give each listener a unique port."},
-                                   {"self.exists(l, l.type in ['Internal', 'internal'])",
-                                    "Add a listener of type Internal, because every Cluster needs one."}};
-  return kRules;
-}
+constexpr CelRule kListenersRules[] = {
+    {"self.all(l, self.exists_one(m, m.port == l.port))",
+     "Two listeners have the same port. Give each listener a unique port."},
+    {"self.exists(l, l.type in ['Internal', 'internal'])",
+     "Add a listener of type Internal, because every Cluster needs one."}};
 
-std::span<const CelRule> ControllersRules() {
-  static const CelRule kRules[] = {
-      {"(has(self.mode) && self.mode == 'Dedicated') || "
-       "(!has(self.storage) && !has(self.resources) && !has(self.podTemplate))",
-       "storage, resources and podTemplate apply only to dedicated controllers. Remove them, or set mode to "
-       "Dedicated."}};
-  return kRules;
-}
+constexpr CelRule kControllersRules[] = {
+    {"(has(self.mode) && self.mode == 'Dedicated') || "
+     "(!has(self.storage) && !has(self.resources) && !has(self.podTemplate))",
+     "storage, resources and podTemplate apply only to dedicated controllers. Remove them, or set mode to "
+     "Dedicated."}};
 
-std::span<const CelRule> PortRules() {
-  static const CelRule kRules[] = {
-      {fmt::format("self != {} && self != {}", kMetricsPort, kControllerPort),
-       fmt::format("Port {} is reserved for metrics and port {} for the controller. Choose another port.",
-                   kMetricsPort, kControllerPort)}};
-  return kRules;
-}
+static_assert(kMetricsPort == 9404 && kControllerPort == 9093, "Update kPortRules.");
+constexpr CelRule kPortRules[] = {
+    {"self != 9404 && self != 9093",
+     "Port 9404 is reserved for metrics and port 9093 for the controller. Choose another port."}};
 
-std::span<const CelRule> ListenerNameRules() {
-  static const CelRule kRules[] = {
-      {"self != 'controller' && self != 'metrics'",
-       "The listener names controller and metrics are reserved. Choose another name."}};
-  return kRules;
-}
+constexpr CelRule kListenerNameRules[] = {
+    {"self != 'controller' && self != 'metrics'",
+     "The listener names controller and metrics are reserved. Choose another name."}};
 
-std::span<const CelRule> ListenerRules() {
-  static const CelRule kRules[] = {
-      {"!has(self.nodePort) || self.type == 'NodePort'",
-       "nodePort applies only to listeners of type NodePort. Remove it, or set type to NodePort."},
-      {"has(self.tls) || !has(self.authentication) || self.authentication.type != 'TLS'",
-       "Authentication of type TLS needs an encrypted listener. Add `tls: {}` to the listener."}};
-  return kRules;
-}
+constexpr CelRule kListenerRules[] = {
+    {"!has(self.nodePort) || self.type == 'NodePort'",
+     "nodePort applies only to listeners of type NodePort. Remove it, or set type to NodePort."},
+    {"has(self.tls) || !has(self.authentication) || self.authentication.type != 'TLS'",
+     "Authentication of type TLS needs an encrypted listener. Add `tls: {}` to the listener."}};
 
 std::span<const ForbiddenKey> ForbiddenConfigKeys() {
   static const std::vector<ForbiddenKey> kKeys = [] {
@@ -80,14 +66,14 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
             .required = true,
             .max_length = 12,
             .form = &kListenerNameFormat,
-            .rules = ListenerNameRules()},
+            .rules = kListenerNameRules},
            listener.name);
   v.Scalar({.name = "port",
             .doc = "The port on each broker and on the bootstrap Service. Internal TLS reserves port 9091.",
             .restart = Restart::kRolling,
             .minimum = 1,
             .maximum = 65535,
-            .rules = PortRules()},
+            .rules = kPortRules},
            listener.port);
   auto type = static_cast<size_t>(listener.type);
   v.Choice(
@@ -127,15 +113,12 @@ void DescribeListener(FieldVisitor& v, Listener& listener) {
   DescribeListenerSecurity(v, listener);
 }
 
-std::span<const CelRule> BrokerAutoscalingRules() {
-  static const CelRule kRules[] = {
-      {"!has(self.minBrokers) || self.minBrokers <= self.maxBrokers",
-       "minBrokers is more than maxBrokers. Lower minBrokers, or raise maxBrokers."},
-      {"has(self.targetBytesPerSecondPerBroker) || has(self.targetCpuPercent) || has(self.targetDiskPercent)",
-       "Autoscaling needs a target. Set targetBytesPerSecondPerBroker, targetCpuPercent or "
-       "targetDiskPercent."}};
-  return kRules;
-}
+constexpr CelRule kBrokerAutoscalingRules[] = {
+    {"!has(self.minBrokers) || self.minBrokers <= self.maxBrokers",
+     "minBrokers is more than maxBrokers. Lower minBrokers, or raise maxBrokers."},
+    {"has(self.targetBytesPerSecondPerBroker) || has(self.targetCpuPercent) || has(self.targetDiskPercent)",
+     "Autoscaling needs a target. Set targetBytesPerSecondPerBroker, targetCpuPercent or "
+     "targetDiskPercent."}};
 
 void DescribeTargets(FieldVisitor& v, ClusterAutoscaling& a) {
   v.Scalar(
@@ -322,7 +305,7 @@ void DescribeAutomation(FieldVisitor& v, ClusterSpec& s) {
       {.name = "autoscaling",
        .doc = "Lets the operator change `brokers` to match the load. Leave `brokers` out of your manifest, "
               "because every apply would reset the number. If omitted, the number of brokers stays as it is.",
-       .rules = BrokerAutoscalingRules()},
+       .rules = kBrokerAutoscalingRules},
       s.autoscaling, DescribeSpecAutoscaling);
   v.Group({.name = "roll",
            .doc = "Configures the rolling restart that follows a change to the brokers' settings."},
@@ -361,7 +344,7 @@ void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
       s.brokers);
   v.Group({.name = "controllers",
            .doc = "Configures the voters of the metadata quorum.",
-           .rules = ControllersRules()},
+           .rules = kControllersRules},
           s.controllers, DescribeControllers);
   v.Scalar({.name = "image",
             .doc = "The container image of the brokers. If omitted, the brokers keep the image in "
@@ -388,8 +371,8 @@ void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
             .min_items = 1,
             .max_items = 8,
             .list_key = "name",
-            .rules = ListenersRules(),
-            .item_rules = ListenerRules()},
+            .rules = kListenersRules,
+            .item_rules = kListenerRules},
            s.listeners, DescribeListener);
   DescribeSecurity(v, s);
   v.Pairs({.name = "config",
@@ -415,14 +398,6 @@ std::string_view Name(ListenerType type) { return kListenerTypes[static_cast<siz
 
 void Describe(FieldVisitor& visitor, ClusterSpec& spec) {
   visitor.Group({.name = "spec", .doc = "The desired state of the cluster."}, spec, DescribeSpecFields);
-}
-
-std::span<const CelRule> ClusterRules() {
-  static const CelRule kRules[] = {
-      {"self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 40",
-       "A Cluster's name must be at most 40 lower case letters, digits and dashes and begin with a letter, "
-       "because Services are named after it. Choose another name."}};
-  return kRules;
 }
 
 }  // namespace dohle::api

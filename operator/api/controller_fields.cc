@@ -6,12 +6,9 @@ namespace {
 
 constexpr std::string_view kControllerModes[] = {"Combined", "Dedicated"};
 
-std::span<const CelRule> OddRules() {
-  static const CelRule kRules[] = {{"self % 2 == 1",
-                                    "The number of voters must be odd, because an additional voter that "
-                                    "makes it even tolerates no additional failure."}};
-  return kRules;
-}
+constexpr CelRule kOddRules[] = {{"self % 2 == 1",
+                                  "The number of voters must be odd, because an additional voter that "
+                                  "makes it even tolerates no additional failure."}};
 
 void DescribeStorageOfController(FieldVisitor& v, Controllers& controllers) {
   v.Scalar(
@@ -51,7 +48,7 @@ void DescribeControllers(FieldVisitor& v, Controllers& controllers) {
            "unless a larger number was set before. Dedicated controllers start as 3 and keep their number.",
        .minimum = 1,
        .maximum = kMaxControllers,
-       .rules = OddRules()},
+       .rules = kOddRules},
       controllers.replicas);
   v.Group({.name = "storage",
            .doc = "Configures the volume on which each dedicated controller stores the metadata. If omitted, "

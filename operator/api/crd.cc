@@ -25,10 +25,12 @@ std::string Literal(std::string_view text) {
   return "'" + absl::StrReplaceAll({text.data(), text.size()}, {{"\\", "\\\\"}}) + "'";
 }
 
+void AddRule(const CelRule& rule, Json& schema) {
+  schema["x-kubernetes-validations"].push_back({{"rule", rule.rule}, {"message", rule.message}});
+}
+
 void AddRules(std::span<const CelRule> rules, Json& schema) {
-  for (const CelRule& rule : rules) {
-    schema["x-kubernetes-validations"].push_back({{"rule", rule.rule}, {"message", rule.message}});
-  }
+  for (const CelRule& rule : rules) AddRule(rule, schema);
 }
 
 bool HasDefault(const Json& schema) {
@@ -53,17 +55,16 @@ Json UntypedMap(const Field& field) {
   for (const ForbiddenKey& forbidden : field.forbidden_keys) {
     Json& key = property["properties"][std::string(forbidden.key)];
     key = {{kIntOrString, true}, {"description", "This key must not be set."}};
-    const CelRule rule = {"false", forbidden.reason};
-    AddRules({&rule, 1}, key);
+    AddRule({"false", forbidden.reason}, key);
   }
   return property;
 }
 
-// Returns the CEL rule that checks or explains `form`. Its expression is empty if the form has no rule.
-CelRule RuleOf(const StringFormat& form) {
-  return {form.max_integer > 0 ? std::string(form.hint_rule)
-                               : fmt::format("self.matches({})", Literal(form.pattern)),
-          std::string(form.message)};
+// Adds the CEL rule that checks or explains `form`, if it has one.
+void AddFormatRule(const StringFormat& form, Json& schema) {
+  if (form.max_integer == 0)
+    AddRule({fmt::format("self.matches({})", Literal(form.pattern)), form.message}, schema);
+  if (!form.hint_rule.empty()) AddRule({form.hint_rule, form.message}, schema);
 }
 
 enum class SchemaPart {
@@ -165,10 +166,7 @@ class SchemaWriter : public FieldVisitor {
   void Add(const Field& field, Json property, const Json& default_value) {
     property["description"] = DescriptionOf(field);
     if (part_ == SchemaPart::kSpec) {
-      if (field.form != nullptr) {
-        const CelRule rule = RuleOf(*field.form);
-        if (!rule.rule.empty()) AddRules({&rule, 1}, property);
-      }
+      if (field.form != nullptr) AddFormatRule(*field.form, property);
       AddRules(field.rules, property);
       if (!default_value.is_null() && !field.required && !field.kept_if_omitted)
         property["default"] = default_value;

@@ -24,8 +24,8 @@ namespace dohle::api {
 // A validation rule in the Common Expression Language, which the API server and operator/local enforce. The
 // message states what is wrong and how to correct it. Rules that use oldSelf apply only to updates.
 struct CelRule {
-  std::string rule;
-  std::string message;
+  std::string_view rule;
+  std::string_view message;
 };
 
 // The format of a string. The CRD contains `pattern`, and decoding calls `matches`, which applies that
@@ -206,10 +206,6 @@ void DescribeConditions(FieldVisitor& visitor, std::vector<Condition>& condition
 void DescribeNameList(FieldVisitor& v, Field field, std::vector<std::string>& names);
 // Describes status.autoscaling, which is the same for Cluster and Topic.
 void DescribeAutoscaling(FieldVisitor& visitor, std::optional<AutoscalingStatus>& status);
-
-// Return the rules that apply to the whole object. Only these rules can refer to metadata.name.
-std::span<const CelRule> ClusterRules();
-std::span<const CelRule> TopicRules();
 
 // Returns the names that the enumerators have in a manifest, in the order of their declaration.
 std::span<const std::string_view> DeletionPolicyNames();

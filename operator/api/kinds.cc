@@ -38,6 +38,17 @@ constexpr Column kUserColumns[] = {{"Cluster", "string", ".spec.cluster"},
                                    kAgeColumn,
                                    kMessageColumn};
 
+constexpr CelRule kClusterRules[] = {
+    {"self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$') && size(self.metadata.name) <= 40",
+     "A Cluster's name must be at most 40 lower case letters, digits and dashes and begin with a letter, "
+     "because Services are named after it. Choose another name."}};
+constexpr CelRule kTopicRules[] = {
+    {"has(self.spec.topicName) || size(self.metadata.name) <= 249",
+     "A topic's name must have at most 249 characters. Choose a shorter name, or set spec.topicName."}};
+constexpr CelRule kUserRules[] = {
+    {"!(self.spec.authentication.type in ['TLS']) || size(self.metadata.name) <= 64",
+     "The name of a User of the type TLS must have at most 64 characters. Choose a shorter name."}};
+
 template <typename T>
 void DescribeDefaults(FieldVisitor& visitor) {
   T value;
@@ -54,7 +65,7 @@ std::span<const Kind> Kinds() {
        .columns = kClusterColumns,
        .describe_spec = DescribeDefaults<ClusterSpec>,
        .describe_status = DescribeDefaults<ClusterStatus>,
-       .rules = ClusterRules(),
+       .rules = kClusterRules,
        .scale_field = "brokers",
        .finalizer = kStorageFinalizer},
       {.resource = k8s::kTopics,
@@ -63,7 +74,7 @@ std::span<const Kind> Kinds() {
        .columns = kTopicColumns,
        .describe_spec = DescribeDefaults<TopicSpec>,
        .describe_status = DescribeDefaults<TopicStatus>,
-       .rules = TopicRules(),
+       .rules = kTopicRules,
        .finalizer = kTopicFinalizer},
       {.resource = k8s::kUsers,
        .short_name = "du",
@@ -71,7 +82,7 @@ std::span<const Kind> Kinds() {
        .columns = kUserColumns,
        .describe_spec = DescribeDefaults<UserSpec>,
        .describe_status = DescribeDefaults<UserStatus>,
-       .rules = UserRules()},
+       .rules = kUserRules},
   };
   return kKinds;
 }

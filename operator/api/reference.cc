@@ -98,7 +98,7 @@ class ReferenceWriter : public FieldVisitor {
     if (!with_defaults_) return;
     for (const CelRule& rule : rules) {
       if (std::ranges::count(out_.rule_messages, rule.message) == 0)
-        out_.rule_messages.push_back(rule.message);
+        out_.rule_messages.emplace_back(rule.message);
     }
   }
 
@@ -117,7 +117,7 @@ std::string Section(const Kind& kind) {
   Reference status_reference;
   ReferenceWriter status_writer("", false, status_reference);
   kind.describe_status(status_writer);
-  for (const CelRule& rule : kind.rules) reference.rule_messages.push_back(rule.message);
+  for (const CelRule& rule : kind.rules) reference.rule_messages.emplace_back(rule.message);
 
   constexpr std::string_view kHead = "| field | type | if omitted | description |\n|---|---|---|---|\n";
   constexpr std::string_view kStatusHead = "| field | type | | description |\n|---|---|---|---|\n";

@@ -97,14 +97,11 @@ void DescribeListenerAuthentication(FieldVisitor& v, ListenerAuthentication& aut
                    authentication.custom, DescribeListenerCustom);
 }
 
-std::span<const CelRule> ListenerAuthenticationRules() {
-  static const CelRule kRules[] = {
-      {"has(self.oauth) == (self.type == 'OAuth')",
-       "The type OAuth requires the field oauth, and no other type accepts it."},
-      {"has(self.custom) == (self.type == 'Custom')",
-       "The type Custom requires the field custom, and no other type accepts it."}};
-  return kRules;
-}
+constexpr CelRule kListenerAuthenticationRules[] = {
+    {"has(self.oauth) == (self.type == 'OAuth')",
+     "The type OAuth requires the field oauth, and no other type accepts it."},
+    {"has(self.custom) == (self.type == 'Custom')",
+     "The type Custom requires the field custom, and no other type accepts it."}};
 
 void DescribeClusterAuthorization(FieldVisitor& v, Authorization& authorization) {
   DescribeNameList(v,
@@ -196,7 +193,7 @@ void DescribeListenerSecurity(FieldVisitor& v, Listener& listener) {
   v.OptionalObject({.name = "authentication",
                     .doc = "Requires clients to prove who they are. If omitted, every client is `ANONYMOUS`.",
                     .restart = Restart::kRolling,
-                    .rules = ListenerAuthenticationRules()},
+                    .rules = kListenerAuthenticationRules},
                    listener.authentication, DescribeListenerAuthentication);
   v.Raw({.name = "networkPolicyPeers",
          .doc = "The peers that may connect to the listener (networking.k8s.io/v1 NetworkPolicyPeer). If "

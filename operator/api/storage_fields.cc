@@ -6,12 +6,9 @@
 namespace dohle::api {
 namespace {
 
-std::span<const CelRule> VolumesRules() {
-  static const CelRule kRules[] = {
-      {"oldSelf.all(o, self.exists(v, v.name == o.name)) || self.all(v, oldSelf.exists(o, v.name == o.name))",
-       "A volume cannot be renamed, because it holds data. Add it to the list again."}};
-  return kRules;
-}
+constexpr CelRule kVolumesRules[] = {
+    {"oldSelf.all(o, self.exists(v, v.name == o.name)) || self.all(v, oldSelf.exists(o, v.name == o.name))",
+     "A volume cannot be renamed, because it holds data. Add it to the list again."}};
 
 void DescribeAutoGrow(FieldVisitor& v, AutoGrow& grow) {
   v.Scalar({.name = "maxSize",
@@ -77,7 +74,7 @@ void DescribeStorage(FieldVisitor& v, Storage& storage) {
             .min_items = 1,
             .max_items = 16,
             .list_key = "name",
-            .rules = VolumesRules()},
+            .rules = kVolumesRules},
            storage.volumes, DescribeVolume);
   v.OptionalObject(
       {.name = "autoGrow",

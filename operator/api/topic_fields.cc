@@ -18,57 +18,45 @@ constexpr std::array<std::string_view, 2> kKeyOrders = {"Strict", "Relaxed"};
 constexpr std::array<std::string_view, 4> kTopicAuthenticationTypes = {"TLS", "Plain", "SCRAMSHA256",
                                                                        "SCRAMSHA512"};
 
-// Returns a rule that forbids adding, changing or removing an optional text field.
-CelRule Immutable(std::string_view field, std::string message) {
-  const std::string f(field);
-  return {"has(self." + f + ") == has(oldSelf." + f + ") && (!has(self." + f + ") || self." + f +
-              " == oldSelf." + f + ")",
-          std::move(message)};
-}
-
-std::span<const CelRule> SpecRules() {
-  static const CelRule kRules[] = {
-      {"has(self.cluster) != has(self.bootstrapServers)",
-       "Set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of "
-       "any Kafka cluster), but not both."},
-      Immutable("cluster", "cluster cannot be changed. Restore the previous value, or create another Topic."),
-      Immutable("bootstrapServers",
-                "bootstrapServers cannot be changed. Restore the previous value, or create another Topic."),
-      Immutable("topicName",
-                "topicName cannot be changed, because Kafka cannot rename topics. Restore the previous "
-                "value, or create another Topic."),
-      {"has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))",
-       "tls and authentication apply only to bootstrapServers. Remove them, because the operator has its own "
-       "credentials for a Cluster."},
-      {"has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])",
-       "The authentication types TLS and Plain require encryption. Add tls: {}."},
-      {"!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions",
-       "autoscaling.maxPartitions is less than partitions. Raise maxPartitions."}};
-  return kRules;
-}
+constexpr CelRule kSpecRules[] = {
+    {"has(self.cluster) != has(self.bootstrapServers)",
+     "Set either cluster (the name of a Cluster in this namespace) or bootstrapServers (the addresses of "
+     "any Kafka cluster), but not both."},
+    {"has(self.cluster) == has(oldSelf.cluster) && (!has(self.cluster) || self.cluster == oldSelf.cluster)",
+     "cluster cannot be changed. Restore the previous value, or create another Topic."},
+    {"has(self.bootstrapServers) == has(oldSelf.bootstrapServers) && (!has(self.bootstrapServers) || "
+     "self.bootstrapServers == oldSelf.bootstrapServers)",
+     "bootstrapServers cannot be changed. Restore the previous value, or create another Topic."},
+    {"has(self.topicName) == has(oldSelf.topicName) && (!has(self.topicName) || self.topicName == "
+     "oldSelf.topicName)",
+     "topicName cannot be changed, because Kafka cannot rename topics. Restore the previous "
+     "value, or create another Topic."},
+    {"has(self.bootstrapServers) || (!has(self.tls) && !has(self.authentication))",
+     "tls and authentication apply only to bootstrapServers. Remove them, because the operator has its own "
+     "credentials for a Cluster."},
+    {"has(self.tls) || !has(self.authentication) || !(self.authentication.type in ['TLS', 'Plain'])",
+     "The authentication types TLS and Plain require encryption. Add tls: {}."},
+    {"!has(self.autoscaling) || !has(self.partitions) || self.autoscaling.maxPartitions >= self.partitions",
+     "autoscaling.maxPartitions is less than partitions. Raise maxPartitions."}};
 
 std::span<const CelRule> TopicNameRules() {
+  static const std::string kNotReserved =
+      fmt::format("!(self in ['{}'])", fmt::join(kReservedTopics, "', '"));
   static const CelRule kRules[] = {
       {"self != '.' && self != '..'",
        "The topic names '.' and '..' are not allowed. Choose another topicName."},
-      {fmt::format("!(self in ['{}'])", fmt::join(kReservedTopics, "', '")),
-       "This name is reserved for one of Kafka's internal topics. Choose another topicName."}};
+      {kNotReserved, "This name is reserved for one of Kafka's internal topics. Choose another topicName."}};
   return kRules;
 }
 
-std::span<const CelRule> PartitionsRules() {
-  static const CelRule kRules[] = {{"self >= oldSelf",
-                                    "partitions cannot be decreased, because Kafka cannot remove partitions. "
-                                    "Restore the previous number, or create a new topic."}};
-  return kRules;
-}
+constexpr CelRule kPartitionsRules[] = {
+    {"self >= oldSelf",
+     "partitions cannot be decreased, because Kafka cannot remove partitions. "
+     "Restore the previous number, or create a new topic."}};
 
-std::span<const CelRule> AutoscalingRules() {
-  static const CelRule kRules[] = {
-      {"has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)",
-       "Autoscaling needs a target. Set targetBytesPerSecondPerPartition, targetLagSeconds, or both."}};
-  return kRules;
-}
+constexpr CelRule kAutoscalingRules[] = {
+    {"has(self.targetBytesPerSecondPerPartition) || has(self.targetLagSeconds)",
+     "Autoscaling needs a target. Set targetBytesPerSecondPerPartition, targetLagSeconds, or both."}};
 
 void DescribeSpecAutoscaling(FieldVisitor& v, TopicAutoscaling& a) {
   v.Scalar({.name = "maxPartitions",
@@ -165,7 +153,7 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
                    "topic gets one partition, and an existing topic keeps its partitions.",
             .minimum = 1,
             .maximum = 10000,
-            .rules = PartitionsRules()},
+            .rules = kPartitionsRules},
            s.partitions);
   v.Scalar(
       {.name = "replicas",
@@ -209,7 +197,7 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
   v.OptionalObject({.name = "autoscaling",
                     .doc = "Lets the operator add partitions when the load needs them. The operator never "
                            "removes partitions. If omitted, the topic keeps the partitions that it has.",
-                    .rules = AutoscalingRules()},
+                    .rules = kAutoscalingRules},
                    s.autoscaling, DescribeSpecAutoscaling);
 }
 
@@ -288,20 +276,13 @@ void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
 
 void Describe(FieldVisitor& visitor, TopicSpec& spec) {
   visitor.Group(
-      {.name = "spec", .doc = "The desired state of the topic.", .required = true, .rules = SpecRules()},
-      spec, DescribeSpec);
+      {.name = "spec", .doc = "The desired state of the topic.", .required = true, .rules = kSpecRules}, spec,
+      DescribeSpec);
 }
 
 void Describe(FieldVisitor& visitor, TopicStatus& status) {
   visitor.Group({.name = "status", .doc = "The observed state of the topic. The operator writes it."}, status,
                 DescribeStatus);
-}
-
-std::span<const CelRule> TopicRules() {
-  static const CelRule kRules[] = {
-      {"has(self.spec.topicName) || size(self.metadata.name) <= 249",
-       "A topic's name must have at most 249 characters. Choose a shorter name, or set spec.topicName."}};
-  return kRules;
 }
 
 }  // namespace dohle::api

@@ -80,10 +80,9 @@ struct UserStatus {
 // Returns the names of the operations in the order of their codes in the Kafka protocol, starting with "All".
 std::span<const std::string_view> UserAclOperationNames();
 
-// These functions describe the fields and the rules for the whole object. See fields.h.
+// These functions describe the fields. See fields.h.
 void Describe(FieldVisitor& visitor, UserSpec& spec);
 void Describe(FieldVisitor& visitor, UserStatus& status);
-std::span<const CelRule> UserRules();
 
 // Appends the errors in `spec` to `errors`, as the functions in validate.h do.
 void Validate(std::string_view name, const UserSpec& spec, std::vector<FieldError>& errors);

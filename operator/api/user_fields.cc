@@ -66,9 +66,11 @@ void DescribeUserAclResource(FieldVisitor& v, UserAcl& acl) {
 }
 
 void DescribeUserAclOperations(FieldVisitor& v, std::vector<std::string>& operations) {
-  static const CelRule kRules[] = {
-      {fmt::format("size(self) > 0 && self.all(o, o in ['{}'])", fmt::join(kUserAclOperations, "', '")),
-       fmt::format("List at least one operation, and only these: {}.", fmt::join(kUserAclOperations, ", "))}};
+  static const std::string kRule =
+      fmt::format("size(self) > 0 && self.all(o, o in ['{}'])", fmt::join(kUserAclOperations, "', '"));
+  static const std::string kMessage =
+      fmt::format("List at least one operation, and only these: {}.", fmt::join(kUserAclOperations, ", "));
+  static const CelRule kRules[] = {{kRule, kMessage}};
   DescribeNameList(v,
                    {.name = "operations",
                     .doc = "The operations, such as `Read`, `Write`, `Describe` or `All`.",
@@ -133,7 +135,7 @@ void DescribeUserSecret(FieldVisitor& v, UserSpec& s) {
 }
 
 void DescribeUserSpec(FieldVisitor& v, UserSpec& s) {
-  static const CelRule kClusterRules[] = {
+  static const CelRule kClusterNameRules[] = {
       {"self == oldSelf", "The cluster of a User cannot be changed. Create another User."}};
   static const CelRule kAuthenticationRules[] = {
       {"!has(self.username) || self.type in ['TLSExternal', 'OAuth']",
@@ -145,7 +147,7 @@ void DescribeUserSpec(FieldVisitor& v, UserSpec& s) {
             .required = true,
             .max_length = 40,
             .form = &kNameFormat,
-            .rules = kClusterRules},
+            .rules = kClusterNameRules},
            s.cluster);
   v.Group(
       {.name = "authentication",
@@ -230,13 +232,6 @@ void Describe(FieldVisitor& visitor, UserSpec& spec) {
 void Describe(FieldVisitor& visitor, UserStatus& status) {
   visitor.Group({.name = "status", .doc = "The observed state of the user. The operator writes it."}, status,
                 DescribeUserStatus);
-}
-
-std::span<const CelRule> UserRules() {
-  static const CelRule kRules[] = {
-      {"!(self.spec.authentication.type in ['TLS']) || size(self.metadata.name) <= 64",
-       "The name of a User of the type TLS must have at most 64 characters. Choose a shorter name."}};
-  return kRules;
 }
 
 std::span<const std::string_view> UserAclOperationNames() { return kUserAclOperations; }
