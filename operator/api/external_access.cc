@@ -58,7 +58,7 @@ void DescribeGatewayAccess(FieldVisitor& v, GatewayAccess& gateway) {
            .doc = "Creates one TCPRoute for the bootstrap address and one for each broker. The Gateway needs "
                   "a TCP listener on each of their ports.",
            .required = true},
-          [&](FieldVisitor& w) { DescribeTcpRoutes(w, gateway.tcp_routes); });
+          gateway.tcp_routes, DescribeTcpRoutes);
 }
 
 bool AppliesTo(std::string_view field, ListenerType type) {
@@ -74,10 +74,10 @@ bool AppliesTo(std::string_view field, ListenerType type) {
 void CheckBootstrapPort(std::string path, int32_t port, int32_t first_broker_port,
                         std::vector<FieldError>& errors) {
   if (port < first_broker_port || port >= first_broker_port + kMaxBrokers) return;
-  errors.push_back(
-      {std::move(path), fmt::format("must not be between {} and {}, because these ports are reserved for the "
-                                    "brokers. Choose a port below that range",
-                                    first_broker_port, first_broker_port + kMaxBrokers - 1)});
+  AddError(errors, std::move(path),
+           "must not be between {} and {}, because these ports are reserved for the "
+           "brokers. Choose a port below that range",
+           first_broker_port, first_broker_port + kMaxBrokers - 1);
 }
 
 void CheckGatewayAccess(const std::string& path, const GatewayAccess& gateway,
@@ -85,7 +85,7 @@ void CheckGatewayAccess(const std::string& path, const GatewayAccess& gateway,
   const auto in_host = [](char c) { return absl::ascii_isalnum(c) || c == '.' || c == '-' || c == ':'; };
   // An IPv6 address has several colons, so a single colon separates a port.
   if (!std::ranges::all_of(gateway.host, in_host) || std::ranges::count(gateway.host, ':') == 1)
-    errors.push_back({path + ".host", "must be a host name or an IP address, without a port"});
+    AddError(errors, path + ".host", "must be a host name or an IP address, without a port");
   const TcpRoutes& routes = gateway.tcp_routes;
   if (routes.first_broker_port == 0) return;  // Decoding has already reported the missing field.
   CheckBootstrapPort(path + ".tcpRoutes.bootstrapPort", routes.bootstrap_port, routes.first_broker_port,
@@ -137,31 +137,27 @@ void DescribeExternalAccess(FieldVisitor& v, ExternalAccess& access) {
                    access.gateway, DescribeGatewayAccess);
 }
 
-std::vector<FieldError> CheckExternalAccess(const std::string& path, const Listener& listener) {
+void CheckExternalAccess(const std::string& path, const Listener& listener, std::vector<FieldError>& errors) {
   const ExternalAccess& access = listener.external;
-  std::vector<FieldError> errors;
   for (const std::string& field : access.StatedFields()) {
     if (AppliesTo(field, listener.type)) continue;
-    errors.push_back({fmt::format("{}.{}", path, field),
-                      fmt::format("does not apply to a listener of type {}. Remove it, or change the type",
-                                  Name(listener.type))});
+    AddError(errors, fmt::format("{}.{}", path, field),
+             "does not apply to a listener of type {}. Remove it, or change the type", Name(listener.type));
   }
   if (listener.type == ListenerType::kGateway && !access.gateway)
-    errors.push_back({path + ".gateway", "is required for a listener of type Gateway"});
+    AddError(errors, path + ".gateway", "is required for a listener of type Gateway");
   if (access.gateway) CheckGatewayAccess(path + ".gateway", *access.gateway, errors);
   if (listener.node_port && access.first_broker_node_port)
     CheckBootstrapPort(path + ".nodePort", *listener.node_port, *access.first_broker_node_port, errors);
   for (const StringPairs* pairs : {&access.bootstrap_service.labels, &access.bootstrap_service.annotations}) {
     for (const auto& [key, value] : *pairs) {
       if (value.find("{id}") == std::string::npos) continue;
-      errors.push_back(
-          {path + ".bootstrapService",
-           fmt::format("contains {{id}} in the value of {}, but the bootstrap Service belongs to "
-                       "no single broker. Use brokerServices instead",
-                       key)});
+      AddError(errors, path + ".bootstrapService",
+               "contains {{id}} in the value of {}, but the bootstrap Service belongs to "
+               "no single broker. Use brokerServices instead",
+               key);
     }
   }
-  return errors;
 }
 
 }  // namespace dohle::api

@@ -51,7 +51,7 @@ struct ExternalAccess {
 // Describes the fields of `access` (see fields.h). In a manifest, they are direct fields of the listener.
 void DescribeExternalAccess(FieldVisitor& v, ExternalAccess& access);
 
-// Returns the errors in `listener.external`. `path` is the listener's own path, such as "spec.listeners[1]".
-std::vector<FieldError> CheckExternalAccess(const std::string& path, const Listener& listener);
+// Appends the errors in `listener.external`. `path` is the listener's own path, such as "spec.listeners[1]".
+void CheckExternalAccess(const std::string& path, const Listener& listener, std::vector<FieldError>& errors);
 
 }  // namespace dohle::api

@@ -7,7 +7,6 @@
 
 #include "lib/base/check.h"
 #include "lib/base/text_list.h"
-#include "lib/env/time_zone.h"
 #include "operator/api/string_formats.h"
 
 namespace dohle::api {
@@ -91,14 +90,6 @@ void DescribeMaintenanceStatus(FieldVisitor& v, std::optional<MaintenanceStatus>
   v.OptionalObject({.name = "maintenance",
                     .doc = "The state of the maintenance windows. It is absent without `spec.maintenance`."},
                    status, DescribeWindowStatuses);
-}
-
-std::optional<FieldError> ValidateMaintenance(const Maintenance& maintenance) {
-  if (env::FindTimeZone(maintenance.time_zone)) return std::nullopt;
-  return FieldError{"spec.maintenance.timeZone",
-                    fmt::format("is \"{}\", which is not in the operator's time zone database. Use a name "
-                                "such as Europe/Berlin, America/New_York or UTC",
-                                maintenance.time_zone)};
 }
 
 std::bitset<7> ParseDays(std::string_view text) {

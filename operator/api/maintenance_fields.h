@@ -1,4 +1,4 @@
-// Describes, validates and parses the fields in maintenance.h. See fields.h for how descriptions work. The
+// Describes and parses the fields in maintenance.h. See fields.h for how descriptions work. The
 // functions may be called on any thread.
 #pragma once
 
@@ -6,7 +6,6 @@
 #include <optional>
 #include <string_view>
 
-#include "operator/api/field_error.h"
 #include "operator/api/fields.h"
 #include "operator/api/maintenance.h"
 
@@ -14,9 +13,6 @@ namespace dohle::api {
 
 void DescribeMaintenance(FieldVisitor& v, std::optional<Maintenance>& maintenance);
 void DescribeMaintenanceStatus(FieldVisitor& v, std::optional<MaintenanceStatus>& status);
-
-// Returns an error if the system's time zone database lacks the zone. The CRD checks everything else.
-std::optional<FieldError> ValidateMaintenance(const Maintenance& maintenance);
 
 // Returns the days that a text such as "Fri-Mon,Wed" names, with Monday as bit 0. The text must have passed
 // decoding.

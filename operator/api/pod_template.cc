@@ -62,9 +62,11 @@ const OwnedConfig* OwnedConfigOfVariable(const std::string& name) {
 
 class PodTemplateChecker {
  public:
-  explicit PodTemplateChecker(const std::vector<std::pair<std::string, int32_t>>& ports) : ports_(ports) {}
+  PodTemplateChecker(const std::vector<std::pair<std::string, int32_t>>& ports,
+                     std::vector<FieldError>& errors)
+      : ports_(ports), errors_(errors) {}
 
-  std::vector<FieldError> Check(const std::string& path, const Json& spec) {
+  void Check(const std::string& path, const Json& spec) {
     for (const auto& [at, volume] : Items(path, spec, "volumes", "name")) CheckVolume(at, *volume);
     for (const auto& [at, container] : Items(path, spec, "containers", "name")) {
       CheckContainerName(at, *container);
@@ -76,18 +78,14 @@ class PodTemplateChecker {
     }
     for (const auto& [at, container] : Items(path, spec, "initContainers", "name")) {
       if (k8s::FindString(*container, "name") == kNodeContainerName)
-        Report(at + ".name", "must not be broker, which is the node's own container. Choose another name");
+        AddError(errors_, at + ".name",
+                 "must not be broker, which is the node's own container. Choose another name");
       CheckContainerName(at, *container);
       CheckAddedContainer(at, *container);
     }
-    return std::move(errors_);
   }
 
  private:
-  void Report(std::string path, std::string message) {
-    if (errors_.size() < kMaxFieldErrors) errors_.push_back({std::move(path), std::move(message)});
-  }
-
   // Returns the path and the value of each item of the list `key`. It reports and omits the items that are
   // not objects or lack the string field `required`, which may be null.
   std::vector<std::pair<std::string, const Json*>> Items(const std::string& path, const Json& parent,
@@ -96,16 +94,16 @@ class PodTemplateChecker {
     const auto list = parent.find(key);
     if (list == parent.end() || list->is_null()) return items;
     if (!list->is_array()) {
-      Report(fmt::format("{}.{}", path, key), "must be a list");
+      AddError(errors_, fmt::format("{}.{}", path, key), "must be a list");
       return items;
     }
     for (size_t i = 0; i < list->size(); ++i) {
       const Json& item = (*list)[i];
       std::string at = fmt::format("{}.{}[{}]", path, key, i);
       if (!item.is_object()) {
-        Report(std::move(at), "must be an object");
+        AddError(errors_, std::move(at), "must be an object");
       } else if (required != nullptr && k8s::FindString(item, required).empty()) {
-        Report(fmt::format("{}.{}", at, required), "is required and must be a string");
+        AddError(errors_, fmt::format("{}.{}", at, required), "is required and must be a string");
       } else {
         items.emplace_back(std::move(at), &item);
       }
@@ -124,24 +122,26 @@ class PodTemplateChecker {
       if (key == "ports") advice = "Use spec.listeners instead";
       if (key == "command" || key == "args")
         advice = "The operator starts the node. Set its properties in spec.config";
-      Report(fmt::format("{}.{}", path, key), "cannot be set in the template. " + advice);
+      AddError(errors_, fmt::format("{}.{}", path, key), "cannot be set in the template. {}", advice);
     }
   }
 
   void CheckVolume(const std::string& path, const Json& volume) {
     const std::string name = k8s::FindString(volume, "name");
     if (name != "config" && name != "pod" && !name.starts_with("volume-")) return;
-    Report(path + ".name", fmt::format("must not be {}, because the names config, pod and volume-* belong to "
-                                       "the operator's volumes. Choose another name",
-                                       name));
+    AddError(errors_, path + ".name",
+             "must not be {}, because the names config, pod and volume-* belong to "
+             "the operator's volumes. Choose another name",
+             name);
   }
 
   void CheckContainerName(const std::string& path, const Json& container) {
     const std::string name = k8s::FindString(container, "name");
     if (name == kRackContainerName)
-      Report(path + ".name", "must not be rack, which is the operator's init container. Choose another name");
+      AddError(errors_, path + ".name",
+               "must not be rack, which is the operator's init container. Choose another name");
     if (!container_names_.insert(name).second)
-      Report(path + ".name", "is already used by another container, but must be unique");
+      AddError(errors_, path + ".name", "is already used by another container, but must be unique");
   }
 
   void CheckNodeContainer(const std::string& path, const Json& container) {
@@ -150,16 +150,16 @@ class PodTemplateChecker {
     for (const auto& [at, variable] : Items(path, container, "env", "name")) {
       const std::string name = k8s::FindString(*variable, "name");
       if (IsOneOf(kReservedVariables, name))
-        Report(at + ".name", fmt::format("must not be {}, which is reserved. Choose another name", name));
+        AddError(errors_, at + ".name", "must not be {}, which is reserved. Choose another name", name);
       if (const OwnedConfig* owned = OwnedConfigOfVariable(name))
-        Report(at + ".name", fmt::format("must not be {}. {}", name, owned->advice));
+        AddError(errors_, at + ".name", "must not be {}. {}", name, owned->advice);
     }
     for (const auto& [at, mount] : Items(path, container, "volumeMounts", "mountPath")) {
       const std::string directory = NormalizedMountPath(k8s::FindString(*mount, "mountPath"));
       for (const std::string_view reserved : kReservedPaths) {
         if (!directory.starts_with(reserved) && !reserved.starts_with(directory)) continue;
-        Report(at + ".mountPath", fmt::format("overlaps {}, which the node needs. Choose another path",
-                                              reserved.substr(0, reserved.size() - 1)));
+        AddError(errors_, at + ".mountPath", "overlaps {}, which the node needs. Choose another path",
+                 reserved.substr(0, reserved.size() - 1));
         break;
       }
     }
@@ -167,9 +167,9 @@ class PodTemplateChecker {
 
   void CheckAddedContainer(const std::string& path, const Json& container) {
     if (k8s::FindString(container, "image").empty()) {
-      Report(path + ".image",
-             "is required for an additional container. To change the node's own container, list it in "
-             "containers with the name broker");
+      AddError(errors_, path + ".image",
+               "is required for an additional container. To change the node's own container, list it in "
+               "containers with the name broker");
     }
     // All containers of a Pod share its ports, and the Services find their targets by name.
     for (const auto& [at, port] : Items(path, container, "ports", nullptr)) {
@@ -178,15 +178,15 @@ class PodTemplateChecker {
       const bool tcp = number != port->end() && (protocol.empty() || protocol == "TCP");
       for (const auto& [used_name, used_number] : ports_) {
         if (k8s::FindString(*port, "name") != used_name && !(tcp && *number == used_number)) continue;
-        Report(at, fmt::format("conflicts with the node's port {} ({}). Choose another name and number",
-                               used_name, used_number));
+        AddError(errors_, at, "conflicts with the node's port {} ({}). Choose another name and number",
+                 used_name, used_number);
       }
     }
   }
 
   const std::vector<std::pair<std::string, int32_t>>& ports_;
   std::set<std::string> container_names_;
-  std::vector<FieldError> errors_;
+  std::vector<FieldError>& errors_;
 };
 
 void DescribeProbe(FieldVisitor& v, Probe& probe) {
@@ -291,9 +291,10 @@ void DescribePodTemplate(FieldVisitor& v, PodTemplate& pod_template) {
           DescribePodSpec);
 }
 
-std::vector<FieldError> CheckPodTemplate(const std::string& path, const PodTemplate& pod_template,
-                                         const std::vector<std::pair<std::string, int32_t>>& ports) {
-  return PodTemplateChecker(ports).Check(path + ".spec", EncodeTrialFields(pod_template));
+void CheckPodTemplate(const std::string& path, const PodTemplate& pod_template,
+                      const std::vector<std::pair<std::string, int32_t>>& ports,
+                      std::vector<FieldError>& errors) {
+  PodTemplateChecker(ports, errors).Check(path + ".spec", EncodeTrialFields(pod_template));
 }
 
 }  // namespace dohle::api

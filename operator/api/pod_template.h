@@ -46,10 +46,11 @@ struct PodTemplate {
 // Describes the fields of a template. See fields.h for how descriptions work.
 void DescribePodTemplate(FieldVisitor& v, PodTemplate& pod_template);
 
-// Returns the errors in a template: unsupported fields, values of the wrong type, and overrides that would
+// Appends the errors in a template: unsupported fields, values of the wrong type, and overrides that would
 // break the node. `path` is the template's own path, such as "spec.podTemplate". `ports` are the names and
 // numbers of the ports that the node uses. The API server checks everything else when it receives the Pod.
-std::vector<FieldError> CheckPodTemplate(const std::string& path, const PodTemplate& pod_template,
-                                         const std::vector<std::pair<std::string, int32_t>>& ports);
+void CheckPodTemplate(const std::string& path, const PodTemplate& pod_template,
+                      const std::vector<std::pair<std::string, int32_t>>& ports,
+                      std::vector<FieldError>& errors);
 
 }  // namespace dohle::api

@@ -33,23 +33,21 @@ bool RevealsSecret(std::string_view key, std::string_view value) {
 void CheckCustomListener(const std::string& path, const std::string& name, const CustomAuthentication& custom,
                          std::vector<FieldError>& errors) {
   if (custom.sasl && !HasProperty(custom.config, "sasl.enabled.mechanisms"))
-    errors.push_back({path + ".config", "must set sasl.enabled.mechanisms, because sasl is true"});
+    AddError(errors, path + ".config", "must set sasl.enabled.mechanisms, because sasl is true");
   for (const auto& [key, value] : custom.config) {
     const std::string at = fmt::format("{}.config[\"{}\"]", path, key);
     if (!IsKnownBrokerKey(fmt::format("listener.name.{}.{}", name, key), {&name, 1})) {
-      errors.push_back(
-          {at, "is not a property of a listener. Write it without the prefix listener.name.NAME"});
+      AddError(errors, at, "is not a property of a listener. Write it without the prefix listener.name.NAME");
     } else if (RevealsSecret(key, value)) {
-      errors.push_back({at,
-                        "must not contain a secret. List a Secret in secretNames, and refer to it with "
-                        "${dir:/etc/dohle-secrets/NAME:KEY}"});
+      AddError(errors, at,
+               "must not contain a secret. List a Secret in secretNames, and refer to it with "
+               "${{dir:/etc/dohle-secrets/NAME:KEY}}");
     }
   }
   for (size_t i = 0; i < custom.secret_names.size(); ++i) {
     const std::string& secret = custom.secret_names[i];
     if (secret.size() <= kMaxSecurityNameBytes && kSecretReferenceFormat.matches(secret)) continue;
-    errors.push_back(
-        {fmt::format("{}.secretNames[{}]", path, i), std::string(kSecretReferenceFormat.message)});
+    AddError(errors, fmt::format("{}.secretNames[{}]", path, i), "{}", kSecretReferenceFormat.message);
   }
 }
 
@@ -58,19 +56,19 @@ void CheckListenerAuthentication(const std::string& path, const Listener& listen
   const ListenerAuthentication& authentication = *listener.authentication;
   const auto check_settings = [&](AuthenticationType type, bool present) {
     if (present == (authentication.type == type)) return;
-    errors.push_back({fmt::format("{}.{}", path, absl::AsciiStrToLower(std::string(Name(type)))),
-                      present ? fmt::format("applies only to the type {}. Remove it", Name(type))
-                              : fmt::format("is required for the type {}", Name(type))});
+    AddError(errors, fmt::format("{}.{}", path, absl::AsciiStrToLower(std::string(Name(type)))), "{}",
+             present ? fmt::format("applies only to the type {}. Remove it", Name(type))
+                     : fmt::format("is required for the type {}", Name(type)));
   };
   check_settings(AuthenticationType::kOAuth, authentication.oauth.has_value());
   check_settings(AuthenticationType::kCustom, authentication.custom.has_value());
   if (authentication.type == AuthenticationType::kTls && !listener.tls)
-    errors.push_back(
-        {path + ".type", "is TLS, which needs an encrypted listener. Add `tls: {}` to the listener"});
+    AddError(errors, path + ".type",
+             "is TLS, which needs an encrypted listener. Add `tls: {{}}` to the listener");
   if (!authentication.custom) return;
   if (!authentication.custom->sasl && !listener.tls) {
-    errors.push_back({path + ".custom",
-                      "cannot authenticate clients without SASL or TLS. Set sasl to true, or add `tls: {}`"});
+    AddError(errors, path + ".custom",
+             "cannot authenticate clients without SASL or TLS. Set sasl to true, or add `tls: {{}}`");
   }
   CheckCustomListener(path + ".custom", listener.name, *authentication.custom, errors);
 }
@@ -82,15 +80,15 @@ void CheckSuperUsers(const ClusterSpec& spec, std::vector<FieldError>& errors) {
     const bool unusable =
         std::ranges::any_of(users[i], [](char c) { return c == ';' || absl::ascii_iscntrl(c); });
     if (users[i].empty() || users[i].size() > kMaxSecurityNameBytes || unusable) {
-      errors.push_back({path, fmt::format("must be a user name of 1 to {} characters without a semicolon",
-                                          kMaxSecurityNameBytes)});
+      AddError(errors, path, "must be a user name of 1 to {} characters without a semicolon",
+               kMaxSecurityNameBytes);
     } else if (users[i].starts_with("User:")) {
-      errors.push_back({path, "must be a user name without the prefix User:"});
+      AddError(errors, path, "must be a user name without the prefix User:");
     }
   }
   if (HasProperty(spec.config, "super.users"))
-    errors.push_back(
-        {"spec.config[\"super.users\"]", "must not be set. Use spec.authorization.superUsers instead"});
+    AddError(errors, "spec.config[\"super.users\"]",
+             "must not be set. Use spec.authorization.superUsers instead");
 }
 
 // The operator does not override these properties. The mode would open the internal ports to plaintext while the
@@ -104,12 +102,12 @@ void CheckInternalTlsProperties(const StringPairs& config, std::vector<FieldErro
     if (!reaches_nodes) continue;
     const std::string path = fmt::format("spec.config[\"{}\"]", property.first);
     if (key.ends_with("dohle.ssl.mode")) {
-      errors.push_back({path, "must not be set. Use spec.internalTls instead"});
+      AddError(errors, path, "must not be set. Use spec.internalTls instead");
     } else if (key.ends_with("ssl.keystore.key") || key.ends_with("ssl.keystore.certificate.chain") ||
                key.ends_with("ssl.truststore.certificates")) {
-      errors.push_back({path,
-                        "must not be set, because the operator provides the certificates of the nodes. Use "
-                        "spec.certificates, or the tls and authentication of a listener"});
+      AddError(errors, path,
+               "must not be set, because the operator provides the certificates of the nodes. Use "
+               "spec.certificates, or the tls and authentication of a listener");
     }
   }
 }
@@ -123,47 +121,45 @@ const Listener* FirstPlaintextListener(const ClusterSpec& spec) {
   return found == spec.listeners.end() ? nullptr : &*found;
 }
 
-std::vector<FieldError> CheckSecurity(const ClusterSpec& spec) {
-  std::vector<FieldError> errors;
-  if (spec.internal_tls)
-    errors = *spec.internal_tls ? CheckWithInternalTls(spec) : CheckWithoutInternalTls(spec);
+void CheckSecurity(const ClusterSpec& spec, std::vector<FieldError>& errors) {
+  if (spec.internal_tls) {
+    for (const FieldError& error :
+         *spec.internal_tls ? CheckWithInternalTls(spec) : CheckWithoutInternalTls(spec))
+      AddError(errors, error.path, "{}", error.message);
+  }
   for (size_t i = 0; i < spec.listeners.size(); ++i) {
     if (!spec.listeners[i].authentication) continue;
     CheckListenerAuthentication(fmt::format("spec.listeners[{}].authentication", i), spec.listeners[i],
                                 errors);
   }
   if (spec.authorization) CheckSuperUsers(spec, errors);
-  return errors;
 }
 
 std::vector<FieldError> CheckWithInternalTls(const ClusterSpec& spec) {
   std::vector<FieldError> errors;
   for (size_t i = 0; i < spec.listeners.size(); ++i) {
     if (spec.listeners[i].port != kReplicationPort) continue;
-    errors.push_back(
-        {fmt::format("spec.listeners[{}].port", i),
-         fmt::format("must not be {}, which internal TLS uses. Choose another port", kReplicationPort)});
+    AddError(errors, fmt::format("spec.listeners[{}].port", i),
+             "must not be {}, which internal TLS uses. Choose another port", kReplicationPort);
   }
   CheckInternalTlsProperties(spec.config, errors);
-  for (FieldError& error :
-       CheckPodTemplate("spec.podTemplate", spec.pod_template, {{"inter-broker", kReplicationPort}}))
-    errors.push_back(std::move(error));
+  CheckPodTemplate("spec.podTemplate", spec.pod_template, {{"inter-broker", kReplicationPort}}, errors);
   return errors;
 }
 
 std::vector<FieldError> CheckWithoutInternalTls(const ClusterSpec& spec) {
   std::vector<FieldError> errors;
   if (spec.authorization) {
-    errors.push_back(
-        {"spec.authorization",
-         "requires internal TLS, because the nodes must prove who they are. Set spec.internalTls to true"});
+    AddError(
+        errors, "spec.authorization",
+        "requires internal TLS, because the nodes must prove who they are. Set spec.internalTls to true");
   }
   // The absence of any internal listener is a separate error.
   const bool any_internal = std::ranges::count(spec.listeners, ListenerType::kInternal, &Listener::type) > 0;
   if (any_internal && FirstPlaintextListener(spec) == nullptr) {
-    errors.push_back({"spec.listeners",
-                      "must include a listener of type Internal without tls and authentication, because the "
-                      "brokers connect through it. To secure all listeners, set spec.internalTls to true"});
+    AddError(errors, "spec.listeners",
+             "must include a listener of type Internal without tls and authentication, because the "
+             "brokers connect through it. To secure all listeners, set spec.internalTls to true");
   }
   return errors;
 }

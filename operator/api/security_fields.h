@@ -15,8 +15,8 @@ void DescribeListenerSecurity(FieldVisitor& v, Listener& listener);
 void DescribeSecurity(FieldVisitor& v, ClusterSpec& spec);
 void DescribeSecurityStatus(FieldVisitor& v, ClusterStatus& status);
 
-// Returns the errors in the security settings that do not depend on the state of the cluster.
-std::vector<FieldError> CheckSecurity(const ClusterSpec& spec);
+// Appends the errors in the security settings that do not depend on the state of the cluster.
+void CheckSecurity(const ClusterSpec& spec, std::vector<FieldError>& errors);
 // Returns the errors that `spec` has only if its nodes use internal TLS, or only if they do not. Decoding
 // applies them if spec.internalTls is set. Otherwise the reconciler decides which of them applies.
 std::vector<FieldError> CheckWithInternalTls(const ClusterSpec& spec);

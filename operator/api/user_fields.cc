@@ -182,40 +182,38 @@ void DescribeUserStatus(FieldVisitor& v, UserStatus& s) {
 void ValidateUserAcl(const UserAcl& acl, const std::string& path, std::vector<FieldError>& errors) {
   const bool of_cluster = acl.resource_type == UserAcl::ResourceType::kCluster;
   if (acl.resource_name.has_value() == of_cluster)
-    errors.push_back(
-        {path + ".resource.name", of_cluster ? "must be omitted for the cluster" : "is required"});
+    AddError(errors, path + ".resource.name", "{}",
+             of_cluster ? "must be omitted for the cluster" : "is required");
   if (acl.pattern_type == UserAcl::PatternType::kPrefix && (of_cluster || acl.resource_name == "*"))
-    errors.push_back({path + ".resource.patternType", "must be Literal for the cluster and for the name *"});
+    AddError(errors, path + ".resource.patternType", "must be Literal for the cluster and for the name *");
   const auto known = [](const std::string& operation) {
     return std::ranges::find(kUserAclOperations, operation) != kUserAclOperations.end();
   };
   if (acl.operations.empty() || !std::ranges::all_of(acl.operations, known))
-    errors.push_back(
-        {path + ".operations", fmt::format("must list some of {}", fmt::join(kUserAclOperations, ", "))});
+    AddError(errors, path + ".operations", "must list some of {}", fmt::join(kUserAclOperations, ", "));
   // A denial for a host name or a range would never match, and would therefore silently protect nothing.
   const bool is_ipv4 = acl.host.find_first_not_of("0123456789.") == std::string::npos &&
                        std::ranges::count(acl.host, '.') == 3;
   const bool is_ipv6 = acl.host.find_first_not_of("0123456789abcdef:") == std::string::npos &&
                        std::ranges::count(acl.host, ':') == 7 && acl.host.find("::") == std::string::npos;
   if (acl.host != "*" && !is_ipv4 && !is_ipv6)
-    errors.push_back({path + ".host", "must be * or one IP address, such as 10.0.0.1 or 0:0:0:0:0:0:0:1"});
+    AddError(errors, path + ".host", "must be * or one IP address, such as 10.0.0.1 or 0:0:0:0:0:0:0:1");
 }
 
 void ValidateUserAuthentication(std::string_view name, const UserAuthentication& a,
                                 std::vector<FieldError>& errors) {
   using enum UserAuthenticationType;
   if (a.username && a.type != kTlsExternal && a.type != kOAuth)
-    errors.push_back({"spec.authentication.username", "applies only to the types TLSExternal and OAuth"});
+    AddError(errors, "spec.authentication.username", "applies only to the types TLSExternal and OAuth");
   if (a.username && (a.username == "*" || a.username == "ANONYMOUS" || a.username->starts_with("User:") ||
                      std::ranges::any_of(*a.username, absl::ascii_iscntrl))) {
-    errors.push_back(
-        {"spec.authentication.username",
-         "must be the name of one user, without the prefix User: and without control characters"});
+    AddError(errors, "spec.authentication.username",
+             "must be the name of one user, without the prefix User: and without control characters");
   }
   if (a.password_secret && a.type != kScram)
-    errors.push_back({"spec.authentication.passwordSecret", "applies only to the type SCRAM"});
+    AddError(errors, "spec.authentication.passwordSecret", "applies only to the type SCRAM");
   if (a.type == kTls && name.size() > kMaxCommonNameBytes)
-    errors.push_back({"metadata.name", "must have at most 64 characters to fit into a certificate"});
+    AddError(errors, "metadata.name", "must have at most 64 characters to fit into a certificate");
 }
 
 }  // namespace
@@ -243,14 +241,13 @@ void Validate(std::string_view name, const UserSpec& spec, std::vector<FieldErro
   for (size_t i = 0; i < spec.acls.size(); ++i)
     ValidateUserAcl(spec.acls[i], fmt::format("spec.authorization.acls[{}]", i), errors);
   if (spec.quotas.controller_mutation_rate < 0)
-    errors.push_back({"spec.quotas.controllerMutationRate", "must not be negative"});
+    AddError(errors, "spec.quotas.controllerMutationRate", "must not be negative");
   for (const StringPairs* pairs : {&spec.secret_labels, &spec.secret_annotations}) {
     for (const auto& [key, value] : *pairs) {
       if (key.starts_with("dohle.dev/"))
-        errors.push_back({"spec.secretTemplate", "must not have keys that begin with dohle.dev/"});
+        AddError(errors, "spec.secretTemplate", "must not have keys that begin with dohle.dev/");
     }
   }
-  if (errors.size() > kMaxFieldErrors) errors.resize(kMaxFieldErrors);
 }
 
 }  // namespace dohle::api
