@@ -4,12 +4,13 @@
 
 #include <span>
 #include <string_view>
+#include <vector>
 
 namespace dohle::api {
 
 // A group of related properties.
 struct OwnedConfig {
-  std::span<const std::string_view> keys;
+  std::vector<std::string_view> keys;
   std::string_view advice;  // A sentence that tells the user what to use instead of these keys.
 };
 

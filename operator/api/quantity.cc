@@ -15,30 +15,20 @@ namespace {
 constexpr size_t kMaxDigits = 18;
 
 struct Suffix {
-  std::string_view text;
   int binary = 0;   // The suffix multiplies by 2^binary.
   int decimal = 0;  // The suffix multiplies by 10^decimal.
 };
-constexpr std::array<Suffix, 16> kSuffixes = {{{"", 0, 0},
-                                               {"n", 0, -9},
-                                               {"u", 0, -6},
-                                               {"m", 0, -3},
-                                               {"k", 0, 3},
-                                               {"M", 0, 6},
-                                               {"G", 0, 9},
-                                               {"T", 0, 12},
-                                               {"P", 0, 15},
-                                               {"E", 0, 18},
-                                               {"Ki", 10, 0},
-                                               {"Mi", 20, 0},
-                                               {"Gi", 30, 0},
-                                               {"Ti", 40, 0},
-                                               {"Pi", 50, 0},
-                                               {"Ei", 60, 0}}};
+// Each suffix is 1000 or 1024 times the previous one.
+constexpr std::string_view kDecimalSuffixes[] = {"n", "u", "m", "", "k", "M", "G", "T", "P", "E"};
+constexpr std::string_view kBinarySuffixes[] = {"", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"};
 
 std::optional<Suffix> ParseSuffix(std::string_view text) {
-  const auto known = std::ranges::find(kSuffixes, text, &Suffix::text);
-  if (known != kSuffixes.end()) return *known;
+  for (int i = 0; i < std::ssize(kDecimalSuffixes); ++i) {
+    if (text == kDecimalSuffixes[i]) return Suffix{.decimal = 3 * i - 9};
+  }
+  for (int i = 0; i < std::ssize(kBinarySuffixes); ++i) {
+    if (text == kBinarySuffixes[i]) return Suffix{.binary = 10 * i};
+  }
   if (text.front() != 'e' && text.front() != 'E') return std::nullopt;
   text.remove_prefix(1);
   if (text.starts_with('+')) text.remove_prefix(1);
@@ -111,13 +101,12 @@ std::optional<int64_t> ParseMilliQuantity(std::string_view text) {
 }
 
 std::string FormatQuantity(int64_t bytes) {
-  static constexpr std::array<const char*, 7> kUnits = {"", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"};
   size_t unit = 0;
-  while (bytes != 0 && bytes % 1024 == 0 && unit + 1 < kUnits.size()) {
+  while (bytes != 0 && bytes % 1024 == 0 && unit + 1 < std::size(kBinarySuffixes)) {
     bytes /= 1024;
     ++unit;
   }
-  return fmt::format("{}{}", bytes, kUnits[unit]);
+  return fmt::format("{}{}", bytes, kBinarySuffixes[unit]);
 }
 
 }  // namespace dohle::api
