@@ -296,12 +296,7 @@ std::vector<TopicRow> Operator::topics() const {
     TopicRow& row = rows.emplace_back(RowOf(name, topic->status));
     // Prefer the latest measurements, which are newer than the values in the status.
     const auto measured = parts_->measurements.Of(reconcile::KafkaKey(*topic), topic->KafkaName());
-    if (!measured || !row.ready.known()) continue;
-    row.bytes = measured->bytes;
-    row.bytes_in_per_second = measured->bytes_in_per_second;
-    row.bytes_out_per_second = measured->bytes_out_per_second;
-    row.records_in_per_second = measured->records_in_per_second;
-    row.largest_lag = measured->largest_lag;
+    if (measured && row.ready.known()) row.SetMetrics(*measured);
   }
   return rows;
 }

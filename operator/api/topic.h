@@ -87,7 +87,17 @@ struct TopicLag {
   int32_t idle_members = 0;  // The members that have no partition of any topic.
 };
 
-struct TopicStatus {
+// The measurements of a topic that appear in its status.
+struct TopicMetrics {
+  Observed<int64_t> bytes;
+  Observed<double> bytes_in_per_second, bytes_out_per_second, records_in_per_second;
+  std::optional<TopicLag> largest_lag;
+
+  // Replaces all measurements of a struct that includes them.
+  void SetMetrics(const TopicMetrics& metrics) { *this = metrics; }
+};
+
+struct TopicStatus : TopicMetrics {
   int64_t observed_generation = 0;
   std::vector<Condition> conditions;
   std::string cluster_id;  // The id of the Kafka cluster that the Topic's address last led to.
@@ -99,9 +109,6 @@ struct TopicStatus {
   // The last known shape of the topic, with which a lost topic is created again. Both are 0, and absent from
   // the JSON form, until the topic has been observed.
   int32_t partitions = 0, replicas = 0;
-  Observed<int64_t> bytes;
-  Observed<double> bytes_in_per_second, bytes_out_per_second, records_in_per_second;
-  std::optional<TopicLag> largest_lag;
   std::optional<AutoscalingStatus> autoscaling;
 };
 

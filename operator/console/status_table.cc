@@ -70,11 +70,7 @@ TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status) {
   row.ready = Ready(status.conditions);
   row.message = AttentionMessage(status.conditions);
   row.partitions = status.partitions;
-  row.bytes = status.bytes;
-  row.bytes_in_per_second = status.bytes_in_per_second;
-  row.bytes_out_per_second = status.bytes_out_per_second;
-  row.records_in_per_second = status.records_in_per_second;
-  row.largest_lag = status.largest_lag;
+  row.SetMetrics(status);
   return row;
 }
 

@@ -17,15 +17,12 @@ namespace dohle {
 
 // The displayed values of one Topic. The struct is small, because thousands of rows may be built twice a
 // second.
-struct TopicRow {
+struct TopicRow : api::TopicMetrics {
   std::string ns;
   std::string name;
   api::Observed<bool> ready;
   std::string message;     // The message of a condition that needs attention. It is usually empty.
   int32_t partitions = 0;  // It is 0 until the topic has been observed.
-  api::Observed<int64_t> bytes;
-  api::Observed<double> bytes_in_per_second, bytes_out_per_second, records_in_per_second;
-  std::optional<api::TopicLag> largest_lag;
 };
 // Builds the row of a Topic from its status. The row's name omits the namespace.
 TopicRow RowOf(const k8s::ObjectName& name, const api::TopicStatus& status);

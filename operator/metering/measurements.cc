@@ -222,8 +222,7 @@ reconcile::SampleRef Measurements::Sample(const std::string& key) const {
   return found == targets_.end() ? nullptr : found->second->sample;
 }
 
-std::optional<reconcile::TopicMetrics> Measurements::Of(const std::string& key,
-                                                        const std::string& topic) const {
+std::optional<api::TopicMetrics> Measurements::Of(const std::string& key, const std::string& topic) const {
   const Cluster* cluster = Find(key);
   if (cluster == nullptr) return std::nullopt;
   const ClusterMeter::Results& results = cluster->results();
@@ -232,7 +231,7 @@ std::optional<reconcile::TopicMetrics> Measurements::Of(const std::string& key,
   const bool consumed = lag != results.largest_lags.end();
   // The status keeps its previous figures rather than showing incomplete ones.
   if (!rates || !results.groups_known || (consumed && !lag->second)) return std::nullopt;
-  reconcile::TopicMetrics metrics;
+  api::TopicMetrics metrics;
   if (const auto bytes = results.stored_bytes.find(topic); bytes != results.stored_bytes.end()) {
     metrics.bytes = api::Observed(bytes->second);
   }

@@ -69,7 +69,7 @@ class Measurements {
 
   // Returns the measurements of a topic in the cluster of the target `key`, or nothing if they are unknown
   // or incomplete. While a cluster is unreachable, the last known lag and size remain in the result.
-  std::optional<reconcile::TopicMetrics> Of(const std::string& key, const std::string& topic) const;
+  std::optional<api::TopicMetrics> Of(const std::string& key, const std::string& topic) const;
   // Returns the latest lag in the cluster of the target `key`, or null if there is no measurement. The
   // snapshot may be old, because it is kept while the cluster is unreachable.
   std::shared_ptr<const kafka::lag::LagSnapshot> Lag(const std::string& key) const;

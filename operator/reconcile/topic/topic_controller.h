@@ -31,7 +31,7 @@ class TopicController : public ResourceController {
   struct Dependencies {
     ClusterLookup locate;
     // Returns the measurements of a topic, or nullopt if there are none yet. This callback is optional.
-    std::function<std::optional<TopicMetrics>(const std::string& key, const std::string& topic)> metrics;
+    std::function<std::optional<api::TopicMetrics>(const std::string& key, const std::string& topic)> metrics;
     // Returns the autoscaler's decision for a topic, if there is one. This callback is optional.
     std::function<std::optional<TopicScaling>(const std::string& key, const std::string& topic)> scaling;
     CopyPermits* copies = nullptr;  // If it is null, copying replicas is always allowed.

@@ -11,12 +11,8 @@ void SetReady(TopicDecision& decision, const TopicInput& input, const ObservedCl
               std::string_view cause, std::string message) {
   decision.status.topic_name = input.resource->KafkaName();
   std::vector<api::Condition>& conditions = decision.status.conditions;
-  api::Condition condition;
-  condition.type = "Ready";
-  condition.status = ready ? "True" : "False";
-  condition.reason = std::string(cause);
-  condition.message = std::move(message);
-  condition.observed_generation = input.resource->meta.generation;
+  api::Condition condition{"Ready", ready ? "True" : "False", std::string(cause), std::move(message),
+                           input.resource->meta.generation};
   api::SetCondition(conditions, condition, observed.now_ms);
   if (cause == topic_reason::kReplicasChanging) {
     condition.type = kProgressingCondition;
@@ -40,9 +36,7 @@ void WithdrawUnsupportedClaims(TopicDecision& decision, const TopicInput& input,
   const KafkaCluster& cluster = observed.cluster;
   const auto unwritable = cluster.unwritable_topics.find(input.resource->KafkaName());
   if (!observed.available() && !IsReady(status)) {
-    status.bytes = {};
-    status.bytes_in_per_second = status.bytes_out_per_second = status.records_in_per_second = {};
-    status.largest_lag.reset();
+    status.SetMetrics({});
     if (!cluster.outage || status.topic_id.empty() || ready->reason != topic_reason::kClusterNotReady) return;
     ready->status = api::kUnknown;
     ready->message = cluster.message;

@@ -97,13 +97,6 @@ struct ObservedCluster {
   bool available() const { return cluster.state == KafkaCluster::State::kReady && observe_status.ok(); }
 };
 
-// The measurements of a topic that appear in its status.
-struct TopicMetrics {
-  api::Observed<int64_t> bytes;
-  api::Observed<double> bytes_in_per_second, bytes_out_per_second, records_in_per_second;
-  std::optional<api::TopicLag> largest_lag;
-};
-
 // The state of one Topic and its Kafka topic. The pointers are borrowed for the duration of a call.
 struct TopicInput {
   const TopicResource* resource = nullptr;
@@ -117,7 +110,7 @@ struct TopicInput {
   const kafka::client::TopicConfigs* configs = nullptr;  // Null if they were not read this time.
   const ObservedReplication* replication = nullptr;      // Null if it was not read this time.
   bool creation_unconfirmed = false;                     // A request to create the topic got no response.
-  std::optional<TopicMetrics> metrics;                   // Unset if nothing has been measured yet.
+  std::optional<api::TopicMetrics> metrics;              // Unset if nothing has been measured yet.
   std::optional<TopicScaling> scaling;                   // Unset if autoscaling is off or has no data yet.
 };
 

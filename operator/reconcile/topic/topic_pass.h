@@ -27,7 +27,7 @@ struct TopicInputs {
   // (see ResyncInterval()), which limits the total work of the operator.
   size_t total_topics = 0;
   // Returns the measurements of a topic, if there are any.
-  std::function<std::optional<TopicMetrics>(const std::string& topic)> metrics;
+  std::function<std::optional<api::TopicMetrics>(const std::string& topic)> metrics;
   // Returns the autoscaler's decision for a topic, if there is one.
   std::function<std::optional<TopicScaling>(const std::string& topic)> scaling;
   // Returns true if the replicas of all these topics may be copied now. It is called in each pass until it

@@ -46,15 +46,6 @@ void RecordDeletionPolicy(const api::TopicSpec& spec, api::TopicStatus& status) 
   }
 }
 
-void Measure(TopicDecision& decision, const TopicInput& input) {
-  if (!input.metrics) return;
-  decision.status.bytes = input.metrics->bytes;
-  decision.status.bytes_in_per_second = input.metrics->bytes_in_per_second;
-  decision.status.bytes_out_per_second = input.metrics->bytes_out_per_second;
-  decision.status.records_in_per_second = input.metrics->records_in_per_second;
-  decision.status.largest_lag = input.metrics->largest_lag;
-}
-
 void DecideConflict(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
   // A restored status may name this Topic as the owner too. Clearing the id ends that.
   decision.status = {};
@@ -317,7 +308,7 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
                       (spec.adoption_policy == api::AdoptionPolicy::kRefuse || input.ownership.successor);
   status.partitions = topic.partitions;
   status.replicas = input.replication == nullptr ? topic.replicas : input.replication->min_replicas;
-  Measure(decision, input);
+  if (input.metrics) status.SetMetrics(*input.metrics);
   ReportScaling(decision, input, observed);
   const int32_t desired = DesiredPartitions(spec, input.scaling);
   if (topic.partitions < desired) Grow(decision, input, desired);
