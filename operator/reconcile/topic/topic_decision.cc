@@ -24,7 +24,7 @@ void SetReady(TopicDecision& decision, const TopicInput& input, const ObservedCl
 
 void ReportNotReady(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
                     std::string_view cause, std::string message) {
-  if (ReadyReason(*input.status) != cause) decision.events.push_back({true, std::string(cause), message});
+  if (ReadyReason(*input.status) != cause) decision.Warn(cause, "{}", message);
   SetReady(decision, input, observed, false, cause, std::move(message));
 }
 

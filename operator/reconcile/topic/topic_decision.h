@@ -137,6 +137,16 @@ struct TopicDecision {
   // If set, the Topic is reconciled again after this time even if nothing changes.
   std::optional<absl::Duration> requeue_after;
 
+  // These two add an event with a formatted note.
+  template <typename... Args>
+  void Inform(std::string_view reason, fmt::format_string<Args...> note, Args&&... args) {
+    events.push_back({false, std::string(reason), fmt::format(note, std::forward<Args>(args)...)});
+  }
+  template <typename... Args>
+  void Warn(std::string_view reason, fmt::format_string<Args...> note, Args&&... args) {
+    events.push_back({true, std::string(reason), fmt::format(note, std::forward<Args>(args)...)});
+  }
+
   // Returns true if the decision creates, grows, reconfigures or deletes the topic. A change of `replicas`
   // does not count.
   bool has_actions() const { return create || grow || alter || remove; }

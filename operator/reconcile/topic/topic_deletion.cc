@@ -13,8 +13,7 @@ namespace {
 // Lets a deleted Topic go without deleting its topic, and explains why in a warning.
 void LeaveTopic(TopicDecision& decision, const TopicInput& input, std::string_view event, std::string cause) {
   DropFinalizer(decision, input);
-  decision.events.push_back({true, std::string(event),
-                             fmt::format("Did not delete topic {}: {}", input.resource->KafkaName(), cause)});
+  decision.Warn(event, "Did not delete topic {}: {}", input.resource->KafkaName(), cause);
 }
 
 int32_t GraceSecondsOf(const api::TopicSpec& spec) {
@@ -32,10 +31,9 @@ void ScheduleDeletion(TopicDecision& decision, const TopicInput& input, const Ob
     deletion.topic.status.cluster_id = observed.cluster_id;
   }
   DropFinalizer(decision, input);
-  decision.events.push_back(
-      {true, "TopicDeletionScheduled",
-       fmt::format("Topic {} and its records will be deleted after {}. To keep them, apply the Topic again.",
-                   resource.KafkaName(), k8s::FormatTime(deletion.delete_after_ms))});
+  decision.Warn("TopicDeletionScheduled",
+                "Topic {} and its records will be deleted after {}. To keep them, apply the Topic again.",
+                resource.KafkaName(), k8s::FormatTime(deletion.delete_after_ms));
   decision.schedule = std::make_shared<const PendingDeletion>(std::move(deletion));
 }
 
@@ -89,8 +87,7 @@ TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& obs
   } else {
     if (input.topic != nullptr) decision.remove = input.topic->id;
     DropFinalizer(decision, input);
-    decision.events.push_back(
-        {false, "TopicDeleted", fmt::format("Deleted topic {}.", input.resource->KafkaName())});
+    decision.Inform("TopicDeleted", "Deleted topic {}.", input.resource->KafkaName());
   }
   if (decision.remove) {
     // A deletion cannot be undone, so it must never hit a topic that is retained or that others rely on.

@@ -80,9 +80,8 @@ void CancelDeletion(TopicDecision& decision, const TopicInput& input) {
   decision.status.topic_id = deleted.topic_id;
   decision.status.origin = deleted.origin;
   decision.requeue_after = absl::ZeroDuration();
-  decision.events.push_back(
-      {false, "TopicDeletionCancelled",
-       fmt::format("Cancelled the deletion of topic {}.", input.resource->KafkaName())});
+  decision.Inform("TopicDeletionCancelled", "Cancelled the deletion of topic {}.",
+                  input.resource->KafkaName());
 }
 
 void DecideCreation(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
@@ -132,13 +131,11 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Obse
   const kafka::client::TopicConfigs kept(status.kept_config.begin(), status.kept_config.end());
   for (auto& pair : PlanTopicConfig(spec.config, kept, {}).kept) topic.configs.push_back(std::move(pair));
   if (had_topic) {
-    decision.events.push_back(
-        {true, "TopicRecreated",
-         fmt::format("Topic {} was deleted outside the operator. Created it again, empty.", topic.name)});
+    decision.Warn("TopicRecreated", "Topic {} was deleted outside the operator. Created it again, empty.",
+                  topic.name);
   } else {
-    decision.events.push_back(
-        {false, "TopicCreated",
-         fmt::format("Created topic {} with {}.", topic.name, CountText(topic.partitions, "partition"))});
+    decision.Inform("TopicCreated", "Created topic {} with {}.", topic.name,
+                    CountText(topic.partitions, "partition"));
   }
 }
 
@@ -176,17 +173,15 @@ bool Adopt(TopicDecision& decision, const TopicInput& input, const ObservedClust
   // An announcement does not prove who created the topic. In doubt it counts as adopted, which retains it.
   decision.status.origin = created ? api::TopicOrigin::kCreated : api::TopicOrigin::kAdopted;
   if (created) {
-    decision.events.push_back({false, "TopicCreated", fmt::format("Created topic {}.", name)});
+    decision.Inform("TopicCreated", "Created topic {}.", name);
   } else if (had_topic) {
-    decision.events.push_back(
-        {true, "TopicReplaced",
-         fmt::format("Topic {} was deleted and created again outside the operator. Adopted the new topic.",
-                     name)});
+    decision.Warn("TopicReplaced",
+                  "Topic {} was deleted and created again outside the operator. Adopted the new topic.",
+                  name);
   } else {
     const bool retained = EffectiveDeletionPolicy(resource.spec, decision.status) == DeletionPolicy::kRetain;
-    decision.events.push_back({false, "TopicAdopted",
-                               fmt::format("Adopted the existing topic {}. Deleting this Topic will {} it.",
-                                           name, retained ? "retain" : "delete")});
+    decision.Inform("TopicAdopted", "Adopted the existing topic {}. Deleting this Topic will {} it.", name,
+                    retained ? "retain" : "delete");
   }
   return true;
 }
@@ -205,8 +200,7 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Obser
       PlanTopicConfig(input.resource->spec.config, *input.configs, observed.inherited_config);
   const api::StringPairs& known = input.status->kept_config;
   if (!std::includes(known.begin(), known.end(), plan.kept.begin(), plan.kept.end()))
-    decision.events.push_back(
-        {true, std::string(reason::kRetentionKept), DescribeKeptConfig(name, plan.kept)});
+    decision.Warn(reason::kRetentionKept, "{}", DescribeKeptConfig(name, plan.kept));
   decision.status.kept_config = std::move(plan.kept);
   if (plan.changes.empty()) return;
   const std::string changes = absl::StrJoin(plan.changes, ", ", [](std::string* text, const auto& change) {
@@ -214,13 +208,10 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Obser
         change.second ? fmt::format("set {}={}", change.first, *change.second) : "removed " + change.first;
   });
   if (WasSettled(input)) {
-    decision.events.push_back(
-        {true, "ConfigDriftCorrected",
-         fmt::format("The configuration of topic {} differed from the spec. Restored it: {}.", name,
-                     changes)});
+    decision.Warn("ConfigDriftCorrected",
+                  "The configuration of topic {} differed from the spec. Restored it: {}.", name, changes);
   } else {
-    decision.events.push_back(
-        {false, "ConfigChanged", fmt::format("Changed the configuration of topic {}: {}.", name, changes)});
+    decision.Inform("ConfigChanged", "Changed the configuration of topic {}: {}.", name, changes);
   }
   decision.alter = {name, std::move(plan.changes)};
 }
@@ -234,7 +225,7 @@ void Grow(TopicDecision& decision, const TopicInput& input, int32_t desired) {
       fmt::format("Grew topic {} from {} to {} partitions.", resource.KafkaName(), current, desired);
   if (desired > resource.spec.MinPartitions() && decision.status.autoscaling)
     note += " " + decision.status.autoscaling->message;
-  decision.events.push_back({false, "PartitionsGrown", std::move(note)});
+  decision.Inform("PartitionsGrown", "{}", note);
 }
 
 void ReportScaling(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
@@ -242,9 +233,8 @@ void ReportScaling(TopicDecision& decision, const TopicInput& input, const Obser
   status = ScalingStatus(input.resource->spec, input.status->autoscaling, input.scaling, observed.now_ms);
   if (!status || !IsGrowthBlocked(*status)) return;
   if (input.status->autoscaling && input.status->autoscaling->reason == status->reason) return;
-  decision.events.push_back(
-      {true, "PartitionsNotGrown",
-       fmt::format("Did not add partitions to topic {}. {}", input.resource->KafkaName(), status->message)});
+  decision.Warn("PartitionsNotGrown", "Did not add partitions to topic {}. {}", input.resource->KafkaName(),
+                status->message);
 }
 
 // Returns true if the user lowered spec.replicas. Surplus replicas of any other origin, such as an adoption
@@ -269,26 +259,21 @@ bool DecideReplicas(TopicDecision& decision, const TopicInput& input, const Obse
       .desired_brokers = observed.cluster.brokers,
       .brokers_arriving = observed.brokers_arriving,
       .elapsed_ms = progress == nullptr ? 0 : observed.now_ms - progress->last_transition_time_ms};
-  ReplicationDecision replication_decision =
+  ReplicationDecision replication =
       DecideReplication(input.resource->KafkaName(), request, *input.replication);
   const bool was_changing = IsChangingReplicas(*input.status);
-  if (replication_decision.reason.empty()) {
-    if (was_changing)
-      decision.events.push_back({false, "ReplicasChanged", std::move(replication_decision.message)});
+  if (replication.reason.empty()) {
+    if (was_changing) decision.Inform("ReplicasChanged", "{}", replication.message);
     return false;
   }
-  if (replication_decision.reason == reason::kTooFewBrokers) {
-    ReportNotReady(decision, input, observed, replication_decision.reason,
-                   std::move(replication_decision.message));
+  if (replication.reason == reason::kTooFewBrokers) {
+    ReportNotReady(decision, input, observed, replication.reason, std::move(replication.message));
     return true;
   }
-  decision.replicas = replication_decision.change;
-  if (replication_decision.change || observed.brokers_arriving) decision.requeue_after = kReplicationPoll;
-  if (replication_decision.change && !was_changing)
-    decision.events.push_back(
-        {false, std::string(replication_decision.reason), replication_decision.message});
-  SetReady(decision, input, observed, true, replication_decision.reason,
-           std::move(replication_decision.message));
+  decision.replicas = replication.change;
+  if (replication.change || observed.brokers_arriving) decision.requeue_after = kReplicationPoll;
+  if (replication.change && !was_changing) decision.Inform(replication.reason, "{}", replication.message);
+  SetReady(decision, input, observed, true, replication.reason, std::move(replication.message));
   return true;
 }
 
@@ -448,7 +433,7 @@ void ReportBlocked(TopicDecision& decision, const TopicInput& input, const Obser
       fmt::format("Cannot change the replicas of topic {} yet: {}.", input.resource->KafkaName(), cause);
   // Following the default is briefly blocked whenever a new broker starts, which does not deserve a warning.
   if (input.resource->spec.replicas && ReadyReason(*input.status) != reason::kReplicasBlocked)
-    decision.events.push_back({true, std::string(reason::kReplicasBlocked), message});
+    decision.Warn(reason::kReplicasBlocked, "{}", message);
   SetReady(decision, input, observed, true, reason::kReplicasBlocked, message);
 }
 

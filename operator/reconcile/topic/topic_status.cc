@@ -32,17 +32,12 @@ std::string_view ReadyReason(const api::TopicStatus& status) {
 }
 
 api::DeletionPolicy EffectiveDeletionPolicy(const api::TopicSpec& spec, const api::TopicStatus& status) {
-  if (spec.deletion_policy) return *spec.deletion_policy;
-  const bool deletes =
-      status.origin == api::TopicOrigin::kCreated && status.deletion_policy != api::DeletionPolicy::kRetain;
-  return deletes ? api::DeletionPolicy::kDelete : api::DeletionPolicy::kRetain;
+  if (status.origin == api::TopicOrigin::kCreated) return DeletionPolicyAsCreator(spec, status);
+  return spec.deletion_policy.value_or(api::DeletionPolicy::kRetain);
 }
 
 api::DeletionPolicy DeletionPolicyAsCreator(const api::TopicSpec& spec, const api::TopicStatus& status) {
-  api::TopicStatus created;
-  created.deletion_policy = status.deletion_policy;
-  created.origin = api::TopicOrigin::kCreated;
-  return EffectiveDeletionPolicy(spec, created);
+  return spec.deletion_policy.value_or(status.deletion_policy.value_or(api::DeletionPolicy::kDelete));
 }
 
 bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
