@@ -244,9 +244,7 @@ env::Task<Status> Operator::Start() {
   routes.push_back({"/readyz", [this]() -> env::Task<http::HttpResponse> { return Readiness(); }});
   routes.push_back({"/metrics", [this]() -> env::Task<http::HttpResponse> { return Metrics(); },
                     http::RouteCost::kExpensive});
-  auto http = http::HttpServer::Listen(p.env, p.options.http, std::move(routes));
-  if (!http.ok()) co_return http.status();
-  p.http = std::move(*http);
+  DOHLE_CO_ASSIGN_OR_RETURN(p.http, http::HttpServer::Listen(p.env, p.options.http, std::move(routes)));
   for (ResourceController* controller : p.controllers) controller->Watch(p.stop);
   if (p.election) env::Spawn(p.executor, p.Elect(p.electing.Take()));
   env::Spawn(p.executor, p.recorder.Run());

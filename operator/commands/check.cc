@@ -33,10 +33,9 @@ env::Task<StatusOr<std::string>> CheckReady(env::Env* env, env::Endpoint endpoin
 }
 
 env::Task<StatusOr<std::string>> CheckTopics(kafka::client::TopicAdmin* admin, std::string names) {
-  const auto topics = co_await admin->ListTopics();
-  if (!topics.ok()) co_return topics.status();
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await admin->ListTopics());
   std::vector<std::string_view> missing = NonEmptyParts(names);
-  for (const auto& topic : *topics) {
+  for (const auto& topic : topics) {
     const bool led = std::all_of(topic.partitions.begin(), topic.partitions.end(),
                                  [](const auto& partition) { return partition.leader != kNoNode; });
     if (led) std::erase(missing, topic.name);
@@ -45,7 +44,7 @@ env::Task<StatusOr<std::string>> CheckTopics(kafka::client::TopicAdmin* admin, s
     co_return MakeStatus(StatusCode::kUnavailable,
                          "topic {} does not exist or has a partition without a leader", missing[0]);
   }
-  co_return fmt::format("The cluster serves {} topics.\n", topics->size());
+  co_return fmt::format("The cluster serves {} topics.\n", topics.size());
 }
 
 StatusOr<std::unique_ptr<env::Transport>> TransportForCheck(env::Env& env, const OperatorCommand& command) {
@@ -72,9 +71,8 @@ env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command
   const auto endpoints =
       kafka::client::ParseBootstrapServers(ready ? command.check_ready : command.check_bootstrap);
   if (!endpoints.ok()) co_return endpoints.status();
-  const auto transport = TransportForCheck(*env, command);
-  if (!transport.ok()) co_return transport.status();
-  kafka::client::ClusterClient client(**transport, *env->executors[0], *endpoints, {});
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto transport, TransportForCheck(*env, command));
+  kafka::client::ClusterClient client(*transport, *env->executors[0], *endpoints, {});
   kafka::client::TopicAdmin admin(client);
   const env::MonotonicTime deadline = env->clock.Now() + kCheckTimeout;
   StatusOr<std::string> line = MakeStatus(StatusCode::kUnavailable, "the check did not run");

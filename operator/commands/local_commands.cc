@@ -48,13 +48,12 @@ env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory)
         StatusCode::kUnavailable,
         "no operator is running for this directory. Start one with `dohle-operator --local DIR`");
   }
-  const auto endpoints = kafka::client::ParseBootstrapServers(*address);
-  if (!endpoints.ok()) co_return endpoints.status();
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto endpoints, kafka::client::ParseBootstrapServers(*address));
   http::HttpGetOptions options;
   options.timeout = absl::Seconds(10);
   options.max_body_bytes = kMaxObjectsBytes;
   const StatusOr<http::HttpClientResponse> response =
-      co_await http::HttpGet(env->transport, *env->executors[0], endpoints->front(), "/objects", options);
+      co_await http::HttpGet(env->transport, *env->executors[0], endpoints.front(), "/objects", options);
   if (!response.ok()) {
     co_return MakeStatus(StatusCode::kUnavailable, "the operator at {} does not respond: {}", *address,
                          Message(response.status()));

@@ -223,11 +223,10 @@ env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
   const PodDependencies needs = DependenciesOf(*pod->object);
   for (const std::string& claim : needs.claims) {
     const ObjectName name{pod->name.ns, claim};
-    const StatusOr<Json> found = co_await client_.Get(k8s::kPersistentVolumeClaims, name);
-    if (!found.ok()) co_return found.status();
-    if (IsDeleting(*found) && !pod->begun)
+    DOHLE_CO_ASSIGN_OR_RETURN(const Json found, co_await client_.Get(k8s::kPersistentVolumeClaims, name));
+    if (IsDeleting(found) && !pod->begun)
       co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is being deleted", claim);
-    if (k8s::FindString(*found, "status.phase") != "Bound")
+    if (k8s::FindString(found, "status.phase") != "Bound")
       co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is not bound yet", claim);
   }
   std::map<std::string, Json> maps;

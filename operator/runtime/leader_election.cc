@@ -91,13 +91,12 @@ env::Task<Status> LeaderElection::Write(Action action, k8s::Json object) {
   env::Task<StatusOr<k8s::Json>> request =
       action == Action::kCreate ? client_.Create(k8s::kLeases, std::move(object))
                                 : client_.Replace(k8s::kLeases, std::move(object), k8s::Subresource::kNone);
-  const StatusOr<k8s::Json> written =
-      co_await env::WithTimeout(election_.limits().request(), std::move(request));
-  if (!written.ok()) co_return written.status();
+  DOHLE_CO_ASSIGN_OR_RETURN(const k8s::Json written,
+                            co_await env::WithTimeout(election_.limits().request(), std::move(request)));
   // The work that was refused during a lapse of the leadership must be started again.
   NotifyIfChanged();
   election_.Succeeded(began);
-  held_ = std::make_shared<const k8s::Json>(*written);
+  held_ = std::make_shared<const k8s::Json>(written);
   co_return OkStatus();
 }
 

@@ -90,9 +90,7 @@ env::Task<Status> Reflector::FollowWatch() {
   options.ns = scope_.ns;
   options.selector = scope_.selector;
   options.resource_version = resource_version_;
-  StatusOr<std::unique_ptr<k8s::Watch>> started = co_await client_.StartWatch(scope_.resource, options);
-  if (!started.ok()) co_return started.status();
-  watch_ = std::move(*started);
+  DOHLE_CO_ASSIGN_OR_RETURN(watch_, co_await client_.StartWatch(scope_.resource, options));
   // Interrupt() may have been called while the watch was being opened.
   if (interrupted_) watch_->Close();
   Status ended = OkStatus();

@@ -14,10 +14,9 @@ env::Task<StatusOr<std::string>> FetchVersion(env::Transport* transport, env::Ex
                                               std::string pod_ip) {
   const env::Endpoint endpoint{std::move(pod_ip), static_cast<uint16_t>(api::kMetricsPort)};
   const http::HttpGetOptions options;
-  const StatusOr<http::HttpClientResponse> response =
-      co_await http::HttpGet(*transport, *executor, endpoint, "/version", options);
-  if (!response.ok()) co_return response.status();
-  co_return ParseVersionResponse(*response);
+  DOHLE_CO_ASSIGN_OR_RETURN(const http::HttpClientResponse response,
+                            co_await http::HttpGet(*transport, *executor, endpoint, "/version", options));
+  co_return ParseVersionResponse(response);
 }
 
 }  // namespace

@@ -95,9 +95,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     co_return std::nullopt;
   }
   cluster = std::make_shared<const ClusterResource>(WithExistingSettings(*cluster, live));
-  const StatusOr<bool> prepared = co_await Prepare(cluster, &live);
-  if (!prepared.ok()) co_return prepared.status();
-  if (!*prepared) co_return std::optional(kClusterPoll);
+  DOHLE_CO_ASSIGN_OR_RETURN(const bool prepared, co_await Prepare(cluster, &live));
+  if (!prepared) co_return std::optional(kClusterPoll);
   // A paused Cluster needs the field too, because the scale subresource reads it.
   if (cluster->brokers_omitted && cluster->errors.empty()) {
     const Status stored = co_await WriteBrokerCount(&context_.client, cluster);

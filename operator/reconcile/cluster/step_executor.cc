@@ -150,8 +150,7 @@ env::Task<Status> StepExecutor::ExecuteStep(const ClusterResource& cluster, cons
   }
   DOHLE_CHECK(step.deletion() != nullptr);
   if (step.restart() != nullptr) {
-    const Status prepared = co_await PrepareRestart(bootstrap, *step.restart());
-    DOHLE_CO_RETURN_IF_ERROR(prepared);
+    DOHLE_CO_RETURN_IF_ERROR(co_await PrepareRestart(bootstrap, *step.restart()));
   }
   co_return co_await Delete(*step.deletion());
 }
@@ -161,8 +160,7 @@ env::Task<Status> StepExecutor::Apply(const ClusterResource& cluster, const Appl
     const Status free = co_await CheckNameIsFree(cluster, apply);
     if (absl::IsAlreadyExists(free)) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(free);
-    const Status mountable = co_await CheckPodSecrets(&dependencies_.client, apply.body);
-    DOHLE_CO_RETURN_IF_ERROR(mountable);
+    DOHLE_CO_RETURN_IF_ERROR(co_await CheckPodSecrets(&dependencies_.client, apply.body));
   }
   k8s::Client& client = dependencies_.client;
   env::Task<StatusOr<k8s::Json>> request =
@@ -212,10 +210,8 @@ env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, 
 env::Task<Status> StepExecutor::PrepareRestart(const KafkaAddress& bootstrap, const RestartNode& restart) {
   // Validate the new Pod before requesting the permit, because a permit blocks the restart of other nodes.
   if (restart.replacement != nullptr) {
-    const Status tried = co_await DryRunPod(&dependencies_.client, restart.replacement);
-    DOHLE_CO_RETURN_IF_ERROR(tried);
-    const Status mountable = co_await CheckPodSecrets(&dependencies_.client, restart.replacement);
-    DOHLE_CO_RETURN_IF_ERROR(mountable);
+    DOHLE_CO_RETURN_IF_ERROR(co_await DryRunPod(&dependencies_.client, restart.replacement));
+    DOHLE_CO_RETURN_IF_ERROR(co_await CheckPodSecrets(&dependencies_.client, restart.replacement));
   }
   if (!restart.permit) co_return OkStatus();
   const KafkaAction permit = *restart.permit;

@@ -141,23 +141,19 @@ Topology TopologyOf(const client::ClusterDescription& cluster,
 
 env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap) {
   DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> kafka, clusters_.Get(bootstrap));
-  const auto description = co_await kafka->cluster_admin.DescribeCluster();
-  if (!description.ok()) co_return description.status();
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto description, co_await kafka->cluster_admin.DescribeCluster());
   const auto quorum = co_await kafka->cluster_admin.DescribeQuorum();
   if (absl::IsPermissionDenied(quorum.status())) co_return quorum.status();
   if (!quorum.ok())
     co_return MakeStatus(quorum.status().code(), "{}: {}", kNoQuorumLeader, Message(quorum.status()));
   if (quorum->leader == kNoNode) co_return MakeStatus(StatusCode::kUnavailable, "{}", kNoQuorumLeader);
-  const auto reassignments = co_await kafka->cluster_admin.ListReassignments();
-  if (!reassignments.ok()) co_return reassignments.status();
-  const auto topics = co_await kafka->admin.ListTopics();
-  if (!topics.ok()) co_return topics.status();
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto reassignments, co_await kafka->cluster_admin.ListReassignments());
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await kafka->admin.ListTopics());
   // Log directory sizes are optional. The rest of the topology is valid without them.
   const client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
-  Topology topology = TopologyOf(*description, *topics, *reassignments, *quorum, dirs);
+  Topology topology = TopologyOf(description, topics, reassignments, *quorum, dirs);
   if (WantsTopicConfigs(topology)) {
-    const Status added = co_await AddTopicConfigs(kafka->cluster_admin, &topology);
-    if (!added.ok()) co_return added;
+    DOHLE_CO_RETURN_IF_ERROR(co_await AddTopicConfigs(kafka->cluster_admin, &topology));
   }
   auto defaults = co_await kafka->cluster_admin.DescribeBrokerDefaults();
   if (defaults.ok()) topology.broker_defaults = *std::move(defaults);

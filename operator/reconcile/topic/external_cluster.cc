@@ -89,9 +89,8 @@ env::Task<StatusOr<ClientSecurity>> ExternalCluster::ReadSecurity() {
   ClientSecurity security;
   security.tls = tls_.has_value();
   if (tls_ && tls_->ca_secret_name) {
-    const StatusOr<k8s::Json> secret = co_await ReadSecret(*tls_->ca_secret_name);
-    if (!secret.ok()) co_return secret.status();
-    security.trusted_certificates = k8s::DecodedSecretData(*secret)["ca.crt"];
+    DOHLE_CO_ASSIGN_OR_RETURN(const k8s::Json secret, co_await ReadSecret(*tls_->ca_secret_name));
+    security.trusted_certificates = k8s::DecodedSecretData(secret)["ca.crt"];
     if (security.trusted_certificates.empty()) {
       co_return MakeStatus(StatusCode::kFailedPrecondition,
                            "The Secret {} does not exist, or lacks the key ca.crt.", *tls_->ca_secret_name);
@@ -101,16 +100,15 @@ env::Task<StatusOr<ClientSecurity>> ExternalCluster::ReadSecurity() {
   // A Topic that is being deleted acts despite an invalid spec, so the validation alone does not suffice.
   if (authentication_->NeedsTls() && !tls_)
     co_return absl::FailedPreconditionError("This type of spec.authentication requires spec.tls.");
-  const StatusOr<k8s::Json> secret = co_await ReadSecret(authentication_->secret_name);
-  if (!secret.ok()) co_return secret.status();
+  DOHLE_CO_ASSIGN_OR_RETURN(const k8s::Json secret, co_await ReadSecret(authentication_->secret_name));
   // One message covers both cases, so that a Topic does not reveal which Secrets exist.
-  if (!IsMeantForServers(*secret, cluster_.bootstrap)) {
+  if (!IsMeantForServers(secret, cluster_.bootstrap)) {
     co_return MakeStatus(StatusCode::kFailedPrecondition,
                          "The Secret {0} does not exist, or does not permit these servers. To permit them, "
                          "run: kubectl annotate secret {0} -n {1} --overwrite {2}={3}",
                          authentication_->secret_name, ns_, kBootstrapServersAnnotation, cluster_.bootstrap);
   }
-  DOHLE_CO_RETURN_IF_ERROR(ReadClientCredentials(*authentication_, *secret, security));
+  DOHLE_CO_RETURN_IF_ERROR(ReadClientCredentials(*authentication_, secret, security));
   co_return security;
 }
 

@@ -33,8 +33,7 @@ env::Task<Status> DeletedUsers::DeleteSecrets(const std::vector<UserRef>* users)
       return user->meta.uid != entry.uid && user->mark.owner == entry.owner;
     };
     if (std::ranges::none_of(*users, is_restored)) {
-      const Status deleted = co_await secrets_.Delete(entry.secret, entry.name, entry.owner);
-      DOHLE_CO_RETURN_IF_ERROR(deleted);
+      DOHLE_CO_RETURN_IF_ERROR(co_await secrets_.Delete(entry.secret, entry.name, entry.owner));
     }
     deliberate_.pop_back();
   }

@@ -107,12 +107,8 @@ env::Task<Status> ObserveAccess(SecurityAdmin* admin, UserSnapshot* snapshot) {
   } else if (kafka::client::KafkaError(acls.status()) != kafka::ErrorCode::kSecurityDisabled) {
     co_return acls.status();
   }
-  auto quotas = co_await admin->DescribeUserQuotas();
-  if (!quotas.ok()) co_return quotas.status();
-  snapshot->quotas = *std::move(quotas);
-  auto scram = co_await admin->DescribeScramUsers();
-  if (!scram.ok()) co_return scram.status();
-  snapshot->scram = *std::move(scram);
+  DOHLE_CO_ASSIGN_OR_RETURN(snapshot->quotas, co_await admin->DescribeUserQuotas());
+  DOHLE_CO_ASSIGN_OR_RETURN(snapshot->scram, co_await admin->DescribeScramUsers());
   co_return OkStatus();
 }
 

@@ -33,9 +33,8 @@ UserProblem OutageProblem(const UserCluster& cluster) {
 // Without internal TLS, nothing proves who listens at a Pod's address. If that address has passed to another
 // Cluster, a pass would revoke all Users of that Cluster and give this Cluster's Users access to it.
 env::Task<Status> CheckUserClusterId(kafka::client::ClusterClient* client, std::string expected) {
-  const StatusOr<kafka::client::ClusterView> view = co_await client->RefreshView();
-  if (!view.ok()) co_return view.status();
-  if (view->cluster_id == expected) co_return OkStatus();
+  DOHLE_CO_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, co_await client->RefreshView());
+  if (view.cluster_id == expected) co_return OkStatus();
   co_return absl::UnavailableError("the broker at the Cluster's address belongs to another cluster");
 }
 
@@ -83,11 +82,10 @@ env::Task<runtime::Reconciled> UserReconciler::ObserveAndConverge(UserCluster cl
     if (users.empty() && pending_revocations_ == 0) co_return std::nullopt;
     co_return kUserRetryDelay;
   }
-  const StatusOr<std::shared_ptr<KafkaClient>> client = kafka_.Get(*cluster.address);
-  if (!client.ok()) co_return client.status();
-  SecurityAdmin admin((*client)->client);
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> client, kafka_.Get(*cluster.address));
+  SecurityAdmin admin(client->client);
   UserSnapshot snapshot;
-  Status observed = co_await CheckUserClusterId(&(*client)->client, cluster.cluster_id);
+  Status observed = co_await CheckUserClusterId(&client->client, cluster.cluster_id);
   if (observed.ok()) {
     auto records = co_await admin.DescribeUserRecords();
     observed = records.status();

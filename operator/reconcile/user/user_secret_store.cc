@@ -73,15 +73,13 @@ env::Task<StatusOr<UserSecretStore::Stored>> UserSecretStore::Read(k8s::ObjectNa
   const StatusOr<k8s::Json> object = co_await api_.Get(k8s::kSecrets, std::move(name));
   if (absl::IsNotFound(object.status())) co_return Stored();
   if (!object.ok()) co_return object.status();
-  StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*object);
-  if (!meta.ok()) co_return meta.status();
-  co_return Stored{*std::move(meta), k8s::DecodedSecretData(*object)};
+  DOHLE_CO_ASSIGN_OR_RETURN(k8s::ObjectMeta meta, k8s::ReadMeta(*object));
+  co_return Stored{std::move(meta), k8s::DecodedSecretData(*object)};
 }
 
 env::Task<StatusOr<std::string>> UserSecretStore::OwnerOf(UserRef user) {
-  const StatusOr<Stored> stored = co_await Read(user->SecretName());
-  if (!stored.ok()) co_return stored.status();
-  co_return CredentialOwner(stored->meta, user->meta.name.name);
+  DOHLE_CO_ASSIGN_OR_RETURN(const Stored stored, co_await Read(user->SecretName()));
+  co_return CredentialOwner(stored.meta, user->meta.name.name);
 }
 
 env::Task<Status> UserSecretStore::Delete(k8s::ObjectName secret, std::string user, std::string owner) {
@@ -116,8 +114,7 @@ env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncOrFail(UserRef user, C
   const bool owned = !owner.empty();
   // The credentials of a deleted User with the same name must not be reused.
   if (owned && (!user->needs_secret() || owner != mark.owner)) {
-    const Status deleted = co_await Delete(user->SecretName(), user->meta.name.name, owner);
-    DOHLE_CO_RETURN_IF_ERROR(deleted);
+    DOHLE_CO_RETURN_IF_ERROR(co_await Delete(user->SecretName(), user->meta.name.name, owner));
     *stored = Stored();
   }
   if (!user->needs_secret()) co_return UserSecretState();
@@ -144,15 +141,14 @@ env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncPassword(UserRef user,
   std::optional<std::string> given;
   if (const std::optional<api::PasswordSecret>& reference = user->spec.authentication.password_secret) {
     k8s::ObjectName name{user->meta.name.ns, reference->name};
-    StatusOr<Stored> source = co_await Read(std::move(name));
-    if (!source.ok()) co_return source.status();
+    DOHLE_CO_ASSIGN_OR_RETURN(Stored source, co_await Read(std::move(name)));
     // One message covers both cases, so that it does not reveal which Secrets exist.
-    if (source->meta.Label(api::kUserPasswordLabel) != "true") {
+    if (source.meta.Label(api::kUserPasswordLabel) != "true") {
       co_return SecretProblem(user_reason::kInvalidPasswordSecret,
                               fmt::format("The Secret {} does not exist or lacks the label {}=true.",
                                           reference->name, api::kUserPasswordLabel));
     }
-    given = source->data[reference->key];
+    given = source.data[reference->key];
     if (!IsUsablePassword(*given)) {
       co_return SecretProblem(
           user_reason::kInvalidPasswordSecret,
@@ -163,9 +159,7 @@ env::Task<StatusOr<UserSecretState>> UserSecretStore::SyncPassword(UserRef user,
   }
   UserSecretData data = PasswordSecretData(*user, given, stored->data);
   UserSecretState state{.password = data[kUserPasswordKey]};
-  StatusOr<std::string> version = co_await Write(user, stored, mark, std::move(data));
-  if (!version.ok()) co_return version.status();
-  state.password_version = *std::move(version);
+  DOHLE_CO_ASSIGN_OR_RETURN(state.password_version, co_await Write(user, stored, mark, std::move(data)));
   co_return state;
 }
 
@@ -218,9 +212,8 @@ env::Task<StatusOr<std::string>> UserSecretStore::Write(UserRef user, const Stor
     written = co_await api_.Create(k8s::kSecrets, std::move(object));
   }
   if (!written.ok()) co_return written.status();
-  const StatusOr<k8s::ObjectMeta> meta = k8s::ReadMeta(*written);
-  if (!meta.ok()) co_return meta.status();
-  co_return SecretVersion(*meta);
+  DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta meta, k8s::ReadMeta(*written));
+  co_return SecretVersion(meta);
 }
 
 }  // namespace dohle::reconcile
