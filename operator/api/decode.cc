@@ -54,19 +54,11 @@ bool FitsInt64(const Json& value) {
   return value.is_number_integer();
 }
 
-// Converts a string, number or boolean to a string, so that 3 and "3" mean the same. Returns false for any
-// other value.
-bool ScalarText(const Json& value, std::string& text) {
-  if (value.is_string()) {
-    text = value.get_ref<const std::string&>();
-  } else if (value.is_boolean() || FitsInt64(value)) {
-    text = value.dump();
-  } else if (value.is_number()) {
-    text = FormatConfigNumber(value.get<double>());
-  } else {
-    return false;
-  }
-  return true;
+// Converts a string, number or boolean to a string, so that 3 and "3" mean the same.
+std::string ScalarText(const Json& value) {
+  if (value.is_string()) return value.get<std::string>();
+  return value.is_number() && !FitsInt64(value) ? FormatConfigNumber(value.get<double>())
+                                                : k8s::WriteJson(value);
 }
 
 // Reads JSON into the values that it visits.
@@ -90,10 +82,10 @@ class Reader : public FieldVisitor {
     if (!FitsInt64(*json)) return ReportWrongType(field, "an integer", *json);
     const auto read = json->get<int64_t>();
     if (field.minimum && read < *field.minimum) {
-      return ReportError(field, fmt::format("must be at least {}, not {}", *field.minimum, read));
+      return ReportError(field, "must be at least {}, not {}", *field.minimum, read);
     }
     if (field.maximum && read > *field.maximum) {
-      return ReportError(field, fmt::format("must be at most {}, not {}", *field.maximum, read));
+      return ReportError(field, "must be at most {}, not {}", *field.maximum, read);
     }
     value = read;
   }
@@ -109,17 +101,15 @@ class Reader : public FieldVisitor {
     const Json* json = FindField(field);
     if (json == nullptr) return;
     const bool accepts_integers = field.form != nullptr && field.form->max_integer > 0;
-    std::string text;
     if (!json->is_string() && !(accepts_integers && json->is_number()))
       return ReportWrongType(field, accepts_integers ? "a string or an integer" : "a string", *json);
-    ScalarText(*json, text);
+    std::string text = ScalarText(*json);
     if (text.size() < field.min_length) return ReportError(field, "must not be empty");
     if (field.max_length != 0 && text.size() > field.max_length) {
-      return ReportError(
-          field, fmt::format("must have at most {} characters, not {}", field.max_length, text.size()));
+      return ReportError(field, "must have at most {} characters, not {}", field.max_length, text.size());
     }
     if (field.form != nullptr && !field.form->matches(text)) {
-      return ReportError(field, fmt::format("{}, not \"{}\"", field.form->message, Abbreviate(text)));
+      return ReportError(field, "{}, not \"{}\"", field.form->message, Abbreviate(text));
     }
     value = std::move(text);
   }
@@ -140,8 +130,7 @@ class Reader : public FieldVisitor {
     const std::string_view text = json->get_ref<const std::string&>();
     const auto found = std::find(names.begin(), names.end(), text);
     if (found == names.end()) {
-      return ReportError(
-          field, fmt::format("must be one of {}, not \"{}\"", fmt::join(names, ", "), Abbreviate(text)));
+      return ReportError(field, "must be one of {}, not \"{}\"", fmt::join(names, ", "), Abbreviate(text));
     }
     index = static_cast<size_t>(found - names.begin());
   }
@@ -155,18 +144,15 @@ class Reader : public FieldVisitor {
     for (const auto& [key, item] : json->items()) {
       // The API server drops a null from a map of strings, but it stores a null in a map of untyped values.
       if (item.is_null()) continue;
-      std::string text;
       const std::string path = PathOf(fmt::format("{}[\"{}\"]", field.name, Abbreviate(key)));
-      if ((!field.accepts_any_scalar && !item.is_string()) || !ScalarText(item, text)) {
-        ReportErrorAt(path,
-                      fmt::format("must be {}, not {}",
-                                  field.accepts_any_scalar ? "a string, a number or a boolean" : "a string",
-                                  KindOf(item)));
+      if (field.accepts_any_scalar ? !item.is_primitive() : !item.is_string()) {
+        AddError(errors_, path, "must be {}, not {}",
+                 field.accepts_any_scalar ? "a string, a number or a boolean" : "a string", KindOf(item));
         continue;
       }
+      std::string text = ScalarText(item);
       if (text.size() > kMaxPairBytes) {
-        ReportErrorAt(path,
-                      fmt::format("must have at most {} characters, not {}", kMaxPairBytes, text.size()));
+        AddError(errors_, path, "must have at most {} characters, not {}", kMaxPairBytes, text.size());
         continue;
       }
       pairs.emplace_back(key, std::move(text));
@@ -184,9 +170,9 @@ class Reader : public FieldVisitor {
     }
     if (list && !WithinItems(field, json->size(), "items")) return;
     if (!DepthAtMost(*json, kMaxRawDepth)) return ReportError(field, "is nested too deeply");
-    std::string text = json->dump(-1, ' ', false, Json::error_handler_t::replace);
+    std::string text = k8s::WriteJson(*json);
     if (text.size() > kMaxRawBytes) {
-      return ReportError(field, fmt::format("is longer than {} characters", kMaxRawBytes));
+      return ReportError(field, "is longer than {} characters", kMaxRawBytes);
     }
     value = std::move(text);
   }
@@ -211,7 +197,7 @@ class Reader : public FieldVisitor {
       const std::string path = PathOf(fmt::format("{}[{}]", field.name, i));
       const Json& item = (*json)[i];
       if (!item.is_object()) {
-        ReportErrorAt(path, fmt::format("must be an object, not {}", KindOf(item)));
+        AddError(errors_, path, "must be an object, not {}", KindOf(item));
         continue;
       }
       Reader reader(item, path, unknown_, errors_);
@@ -228,9 +214,8 @@ class Reader : public FieldVisitor {
     for (const auto& [key, value] : object_.items()) {
       if (std::find(visited_.begin(), visited_.end(), key) != visited_.end()) continue;
       const std::string_view nearest = NearestName(key, visited_);
-      ReportErrorAt(PathOf(Abbreviate(key)),
-                    nearest.empty() ? "is not a known field"
-                                    : fmt::format("is not a known field. Did you mean {}?", nearest));
+      AddError(errors_, PathOf(Abbreviate(key)), "is not a known field{}",
+               nearest.empty() ? "" : fmt::format(". Did you mean {}?", nearest));
     }
   }
 
@@ -249,29 +234,20 @@ class Reader : public FieldVisitor {
     return path_.empty() ? std::string(field) : fmt::format("{}.{}", path_, field);
   }
 
-  void ReportError(const Field& field, std::string message) {
-    ReportErrorAt(PathOf(field.name), std::move(message));
-  }
-
-  void ReportErrorAt(std::string path, std::string message) {
-    if (errors_.size() < kMaxFieldErrors) errors_.push_back({std::move(path), std::move(message)});
+  template <typename... Args>
+  void ReportError(const Field& field, fmt::format_string<Args...> format, Args&&... args) {
+    AddError(errors_, PathOf(field.name), format, std::forward<Args>(args)...);
   }
 
   void ReportWrongType(const Field& field, std::string_view wanted, const Json& got) {
-    ReportError(field, fmt::format("must be {}, not {}", wanted, KindOf(got)));
+    ReportError(field, "must be {}, not {}", wanted, KindOf(got));
   }
 
   bool WithinItems(const Field& field, size_t size, std::string_view item_noun) {
     const size_t max_count = field.max_items == 0 ? kMaxListItems : field.max_items;
-    if (size < field.min_items) {
-      ReportError(field, fmt::format("must have at least {} {}", field.min_items, item_noun));
-      return false;
-    }
-    if (size > max_count) {
-      ReportError(field, fmt::format("must have at most {} {}, not {}", max_count, item_noun, size));
-      return false;
-    }
-    return true;
+    if (size < field.min_items) ReportError(field, "must have at least {} {}", field.min_items, item_noun);
+    if (size > max_count) ReportError(field, "must have at most {} {}, not {}", max_count, item_noun, size);
+    return size >= field.min_items && size <= max_count;
   }
 
   void CheckKeys(const Field& field, const Json& items) {
@@ -281,8 +257,8 @@ class Reader : public FieldVisitor {
       const auto key = items[i].find(field.list_key);
       if (key == items[i].end() || key->is_structured()) continue;
       if (std::find(seen.begin(), seen.end(), *key) != seen.end()) {
-        ReportErrorAt(PathOf(fmt::format("{}[{}].{}", field.name, i, field.list_key)),
-                      "is already used by another item, but must be unique");
+        AddError(errors_, PathOf(fmt::format("{}[{}].{}", field.name, i, field.list_key)),
+                 "is already used by another item, but must be unique");
       }
       seen.push_back(*key);
     }
@@ -325,11 +301,8 @@ std::string ToString(const std::vector<FieldError>& errors) {
 }
 
 std::vector<FieldError> DecodeFields(const Json& object, const BoundFields& fields, UnknownFields unknown) {
+  if (!object.is_object()) return {FieldError{"", "the resource must be a JSON object"}};
   std::vector<FieldError> errors;
-  if (!object.is_object()) {
-    errors.push_back({"", "the resource must be a JSON object"});
-    return errors;
-  }
   Reader reader(object, "", unknown, errors);
   fields(reader);
   return errors;
