@@ -31,40 +31,25 @@ class LineReader {
  public:
   explicit LineReader(const env::File& file) : file_(file) {}
 
-  // Reads the next line without its newline, and sets `*whole` if it had one. Returns false at the end.
-  StatusOr<bool> Next(std::string_view* line, bool* whole) {
+  // Returns the next line with its newline, which only the last line can lack. The result is empty at the end of
+  // the file, and it is valid until the next call.
+  StatusOr<std::string_view> Next() {
     size_t end = text_.find('\n', begin_);
     while (end == std::string::npos) {
-      text_.erase(0, begin_);
-      begin_ = 0;
-      const size_t searched = text_.size();
-      DOHLE_ASSIGN_OR_RETURN(const bool more, ReadMore());
-      if (!more) break;
-      end = text_.find('\n', searched);
+      text_.erase(0, std::exchange(begin_, 0));
+      const size_t had = text_.size();
+      text_.resize(had + kPieceBytes);
+      DOHLE_ASSIGN_OR_RETURN(const size_t got, file_.ReadAt(position_, text_.data() + had, kPieceBytes));
+      text_.resize(had + got);
+      position_ += got;
+      if (got == 0) break;
+      end = text_.find('\n', had);
     }
-    *whole = end != std::string::npos;
-    *line = std::string_view(text_).substr(begin_, *whole ? end - begin_ : std::string::npos);
-    begin_ += line->size() + (*whole ? 1 : 0);
-    return *whole || !line->empty();
-  }
-  // Returns true if the line that Next() returned last is the final one. That line remains valid.
-  StatusOr<bool> AtEnd() const {
-    if (begin_ < text_.size()) return false;
-    char next = 0;
-    DOHLE_ASSIGN_OR_RETURN(const size_t got, file_.ReadAt(position_, &next, 1));
-    return got == 0;
+    const size_t first = std::exchange(begin_, end == std::string::npos ? text_.size() : end + 1);
+    return std::string_view(text_).substr(first, begin_ - first);
   }
 
  private:
-  StatusOr<bool> ReadMore() {
-    const size_t had = text_.size();
-    text_.resize(had + kPieceBytes);
-    DOHLE_ASSIGN_OR_RETURN(const size_t got, file_.ReadAt(position_, text_.data() + had, kPieceBytes));
-    text_.resize(had + got);
-    position_ += got;
-    return got > 0;
-  }
-
   const env::File& file_;
   uint64_t position_ = 0;  // The file offset of the next read.
   std::string text_;
@@ -98,30 +83,22 @@ StatusOr<std::unique_ptr<ObjectLog>> ObjectLog::Open(env::FileSystem& file_syste
   }
   LineReader lines(*log->file_);
   for (int64_t number = 1;; ++number) {
-    std::string_view line;
-    bool whole = false;
-    DOHLE_ASSIGN_OR_RETURN(const bool more, lines.Next(&line, &whole));
-    if (!more) break;
-    StatusOr<Json> record = ParseLine(line);
-    DOHLE_ASSIGN_OR_RETURN(const bool last, lines.AtEnd());
-    if (!whole || (!record.ok() && last)) {
+    DOHLE_ASSIGN_OR_RETURN(const std::string_view line, lines.Next());
+    if (line.empty()) break;
+    const StatusOr<Json> record = ParseLine(line.substr(0, line.size() - 1));
+    if (!line.ends_with('\n') || (!record.ok() && log->bytes_ + line.size() == size)) {
       log::Warning("store",
                    "The log {} ends with the incomplete line {}, because the operator stopped while writing "
                    "it. That change is lost.",
                    log->path_, number);
       break;
     }
-    const size_t length = line.size() + 1;
-    if (record.ok()) {
-      Status replayed = replay(*record);
-      if (!replayed.ok()) record = replayed;
-    }
-    if (!record.ok()) {
+    if (const Status replayed = record.ok() ? replay(*record) : record.status(); !replayed.ok()) {
       return MakeStatus(StatusCode::kDataLoss,
                         "{}: line {} is damaged: {}. Remove the line to continue without that change",
-                        log->path_, number, Message(record.status()));
+                        log->path_, number, Message(replayed));
     }
-    log->bytes_ += length;
+    log->bytes_ += line.size();
   }
   DOHLE_RETURN_IF_ERROR(log->file_->Truncate(log->bytes_));
   log->rewritten_bytes_ = log->bytes_;
