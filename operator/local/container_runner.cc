@@ -206,10 +206,7 @@ env::Task<void> ContainerRunner::ProbeLoop(std::shared_ptr<ContainerRunner> self
 
 bool ContainerRunner::HandleProbeResult(const std::shared_ptr<RunState>& run, ProbeKind kind, bool success) {
   if (kind == ProbeKind::kReadiness) {
-    if (ready_ != success) {
-      ready_ = success;
-      on_change_();
-    }
+    if (std::exchange(ready_, success) != success) on_change_();
     return true;
   }
   if (!success) {
@@ -239,17 +236,10 @@ Json ContainerRunner::StatusJson() const {
   Json status = {
       {"name", settings_.plan.name}, {"image", settings_.plan.image}, {"imageID", ""}, {"ready", ready()},
       {"started", started_},         {"restartCount", restarts_}};
-  switch (state_) {
-    case State::kRunning:
-      status["state"] = {{"running", {{"startedAt", k8s::FormatTime(started_ms_)}}}};
-      break;
-    case State::kWaiting:
-      status["state"] = {{"waiting", {{"reason", reason_}, {"message", message_}}}};
-      break;
-    case State::kTerminated:
-      status["state"] = {{"terminated", TerminatedJson()}};
-      break;
-  }
+  Json& state = status["state"];
+  if (state_ == State::kRunning) state["running"] = {{"startedAt", k8s::FormatTime(started_ms_)}};
+  if (state_ == State::kWaiting) state["waiting"] = {{"reason", reason_}, {"message", message_}};
+  if (state_ == State::kTerminated) state["terminated"] = TerminatedJson();
   if (has_ended_before_ && state_ != State::kTerminated)
     status["lastState"] = {{"terminated", TerminatedJson()}};
   return status;

@@ -4,6 +4,7 @@
 #include <functional>
 #include <nlohmann/json.hpp>
 
+#include <map>
 #include "absl/strings/ascii.h"
 #include "lib/base/crc32c.h"
 #include "lib/env/file_system.h"
@@ -109,7 +110,7 @@ class Planner {
                                "supported in local mode");
     }
     plan_.directories.push_back(directory);
-    volumes_.emplace_back(name, directory);
+    volumes_.emplace(name, directory);
     return OkStatus();
   }
 
@@ -133,10 +134,10 @@ class Planner {
   Status PlanDownwardApi(const Json& volume, const std::string& directory, const std::string& path) {
     for (const Json& item : k8s::FindList(volume, "downwardAPI.items")) {
       const std::string file = k8s::FindString(item, "path");
-      std::string value;
-      if (!IsSafeName(file) || !FieldOf(k8s::FindString(item, "fieldRef.fieldPath"), value))
+      const std::optional<std::string> value = FieldOf(k8s::FindString(item, "fieldRef.fieldPath"));
+      if (!IsSafeName(file) || !value)
         return InvalidFieldError(path + ".items", "local mode does not support the item " + file);
-      plan_.files.emplace_back(env::JoinPath(directory, file), std::move(value));
+      plan_.files.emplace_back(env::JoinPath(directory, file), *value);
     }
     return OkStatus();
   }
@@ -236,8 +237,7 @@ class Planner {
     for (size_t i = 0; i < list.size(); ++i) {
       const std::string name = k8s::FindString(list[i], "name");
       std::string mount_path = k8s::FindString(list[i], "mountPath");
-      const auto volume = std::find_if(volumes_.begin(), volumes_.end(),
-                                       [&](const auto& candidate) { return candidate.first == name; });
+      const auto volume = volumes_.find(name);
       const std::string field = fmt::format("{}.volumeMounts[{}]", path, i);
       if (volume == volumes_.end())
         return InvalidFieldError(field + ".name", "must name a volume of the Pod");
@@ -266,39 +266,32 @@ class Planner {
       const std::string field = fmt::format("{}.env[{}]", path, i);
       if (name.empty() || name.find('=') != std::string::npos)
         return InvalidFieldError(field + ".name", "must be a valid name");
-      std::string value = ExpandVariables(k8s::FindString(list[i], "value"), environment);
-      if (k8s::Find(list[i], "valueFrom") != nullptr) {
-        const std::string reference = k8s::FindString(list[i], "valueFrom.fieldRef.fieldPath");
-        if (!FieldOf(reference, value))
-          return InvalidFieldError(field + ".valueFrom",
-                                   "local mode does not support this source: " + reference);
-      }
-      environment.emplace_back(name, std::move(value));
+      const std::string reference = k8s::FindString(list[i], "valueFrom.fieldRef.fieldPath");
+      std::optional<std::string> value = ExpandVariables(k8s::FindString(list[i], "value"), environment);
+      if (list[i].contains("valueFrom")) value = FieldOf(reference);
+      if (!value)
+        return InvalidFieldError(field + ".valueFrom",
+                                 "local mode does not support this source: " + reference);
+      environment.emplace_back(name, *value);
     }
     return environment;
   }
 
-  bool FieldOf(const std::string& reference, std::string& value) const {
-    if (reference == "status.podIP") {
-      value = pod_context_.pod_ip;
-    } else if (reference == "status.hostIP") {
-      value = pod_context_.host_ip;
-    } else if (reference == "spec.nodeName") {
-      value = pod_context_.node_name;
-    } else if (reference == "metadata.name" || reference == "metadata.namespace" ||
-               reference == "metadata.uid" || reference == "spec.serviceAccountName") {
-      value = k8s::FindString(pod_, reference);
-    } else {
-      for (const std::string_view map : {"metadata.labels", "metadata.annotations"}) {
-        const std::string prefix = std::string(map) + "['";
-        if (!reference.starts_with(prefix) || !reference.ends_with("']")) continue;
-        const std::string key = reference.substr(prefix.size(), reference.size() - prefix.size() - 2);
-        value = MapEntry(pod_, map, key).value_or("");
-        return true;
-      }
-      return false;
+  // Returns the value of a fieldRef, or nothing if the field is not supported.
+  std::optional<std::string> FieldOf(const std::string& reference) const {
+    if (reference == "status.podIP") return pod_context_.pod_ip;
+    if (reference == "status.hostIP") return pod_context_.host_ip;
+    if (reference == "spec.nodeName") return pod_context_.node_name;
+    if (reference == "metadata.name" || reference == "metadata.namespace" || reference == "metadata.uid" ||
+        reference == "spec.serviceAccountName")
+      return k8s::FindString(pod_, reference);
+    for (const std::string_view map : {"metadata.labels", "metadata.annotations"}) {
+      const std::string prefix = std::string(map) + "['";
+      if (!reference.starts_with(prefix) || !reference.ends_with("']")) continue;
+      const std::string key = reference.substr(prefix.size(), reference.size() - prefix.size() - 2);
+      return MapEntry(pod_, map, key).value_or("");
     }
-    return true;
+    return std::nullopt;
   }
 
   static StatusOr<uint16_t> PortOf(const Json* port, const Json& container, const std::string& path) {
@@ -343,8 +336,8 @@ class Planner {
   const PodContext& pod_context_;
   const k8s::ObjectName name_;
   const std::string directory_;
-  const std::string domain_;  // The suffix ".NAMESPACE.svc" of DNS names.
-  Pairs volumes_;             // The name and the directory of each volume.
+  const std::string domain_;                    // The suffix ".NAMESPACE.svc" of DNS names.
+  std::map<std::string, std::string> volumes_;  // The directory of each volume, by its name.
   std::vector<Mount> secret_mounts_;
   PodPlan plan_;
 };

@@ -60,10 +60,9 @@ struct ServiceProxy::Relay {
   }
 };
 
-ServiceProxy::ServiceProxy(env::Env& env, env::Executor& executor, k8s::Client& client, std::string host)
+ServiceProxy::ServiceProxy(env::Env& env, env::Executor& executor, k8s::Client& client)
     : env_(env),
       executor_(executor),
-      host_(std::move(host)),
       services_(client, env.random, k8s::kServices, [this](const auto&, const auto&) { OnService(); }),
       pods_(client, env.random, k8s::kPods, [](const auto&, const auto&) {}) {}
 
@@ -80,7 +79,7 @@ void ServiceProxy::Stop() {
   services_.Stop();
   pods_.Stop();
   listeners_.clear();
-  for (const auto& [id, weak] : relays_) {
+  for (const auto& weak : relays_) {
     if (const auto relay = weak.lock()) relay->Close();
   }
 }
@@ -127,7 +126,7 @@ void ServiceProxy::Listen() {
   for (const auto& [port, wanted] : wanted_) {
     if (listeners_.contains(port)) continue;
     env::Executor* const executors[] = {&executor_};
-    const env::Endpoint endpoint{host_, port};
+    const env::Endpoint endpoint{"127.0.0.1", port};
     auto listener = env_.transport.Listen(endpoint, executors,
                                           [this, at = port](std::unique_ptr<env::Connection> connection) {
                                             Accept(at, std::move(connection));
@@ -159,11 +158,11 @@ std::optional<env::Endpoint> ServiceProxy::Choose(const Wanted& wanted) {
 }
 
 void ServiceProxy::Accept(uint16_t port, std::unique_ptr<env::Connection> connection) {
-  std::erase_if(relays_, [](const auto& entry) { return entry.second.expired(); });
+  std::erase_if(relays_, [](const auto& weak) { return weak.expired(); });
   if (stop_.stopped() || relays_.size() >= kMaxProxiedConnections) return;
   auto relay = std::make_shared<Relay>();
   relay->client = std::move(connection);
-  relays_[next_relay_++] = relay;
+  relays_.push_back(relay);
   env::Spawn(executor_, Serve(port, std::move(relay)));
 }
 

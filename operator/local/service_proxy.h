@@ -31,8 +31,8 @@ inline constexpr absl::Duration kListenRetryDelay = absl::Seconds(1);
 
 class ServiceProxy {
  public:
-  // `env`, `executor` and `client` must outlive this object. `host` is the address to listen on.
-  ServiceProxy(env::Env& env, env::Executor& executor, k8s::Client& client, std::string host = "127.0.0.1");
+  // `env`, `executor` and `client` must outlive this object. It listens only on 127.0.0.1.
+  ServiceProxy(env::Env& env, env::Executor& executor, k8s::Client& client);
   ~ServiceProxy();
 
   // Watches the Services until Stop(). Call it only once, on `executor`. This object must outlive the
@@ -65,13 +65,11 @@ class ServiceProxy {
 
   env::Env& env_;
   env::Executor& executor_;
-  const std::string host_;
   ObjectFollower services_;
   ObjectFollower pods_;
   std::map<uint16_t, Wanted> wanted_;
   std::map<uint16_t, std::unique_ptr<env::Listener>> listeners_;
-  std::map<uint64_t, std::weak_ptr<Relay>> relays_;
-  uint64_t next_relay_ = 0;
+  std::vector<std::weak_ptr<Relay>> relays_;
   uint64_t turn_ = 0;
   std::vector<std::string> contended_;  // The errors about ports that another Service has claimed.
   std::vector<std::string> errors_;
