@@ -108,43 +108,34 @@ std::string StatusTable(const TableInput& input) {
   return text;
 }
 
-void ChangedLines::Add(const std::string& what, const std::string& text, std::vector<std::string>& lines) {
-  const Reported now{std::hash<std::string>()(text), !text.empty(), generation_};
-  const auto [reported, is_new] = reported_.try_emplace(what, now);
-  if (!is_new && reported->second.fingerprint == now.fingerprint) {
-    reported->second.generation = generation_;
-    return;
-  }
-  reported->second = now;
-  lines.push_back(text.empty() ? what : what + " is " + text);
-}
-
 std::vector<std::string> ChangedLines::Update(const TableInput& input) {
-  ++generation_;
+  StringMap<Reported> before = std::exchange(reported_, {});
   std::vector<std::string> lines;
-  for (const std::string& error : input.errors) Add(error, "", lines);
+  const auto add = [&](const std::string& what, const std::string& text) {
+    const Reported now{std::hash<std::string>()(text), !text.empty()};
+    if (!reported_.emplace(what, now).second) return;
+    const auto old = before.extract(what);
+    if (old.empty() || old.mapped().fingerprint != now.fingerprint)
+      lines.push_back(text.empty() ? what : what + " is " + text);
+  };
+  for (const std::string& error : input.errors) add(error, "");
   for (const auto& [name, status] : input.clusters) {
     const std::string message = AttentionMessage(status.conditions);
-    Add("Cluster " + LoggedName(name.ns, name.name),
+    add("Cluster " + LoggedName(name.ns, name.name),
         api::PhaseName(status.phase) +
             (status.phase == api::ClusterPhase::kReady ? " and accepts clients at " + Bootstrap(status)
                                                        : "") +
-            (message.empty() ? "" : ": " + message),
-        lines);
+            (message.empty() ? "" : ": " + message));
   }
   for (const TopicRow& topic : input.topics) {
-    Add("Topic " + LoggedName(topic.ns, topic.name),
+    add("Topic " + LoggedName(topic.ns, topic.name),
         (topic.ready == api::Observed(true) ? fmt::format("ready with {} partitions", topic.partitions)
                                             : "not ready") +
-            (topic.message.empty() ? "" : ": " + topic.message),
-        lines);
+            (topic.message.empty() ? "" : ": " + topic.message));
   }
   std::vector<std::string> gone;
-  for (auto it = reported_.begin(); it != reported_.end();) {
-    const auto reported = it++;
-    if (reported->second.generation == generation_) continue;
-    if (reported->second.is_resource) gone.push_back(reported->first + " was deleted");
-    reported_.erase(reported);
+  for (const auto& [what, old] : before) {
+    if (old.is_resource) gone.push_back(what + " was deleted");
   }
   std::sort(gone.begin(), gone.end());
   lines.insert(lines.end(), gone.begin(), gone.end());

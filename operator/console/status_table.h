@@ -51,13 +51,9 @@ class ChangedLines {
   struct Reported {
     size_t fingerprint = 0;  // The hash of the last reported description.
     bool is_resource = false;
-    // The number of the last call in which the entry was present.
-    uint64_t generation = 0;
   };
-  void Add(const std::string& what, const std::string& text, std::vector<std::string>& lines);
 
   StringMap<Reported> reported_;
-  uint64_t generation_ = 0;
 };
 
 }  // namespace dohle
