@@ -3,6 +3,8 @@
 #include <charconv>
 #include <vector>
 
+#include <fmt/ranges.h>
+#include <algorithm>
 #include "lib/base/command_line.h"
 
 namespace dohle {
@@ -30,10 +32,10 @@ StatusOr<uint16_t> ParsePort(std::string_view text) {
   return port;
 }
 
-StatusOr<bool> ParseSwitch(std::string_view flag, std::string_view text) {
-  if (text == "true") return true;
-  if (text == "false") return false;
-  return MakeStatus(StatusCode::kInvalidArgument, "{} must be true or false, not \"{}\"", flag, text);
+Status CheckChoice(std::string_view flag, std::string_view text, std::vector<std::string_view> choices) {
+  if (std::ranges::count(choices, text) > 0) return OkStatus();
+  return MakeStatus(StatusCode::kInvalidArgument, "{} must be {} or {}, not \"{}\"", flag,
+                    fmt::join(choices.begin(), choices.end() - 1, ", "), choices.back(), text);
 }
 
 // Leaves `duration` unchanged if the flag was not given.
@@ -59,19 +61,6 @@ StatusOr<runtime::ElectionTimeouts> ParseElection(const std::optional<std::strin
   if (limits.renew_deadline <= 2 * limits.retry)
     return cli::UsageError(kProgram, "--lease-renew-deadline must exceed twice --lease-retry-period");
   return limits;
-}
-
-Status CheckLogOptions(const OperatorCommand& command) {
-  const std::string& level = command.log_level;
-  if (level != "debug" && level != "info" && level != "warn" && level != "warning" && level != "error") {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "--log-level must be debug, info, warn or error, not \"{}\"", level);
-  }
-  if (command.log_format != "text" && command.log_format != "json") {
-    return MakeStatus(StatusCode::kInvalidArgument, "--log-format must be text or json, not \"{}\"",
-                      command.log_format);
-  }
-  return OkStatus();
 }
 
 Status CheckSecurityOptions(const OperatorCommand& command) {
@@ -164,15 +153,16 @@ StatusOr<OperatorCommand> ParseOperatorCommand(std::span<const char* const> argu
   if (port) {
     DOHLE_ASSIGN_OR_RETURN(command.metrics_port, ParsePort(*port));
   }
-  DOHLE_ASSIGN_OR_RETURN(command.partition_metrics, ParseSwitch("--partition-metrics", partition_metrics));
+  DOHLE_RETURN_IF_ERROR(CheckChoice("--partition-metrics", partition_metrics, {"true", "false"}));
+  command.partition_metrics = partition_metrics == "true";
+  DOHLE_RETURN_IF_ERROR(CheckChoice("--user-ids", user_ids, {"Fixed", "Platform"}));
   command.platform_user_ids = user_ids == "Platform";
-  if (!command.platform_user_ids && user_ids != "Fixed")
-    return MakeStatus(StatusCode::kInvalidArgument, "--user-ids must be Fixed or Platform, not \"{}\"",
-                      user_ids);
   command.bootstrap_servers_namespaces = allowed_namespaces.value_or(command.local_directory ? "*" : "");
   if (!command.check_ca_file.empty() || !command.check_certificate_file.empty()) command.check_tls = true;
   DOHLE_RETURN_IF_ERROR(CheckSecurityOptions(command));
-  DOHLE_RETURN_IF_ERROR(CheckLogOptions(command));
+  if (command.log_level != "warning")  // This is another spelling of "warn".
+    DOHLE_RETURN_IF_ERROR(CheckChoice("--log-level", command.log_level, {"debug", "info", "warn", "error"}));
+  DOHLE_RETURN_IF_ERROR(CheckChoice("--log-format", command.log_format, {"text", "json"}));
   if (!parsed.words.empty()) DOHLE_RETURN_IF_ERROR(SetAction(parsed.words, command));
   return command;
 }

@@ -106,10 +106,8 @@ StatusOr<std::string> Description(const Json& objects, const std::string& kind, 
 std::set<std::string> Described(const std::vector<local::YamlDocument>& documents) {
   std::set<std::string> objects;
   for (const local::YamlDocument& document : documents) {
-    const std::string ns = FindString(*document.value, "metadata.namespace");
-    objects.insert(FindString(*document.value, "kind") + " " +
-                   (ns.empty() || ns == "default" ? "" : ns + "/") +
-                   FindString(*document.value, "metadata.name"));
+    const k8s::ObjectName name = k8s::NameOf(*document.value);
+    objects.insert(FindString(*document.value, "kind") + " " + local::CommandLineName(name));
   }
   return objects;
 }
@@ -165,8 +163,7 @@ StatusOr<std::string> Apply(env::FileSystem& files, const std::string& file, con
     return MakeStatus(StatusCode::kInvalidArgument, "{}:{}: {}", file, errors[0].line, errors[0].message);
   }
   DOHLE_RETURN_IF_ERROR(CheckSpecs(file, documents));
-  const size_t slash = file.rfind('/');
-  const std::string name = slash == std::string::npos ? file : file.substr(slash + 1);
+  const std::string name = file.substr(file.rfind('/') + 1);
   if (!local::IsManifestName(name)) {
     return MakeStatus(StatusCode::kInvalidArgument,
                       "The name of {} must end in .yaml, .yml or .json and must not start with a dot.", file);
