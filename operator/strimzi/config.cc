@@ -17,38 +17,27 @@
 namespace dohle::strimzi {
 namespace {
 
-// The following lists hold prefixes of keys.
-constexpr std::string_view kTwoPhaseCommit[] = {"transaction.two.phase."};
-constexpr std::string_view kGroupProtocols[] = {"group.share.", "group.streams.", "share."};
-constexpr std::string_view kTieredStorage[] = {"remote.", "local.retention.", "log.local.retention.",
-                                               "follower.fetch.last.tiered."};
-constexpr std::string_view kPlugins[] = {"alter.config.policy.", "client.quota.callback.",
-                                         "config.providers",     "create.topic.policy.",
-                                         "kafka.metrics.",       "metric.reporters"};
-constexpr std::string_view kCruiseControl[] = {"cruise.control."};
-constexpr std::string_view kRemovedFromKafka[] = {
-    "inter.broker.protocol.version", "log.message.format.version", "message.format.version", "zookeeper."};
-
 struct Gap {
-  std::span<const std::string_view> prefixes;
+  std::string_view prefixes;  // A comma-separated list of prefixes of keys.
   Outcome outcome;
   std::string_view advice;
 };
 // This gap also covers every key without effect that has none of the prefixes.
-constexpr Gap kMissingPart = {kCruiseControl, Outcome::kNotNeeded,
+constexpr Gap kMissingPart = {"cruise.control.", Outcome::kNotNeeded,
                               "This property tunes a part of Apache Kafka that Dohle does not have."};
 constexpr Gap kGaps[] = {
-    {kTwoPhaseCommit, Outcome::kNotConverted,
+    {"transaction.two.phase.", Outcome::kNotConverted,
      "Dohle does not support two-phase commit. Check that no client uses it."},
-    {kGroupProtocols, Outcome::kNotConverted,
+    {"group.share.,group.streams.,share.", Outcome::kNotConverted,
      "Dohle has no share groups and no streams groups. Check that no client uses them."},
-    {kTieredStorage, Outcome::kNotConverted,
+    {"remote.,local.retention.,log.local.retention.,follower.fetch.last.tiered.", Outcome::kNotConverted,
      "Dohle has no tiered storage. Make the volumes large enough for all retained records."},
-    {kPlugins, Outcome::kNotConverted,
-     "Dohle cannot load Java plugins. Check whether you depend on this one."},
+    {"alter.config.policy.,client.quota.callback.,config.providers,"
+     "create.topic.policy.,kafka.metrics.,metric.reporters",
+     Outcome::kNotConverted, "Dohle cannot load Java plugins. Check whether you depend on this one."},
     kMissingPart,
-    {kRemovedFromKafka, Outcome::kNotNeeded,
-     "This property does not exist in Kafka 4, which Dohle follows."}};
+    {"inter.broker.protocol.version,log.message.format.version,message.format.version,zookeeper.",
+     Outcome::kNotNeeded, "This property does not exist in Kafka 4, which Dohle follows."}};
 
 constexpr std::string_view kReplicaSelectors[] = {"org.apache.kafka.common.replica.RackAwareReplicaSelector",
                                                   "org.apache.kafka.common.replica.LeaderSelector"};
@@ -68,8 +57,9 @@ const Gap* FindGap(std::string_view key) {
   const kafka::ConfigKey* row = FindKey(kafka::ConfigResource::kBroker, key);
   if (row == nullptr) row = FindKey(kafka::ConfigResource::kTopic, key);
   if (row != nullptr && row->treatment == kafka::Treatment::kHonoured) return nullptr;
-  const auto* gap = std::ranges::find_if(kGaps, [&](const Gap& g) { return StartsWithAny(key, g.prefixes); });
-  if (gap != std::end(kGaps)) return gap;
+  for (const Gap& gap : kGaps) {
+    if (StartsWithAny(key, NonEmptyParts(gap.prefixes))) return &gap;
+  }
   return row == nullptr ? nullptr : &kMissingPart;
 }
 
@@ -91,7 +81,9 @@ void ConvertBrokerProperty(const Field& property, std::span<const std::string> l
     property.Report(Outcome::kNotConverted,
                     fmt::format("A Cluster cannot set this property. {}", owned->advice));
   } else if (IsSecurityProperty(key)) {
-    ConvertSecurityProperty(property);
+    property.Report(Outcome::kNotConverted,
+                    "The operator derives the security properties from the listeners and from "
+                    "spec.authorization. Add this property to spec.config yourself if you still need it.");
   } else if (const Gap* gap = FindGap(key)) {
     property.Report(gap->outcome, gap->advice);
   } else if (key == "replica.selector.class" &&

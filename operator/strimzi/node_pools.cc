@@ -11,6 +11,9 @@
 namespace dohle::strimzi {
 namespace {
 
+constexpr std::string_view kOnePolicyAdvice =
+    "One policy applies to all claims of a Cluster, so all of them are retained when it is deleted.";
+
 struct Pool {
   Field spec;
   int32_t replicas = 0;
@@ -67,9 +70,7 @@ bool ConvertBrokerStorage(const Field& storage, Json& spec) {
     At(spec, "storage.volumes").push_back(std::move(out));
   }
   if (deleted > 0 && deleted < volumes.size()) {
-    storage.Remark(
-        Outcome::kChanged,
-        "One policy applies to all claims of a Cluster, so all of them are retained when it is deleted.");
+    storage.Remark(Outcome::kChanged, kOnePolicyAdvice);
   }
   return deleted > 0 && deleted == volumes.size();
 }
@@ -188,9 +189,7 @@ PoolTemplates ConvertNodePools(Source& source, const std::vector<Source*>& sourc
   bool deletes = ConvertBrokerStorage(model.spec["storage"], spec);
   if (deletes && std::ranges::any_of(pools, [](const Pool& p) { return p.broker && RetainsAClaim(p); })) {
     deletes = false;
-    model.spec["storage"].Remark(
-        Outcome::kChanged,
-        "One policy applies to all claims of a Cluster, so all of them are retained when it is deleted.");
+    model.spec["storage"].Remark(Outcome::kChanged, kOnePolicyAdvice);
   }
   ConvertResources(model.spec, kafka, spec);
 
@@ -204,9 +203,7 @@ PoolTemplates ConvertNodePools(Source& source, const std::vector<Source*>& sourc
     ConvertResources(controllers->spec, kafka, out);
     if (ConvertControllerStorage(controllers->spec["storage"], out) != deletes) {
       deletes = false;
-      controllers->spec["storage"].Remark(
-          Outcome::kChanged,
-          "One policy applies to all claims of a Cluster, so all of them are retained when it is deleted.");
+      controllers->spec["storage"].Remark(Outcome::kChanged, kOnePolicyAdvice);
     }
     templates.controllers = controllers->spec["template"];
   }

@@ -192,11 +192,4 @@ bool IsSecurityProperty(std::string_view key) {
   return StartsWithAny(key, kSecurityPrefixes);
 }
 
-void ConvertSecurityProperty(const Field& property) {
-  property.Report(
-      Outcome::kNotConverted,
-      "The operator derives the security properties from the listeners and from spec.authorization. Add this "
-      "property to spec.config yourself if you still need it.");
-}
-
 }  // namespace dohle::strimzi

@@ -23,8 +23,7 @@ void ReviewAddedListener(const Field& listeners, const ImportOptions& options);
 // is the spec of the Cluster.
 void ConvertClusterSecurity(const Field& spec, const ImportOptions& options, Json& out);
 
-// Returns true if the broker property `key` concerns security, in which case ConvertSecurityProperty() applies.
+// Returns true if the broker property `key` concerns security, so that it must not be copied.
 bool IsSecurityProperty(std::string_view key);
-void ConvertSecurityProperty(const Field& property);
 
 }  // namespace dohle::strimzi
