@@ -36,21 +36,16 @@ env::Task<std::vector<std::string>> BrokerVersions::Get(k8s::ObjectName cluster,
   std::map<std::string, CachedVersion> now;
   std::vector<std::string> versions;
   for (const PodState& pod : pods) {
-    CachedVersion known{pod.uid, pod.restarts, ""};
     const auto& before = known_[cluster];
     const auto it = before.find(pod.name);
-    const bool same =
-        it != before.end() && it->second.pod_uid == pod.uid && it->second.restarts == pod.restarts;
-    bool has_version = same;
-    if (same) {
-      known.version = it->second.version;
+    StatusOr<std::string> version = absl::UnavailableError("the broker was not asked");
+    if (it != before.end() && it->second.pod_uid == pod.uid && it->second.restarts == pod.restarts) {
+      version = it->second.version;
     } else if (pod.ready && fetch_) {
-      StatusOr<std::string> response = co_await fetch_(pod.pod_ip);
-      has_version = response.ok();
-      if (has_version) known.version = std::move(*response);
+      version = co_await fetch_(pod.pod_ip);
     }
-    versions.push_back(known.version);
-    if (has_version) now[pod.name] = std::move(known);
+    versions.push_back(version.value_or(""));
+    if (version.ok()) now[pod.name] = {pod.uid, pod.restarts, *version};
   }
   known_[cluster] = std::move(now);
   co_return versions;

@@ -70,31 +70,23 @@ void CollectClusterState(const runtime::Informer<ClusterResource>& clusters,
   for (const auto& [name, status] : statuses) {
     runtime::SampleConditions(status.conditions, SeriesOf(name), &sink);
   }
-  struct Figure {
-    const char* name;
-    const char* help;
-    api::Observed<int64_t> (*value)(const api::ClusterStatus&);
-  };
-  static constexpr Figure kFigures[] = {
-      {"dohle_cluster_offline_partitions", "The number of partitions without a leader.",
-       [](const api::ClusterStatus& s) { return s.offline_partitions; }},
-      {"dohle_cluster_under_replicated_partitions",
-       "The number of partitions with a replica that is out of sync.",
-       [](const api::ClusterStatus& s) { return s.under_replicated_partitions; }},
-      {"dohle_cluster_topics_at_risk",
-       "The number of topics that the failure of one broker would make unavailable.",
-       [](const api::ClusterStatus& s) { return s.fault_tolerance.topics_at_risk; }},
-      {"dohle_cluster_brokers_ready", "The number of ready brokers.",
-       [](const api::ClusterStatus& s) { return api::Observed<int64_t>(s.ready_replicas); }},
-  };
-  for (const Figure& figure : kFigures) {
-    sink.Gauge(figure.name, figure.help);
+  const auto gauge = [&](std::string_view metric, std::string_view help, auto read) {
+    sink.Gauge(metric, help);
     for (const auto& [name, status] : statuses) {
-      const api::Observed<int64_t> value = figure.value(status);
-      if (!value.known()) continue;
-      sink.Sample(SeriesOf(name), static_cast<double>(*value.get()));
+      const api::Observed<int64_t> value = read(status);
+      if (value.known()) sink.Sample(SeriesOf(name), static_cast<double>(*value.get()));
     }
-  }
+  };
+  gauge("dohle_cluster_offline_partitions", "The number of partitions without a leader.",
+        [](const api::ClusterStatus& s) { return s.offline_partitions; });
+  gauge("dohle_cluster_under_replicated_partitions",
+        "The number of partitions with a replica that is out of sync.",
+        [](const api::ClusterStatus& s) { return s.under_replicated_partitions; });
+  gauge("dohle_cluster_topics_at_risk",
+        "The number of topics that the failure of one broker would make unavailable.",
+        [](const api::ClusterStatus& s) { return s.fault_tolerance.topics_at_risk; });
+  gauge("dohle_cluster_brokers_ready", "The number of ready brokers.",
+        [](const api::ClusterStatus& s) { return api::Observed<int64_t>(s.ready_replicas); });
   sink.Gauge(
       "dohle_cluster_plan_steps",
       "The number of pending plan steps, excluding those that wait for a scheduled time or an approval.");

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "absl/strings/str_replace.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/base/status.h"
@@ -71,20 +72,14 @@ env::Task<Status> DryRunPod(k8s::Client* client, std::shared_ptr<const k8s::Json
   k8s::Json trial = *pod;
   trial["metadata"]["name"] = next;
   trial["metadata"].erase("uid");  // The UID belongs to the existing Pod.
-  k8s::ApplyOptions options;
-  options.field_manager = k8s::kFieldManager;
-  options.dry_run = true;
+  const k8s::ApplyOptions options{.field_manager = std::string(k8s::kFieldManager), .dry_run = true};
   const StatusOr<k8s::Json> dry_run_result = co_await client->Apply(k8s::kPods, trial, options);
   const Status status = dry_run_result.status();
   if (!IsRejection(status)) co_return status;
   if (IsInconclusive(status)) co_return OkStatus();
-  std::string server_message(Message(status));
-  for (size_t at = server_message.find(next); at != std::string::npos;
-       at = server_message.find(next, at + name.size()))
-    server_message.replace(at, next.size(), name);
   co_return MakeStatus(status.code(),
                        "the running Pod is kept, because Kubernetes rejects its replacement: {}",
-                       server_message);
+                       absl::StrReplaceAll(status.message(), {{next, name}}));
 }
 
 // One rejected object must not block everything else. For example, a node port that is already taken must not
@@ -219,10 +214,7 @@ env::Task<Status> StepExecutor::PrepareRestart(const KafkaAddress& bootstrap, co
 }
 
 env::Task<Status> StepExecutor::Delete(const DeleteObject& deletion) {
-  k8s::DeleteOptions options;
-  options.uid = deletion.uid;
-  options.resource_version = deletion.resource_version;
-  options.grace_period_s = deletion.grace_s;
+  const k8s::DeleteOptions options{deletion.uid, deletion.resource_version, deletion.grace_s};
   const Status deleted =
       co_await dependencies_.client.Delete(deletion.key.resource, deletion.key.name, options);
   // The object has changed or has been replaced, so the next pass decides again.

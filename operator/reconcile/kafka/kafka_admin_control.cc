@@ -213,12 +213,11 @@ env::Task<Status> KafkaAdminControl::AddTopicConfigs(client::ClusterAdmin& admin
     if (!fresh || !cacheable || !known.min_in_sync_replicas.contains(topic.name))
       unknown.push_back(topic.name);
   }
-  const std::vector<std::string> names = unknown;
-  const auto values = co_await admin.DescribeTopicConfig(std::move(unknown), kMinInSyncReplicas);
+  const auto values = co_await admin.DescribeTopicConfig(unknown, kMinInSyncReplicas);
   // Look up the cache entry again, because other tasks may have run during the request.
   TopicConfigs& cached = configs_[topology->cluster_id];
   StringMap<int32_t>& min_isr_by_topic = cached.min_in_sync_replicas;
-  DOHLE_CO_RETURN_IF_ERROR(CacheMinInSyncReplicas(names, values, &min_isr_by_topic));
+  DOHLE_CO_RETURN_IF_ERROR(CacheMinInSyncReplicas(unknown, values, &min_isr_by_topic));
   // After a failed refresh the cache stays expired, so that the next observation retries the request.
   if (!fresh && std::none_of(values.begin(), values.end(), IsFailedFetch)) cached.fetched_at = now;
   StringMap<int32_t> current;
@@ -293,8 +292,7 @@ env::Task<Features> KafkaAdminControl::DescribeFeatures(KafkaAddress bootstrap) 
   Features features;
   const auto cluster = clusters_.Get(bootstrap);
   if (!cluster.ok()) co_return features;
-  const std::shared_ptr<KafkaClient> kafka = *cluster;
-  const auto described = co_await kafka->cluster_admin.DescribeFeatures();
+  const auto described = co_await (*cluster)->cluster_admin.DescribeFeatures();
   if (!described.ok()) co_return features;
   for (const client::FeatureDescription& feature : *described)
     features[feature.name] = {feature.finalized, feature.max_supported};
@@ -304,8 +302,7 @@ env::Task<Features> KafkaAdminControl::DescribeFeatures(KafkaAddress bootstrap) 
 env::Task<CanaryResult> KafkaAdminControl::RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) {
   const auto cluster = clusters_.Get(bootstrap);
   if (!cluster.ok()) co_return CanaryResult{cluster.status(), absl::ZeroDuration()};
-  const std::shared_ptr<KafkaClient> kafka = *cluster;
-  co_return co_await reconcile::RunCanaryProbe(*kafka, clock_, brokers);
+  co_return co_await reconcile::RunCanaryProbe(**cluster, clock_, brokers);
 }
 
 }  // namespace dohle::reconcile

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "lib/base/text_list.h"
 #include "operator/api/decode.h"
 #include "operator/api/encode.h"
 #include "operator/api/quantity.h"
@@ -25,11 +26,9 @@ bool IsStated(const Json& object, std::string_view path) {
 // nothing if a parent in `to` is not an object; decoding reports that.
 void CopyIfOmitted(const Json& from, std::string_view path, Json* to) {
   if (!IsStated(from, path) || IsStated(*to, path)) return;
-  for (std::string_view rest = path; !rest.empty();) {
+  for (const std::string_view key : NonEmptyParts(path, '.')) {
     if (!to->is_object() && !to->is_null()) return;
-    const size_t end = std::min(rest.find('.'), rest.size());
-    to = &(*to)[std::string(rest.substr(0, end))];
-    rest.remove_prefix(std::min(end + 1, rest.size()));
+    to = &(*to)[std::string(key)];
   }
   *to = *k8s::Find(from, path);
 }

@@ -45,9 +45,7 @@ env::Task<void> FindEmptyTopics(KafkaClient* kafka, const std::vector<TopicCandi
 }
 
 env::Task<Status> CheckTopicQuota(k8s::Client* api, std::string ns, int64_t topics, int64_t pending) {
-  k8s::ListOptions options;
-  options.ns = ns;
-  options.limit = 0;
+  const k8s::ListOptions options{.ns = ns, .limit = 0};
   const StatusOr<k8s::ListPage> quotas = co_await api->List(kResourceQuotas, options);
   if (absl::IsNotFound(quotas.status())) co_return OkStatus();  // Local mode has no quotas.
   if (!quotas.ok()) {

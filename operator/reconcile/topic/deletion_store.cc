@@ -30,10 +30,7 @@ env::Task<Status> DeletionStore::Load() {
     busy_ = false;
     co_return OkStatus();
   }
-  k8s::ListOptions options;
-  options.ns = own_ns_;
-  options.limit = 0;
-  options.selector.labels = kDeletionsLabel;
+  k8s::ListOptions options{.ns = own_ns_, .selector = {.labels = kDeletionsLabel}, .limit = 0};
   if (!watched_ns_.empty()) options.selector.fields = "metadata.name=" + DeletionsMapName(watched_ns_);
   const StatusOr<k8s::ListPage> page = co_await client_.List(k8s::kConfigMaps, options);
   busy_ = false;

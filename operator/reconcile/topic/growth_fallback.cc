@@ -58,8 +58,7 @@ void GrowthFallback::RecordSubscriptions(
 }
 
 env::Task<GroupsAtRisk> GrowthFallback::CommitStartOffsets(PartitionGrowth growth) {
-  GroupsAtRisk risk;
-  risk.lookup = lookup_;
+  GroupsAtRisk risk{.lookup = lookup_};
   const std::set<std::string> groups = groups_by_topic_[growth.topic];
   for (const std::string& group_id : groups) {
     Status committed = co_await CommitForGroup(group_id, growth);

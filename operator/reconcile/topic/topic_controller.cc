@@ -71,8 +71,8 @@ TopicController::TopicController(ControllerContext context, Dependencies depende
   topics_.SetIndex(&KafkaKey);
   topics_.AddHandler([this](const auto& before, const auto& after) {
     owners_.Update(before, IfCompeting(after));
-    if (after != nullptr) Wake(KafkaKey(*after));
     if (after != nullptr) {
+      Wake(KafkaKey(*after));
       // The Topic may have cancelled a deletion that was made through another address.
       if (const auto pending = deletions_.Find(*after, after->status.topic_id))
         Wake(KafkaKey(pending->topic));

@@ -36,11 +36,8 @@ std::optional<api::AutoscalingStatus> ScalingStatus(const api::TopicSpec& spec,
                                   IsGrowth(stored->reason) && stored->wanted == decision.wanted;
     if (same || less_informative) return stored;
   }
-  api::AutoscalingStatus status;
-  status.wanted = decision.wanted;
-  status.reason = decision.reason;
-  status.message = decision.note;
-  status.since_ms = now_ms;
+  api::AutoscalingStatus status{
+      .wanted = decision.wanted, .reason = decision.reason, .message = decision.note, .since_ms = now_ms};
   if (stored) status.scaled_ms = stored->scaled_ms;
   if (IsGrowth(decision.reason)) status.scaled_ms = now_ms;
   return status;

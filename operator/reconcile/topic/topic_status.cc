@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include <tuple>
 #include "operator/reconcile/topic/topic_scaling.h"
 
 namespace dohle::reconcile {
@@ -45,16 +46,12 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
     return x.type == y.type && x.status == y.status && x.reason == y.reason && x.message == y.message &&
            x.observed_generation == y.observed_generation;
   };
-  if (a.observed_generation != b.observed_generation || a.topic_name != b.topic_name ||
-      a.topic_id != b.topic_id || a.partitions != b.partitions || a.replicas != b.replicas ||
-      !std::equal(a.conditions.begin(), a.conditions.end(), b.conditions.begin(), b.conditions.end(),
-                  same_condition)) {
-    return false;
-  }
-  if (a.cluster_id != b.cluster_id || a.origin != b.origin || a.deletion_policy != b.deletion_policy ||
-      a.kept_config != b.kept_config) {
-    return false;
-  }
+  const auto exact_fields = [](const api::TopicStatus& s) {
+    return std::tie(s.observed_generation, s.cluster_id, s.topic_name, s.topic_id, s.partitions, s.replicas,
+                    s.origin, s.deletion_policy, s.kept_config);
+  };
+  if (exact_fields(a) != exact_fields(b)) return false;
+  if (!std::ranges::equal(a.conditions, b.conditions, same_condition)) return false;
   if (DiffersByOverTenPercent(a.bytes, b.bytes) ||
       DiffersByOverTenPercent(a.bytes_in_per_second, b.bytes_in_per_second) ||
       DiffersByOverTenPercent(a.bytes_out_per_second, b.bytes_out_per_second) ||

@@ -77,10 +77,7 @@ void TopicTracker::ForgetVanished(bool cluster_ready) {
 
 void TopicTracker::ReportRetained(const k8s::ObjectName& name, Entry& entry) {
   if (!entry.record.TakeRetained()) return;
-  k8s::ObjectMeta meta;
-  meta.name = name;
-  meta.uid = entry.uid;
-  events_.Normal(k8s::kTopics, meta, "TopicRetained", "Retain",
+  events_.Normal(k8s::kTopics, {.name = name, .uid = entry.uid}, "TopicRetained", "Retain",
                  "The Topic was deleted. Its Kafka topic and the records were retained.");
 }
 
