@@ -4,7 +4,6 @@
 #include <utility>
 #include <vector>
 
-#include "lib/base/log.h"
 #include "lib/env/running_tasks.h"
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"

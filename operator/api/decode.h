@@ -5,7 +5,6 @@
 // of their field are rejected, and at most kMaxFieldErrors errors are reported.
 #pragma once
 
-#include <string>
 #include <vector>
 
 #include <nlohmann/json_fwd.hpp>

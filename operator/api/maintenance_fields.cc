@@ -1,7 +1,5 @@
 #include "operator/api/maintenance_fields.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <array>
 

@@ -9,7 +9,6 @@
 
 #include "operator/api/fields.h"
 #include "operator/api/kinds.h"
-#include "operator/api/string_formats.h"
 #include "operator/api/writer.h"
 
 namespace dohle::api {

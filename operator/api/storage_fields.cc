@@ -1,4 +1,3 @@
-#include <span>
 
 #include "operator/api/fields.h"
 #include "operator/api/string_formats.h"

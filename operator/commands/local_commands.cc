@@ -4,14 +4,12 @@
 
 #include <nlohmann/json.hpp>
 #include <set>
-#include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "lib/http/http_client.h"
 #include "lib/kafka/client/cluster_client.h"
 #include "operator/api/kinds.h"
-#include "operator/api/user.h"
 #include "operator/commands/local_delete.h"
 #include "operator/commands/resource_table.h"
 #include "operator/k8s/object.h"

@@ -10,7 +10,6 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <vector>
 
 #include "lib/env/env.h"
 #include "lib/env/process.h"

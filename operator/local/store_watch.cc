@@ -4,8 +4,6 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "operator/k8s/object.h"
-
 namespace dohle::local {
 
 using k8s::Json;

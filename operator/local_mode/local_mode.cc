@@ -2,16 +2,13 @@
 
 #include <fmt/core.h>
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 #include <vector>
 
-#include "lib/base/log.h"
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
 #include "operator/api/kinds.h"
-#include "operator/api/user.h"
 #include "operator/k8s/requests.h"
 #include "operator/local/schema_validator.h"
 #include "operator/local/secret_rules.h"

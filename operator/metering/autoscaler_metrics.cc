@@ -1,7 +1,5 @@
 #include "operator/metering/autoscaler_metrics.h"
 
-#include <optional>
-
 #include "operator/metering/metric_labels.h"
 
 namespace dohle {

@@ -6,7 +6,6 @@
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
-#include <utility>
 
 #include "operator/api/config_value.h"
 #include "operator/api/quantity.h"

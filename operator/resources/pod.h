@@ -17,8 +17,6 @@
 // clients find the new leaders themselves. A delay before the signal would only prolong the restart.
 #pragma once
 
-#include <cstdint>
-
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/desired_object.h"
 #include "operator/resources/member.h"

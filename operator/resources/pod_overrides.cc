@@ -2,10 +2,8 @@
 
 #include <cstdint>
 #include <nlohmann/json.hpp>
-#include <utility>
 
 #include "operator/api/encode.h"
-#include "operator/api/user.h"
 #include "operator/resources/names.h"
 #include "operator/resources/pod_parts.h"
 

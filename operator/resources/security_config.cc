@@ -2,13 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <utility>
 
 #include "lib/base/check.h"
-#include "operator/api/security_fields.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/secrets.h"
 

@@ -1,10 +1,8 @@
 #include "operator/runtime/controller.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "lib/base/log.h"
-#include "operator/k8s/client.h"
 
 namespace dohle::runtime {
 

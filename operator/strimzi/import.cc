@@ -15,7 +15,6 @@
 #include "operator/strimzi/config.h"
 #include "operator/strimzi/kafka.h"
 #include "operator/strimzi/metadata.h"
-#include "operator/strimzi/security.h"
 #include "operator/strimzi/source.h"
 #include "operator/strimzi/user.h"
 

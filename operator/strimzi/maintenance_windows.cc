@@ -2,10 +2,8 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <bitset>
 #include <nlohmann/json.hpp>
-#include <span>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"

@@ -5,7 +5,6 @@
 #include <cmath>
 #include <optional>
 #include <set>
-#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 

@@ -1,11 +1,9 @@
 #include "operator/reconcile/certificates/cluster_secrets.h"
 
-#include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>
 
 #include "absl/strings/escaping.h"
-#include "lib/base/check.h"
 #include "operator/k8s/object.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/cluster_context.h"

@@ -5,7 +5,6 @@
 #include <map>
 #include <set>
 #include <string>
-#include <vector>
 
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/state/live_objects.h"

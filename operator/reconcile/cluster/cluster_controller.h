@@ -4,9 +4,7 @@
 // ClusterController is not thread-safe. It must be used on one executor.
 #pragma once
 
-#include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 

@@ -1,7 +1,5 @@
 #include "operator/reconcile/cluster/step_executor.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include <utility>

@@ -7,7 +7,6 @@
 #include <optional>
 #include <utility>
 
-#include "absl/strings/numbers.h"
 #include "operator/reconcile/state/internal_topics.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"

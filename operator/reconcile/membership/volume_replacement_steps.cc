@@ -7,11 +7,9 @@
 #include "lib/base/check.h"
 #include "operator/reconcile/kafka/topology_queries.h"
 #include "operator/reconcile/state/pod_state.h"
-#include "operator/reconcile/volumes/claim.h"
 #include "operator/reconcile/volumes/volume_size.h"
 #include "operator/reconcile/volumes/volume_steps.h"
 #include "operator/reconcile/volumes/volume_trial.h"
-#include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
 

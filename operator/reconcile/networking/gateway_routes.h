@@ -4,7 +4,6 @@
 // has no informer for routes. It lists them in each pass, and only for a Cluster that uses them.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>

@@ -1,7 +1,5 @@
 #include "operator/reconcile/ownership/ownership.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
 #include <nlohmann/json.hpp>
 

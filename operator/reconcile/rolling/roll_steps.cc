@@ -12,7 +12,6 @@
 #include "operator/reconcile/rolling/requested_restarts.h"
 #include "operator/reconcile/rolling/template_trial.h"
 #include "operator/resources/names.h"
-#include "operator/resources/pod_overrides.h"
 #include "operator/resources/pod_settings.h"
 
 namespace dohle::reconcile {

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <cstdint>
-#include <string>
 
 #include "operator/api/cluster.h"
 #include "operator/reconcile/status/cluster_observation.h"

@@ -6,7 +6,6 @@
 #include "lib/base/log.h"
 #include "operator/k8s/requests.h"
 #include "operator/reconcile/ownership/ownership.h"
-#include "operator/reconcile/topic/deletion_checks.h"
 
 namespace dohle::reconcile {
 

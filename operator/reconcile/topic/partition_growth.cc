@@ -1,6 +1,5 @@
 #include "operator/reconcile/topic/partition_growth.h"
 
-#include <set>
 #include <string>
 #include <utility>
 

@@ -1,7 +1,5 @@
 #include "operator/reconcile/topic/topic_record.h"
 
-#include <algorithm>
-
 #include "lib/base/backoff.h"
 #include "operator/api/kinds.h"
 #include "operator/reconcile/topic/topic_plan.h"

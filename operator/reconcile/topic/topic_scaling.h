@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <optional>
-#include <string>
 
 #include "operator/api/topic.h"
 #include "operator/reconcile/autoscaling/partition_decider.h"

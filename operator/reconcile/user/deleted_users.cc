@@ -1,7 +1,6 @@
 #include "operator/reconcile/user/deleted_users.h"
 
 #include <algorithm>
-#include <utility>
 
 #include "operator/reconcile/ownership/ownership.h"
 

@@ -3,7 +3,6 @@
 // UserController is not thread-safe. It must be used on one executor.
 #pragma once
 
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <set>
 #include <tuple>
-#include <utility>
 
 #include "lib/base/check.h"
 #include "operator/reconcile/user/user_access.h"

@@ -1,7 +1,6 @@
 #include "operator/reconcile/user/user_resource.h"
 
 #include <functional>
-#include <utility>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
