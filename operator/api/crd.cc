@@ -136,8 +136,8 @@ class SchemaWriter : public FieldVisitor {
     Json property = {{"type", "object"}};
     SchemaWriter writer(property, part_);
     describe(writer);
-    // The API server applies the defaults of nested fields only if their parent exists, so the parent defaults
-    // to an empty object. An optional object has no default and stays absent.
+    // The API server applies the defaults of nested fields only if their parent exists, so the parent
+    // defaults to an empty object. An optional object has no default and stays absent.
     const bool defaulted = present && HasDefault(property);
     Add(field, std::move(property), defaulted ? Json::object() : Json());
   }

@@ -109,6 +109,7 @@ class FieldVisitor {
 
   // The following methods adapt common C++ types to the virtual methods above.
   template <typename T>
+    requires std::is_arithmetic_v<T>
   void Scalar(const Field& field, T& value) {
     std::optional<T> optional = value;
     Scalar(field, optional);

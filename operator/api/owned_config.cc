@@ -18,7 +18,8 @@ std::span<const OwnedConfig> OwnedBrokerConfig() {
       {{"broker.rack"}, "Use spec.rack.topologyKey instead."},
       {{"metrics.port", "metrics.host"}, "Every broker serves its metrics and probes on port 9404."},
       {{"authorizer.class.name"}, "Use spec.authorization instead."},
-      // The operator compares and validates the values of spec.config, which a placeholder would hide from it.
+      // The operator compares and validates the values of spec.config, which a placeholder would hide from
+      // it.
       {{"config.providers"}, "Use authentication.custom.secretNames of a listener instead."},
   };
   return kOwned;

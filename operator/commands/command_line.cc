@@ -1,10 +1,11 @@
 #include "operator/commands/command_line.h"
 
+#include <fmt/ranges.h>
+
+#include <algorithm>
 #include <charconv>
 #include <vector>
 
-#include <fmt/ranges.h>
-#include <algorithm>
 #include "lib/base/command_line.h"
 
 namespace dohle {

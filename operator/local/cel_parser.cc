@@ -26,7 +26,8 @@ std::vector<CelNode> Parts(Nodes... nodes) {
   return parts;
 }
 
-// A recursive descent parser. The first error discards the remaining text, which ends all loops and recursions.
+// A recursive descent parser. The first error discards the remaining text, which ends all loops and
+// recursions.
 class Parser {
  public:
   Parser(std::string_view text, bool* uses_old_self)

@@ -3,10 +3,10 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
-#include <optional>
 #include "operator/k8s/json.h"
 #include "operator/k8s/resource.h"
 

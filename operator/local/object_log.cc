@@ -31,8 +31,8 @@ class LineReader {
  public:
   explicit LineReader(const env::File& file) : file_(file) {}
 
-  // Returns the next line with its newline, which only the last line can lack. The result is empty at the end of
-  // the file, and it is valid until the next call.
+  // Returns the next line with its newline, which only the last line can lack. The result is empty at the end
+  // of the file, and it is valid until the next call.
   StatusOr<std::string_view> Next() {
     size_t end = text_.find('\n', begin_);
     while (end == std::string::npos) {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
-
 #include <utility>
+
 #include "absl/strings/numbers.h"
 #include "lib/base/log.h"
 #include "operator/k8s/object.h"

@@ -80,8 +80,8 @@ class ObjectStore {
   // Returns the objects that have an owner reference to `uid`.
   std::vector<Key> DependentsOf(const std::string& uid) const;
 
-  // Returns the first change after `version`, or null if there is none yet. Returns kOutOfRange if the history
-  // no longer reaches back to `version`. The next Put() or Erase() may invalidate the pointer.
+  // Returns the first change after `version`, or null if there is none yet. Returns kOutOfRange if the
+  // history no longer reaches back to `version`. The next Put() or Erase() may invalidate the pointer.
   StatusOr<const Change*> NextChange(uint64_t version) const;
   // Returns a signal that is set on the next change, or by Close(). Check closed() first, because an earlier
   // Close() does not set the signal.

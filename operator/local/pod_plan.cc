@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <functional>
+#include <map>
 #include <nlohmann/json.hpp>
 
-#include <map>
 #include "absl/strings/ascii.h"
 #include "lib/base/crc32c.h"
 #include "lib/env/file_system.h"

@@ -1,10 +1,10 @@
 #include "operator/local/schema_validator.h"
 
 #include <algorithm>
-#include <utility>
-
 #include <map>
 #include <nlohmann/json.hpp>
+#include <utility>
+
 #include "operator/api/crd.h"
 #include "operator/api/nearest_name.h"
 #include "operator/api/regular_expression.h"

@@ -6,10 +6,10 @@
 // path may lead to any string in the object.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 
-#include <optional>
 #include "lib/base/status.h"
 #include "operator/k8s/client.h"
 #include "operator/k8s/json.h"

@@ -10,6 +10,7 @@
 #include "operator/metering/cluster_meter.h"
 #include "operator/metering/metric_labels.h"
 #include "operator/reconcile/common/resync_interval.h"
+#include "operator/reconcile/kafka/kafka_clients.h"
 
 namespace dohle {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <cmath>
-
 #include <tuple>
+
 #include "operator/reconcile/topic/topic_scaling.h"
 
 namespace dohle::reconcile {
