@@ -49,7 +49,7 @@ Status Write(env::FileSystem& file_system, const std::string& path, const std::s
 Status Check(env::FileSystem& file_system, const std::string& path, const std::string& content) {
   DOHLE_ASSIGN_OR_RETURN(const std::string existing, file_system.ReadFileToString(path));
   if (existing == content) return OkStatus();
-  return MakeStatus(StatusCode::kFailedPrecondition, "{} is out of date. Run dohle-crd --write", path);
+  return FailedPreconditionError("{} is out of date. Run dohle-crd --write", path);
 }
 
 int Main(int argc, char** argv) {

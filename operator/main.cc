@@ -90,9 +90,9 @@ StatusOr<Operator::Options> OptionsOnKubernetes(env::Env& env, const OperatorCom
   if (!ns.empty()) options.own_ns = ns;
   if (!command.leader_election) return options;
   if (ns.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "cannot determine the namespace for the leader election Lease. Set --lease-namespace, "
-                      "or use --no-leader-election");
+    return InvalidArgumentError(
+        "cannot determine the namespace for the leader election Lease. Set --lease-namespace, "
+        "or use --no-leader-election");
   }
   options.election = command.election;
   options.lease = k8s::ObjectName{ns, LeaseName(command.watch_namespace)};

@@ -12,7 +12,7 @@ namespace {
 constexpr size_t kMaxPatternBytes = 4096;
 
 Status InvalidPatternError(std::string_view pattern, std::string_view reason) {
-  return MakeStatus(StatusCode::kInvalidArgument, "not a regular expression: {}: {}", pattern, reason);
+  return InvalidArgumentError("not a regular expression: {}: {}", pattern, reason);
 }
 
 }  // namespace

@@ -26,8 +26,8 @@ env::Task<StatusOr<std::string>> CheckReady(env::Env* env, env::Endpoint endpoin
       co_await http::HttpGet(env->transport, *env->executors[0], endpoint, "/readyz", options);
   if (!response.ok()) co_return response.status();
   if (response->status != 200) {
-    co_return MakeStatus(StatusCode::kUnavailable, "{} responded with HTTP status {}: {}", ToString(endpoint),
-                         response->status, response->body);
+    co_return UnavailableError("{} responded with HTTP status {}: {}", ToString(endpoint), response->status,
+                               response->body);
   }
   co_return fmt::format("{} is ready\n", ToString(endpoint));
 }
@@ -41,8 +41,7 @@ env::Task<StatusOr<std::string>> CheckTopics(kafka::client::TopicAdmin* admin, s
     if (led) std::erase(missing, topic.name);
   }
   if (!missing.empty()) {
-    co_return MakeStatus(StatusCode::kUnavailable,
-                         "topic {} does not exist or has a partition without a leader", missing[0]);
+    co_return UnavailableError("topic {} does not exist or has a partition without a leader", missing[0]);
   }
   co_return fmt::format("The cluster serves {} topics.\n", topics.size());
 }
@@ -58,7 +57,7 @@ StatusOr<std::unique_ptr<env::Transport>> TransportForCheck(env::Env& env, const
     if (path->empty()) continue;
     DOHLE_ASSIGN_OR_RETURN(*text, env.file_system.ReadFileToString(*path));
     // An empty file of authorities would otherwise select those of the system.
-    if (text->empty()) return MakeStatus(StatusCode::kInvalidArgument, "the file {} is empty", *path);
+    if (text->empty()) return InvalidArgumentError("the file {} is empty", *path);
   }
   if (security.password.ends_with('\n')) security.password.pop_back();
   return reconcile::MakeSecureTransport(env.transport, env.blocking_pool, security, "");
@@ -75,7 +74,7 @@ env::Task<StatusOr<std::string>> RunCheck(env::Env* env, OperatorCommand command
   kafka::client::ClusterClient client(*transport, *env->executors[0], *endpoints, {});
   kafka::client::TopicAdmin admin(client);
   const env::MonotonicTime deadline = env->clock.Now() + kCheckTimeout;
-  StatusOr<std::string> line = MakeStatus(StatusCode::kUnavailable, "the check did not run");
+  StatusOr<std::string> line = UnavailableError("the check did not run");
   while (!line.ok() && env->clock.Now() < deadline) {
     if (ready) {
       line = co_await CheckReady(env, endpoints->front());

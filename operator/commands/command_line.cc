@@ -27,16 +27,15 @@ StatusOr<uint16_t> ParsePort(std::string_view text) {
   uint16_t port = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), port);
   if (error != std::errc() || end != text.data() + text.size()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "the port must be a number from 0 to 65535, not \"{}\"",
-                      text);
+    return InvalidArgumentError("the port must be a number from 0 to 65535, not \"{}\"", text);
   }
   return port;
 }
 
 Status CheckChoice(std::string_view flag, std::string_view text, std::vector<std::string_view> choices) {
   if (std::ranges::count(choices, text) > 0) return OkStatus();
-  return MakeStatus(StatusCode::kInvalidArgument, "{} must be {} or {}, not \"{}\"", flag,
-                    fmt::join(choices.begin(), choices.end() - 1, ", "), choices.back(), text);
+  return InvalidArgumentError("{} must be {} or {}, not \"{}\"", flag,
+                              fmt::join(choices.begin(), choices.end() - 1, ", "), choices.back(), text);
 }
 
 // Leaves `duration` unchanged if the flag was not given.
@@ -45,8 +44,7 @@ Status ParseElectionDuration(std::string_view flag, const std::optional<std::str
   if (!text || (absl::ParseDuration(*text, duration) && *duration >= absl::Milliseconds(100) &&
                 *duration <= absl::Hours(1)))
     return OkStatus();
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "{} must be a duration from 100ms to 1h, such as 15s, not \"{}\"", flag, *text);
+  return InvalidArgumentError("{} must be a duration from 100ms to 1h, such as 15s, not \"{}\"", flag, *text);
 }
 
 StatusOr<runtime::ElectionTimeouts> ParseElection(const std::optional<std::string>& lease,
@@ -67,7 +65,7 @@ StatusOr<runtime::ElectionTimeouts> ParseElection(const std::optional<std::strin
 Status CheckSecurityOptions(const OperatorCommand& command) {
   const std::string& label = command.own_pod_label;
   if (!label.empty() && (label.find('=') == std::string::npos || label.front() == '='))
-    return MakeStatus(StatusCode::kInvalidArgument, "--own-pod-label must be KEY=VALUE, not \"{}\"", label);
+    return InvalidArgumentError("--own-pod-label must be KEY=VALUE, not \"{}\"", label);
   if (command.check_certificate_file.empty() != command.check_key_file.empty())
     return cli::UsageError(kProgram, "--certificate-file and --key-file must be used together");
   const bool anonymous = command.check_sasl_mechanism.empty();
@@ -85,13 +83,12 @@ Status SetAction(const std::vector<std::string>& words, OperatorCommand& command
   }
   if (command.action == Action::kRemoveFinalizers) {
     if (!command.local_directory) return OkStatus();
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "remove-finalizers works only on Kubernetes, so it does not accept --local");
+    return InvalidArgumentError("remove-finalizers works only on Kubernetes, so it does not accept --local");
   }
   if (!command.local_directory) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "this command works only in local mode. Specify the directory with --local DIR, or use "
-                      "kubectl on Kubernetes");
+    return InvalidArgumentError(
+        "this command works only in local mode. Specify the directory with --local DIR, or use "
+        "kubectl on Kubernetes");
   }
   const bool deletes_file = command.action == Action::kDelete && words.size() == 2;
   // A file name has an extension, and a kind has none.

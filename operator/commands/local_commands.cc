@@ -34,16 +34,14 @@ StatusOr<const local::Kind*> FindKindByName(const std::string& word) {
     const std::string singular(kind.resource.kind);
     if (lower == absl::AsciiStrToLower(singular) || lower == kind.resource.plural) return &kind;
   }
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "unknown kind {}. Use a kind such as clusters, topics, users, pods, services or events",
-                    word);
+  return InvalidArgumentError(
+      "unknown kind {}. Use a kind such as clusters, topics, users, pods, services or events", word);
 }
 
 env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory) {
   const StatusOr<std::string> address = env->file_system.ReadFileToString(HttpAddressFile(data_directory));
   if (!address.ok()) {
-    co_return MakeStatus(
-        StatusCode::kUnavailable,
+    co_return UnavailableError(
         "no operator is running for this directory. Start one with `dohle-operator --local DIR`");
   }
   DOHLE_CO_ASSIGN_OR_RETURN(const auto endpoints, kafka::client::ParseBootstrapServers(*address));
@@ -53,8 +51,8 @@ env::Task<StatusOr<Json>> ReadObjects(env::Env* env, std::string data_directory)
   const StatusOr<http::HttpClientResponse> response =
       co_await http::HttpGet(env->transport, *env->executors[0], endpoints.front(), "/objects", options);
   if (!response.ok()) {
-    co_return MakeStatus(StatusCode::kUnavailable, "the operator at {} does not respond: {}", *address,
-                         Message(response.status()));
+    co_return UnavailableError("the operator at {} does not respond: {}", *address,
+                               Message(response.status()));
   }
   co_return k8s::ParseJson(response->body);
 }
@@ -120,17 +118,17 @@ Status CheckNothingIsLost(env::FileSystem& files, const std::string& destination
   std::vector<local::YamlError> errors;
   local::ParseYaml(*text, &before, &errors);
   if (!errors.empty()) {
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "{}:{}: {}; correct or remove that file first, because it may describe other resources",
-                      destination, errors[0].line, errors[0].message);
+    return FailedPreconditionError(
+        "{}:{}: {}; correct or remove that file first, because it may describe other resources", destination,
+        errors[0].line, errors[0].message);
   }
   std::set<std::string> lost = Described(before);
   for (const std::string& object : Described(documents)) lost.erase(object);
   if (lost.empty()) return OkStatus();
-  return MakeStatus(StatusCode::kFailedPrecondition,
-                    "{} describes {}, which {} does not. Give your file another name, or delete those "
-                    "resources first with `dohle-operator delete`.",
-                    destination, fmt::join(lost, ", "), file);
+  return FailedPreconditionError(
+      "{} describes {}, which {} does not. Give your file another name, or delete those "
+      "resources first with `dohle-operator delete`.",
+      destination, fmt::join(lost, ", "), file);
 }
 
 // Validates the custom resources in `documents`, and returns the errors that the operator would report.
@@ -149,7 +147,7 @@ Status CheckSpecs(const std::string& file, const std::vector<local::YamlDocument
       }
     }
   }
-  return wrong.empty() ? OkStatus() : MakeStatus(StatusCode::kInvalidArgument, "{}", wrong);
+  return wrong.empty() ? OkStatus() : InvalidArgumentError("{}", wrong);
 }
 
 StatusOr<std::string> Apply(env::FileSystem& files, const std::string& file, const std::string& directory) {
@@ -158,13 +156,13 @@ StatusOr<std::string> Apply(env::FileSystem& files, const std::string& file, con
   std::vector<local::YamlError> errors;
   local::ParseYaml(text, &documents, &errors);
   if (!errors.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{}:{}: {}", file, errors[0].line, errors[0].message);
+    return InvalidArgumentError("{}:{}: {}", file, errors[0].line, errors[0].message);
   }
   DOHLE_RETURN_IF_ERROR(CheckSpecs(file, documents));
   const std::string name = file.substr(file.rfind('/') + 1);
   if (!local::IsManifestName(name)) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "The name of {} must end in .yaml, .yml or .json and must not start with a dot.", file);
+    return InvalidArgumentError(
+        "The name of {} must end in .yaml, .yml or .json and must not start with a dot.", file);
   }
   const std::string destination = env::JoinPath(directory, name);
   DOHLE_RETURN_IF_ERROR(CheckNothingIsLost(files, destination, file, documents));

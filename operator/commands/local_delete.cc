@@ -91,10 +91,10 @@ StatusOr<std::optional<std::string>> WithoutResources(const std::string& path, c
   for (size_t i = 0; others_unchanged && i < others.size(); ++i)
     others_unchanged = *rest.documents[i].value == *others[i];
   if (others_unchanged) return std::optional(std::move(rest.text));
-  return MakeStatus(StatusCode::kFailedPrecondition,
-                    "{}:{}: The resource cannot be removed from this file automatically, for example because "
-                    "it is an item of a List. Remove it with an editor, and then repeat this command.",
-                    path, *lines.begin());
+  return FailedPreconditionError(
+      "{}:{}: The resource cannot be removed from this file automatically, for example because "
+      "it is an item of a List. Remove it with an editor, and then repeat this command.",
+      path, *lines.begin());
 }
 
 StatusOr<std::string> DeleteResources(env::Env& env, const std::string& directory, const k8s::Json& stored,
@@ -161,16 +161,14 @@ StatusOr<std::string> DeleteLocalManifest(env::Env& env, const std::string& dire
   DOHLE_ASSIGN_OR_RETURN(std::string text, env.file_system.ReadFileToString(file));
   const ParsedManifest manifest(std::move(text));
   if (!manifest.errors.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{}:{}: {}", file, manifest.errors[0].line,
-                      manifest.errors[0].message);
+    return InvalidArgumentError("{}:{}: {}", file, manifest.errors[0].line, manifest.errors[0].message);
   }
   std::set<ResourceKey> targets;
   for (const local::YamlDocument& document : manifest.documents) {
     const ResourceKey key = KeyOfResource(*document.value);
     if (key.first == nullptr || key.second.name.empty()) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "{}:{}: The document needs a known apiVersion and kind, and a name.", file,
-                        document.line);
+      return InvalidArgumentError("{}:{}: The document needs a known apiVersion and kind, and a name.", file,
+                                  document.line);
     }
     targets.insert(key);
   }

@@ -31,14 +31,12 @@ Status RunCredentialPlugin(const CredentialPlugin& plugin, const PluginHost& hos
   const std::string& program = plugin.invocation.argv.front();
   if (plugin.api_version != "client.authentication.k8s.io/v1" &&
       plugin.api_version != "client.authentication.k8s.io/v1beta1") {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "the credential plugin {} uses the unsupported API version \"{}\". Regenerate the kubeconfig",
         program, plugin.api_version);
   }
   if (plugin.interactive_mode == "Always" && !host.terminal) {
-    return MakeStatus(
-        StatusCode::kInvalidArgument,
+    return InvalidArgumentError(
         "the credential plugin {} needs interactive input, but standard input is not a terminal", program);
   }
   env::CommandSpec invocation = plugin.invocation;
@@ -51,16 +49,14 @@ Status RunCredentialPlugin(const CredentialPlugin& plugin, const PluginHost& hos
   DOHLE_RETURN_IF_ERROR(printed.status());
   const StatusOr<Json> response = ParseJson(*printed);
   if (!response.ok() || FindString(*response, "kind") != "ExecCredential") {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "the credential plugin {} did not return an ExecCredential", program);
+    return InvalidArgumentError("the credential plugin {} did not return an ExecCredential", program);
   }
   std::string token = FindString(*response, "status.token");
   std::string certificate = FindString(*response, "status.clientCertificateData");
   std::string key = FindString(*response, "status.clientKeyData");
   if (certificate.empty() != key.empty() || (token.empty() && certificate.empty())) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "the credential plugin {} returned neither a token nor a certificate with its key",
-                      program);
+    return InvalidArgumentError(
+        "the credential plugin {} returned neither a token nor a certificate with its key", program);
   }
   access->token = std::move(token);
   if (certificate.empty()) return OkStatus();

@@ -22,9 +22,9 @@ std::string Stripped(std::string text) {
 StatusOr<ServerAccess> InClusterAccess(env::FileSystem& files, const std::string& host,
                                        const std::string& port) {
   if (host.empty() || port.empty()) {
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "cannot use the in-cluster configuration, because KUBERNETES_SERVICE_HOST or "
-                      "KUBERNETES_SERVICE_PORT is not set");
+    return FailedPreconditionError(
+        "cannot use the in-cluster configuration, because KUBERNETES_SERVICE_HOST or "
+        "KUBERNETES_SERVICE_PORT is not set");
   }
   ServerAccess access;
   // cpprestsdk does not accept IPv6 literals. The Service's name works instead, because the server's
@@ -33,13 +33,12 @@ StatusOr<ServerAccess> InClusterAccess(env::FileSystem& files, const std::string
   access.server = fmt::format("https://{}:{}", ipv6 ? "kubernetes.default.svc" : host, port);
   access.token_file = env::JoinPath(kServiceAccount, "token");
   if (!files.Exists(access.token_file)) {
-    return MakeStatus(StatusCode::kFailedPrecondition, "the pod has no service account token: {} is missing",
-                      access.token_file);
+    return FailedPreconditionError("the pod has no service account token: {} is missing", access.token_file);
   }
   access.ca_file = env::JoinPath(kServiceAccount, "ca.crt");
   DOHLE_ASSIGN_OR_RETURN(access.ca, files.ReadFileToString(access.ca_file, kMaxFileBytes));
   if (access.ca.empty()) {
-    return MakeStatus(StatusCode::kFailedPrecondition, "the service account's ca.crt is empty");
+    return FailedPreconditionError("the service account's ca.crt is empty");
   }
   const auto ns = files.ReadFileToString(env::JoinPath(kServiceAccount, "namespace"), kMaxFileBytes);
   if (ns.ok()) access.ns = Stripped(*ns);
@@ -59,7 +58,7 @@ StatusOr<std::string> RotatingFile::Read() {
   }
   if (!content_.empty()) return content_;
   if (!now.ok()) return now.status();
-  return MakeStatus(StatusCode::kFailedPrecondition, "{} is empty", path_);
+  return FailedPreconditionError("{} is empty", path_);
 }
 
 TokenSource::TokenSource(const ServerAccess& access, env::FileSystem& files, const env::Clock& clock)

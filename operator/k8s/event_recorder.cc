@@ -194,7 +194,7 @@ env::Task<Status> EventRecorder::Write(std::string key) {
   if (status.code() != StatusCode::kNotFound) co_return status;
   // The server deletes Events after an hour. Return a retriable error, so that the next attempt recreates it.
   SetCreated(key, entry.event_name, false);
-  co_return MakeStatus(StatusCode::kUnavailable, "the Event no longer exists");
+  co_return UnavailableError("the Event no longer exists");
 }
 
 void EventRecorder::SetCreated(const std::string& key, const std::string& event_name, bool created) {

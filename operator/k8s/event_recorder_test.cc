@@ -142,14 +142,13 @@ TEST_F(EventRecorderTest, RecreatesEventThatServerHasDeleted) {
 
 TEST_F(EventRecorderTest, RetriesWithTheSameNameAndGivesUp) {
   Start();
-  server_.answers = {MakeStatus(StatusCode::kUnavailable, "x"),
-                     MakeStatus(StatusCode::kAlreadyExists, "done")};
+  server_.answers = {UnavailableError("x"), MakeStatus(StatusCode::kAlreadyExists, "done")};
   Record("a");
   After(absl::Seconds(10));
   ASSERT_EQ(server_.seen.size(), 2u);
   EXPECT_EQ(server_.seen[0].name, server_.seen[1].name);
   EXPECT_EQ(recorder_->counts().written, 1);
-  server_.answers.assign(3, MakeStatus(StatusCode::kUnavailable, "x"));
+  server_.answers.assign(3, UnavailableError("x"));
   Record("b");
   After(absl::Seconds(10));
   EXPECT_EQ(server_.seen.size(), 5u);

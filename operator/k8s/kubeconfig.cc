@@ -16,7 +16,7 @@ constexpr uint64_t kMaxKubeconfigBytes = 1 << 20;
 
 template <typename... Args>
 Status InvalidKubeconfigError(fmt::format_string<Args...> format, Args&&... args) {
-  return MakeStatus(StatusCode::kInvalidArgument, format, std::forward<Args>(args)...);
+  return InvalidArgumentError(format, std::forward<Args>(args)...);
 }
 
 // A mapping from a kubeconfig file, and the directory to which the paths in it are relative.

@@ -202,7 +202,7 @@ TEST_F(PluginTest, SaysWhatIsWrong) {
   };
   EXPECT_THAT(refusal(kWithPlugin, MakeStatus(StatusCode::kNotFound, "cannot run aws")),
               HasSubstr("/home/me/.kube/config: cannot run aws\nInstall it."));
-  EXPECT_THAT(refusal(kWithPlugin, MakeStatus(StatusCode::kInvalidArgument, "aws has failed")),
+  EXPECT_THAT(refusal(kWithPlugin, InvalidArgumentError("aws has failed")),
               HasSubstr("config: aws has failed"));
   EXPECT_THAT(refusal(kWithPlugin, "Unable to locate credentials"),
               HasSubstr("aws did not return an ExecCredential"));

@@ -16,7 +16,7 @@ constexpr int kMaxNesting = 64;
 constexpr size_t kMaxMessageBytes = 300;
 
 Status WrongType(std::string_view field, std::string_view wanted) {
-  return MakeStatus(StatusCode::kInvalidArgument, "metadata.{} is not {}", field, wanted);
+  return InvalidArgumentError("metadata.{} is not {}", field, wanted);
 }
 
 // Returns the value of `key`, or null if it is missing or is JSON null. Kubernetes writes null for some unset
@@ -45,8 +45,7 @@ StatusOr<std::optional<int64_t>> ReadTime(const Json& object, std::string_view k
   if (field == nullptr) return std::optional<int64_t>();
   if (!field->is_string()) return WrongType(key, "a string");
   const StatusOr<int64_t> time_ms = ParseTime(field->get_ref<const std::string&>());
-  if (!time_ms.ok())
-    return MakeStatus(StatusCode::kInvalidArgument, "metadata.{}: {}", key, Message(time_ms.status()));
+  if (!time_ms.ok()) return InvalidArgumentError("metadata.{}: {}", key, Message(time_ms.status()));
   return std::optional<int64_t>(*time_ms);
 }
 
@@ -159,11 +158,11 @@ bool ObjectMeta::ControlledBy(std::string_view owner_uid) const {
 StatusOr<ObjectMeta> ReadMeta(const Json& object) {
   const Json* meta = Find(object, "metadata");
   if (meta == nullptr || !meta->is_object()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "the Kubernetes object has no metadata");
+    return InvalidArgumentError("the Kubernetes object has no metadata");
   }
   ObjectMeta out;
   DOHLE_RETURN_IF_ERROR(ReadString(*meta, "name", &out.name.name));
-  if (out.name.name.empty()) return MakeStatus(StatusCode::kInvalidArgument, "metadata.name is missing");
+  if (out.name.name.empty()) return InvalidArgumentError("metadata.name is missing");
   DOHLE_RETURN_IF_ERROR(ReadString(*meta, "namespace", &out.name.ns));
   DOHLE_RETURN_IF_ERROR(ReadString(*meta, "uid", &out.uid));
   DOHLE_RETURN_IF_ERROR(ReadString(*meta, "resourceVersion", &out.resource_version));
@@ -240,8 +239,7 @@ StatusOr<int64_t> ParseTime(std::string_view text) {
   std::string error;
   if (!LooksLikeTime(text) ||
       !absl::ParseTime(absl::RFC3339_full, {text.data(), text.size()}, &time, &error)) {
-    return MakeStatus(StatusCode::kInvalidArgument, "\"{}\" is not an RFC 3339 timestamp",
-                      text.substr(0, kMaxMessageBytes));
+    return InvalidArgumentError("\"{}\" is not an RFC 3339 timestamp", text.substr(0, kMaxMessageBytes));
   }
   return absl::ToUnixMillis(time);
 }
@@ -256,8 +254,7 @@ Json NewObject(const Resource& resource, const ObjectName& name) {
 
 StatusOr<Json> ParseJson(std::string_view text) {
   if (NestsTooDeep(text)) {
-    return MakeStatus(StatusCode::kInvalidArgument, "the JSON text is nested deeper than {} levels",
-                      kMaxNesting);
+    return InvalidArgumentError("the JSON text is nested deeper than {} levels", kMaxNesting);
   }
   Json json = ReadJson(text);
   if (!json.is_discarded()) return json;
@@ -266,7 +263,7 @@ StatusOr<Json> ParseJson(std::string_view text) {
   // Remove the prefix from a message like "[json.exception.parse_error.101] parse error at line 1, ...".
   std::string_view what = finder.message;
   if (const size_t end = what.find("] "); end != std::string_view::npos) what.remove_prefix(end + 2);
-  return MakeStatus(StatusCode::kInvalidArgument, "{}", what.substr(0, kMaxMessageBytes));
+  return InvalidArgumentError("{}", what.substr(0, kMaxMessageBytes));
 }
 
 std::map<std::string, std::string> DecodedSecretData(const Json& secret) {

@@ -36,12 +36,11 @@ std::string CollectionPath(const Resource& resource, const std::string& ns) {
 
 StatusOr<std::string> ObjectPath(const Resource& resource, const ObjectName& name, Subresource subresource) {
   if (!IsPathSegment(name.name)) {
-    return MakeStatus(StatusCode::kInvalidArgument, "\"{}\" is not a valid name for a {}", name.name,
-                      resource.kind);
+    return InvalidArgumentError("\"{}\" is not a valid name for a {}", name.name, resource.kind);
   }
   if (resource.namespaced ? !IsPathSegment(name.ns) : !name.ns.empty()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{} \"{}\" {} a namespace", resource.kind, name.name,
-                      resource.namespaced ? "must have" : "must not have");
+    return InvalidArgumentError("{} \"{}\" {} a namespace", resource.kind, name.name,
+                                resource.namespaced ? "must have" : "must not have");
   }
   std::string path = CollectionPath(resource, name.ns) + "/" + Encode(name.name);
   if (subresource == Subresource::kStatus) path += "/status";

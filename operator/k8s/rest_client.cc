@@ -132,9 +132,7 @@ class RestClient::Call : public HttpObserver {
   }
 
  private:
-  void Refuse() {
-    OnEnd(MakeStatus(StatusCode::kUnavailable, "the response has more than {} bytes", max_bytes_));
-  }
+  void Refuse() { OnEnd(UnavailableError("the response has more than {} bytes", max_bytes_)); }
 
   const std::shared_ptr<Parts> parts_;
   const size_t max_bytes_;
@@ -150,8 +148,7 @@ StatusOr<Json> ParseResponse(const HttpResponseHead& head, std::string body) {
   StatusOr<Json> json = ParseJson(body);
   if (head.code >= 200 && head.code < 300) {
     if (json.ok()) return json;
-    return MakeStatus(StatusCode::kUnavailable, "the API server sent an invalid response: {}",
-                      Message(json.status()));
+    return UnavailableError("the API server sent an invalid response: {}", Message(json.status()));
   }
   Status status = StatusFromResponse(head.code, json.ok() ? *json : Json());
   if (!head.retry_after || RetryAfter(status)) return status;
@@ -166,7 +163,7 @@ StatusOr<std::string> PathOf(const Resource& resource, const Json& object, Subre
 StatusOr<ListPage> PageOf(const Resource& resource, Json response) {
   const Json* items = Find(response, "items");
   if (items == nullptr || (!items->is_array() && !items->is_null())) {
-    return MakeStatus(StatusCode::kUnavailable, "the API server sent a list without items");
+    return UnavailableError("the API server sent a list without items");
   }
   ListPage page;
   page.resource_version = FindString(response, "metadata.resourceVersion");
@@ -174,8 +171,7 @@ StatusOr<ListPage> PageOf(const Resource& resource, Json response) {
   if (items->is_null()) return page;  // Go encodes a nil slice as null.
   page.items = std::move(response["items"].get_ref<Json::array_t&>());
   for (Json& item : page.items) {
-    if (!item.is_object())
-      return MakeStatus(StatusCode::kUnavailable, "the API server sent a list item that is not an object");
+    if (!item.is_object()) return UnavailableError("the API server sent a list item that is not an object");
     // The server omits these fields from the items in lists of built-in kinds.
     item["apiVersion"] = resource.ApiVersion();
     item["kind"] = resource.kind;

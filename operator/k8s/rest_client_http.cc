@@ -135,9 +135,9 @@ Status CurrentFailure(const std::string& what) {
         e.error_code().value() == ETIMEDOUT ? StatusCode::kDeadlineExceeded : StatusCode::kUnavailable;
     return MakeStatus(code, "{}: {}", what, e.what());
   } catch (const pplx::task_canceled&) {
-    return MakeStatus(StatusCode::kUnavailable, "{}: the request was cancelled", what);
+    return UnavailableError("{}: the request was cancelled", what);
   } catch (const std::exception& e) {
-    return MakeStatus(StatusCode::kUnavailable, "{}: {}", what, e.what());
+    return UnavailableError("{}: {}", what, e.what());
   }
 }
 
@@ -161,7 +161,7 @@ Status CheckTls(const ServerAccess& access) {
     ConfigureTls(access, &tried);
     return OkStatus();
   } catch (const std::exception& e) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{}", e.what());
+    return InvalidArgumentError("{}", e.what());
   }
 }
 
@@ -283,8 +283,8 @@ void StartThreads() {
 }
 
 Status InvalidAccessError(const ServerAccess& access, std::string_view reason) {
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "the connection settings for the API server {} are invalid: {}", access.server, reason);
+  return InvalidArgumentError("the connection settings for the API server {} are invalid: {}", access.server,
+                              reason);
 }
 
 }  // namespace

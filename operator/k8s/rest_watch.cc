@@ -22,7 +22,7 @@ std::optional<WatchEvent::Type> TypeOf(std::string_view text) {
 }
 
 Status InvalidStreamError(std::string_view reason) {
-  return MakeStatus(StatusCode::kUnavailable, "the watch received {}", reason);
+  return UnavailableError("the watch received {}", reason);
 }
 
 }  // namespace
@@ -57,7 +57,7 @@ void WatchStream::OnBytes(std::string bytes, absl::AnyInvocable<void()> taken) {
 void WatchStream::OnEnd(Status status) {
   if (!status.ok()) return End(std::move(status));
   if (!head_ || head_->code == 200) {
-    return End(MakeStatus(StatusCode::kUnavailable, "the server ended the watch"));
+    return End(UnavailableError("the server ended the watch"));
   }
   std::string body;
   while (const std::optional<std::string> line = lines_.TakeLine()) body += *line;
@@ -91,8 +91,7 @@ StatusOr<WatchEvent> WatchStream::Decode(const std::string& line) {
   if (type == "ERROR") {
     const Status status = StatusFromResponse(0, *object);
     if (status.code() == StatusCode::kOutOfRange) return status;
-    return MakeStatus(StatusCode::kUnavailable, "the server ended the watch with an error: {}",
-                      Message(status));
+    return UnavailableError("the server ended the watch with an error: {}", Message(status));
   }
   const std::optional<WatchEvent::Type> known = TypeOf(type);
   if (!known)

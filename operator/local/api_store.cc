@@ -98,8 +98,8 @@ StatusOr<RequestTarget> ApiStore::LocateNamed(const Resource& resource, const Js
   const std::string api_version = k8s::FindString(object, "apiVersion", resource.ApiVersion());
   const std::string kind = k8s::FindString(object, "kind", resource.kind);
   if (api_version != resource.ApiVersion() || kind != resource.kind) {
-    return MakeStatus(StatusCode::kInvalidArgument, "a {} of {} was sent where a {} of {} is expected", kind,
-                      api_version, resource.kind, resource.ApiVersion());
+    return InvalidArgumentError("a {} of {} was sent where a {} of {} is expected", kind, api_version,
+                                resource.kind, resource.ApiVersion());
   }
   DOHLE_RETURN_IF_ERROR(CheckMetadata(*supported, object));
   return registry_.Locate(*supported, meta.name);
@@ -131,8 +131,7 @@ env::Task<StatusOr<k8s::ListPage>> ApiStore::List(Resource resource, k8s::ListOp
     const size_t space = token.find(' ');
     const size_t slash = token.find('/');
     if (space == std::string::npos || slash == std::string::npos || slash < space)
-      co_return MakeStatus(StatusCode::kInvalidArgument,
-                           "continue: Invalid value: the token was not issued by this server");
+      co_return InvalidArgumentError("continue: Invalid value: the token was not issued by this server");
     page.resource_version = token.substr(0, space);
     next =
         objects.upper_bound(ObjectName{token.substr(space + 1, slash - space - 1), token.substr(slash + 1)});
@@ -157,8 +156,7 @@ env::Task<StatusOr<std::unique_ptr<k8s::Watch>>> ApiStore::StartWatch(Resource r
   DOHLE_CO_ASSIGN_OR_RETURN(ObjectSelector selector, ObjectSelector::Parse(options.selector));
   uint64_t version = 0;
   if (!options.resource_version.empty() && !absl::SimpleAtoi(options.resource_version, &version)) {
-    co_return MakeStatus(StatusCode::kInvalidArgument, "resourceVersion: Invalid value: \"{}\"",
-                         options.resource_version);
+    co_return InvalidArgumentError("resourceVersion: Invalid value: \"{}\"", options.resource_version);
   }
   if (version != 0) DOHLE_CO_RETURN_IF_ERROR(store_->NextChange(version).status());
   co_return std::make_unique<StoreWatch>(store_, *kind, options.ns, std::move(selector), version, clock_);
@@ -179,11 +177,9 @@ env::Task<StatusOr<Json>> ApiStore::Replace(Resource resource, Json object, Subr
 env::Task<StatusOr<Json>> ApiStore::Apply(Resource resource, Json object, k8s::ApplyOptions options) {
   DOHLE_CO_ASSIGN_OR_RETURN(const RequestTarget target, LocateNamed(resource, object));
   if (options.field_manager.empty())
-    co_return MakeStatus(StatusCode::kInvalidArgument,
-                         "fieldManager: Required value: an apply request needs a field manager");
+    co_return InvalidArgumentError("fieldManager: Required value: an apply request needs a field manager");
   if (options.subresource == Subresource::kScale)
-    co_return MakeStatus(StatusCode::kInvalidArgument,
-                         "the scale subresource can only be changed with a patch");
+    co_return InvalidArgumentError("the scale subresource can only be changed with a patch");
   const bool of_status = options.subresource == Subresource::kStatus;
   if (target.record == nullptr && of_status) co_return NotFound(resource, target.name);
   Json live = target.record == nullptr ? k8s::NewObject(resource, target.name) : *target.object;
@@ -207,16 +203,15 @@ env::Task<StatusOr<Json>> ApiStore::MergePatch(Resource resource, ObjectName nam
   if (subresource == Subresource::kScale) {
     const Json* replicas = k8s::Find(patch, "spec.replicas");
     if (target.kind->scale_field.empty() || replicas == nullptr || !replicas->is_number_integer())
-      co_return MakeStatus(StatusCode::kInvalidArgument,
-                           "spec.replicas: Required value: cannot scale {} with this patch", resource.plural);
+      co_return InvalidArgumentError("spec.replicas: Required value: cannot scale {} with this patch",
+                                     resource.plural);
     after["spec"][std::string(target.kind->scale_field)] = *replicas;
     co_return registry_.Update(target, std::move(after), Subresource::kNone, target.Applied());
   }
   after.merge_patch(patch);
   // This also rejects a patch that replaces the object or its metadata with another type.
   if (k8s::NameOf(after) != name)
-    co_return MakeStatus(StatusCode::kInvalidArgument,
-                         "metadata: a patch must not change the object's name or namespace");
+    co_return InvalidArgumentError("metadata: a patch must not change the object's name or namespace");
   DOHLE_CO_RETURN_IF_ERROR(CheckMetadata(*target.kind, after));
   co_return registry_.Update(target, std::move(after), subresource, target.Applied());
 }

@@ -128,7 +128,7 @@ TEST_F(ApiStoreTest, RulesSetDefaultsAndRejectObjects) {
   store().AddRule(k8s::kTopics, [](Json& object, const Json* before) -> Status {
     if (before == nullptr) object["spec"]["replicas"] = 3;
     if (before != nullptr && object["spec"]["partitions"] < (*before)["spec"]["partitions"])
-      return MakeStatus(StatusCode::kInvalidArgument, "spec.partitions: can only grow");
+      return InvalidArgumentError("spec.partitions: can only grow");
     return OkStatus();
   });
   const Json made = Do(store().Create(k8s::kTopics, Topic("a", 3))).value();
@@ -140,7 +140,7 @@ TEST_F(ApiStoreTest, RulesSetDefaultsAndRejectObjects) {
 
 TEST_F(ApiStoreTest, DryRunValidatesWithoutStoring) {
   store().AddRule(k8s::kTopics, [](Json& object, const Json*) -> Status {
-    if (object["spec"]["partitions"] > 5) return MakeStatus(StatusCode::kInvalidArgument, "too many");
+    if (object["spec"]["partitions"] > 5) return InvalidArgumentError("too many");
     return OkStatus();
   });
   k8s::ApplyOptions dry;

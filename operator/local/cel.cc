@@ -22,9 +22,7 @@ struct Value {
 Value Own(Json json) { return {nullptr, std::move(json)}; }
 Value Borrow(const Json& json) { return {&json, {}}; }
 
-Status EvaluationError(std::string message) {
-  return MakeStatus(StatusCode::kInvalidArgument, "evaluation error: {}", message);
-}
+Status EvaluationError(std::string message) { return InvalidArgumentError("evaluation error: {}", message); }
 Status NoOverload(std::string_view name) {
   return EvaluationError(fmt::format("no such overload: {}", name));
 }

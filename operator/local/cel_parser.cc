@@ -44,8 +44,8 @@ class Parser {
  private:
   // Records an error, and returns a placeholder for the node that could not be parsed.
   CelNode Fail(std::string_view reason) {
-    error_.Update(MakeStatus(StatusCode::kInvalidArgument, "invalid CEL expression at character {}: {}",
-                             size_ - rest_.size() + 1, reason));
+    error_.Update(
+        InvalidArgumentError("invalid CEL expression at character {}: {}", size_ - rest_.size() + 1, reason));
     rest_ = {};
     return {};
   }
@@ -207,8 +207,7 @@ class Parser {
 StatusOr<CelNode> ParseCel(std::string_view text, bool* uses_old_self) {
   *uses_old_self = false;
   if (text.size() > kMaxCelBytes)
-    return MakeStatus(StatusCode::kInvalidArgument, "a CEL expression must have at most {} characters",
-                      kMaxCelBytes);
+    return InvalidArgumentError("a CEL expression must have at most {} characters", kMaxCelBytes);
   return Parser(text, uses_old_self).Parse();
 }
 

@@ -172,8 +172,7 @@ env::Task<Status> ContainerRunner::Probe(const ProbePlan& plan) {
   DOHLE_CO_ASSIGN_OR_RETURN(const http::HttpClientResponse response,
                             co_await http::HttpGet(env_.transport, executor_, endpoint, plan.path, options));
   if (response.status >= 200 && response.status < 400) co_return OkStatus();
-  co_return MakeStatus(StatusCode::kUnavailable, "HTTP status {}: {}", response.status,
-                       response.body.substr(0, 200));
+  co_return UnavailableError("HTTP status {}: {}", response.status, response.body.substr(0, 200));
 }
 
 env::Task<void> ContainerRunner::ProbeLoop(std::shared_ptr<ContainerRunner> self,

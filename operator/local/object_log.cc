@@ -62,9 +62,9 @@ StatusOr<Json> ParseLine(std::string_view line) {
       line.size() > kChecksumCharacters && line[kChecksumCharacters] == ' ' &&
       std::from_chars(line.data(), line.data() + kChecksumCharacters, checksum, 16).ptr ==
           line.data() + kChecksumCharacters;
-  if (!has_checksum) return MakeStatus(StatusCode::kDataLoss, "the checksum is missing");
+  if (!has_checksum) return DataLossError("the checksum is missing");
   line.remove_prefix(kChecksumCharacters + 1);
-  if (Crc32c(line) != checksum) return MakeStatus(StatusCode::kDataLoss, "the checksum does not match");
+  if (Crc32c(line) != checksum) return DataLossError("the checksum does not match");
   return k8s::ParseJson(line);
 }
 
@@ -94,9 +94,8 @@ StatusOr<std::unique_ptr<ObjectLog>> ObjectLog::Open(env::FileSystem& file_syste
       break;
     }
     if (const Status replayed = record.ok() ? replay(*record) : record.status(); !replayed.ok()) {
-      return MakeStatus(StatusCode::kDataLoss,
-                        "{}: line {} is damaged: {}. Remove the line to continue without that change",
-                        log->path_, number, Message(replayed));
+      return DataLossError("{}: line {} is damaged: {}. Remove the line to continue without that change",
+                           log->path_, number, Message(replayed));
     }
     log->bytes_ += line.size();
   }

@@ -95,9 +95,9 @@ Status ObjectRegistry::Admit(const Kind& kind, Json& object, const Json* before)
   }
   const size_t bytes = k8s::WriteJson(object).size();
   if (bytes > k8s::kMaxObjectBytes) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{} \"{}\" has {} bytes, which exceeds the limit of {} bytes", kind.resource.kind,
-                      k8s::FindString(object, "metadata.name"), bytes, k8s::kMaxObjectBytes);
+    return InvalidArgumentError("{} \"{}\" has {} bytes, which exceeds the limit of {} bytes",
+                                kind.resource.kind, k8s::FindString(object, "metadata.name"), bytes,
+                                k8s::kMaxObjectBytes);
   }
   return OkStatus();
 }

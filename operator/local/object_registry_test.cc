@@ -33,7 +33,7 @@ TEST_F(RegistryTest, StoresNothingAfterDryRunOrRejection) {
   const k8s::Json object = k8s::NewObject(k8s::kConfigMaps, {"default", "a"});
   EXPECT_TRUE(registry_.Create(Target("a"), object, {}, /*dry_run=*/true).ok());
   registry_.AddRule(*FindKind(k8s::kConfigMaps), [](k8s::Json&, const k8s::Json*) {
-    return MakeStatus(StatusCode::kInvalidArgument, "data: Required value");
+    return InvalidArgumentError("data: Required value");
   });
   EXPECT_EQ(Message(registry_.Create(Target("a"), object, {}, /*dry_run=*/false).status()),
             "ConfigMap \"a\" is invalid: data: Required value");

@@ -92,13 +92,12 @@ Status ObjectStore::Replay(const Json& record) {
   const auto kind =
       std::find_if(kinds.begin(), kinds.end(), [&](const Kind& k) { return k.resource.kind == kind_name; });
   if (kind == kinds.end())
-    return MakeStatus(StatusCode::kDataLoss, "the record contains an object of the unknown kind {}",
-                      kind_name);
+    return DataLossError("the record contains an object of the unknown kind {}", kind_name);
   if (const Json* put = k8s::Find(record, "put")) {
     DOHLE_ASSIGN_OR_RETURN(const k8s::ObjectMeta meta, k8s::ReadMeta(*put));
     uint64_t version = 0;
     if (!absl::SimpleAtoi(meta.resource_version, &version))
-      return MakeStatus(StatusCode::kDataLoss, "{} has no valid resourceVersion", k8s::ToString(meta.name));
+      return DataLossError("{} has no valid resourceVersion", k8s::ToString(meta.name));
     version_ = std::max(version_, version);
     const Json* applied = k8s::Find(record, "applied");
     Insert(*kind, meta.name, NewRecord(*put, applied == nullptr ? Json() : *applied), *put);

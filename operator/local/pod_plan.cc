@@ -23,7 +23,7 @@ struct Mount {
 };
 
 Status InvalidFieldError(const std::string& path, std::string_view reason) {
-  return MakeStatus(StatusCode::kInvalidArgument, "{}: {}", path, reason);
+  return InvalidArgumentError("{}: {}", path, reason);
 }
 
 // Returns true if `name` is safe to use as one component of a path.

@@ -223,10 +223,9 @@ env::Task<StatusOr<PodPlan>> PodRunner::Plan(std::shared_ptr<Pod> pod) {
   for (const std::string& claim : needs.claims) {
     const ObjectName name{pod->name.ns, claim};
     DOHLE_CO_ASSIGN_OR_RETURN(const Json found, co_await client_.Get(k8s::kPersistentVolumeClaims, name));
-    if (IsDeleting(found) && !pod->begun)
-      co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is being deleted", claim);
+    if (IsDeleting(found) && !pod->begun) co_return UnavailableError("the claim {} is being deleted", claim);
     if (k8s::FindString(found, "status.phase") != "Bound")
-      co_return MakeStatus(StatusCode::kUnavailable, "the claim {} is not bound yet", claim);
+      co_return UnavailableError("the claim {} is not bound yet", claim);
   }
   std::map<std::string, Json> maps;
   for (const auto& [map, optional] : needs.config_maps) {

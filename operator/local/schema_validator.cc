@@ -57,9 +57,7 @@ const Json* SchemaOfField(const Json& schema, const std::string& name) {
 
 // Adds the rules and patterns of `schema` and of all schemas within it to `compiled`.
 Status Compile(const Json& schema, const std::string& path, int depth, Schema& compiled) {
-  const auto invalid = [&](std::string_view reason) {
-    return MakeStatus(StatusCode::kInvalidArgument, "{}: {}", path, reason);
-  };
+  const auto invalid = [&](std::string_view reason) { return InvalidArgumentError("{}: {}", path, reason); };
   if (!schema.is_object()) return invalid("the schema must be an object");
   if (depth > kMaxSchemaDepth) return invalid("the schema is nested too deeply");
   for (const Json& rule : k8s::FindList(schema, kRulesKeyword)) {
@@ -295,9 +293,8 @@ StatusOr<SchemaValidator> SchemaValidator::FromDefinition(const Json& definition
     validator.schema_ = std::make_shared<const Schema>(std::move(read));
     return validator;
   }
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "the CustomResourceDefinition {} has no schema of version {}",
-                    k8s::FindString(definition, "metadata.name"), version);
+  return InvalidArgumentError("the CustomResourceDefinition {} has no schema of version {}",
+                              k8s::FindString(definition, "metadata.name"), version);
 }
 
 std::vector<AdmissionError> SchemaValidator::Admit(Json& object, const Json* before) const {

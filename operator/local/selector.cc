@@ -15,14 +15,14 @@ namespace dohle::local {
 StatusOr<ObjectSelector> ObjectSelector::Parse(const k8s::Selector& selector) {
   constexpr size_t kMaxBytes = 4096;
   if (selector.labels.size() > kMaxBytes || selector.fields.size() > kMaxBytes)
-    return MakeStatus(StatusCode::kInvalidArgument, "a selector must have at most {} bytes", kMaxBytes);
+    return InvalidArgumentError("a selector must have at most {} bytes", kMaxBytes);
   static const auto supported = api::RegularExpression::Constant("^(![^ ()=!]+|[^ ()=!]+(=[^ ()=!]*)?)$");
   ObjectSelector parsed;
   for (const bool is_field : {false, true}) {
     for (const std::string_view text : NonEmptyParts(is_field ? selector.fields : selector.labels)) {
       const size_t equals = text.find('=');
       if (!supported.MatchesPartOf(text) || (is_field && equals == std::string_view::npos))
-        return MakeStatus(StatusCode::kInvalidArgument, "unable to parse requirement: \"{}\"", text);
+        return InvalidArgumentError("unable to parse requirement: \"{}\"", text);
       Requirement requirement{.is_field = is_field, .negated = text.starts_with('!')};
       requirement.key = requirement.negated ? text.substr(1) : text.substr(0, equals);
       if (equals != std::string_view::npos) requirement.value = text.substr(equals + 1);

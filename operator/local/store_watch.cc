@@ -74,7 +74,7 @@ env::Task<StatusOr<WatchEvent>> StoreWatch::Next(absl::Duration timeout) {
     }
     if (now >= deadline)
       co_return MakeStatus(StatusCode::kDeadlineExceeded, "no event arrived before the timeout");
-    if (store_->closed()) co_return MakeStatus(StatusCode::kUnavailable, "the store was closed");
+    if (store_->closed()) co_return UnavailableError("the store was closed");
     wakeup_ = store_->Wakeup();
     const std::shared_ptr<env::OneShot<bool>> wakeup = wakeup_;
     co_await wakeup->WaitFor(std::min(deadline, bookmark) - now);

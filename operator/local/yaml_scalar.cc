@@ -74,8 +74,7 @@ StatusOr<Json> ResolvePlainScalar(const std::string& text) {
   if (IsOneOf(text, kNulls)) return Json(nullptr);
   if (IsOneOf(text, kTrues) || IsOneOf(text, kFalses)) return Json(IsOneOf(text, kTrues));
   if (IsOneOf(text, kNotFinite)) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "{} is not a finite number. Put it in quotes if it is a string.", text);
+    return InvalidArgumentError("{} is not a finite number. Put it in quotes if it is a string.", text);
   }
   if (std::optional<Json> number = ParseYamlNumber(text)) return *std::move(number);
   return Utf8String(text);
@@ -95,14 +94,14 @@ StatusOr<Json> ResolveYamlScalar(std::string_view tag, const std::string& text) 
   if (type == "binary") {
     std::string bytes;
     if (absl::Base64Unescape(text, &bytes)) return Utf8String(bytes);
-    return MakeStatus(StatusCode::kInvalidArgument, "The value has the tag !!binary, but it is not Base64.");
+    return InvalidArgumentError("The value has the tag !!binary, but it is not Base64.");
   }
   if (type != "int" && type != "float" && type != "bool" && type != "null") return Utf8String(text);
   DOHLE_ASSIGN_OR_RETURN(Json value, ResolvePlainScalar(text));
   const bool fits = (type == "int" && value.is_number_integer()) || (type == "float" && value.is_number()) ||
                     (type == "bool" && value.is_boolean()) || (type == "null" && value.is_null());
   if (fits) return value;
-  return MakeStatus(StatusCode::kInvalidArgument, "The value does not have the type of its tag !!{}.", type);
+  return InvalidArgumentError("The value does not have the type of its tag !!{}.", type);
 }
 
 StatusOr<std::string> YamlKeyText(const Json& key) {
@@ -110,7 +109,7 @@ StatusOr<std::string> YamlKeyText(const Json& key) {
   // kubectl prints a fractional key with the precision of a float.
   if (key.is_number_float()) return fmt::format("{}", static_cast<float>(key.get<double>()));
   if (key.is_boolean() || key.is_number()) return k8s::WriteJson(key);
-  return MakeStatus(StatusCode::kInvalidArgument, "A key must be a string, a number or a boolean.");
+  return InvalidArgumentError("A key must be a string, a number or a boolean.");
 }
 
 }  // namespace dohle::local

@@ -16,7 +16,7 @@ constexpr absl::Duration kLeaderTimeout = absl::Seconds(3);
 
 env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClient> client,
                                       reconcile::SampleRef sample) {
-  Status status = MakeStatus(StatusCode::kUnavailable, "no broker is reachable");
+  Status status = UnavailableError("no broker is reachable");
   if (client != nullptr) {
     status = co_await RefreshTopicsAndGroups(client.get());
   } else {
@@ -68,7 +68,7 @@ env::Task<Status> ClusterMeter::RefreshTopicsAndGroups(kafka::client::ClusterCli
     for (const kafka::client::PartitionDescription& partition : topic.partitions)
       leaders.push_back(partition.leader);
     if (topic.name == "__consumer_offsets" && std::ranges::count(leaders, kNoNode) > 0) {
-      status.Update(MakeStatus(StatusCode::kUnavailable, "some groups have no coordinator"));
+      status.Update(UnavailableError("some groups have no coordinator"));
     }
     if (!topic.internal || consumed.contains(topic.name))
       topics_->push_back({topic.name, topic.id, std::move(leaders)});

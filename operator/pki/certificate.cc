@@ -132,8 +132,7 @@ StatusOr<std::string> ToPkcs12(const Identity& identity, const std::string& alia
       key == nullptr ? nullptr
                      : PKCS12_create(password.c_str(), alias.c_str(), key.get(), first.get(), issuers.get(),
                                      NID_aes_256_cbc, NID_aes_256_cbc, kIterations, kIterations, 0));
-  if (store == nullptr)
-    return MakeStatus(StatusCode::kInvalidArgument, "cannot create a key store: {}", tls::TakeOpenSslError());
+  if (store == nullptr) return InvalidArgumentError("cannot create a key store: {}", tls::TakeOpenSslError());
   return tls::ToDer(i2d_PKCS12, store.get());
 }
 

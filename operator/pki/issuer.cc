@@ -19,7 +19,7 @@ namespace {
 constexpr int kSerialNumberBits = 127;
 
 Status IssueFailed() {
-  return MakeStatus(StatusCode::kInvalidArgument, "cannot issue a certificate: {}", tls::TakeOpenSslError());
+  return InvalidArgumentError("cannot issue a certificate: {}", tls::TakeOpenSslError());
 }
 
 Status SetSubject(X509* certificate, const Subject& subject) {
@@ -30,9 +30,9 @@ Status SetSubject(X509* certificate, const Subject& subject) {
   parts.emplace_back("CN", subject.common_name);
   for (const auto& [field, value] : parts) {
     if (value.empty() || value.size() > kMaxNamePartBytes) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "the name \"{}\" does not fit into a certificate, which allows 1 to {} characters",
-                        value, kMaxNamePartBytes);
+      return InvalidArgumentError(
+          "the name \"{}\" does not fit into a certificate, which allows 1 to {} characters", value,
+          kMaxNamePartBytes);
     }
     if (X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), field, MBSTRING_UTF8,
                                    tls::Unsigned(value), static_cast<int>(value.size()), -1, 0) != 1) {
@@ -128,7 +128,7 @@ StatusOr<Identity> CreateAuthority(const Subject& subject, int64_t now_ms, int64
 StatusOr<Identity> Issue(const Identity& authority, const CertificateRequest& request) {
   const Certificate& parent = authority.certificate();
   if (request.now_ms >= parent.not_after_ms)
-    return MakeStatus(StatusCode::kInvalidArgument, "the authority {} has expired", parent.subject);
+    return InvalidArgumentError("the authority {} has expired", parent.subject);
   const tls::OwnedKey issuer_key = DecodeKey(authority);
   const tls::OwnedCertificate issuer(tls::FromDer(d2i_X509, parent.der));
   if (issuer_key == nullptr || issuer == nullptr) return IssueFailed();
@@ -162,8 +162,7 @@ Status CheckAuthority(const Identity& authority, int64_t now_ms) {
   DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<const tls::Context> context, tls::Context::Create(options));
   const Status accepted = tls::Session::TryHandshake(*context, *context, now_ms);
   if (accepted.ok()) return accepted;
-  return MakeStatus(StatusCode::kInvalidArgument, "TLS would reject the certificates that it signs: {}",
-                    Message(accepted));
+  return InvalidArgumentError("TLS would reject the certificates that it signs: {}", Message(accepted));
 }
 
 int64_t RenewalTimeMs(const Certificate& certificate, int32_t percent) {

@@ -115,7 +115,7 @@ class ControllerTest : public WorkQueueTest {
  protected:
   env::Task<Reconciled> Reconcile(k8s::ObjectName name) {
     began_.push_back(name.name);
-    if (failures_-- > 0) co_return MakeStatus(StatusCode::kUnavailable, "not now");
+    if (failures_-- > 0) co_return UnavailableError("not now");
     co_return std::nullopt;
   }
   int failures_ = 3;

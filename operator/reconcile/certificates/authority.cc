@@ -28,12 +28,11 @@ void EncodeSigner(const std::string& prefix, const pki::Identity& signer, bool n
 StatusOr<pki::Identity> DecodeSigner(const SecretFiles& files, const std::string& prefix, bool has_key) {
   const std::string_view chain = FileOf(files, prefix + ".crt");
   StatusOr<std::vector<pki::Certificate>> certificates = pki::ParseCertificates(chain);
-  if (!certificates.ok())
-    return MakeStatus(StatusCode::kInvalidArgument, "{}.crt: {}", prefix, Message(certificates.status()));
+  if (!certificates.ok()) return InvalidArgumentError("{}.crt: {}", prefix, Message(certificates.status()));
   if (!has_key) return pki::Identity{"", *std::move(certificates)};
   StatusOr<pki::Identity> signer = pki::ParseIdentity(chain, FileOf(files, prefix + ".key"));
   if (signer.ok()) return signer;
-  return MakeStatus(StatusCode::kInvalidArgument, "{}.key: {}", prefix, Message(signer.status()));
+  return InvalidArgumentError("{}.key: {}", prefix, Message(signer.status()));
 }
 
 std::string PreviousPrefix(const std::string& name, size_t index) {

@@ -53,9 +53,8 @@ bool StoredSecret::BelongsTo(const ClusterResource& cluster) const {
 }
 
 Status ForeignSecretError(std::string_view name) {
-  return MakeStatus(StatusCode::kFailedPrecondition,
-                    "the Secret {} already exists and does not belong to this Cluster; delete or rename it",
-                    name);
+  return FailedPreconditionError(
+      "the Secret {} already exists and does not belong to this Cluster; delete or rename it", name);
 }
 
 env::Task<StatusOr<bool>> ClusterSecrets::Read(std::string ns, std::set<std::string> names) {

@@ -19,7 +19,7 @@ struct TlsSecret {
 };
 
 Status UnusableSecret(const std::string& name, std::string_view why) {
-  return MakeStatus(StatusCode::kInvalidArgument, "the Secret {} cannot be used: {}; correct it", name, why);
+  return InvalidArgumentError("the Secret {} cannot be used: {}; correct it", name, why);
 }
 
 StatusOr<TlsSecret> ReadTlsSecret(const StoredSecrets& secrets, const std::string& name) {
@@ -122,10 +122,10 @@ void FindAuthorities(const ClusterResource& cluster, const StoredSecrets& secret
   }
   // A damaged Secret may still hold a key that a person can save, so it is not overwritten.
   if (!damage.ok()) {
-    inventory->frozen = MakeStatus(StatusCode::kInvalidArgument,
-                                   "the Secret {} is damaged ({}); restore it from a backup, or delete it to "
-                                   "replace both authorities",
-                                   name, Message(damage));
+    inventory->frozen = InvalidArgumentError(
+        "the Secret {} is damaged ({}); restore it from a backup, or delete it to "
+        "replace both authorities",
+        name, Message(damage));
   }
   const PerAuthority<std::vector<pki::Certificate>>& stores = inventory->nodes.trust_stores;
   if (stores[kClusterCa].empty() || stores[kClientsCa].empty()) return;

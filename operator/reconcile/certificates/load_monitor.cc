@@ -30,7 +30,7 @@ env::Task<StatusOr<std::string>> FetchCertificatesPage(env::Transport* transport
   StatusOr<http::HttpClientResponse> page =
       co_await http::HttpGet(*transport, *executor, endpoint, "/certificates", options);
   if (!page.ok()) co_return page.status();
-  if (page->status != 200) co_return MakeStatus(StatusCode::kUnavailable, "HTTP status {}", page->status);
+  if (page->status != 200) co_return UnavailableError("HTTP status {}", page->status);
   co_return std::move(page->body);
 }
 

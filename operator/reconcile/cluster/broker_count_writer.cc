@@ -51,10 +51,10 @@ env::Task<Status> WriteBrokerCount(k8s::Client* client, std::shared_ptr<const Cl
     stored = co_await client->Get(k8s::kClusters, name);
   }
   if (stored.ok() && ReleasePatch(*stored).has_value()) {
-    co_return MakeStatus(StatusCode::kUnavailable,
-                         "the value was stored, but concurrent updates prevented the removal of its field "
-                         "manager {}. If a server-side apply of the field conflicts, use --force-conflicts",
-                         kBrokerCountManager);
+    co_return UnavailableError(
+        "the value was stored, but concurrent updates prevented the removal of its field "
+        "manager {}. If a server-side apply of the field conflicts, use --force-conflicts",
+        kBrokerCountManager);
   }
   co_return stored.status();
 }

@@ -64,7 +64,7 @@ TEST_F(BrokerVersionsTest, QueriesOncePerProcessStart) {
 }
 
 TEST_F(BrokerVersionsTest, RetriesAfterError) {
-  brokers_.response = MakeStatus(StatusCode::kUnavailable, "nobody");
+  brokers_.response = UnavailableError("nobody");
   EXPECT_THAT(Get({Pod("a", "1")}), ElementsAre(""));
   brokers_.response = std::string();  // The broker responds without a version.
   EXPECT_THAT(Get({Pod("a", "1")}), ElementsAre(""));

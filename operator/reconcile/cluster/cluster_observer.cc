@@ -117,7 +117,7 @@ env::Task<void> ClusterObserver::ObserveKafka(std::shared_ptr<const ClusterResou
                                               std::vector<PodState> pods,
                                               std::shared_ptr<const ClientSecurity> security,
                                               ClusterObservation* observation) {
-  observation->observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
+  observation->observe_status = FailedPreconditionError("no broker is ready");
   const InternalTlsState tls = ReadInternalTls(*cluster, live_(cluster->meta.name));
   std::vector<KafkaAddress> addresses;
   for (const PodState& pod : pods) {

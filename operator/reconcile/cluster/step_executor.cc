@@ -37,8 +37,7 @@ env::Task<Status> CheckPodSecrets(k8s::Client* client, std::shared_ptr<const k8s
     if (name.name.empty()) continue;
     const StatusOr<k8s::Json> secret = co_await client->Get(k8s::kSecrets, name);
     if (!absl::IsNotFound(secret.status())) continue;
-    co_return MakeStatus(
-        StatusCode::kInvalidArgument,
+    co_return InvalidArgumentError(
         "the Pod needs the Secret {}, which does not exist; create it, or correct its name in the "
         "Cluster's spec",
         name.name);
@@ -194,8 +193,7 @@ env::Task<Status> StepExecutor::CheckNameIsFree(const ClusterResource& cluster, 
       co_return MakeStatus(StatusCode::kAlreadyExists, "the object already exists");
     co_return OkStatus();
   }
-  co_return MakeStatus(
-      StatusCode::kFailedPrecondition,
+  co_return FailedPreconditionError(
       "a {} with this name already exists and does not belong to this Cluster; delete or rename it",
       key.resource.kind);
 }

@@ -153,7 +153,7 @@ TEST(ReadNodeStateTest, DerivesStateFromConditionsAndTaints) {
   const auto state_of = [](const std::string& json) { return ReadNodeState(k8s::ReadJson(json)); };
   EXPECT_EQ(ReadNodeState(MakeStatus(StatusCode::kNotFound, "no")), NodeState::kGone);
   EXPECT_EQ(ReadNodeState(MakeStatus(StatusCode::kPermissionDenied, "no")), NodeState::kUnknown);
-  EXPECT_EQ(ReadNodeState(MakeStatus(StatusCode::kUnavailable, "no")), NodeState::kUnknown);
+  EXPECT_EQ(ReadNodeState(UnavailableError("no")), NodeState::kUnknown);
   EXPECT_EQ(state_of(R"({"status":{"conditions":[{"type":"Ready","status":"True"}]}})"), NodeState::kReady);
   EXPECT_EQ(state_of(R"({"status":{"conditions":[{"type":"Ready","status":"Unknown"}]}})"),
             NodeState::kNotReady);

@@ -40,7 +40,7 @@ env::Task<Status> ProduceAndFetch(KafkaClient& kafka, const env::Clock& clock, N
       co_await kafka::client::FetchOne(kafka.client, leader, partition, *offset, kProbeTimeoutMs);
   if (!read.ok()) co_return read.status();
   if (*read == sent) co_return OkStatus();
-  co_return MakeStatus(StatusCode::kDataLoss, "the fetched record differs from the produced one");
+  co_return DataLossError("the fetched record differs from the produced one");
 }
 
 // The number of partitions that are probed concurrently. Probing a hundred brokers sequentially would delay
@@ -53,7 +53,7 @@ env::Task<void> ProbePartition(KafkaClient& kafka, const env::Clock& clock,
   // One failure decides the result, and each further partition could take another full timeout.
   if (!probe_result->status.ok()) co_return;
   const env::MonotonicTime begin = clock.Now();
-  Status status = MakeStatus(StatusCode::kUnavailable, "the partition has no leader");
+  Status status = UnavailableError("the partition has no leader");
   if (partition.leader != kNoNode)
     status = co_await ProduceAndFetch(kafka, clock, partition.leader, partition.index);
   if (status.ok()) {

@@ -146,7 +146,7 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   if (absl::IsPermissionDenied(quorum.status())) co_return quorum.status();
   if (!quorum.ok())
     co_return MakeStatus(quorum.status().code(), "{}: {}", kNoQuorumLeader, Message(quorum.status()));
-  if (quorum->leader == kNoNode) co_return MakeStatus(StatusCode::kUnavailable, "{}", kNoQuorumLeader);
+  if (quorum->leader == kNoNode) co_return UnavailableError("{}", kNoQuorumLeader);
   DOHLE_CO_ASSIGN_OR_RETURN(const auto reassignments, co_await kafka->cluster_admin.ListReassignments());
   DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await kafka->admin.ListTopics());
   // Log directory sizes are optional. The rest of the topology is valid without them.

@@ -42,7 +42,7 @@ TEST(TopologyOfTest, CombinesResponses) {
   failed.path = "/var/lib/dohle/more/log";
   failed.status = client::StatusFromKafka(static_cast<int16_t>(kafka::ErrorCode::kKafkaStorageError));
   client::LogDirDescription unreported = Directory(k0, -1, -1, {});
-  unreported.status = MakeStatus(StatusCode::kUnavailable, "no answer");
+  unreported.status = UnavailableError("no answer");
   dirs.dirs.insert(dirs.dirs.end(), {failed, unreported});
   client::QuorumDescription quorum;
   quorum.leader = k1;
@@ -91,7 +91,7 @@ TEST(TopologyOfTest, ReplicationFactorIgnoresAddedReplicasThatAreNotListed) {
 
 TEST(CacheMinInSyncReplicasTest, FailsIfAValueIsNeitherFetchedNorCached) {
   using Value = StatusOr<std::string>;
-  const Value unavailable = MakeStatus(StatusCode::kUnavailable, "no response");
+  const Value unavailable = UnavailableError("no response");
   const Value deleted = MakeStatus(StatusCode::kNotFound, "unknown topic");
   StringMap<int32_t> cache;
   EXPECT_TRUE(absl::IsUnavailable(CacheMinInSyncReplicas({"t"}, {unavailable}, &cache)));

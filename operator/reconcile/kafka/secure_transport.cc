@@ -12,7 +12,7 @@ namespace dohle::reconcile {
 namespace {
 
 Status UnusableCredential(std::string_view what, const Status& cause) {
-  return MakeStatus(StatusCode::kInvalidArgument, "cannot use {}: {}", what, Message(cause));
+  return InvalidArgumentError("cannot use {}: {}", what, Message(cause));
 }
 
 StatusOr<std::shared_ptr<const tls::Context>> MakeClientContext(const ClientSecurity& security) {

@@ -134,8 +134,7 @@ StatusOr<KafkaAddress> ProbeAddress(const ClusterResource& cluster, const Intern
                         cluster.meta.uid};
   }
   if (security == nullptr) {
-    return MakeStatus(
-        StatusCode::kUnavailable,
+    return UnavailableError(
         "the operator has no certificate for this Cluster; see the condition CertificatesReady");
   }
   // This is the host that the broker advertises on the port. The operator does not check it in the certificate.

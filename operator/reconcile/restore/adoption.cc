@@ -94,8 +94,7 @@ Status CheckVolumesAreListed(const ClusterResource& cluster, const std::vector<k
     if (!claim.name.name.ends_with(suffix) || NodeUsingClaim(cluster, claim.name.name) || claim.deleting() ||
         !IsPreparedClaim(k8s::kPersistentVolumeClaims, claim))
       continue;
-    return MakeStatus(
-        StatusCode::kDataLoss,
+    return DataLossError(
         "claim {} may hold data of node {}, but spec.storage.volumes lacks its volume; list the "
         "volumes in their original order, or give the claim any label if it is unrelated",
         claim.name.name, id);

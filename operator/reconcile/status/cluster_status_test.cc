@@ -55,7 +55,7 @@ TEST_F(ClusterStatusTest, PendingStepsAreShownAndDelayReady) {
   observation_.plan.steps = PlanCluster(TestCluster(), DesiredObjects(cluster_, {}, {}), {});
   observation_.pods.assign(1, PodState{});
   observation_.starting = true;
-  observation_.observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
+  observation_.observe_status = FailedPreconditionError("no broker is ready");
   EXPECT_EQ(Conditions(observation_),
             "Creating\nReady=False Starting\nProgressing=True StepsPending\nDegraded=Unknown NotObserved\n");
   const api::ClusterStatus status = StatusOf(observation_, 1000);
@@ -94,7 +94,7 @@ TEST_F(ClusterStatusTest, ReportsCauseOfFailingPod) {
           "containerStatuses":[{"name":"broker","restartCount":4,
             "state":{"waiting":{"reason":"CrashLoopBackOff"}},"lastState":{"terminated":{"exitCode":1}}}]}})"));
   observation_.pods = NodePods(cluster_, live);
-  observation_.observe_status = MakeStatus(StatusCode::kFailedPrecondition, "no broker is ready");
+  observation_.observe_status = FailedPreconditionError("no broker is ready");
   EXPECT_EQ(Conditions(observation_),
             "Degraded\nReady=False BrokerCrashLooping\nProgressing=True WaitingForBrokers\nDegraded=True "
             "BrokerCrashLooping\n");

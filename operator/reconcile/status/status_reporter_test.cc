@@ -108,7 +108,7 @@ TEST_F(StatusReporterTest, DrainingShowsProgressAndEmitsTwoEvents) {
 TEST_F(StatusReporterTest, ABriefFailureIsNotReportedButALastingOneIs) {
   ReportAfter(1);
   cluster_.status = status_;
-  observed_.observe_status = MakeStatus(StatusCode::kUnavailable, "no active controller");
+  observed_.observe_status = UnavailableError("no active controller");
   EXPECT_EQ(ReportAfter(1), "Updating Ready=True Degraded=Unknown");
   EXPECT_EQ(ReportAfter(10), "Degraded Ready=False Degraded=True");
   observed_.observe_status = OkStatus();
@@ -131,7 +131,7 @@ TEST_F(StatusReporterTest, ALostQuorumIsNamedAndMakesAllFiguresUnknown) {
 
 TEST_F(StatusReporterTest, AQuorumCanBeLostWhileAllPodsAreReady) {
   ReportAfter(1);
-  observed_.observe_status = MakeStatus(StatusCode::kUnavailable, "{}", kNoQuorumLeader);
+  observed_.observe_status = UnavailableError("{}", kNoQuorumLeader);
   ReportAfter(1);
   ReportAfter(10);
   EXPECT_EQ(Condition("Ready").reason, "NoQuorum");

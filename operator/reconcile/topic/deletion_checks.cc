@@ -49,8 +49,8 @@ env::Task<Status> CheckTopicQuota(k8s::Client* api, std::string ns, int64_t topi
   const StatusOr<k8s::ListPage> quotas = co_await api->List(kResourceQuotas, options);
   if (absl::IsNotFound(quotas.status())) co_return OkStatus();  // Local mode has no quotas.
   if (!quotas.ok()) {
-    co_return MakeStatus(StatusCode::kUnavailable, "Cannot read the ResourceQuotas of this namespace: {}",
-                         Message(quotas.status()));
+    co_return UnavailableError("Cannot read the ResourceQuotas of this namespace: {}",
+                               Message(quotas.status()));
   }
   for (const k8s::Json& quota : quotas->items) {
     const k8s::Json* hard = k8s::Find(quota, "spec.hard");

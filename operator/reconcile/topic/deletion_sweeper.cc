@@ -38,9 +38,8 @@ env::Task<std::vector<TopicId>> DeletionSweeper::Sweep(KafkaClient* kafka, const
   if (!due.empty()) {
     Status ready = co_await Confirm(inputs->deletions, &due);
     if (cluster.state != State::kReady || kafka == nullptr)
-      ready.Update(
-          MakeStatus(StatusCode::kUnavailable, "{} is not available. {}", cluster.name, cluster.message));
-    if (cluster.paused) ready.Update(MakeStatus(StatusCode::kUnavailable, "{} is paused.", cluster.name));
+      ready.Update(UnavailableError("{} is not available. {}", cluster.name, cluster.message));
+    if (cluster.paused) ready.Update(UnavailableError("{} is paused.", cluster.name));
     if (ready.ok()) {
       deleted = co_await Delete(kafka, due);
     } else {

@@ -31,9 +31,9 @@ Status ReadClientCredentials(const api::TopicAuthentication& authentication, con
     security.certificate = data[stem + ".crt"];
     security.private_key = data[stem + ".key"];
     if (!security.certificate.empty() && !security.private_key.empty()) return OkStatus();
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "The Secret {} needs the keys tls.crt and tls.key, or user.crt and user.key.",
-                      authentication.secret_name);
+    return FailedPreconditionError(
+        "The Secret {} needs the keys tls.crt and tls.key, or user.crt and user.key.",
+        authentication.secret_name);
   }
   security.sasl_mechanism = authentication.type == Type::kPlain         ? "PLAIN"
                             : authentication.type == Type::kScramSha256 ? "SCRAM-SHA-256"
@@ -41,8 +41,7 @@ Status ReadClientCredentials(const api::TopicAuthentication& authentication, con
   security.user_name = data.contains("username") ? data["username"] : authentication.secret_name;
   security.password = data["password"];
   if (!security.password.empty()) return OkStatus();
-  return MakeStatus(StatusCode::kFailedPrecondition, "The Secret {} needs the key password.",
-                    authentication.secret_name);
+  return FailedPreconditionError("The Secret {} needs the key password.", authentication.secret_name);
 }
 
 }  // namespace
@@ -91,8 +90,8 @@ env::Task<StatusOr<ClientSecurity>> ExternalCluster::ReadSecurity() {
     DOHLE_CO_ASSIGN_OR_RETURN(const k8s::Json secret, co_await ReadSecret(*tls_->ca_secret_name));
     security.trusted_certificates = k8s::DecodedSecretData(secret)["ca.crt"];
     if (security.trusted_certificates.empty()) {
-      co_return MakeStatus(StatusCode::kFailedPrecondition,
-                           "The Secret {} does not exist, or lacks the key ca.crt.", *tls_->ca_secret_name);
+      co_return FailedPreconditionError("The Secret {} does not exist, or lacks the key ca.crt.",
+                                        *tls_->ca_secret_name);
     }
   }
   if (!authentication_) co_return security;
@@ -102,10 +101,10 @@ env::Task<StatusOr<ClientSecurity>> ExternalCluster::ReadSecurity() {
   DOHLE_CO_ASSIGN_OR_RETURN(const k8s::Json secret, co_await ReadSecret(authentication_->secret_name));
   // One message covers both cases, so that a Topic does not reveal which Secrets exist.
   if (!IsMeantForServers(secret, cluster_.bootstrap)) {
-    co_return MakeStatus(StatusCode::kFailedPrecondition,
-                         "The Secret {0} does not exist, or does not permit these servers. To permit them, "
-                         "run: kubectl annotate secret {0} -n {1} --overwrite {2}={3}",
-                         authentication_->secret_name, ns_, kBootstrapServersAnnotation, cluster_.bootstrap);
+    co_return FailedPreconditionError(
+        "The Secret {0} does not exist, or does not permit these servers. To permit them, "
+        "run: kubectl annotate secret {0} -n {1} --overwrite {2}={3}",
+        authentication_->secret_name, ns_, kBootstrapServersAnnotation, cluster_.bootstrap);
   }
   DOHLE_CO_RETURN_IF_ERROR(ReadClientCredentials(*authentication_, secret, security));
   co_return security;
@@ -118,8 +117,7 @@ env::Task<StatusOr<k8s::Json>> ExternalCluster::ReadSecret(std::string name) {
   StatusOr<k8s::Json> secret = co_await client_.Get(k8s::kSecrets, object);
   if (secret.ok()) co_return secret;
   if (absl::IsNotFound(secret.status())) co_return k8s::Json::object();
-  co_return MakeStatus(StatusCode::kUnavailable, "Cannot read the Secret {}: {}", name,
-                       Message(secret.status()));
+  co_return UnavailableError("Cannot read the Secret {}: {}", name, Message(secret.status()));
 }
 
 }  // namespace dohle::reconcile

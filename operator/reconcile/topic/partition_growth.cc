@@ -77,9 +77,9 @@ env::Task<StatusOr<CoordinatorShards>> GrowthAnnouncer::Run() {
     if (refused || absl::IsUnavailable(supported.status())) {
       if (co_await BackOff()) continue;
     }
-    co_return MakeStatus(StatusCode::kUnavailable,
-                         "the group coordinator for partition {} of __consumer_offsets is not available ({})",
-                         shard, Message(supported.status()));
+    co_return UnavailableError(
+        "the group coordinator for partition {} of __consumer_offsets is not available ({})", shard,
+        Message(supported.status()));
   }
   co_return unsupported;
 }
@@ -122,11 +122,11 @@ env::Task<StatusOr<bool>> GrowthAnnouncer::Send(Route route, std::string group_i
 
 StatusOr<bool> GrowthAnnouncer::Interpret(const kafka::OffsetCommitResponse& response) {
   if (response.topics.size() != growths_.size()) {
-    return MakeStatus(StatusCode::kUnavailable, "the response does not cover all topics");
+    return UnavailableError("the response does not cover all topics");
   }
   bool supported = true;
   for (const auto& topic : response.topics) {
-    if (topic.partitions.empty()) return MakeStatus(StatusCode::kUnavailable, "the response is incomplete");
+    if (topic.partitions.empty()) return UnavailableError("the response is incomplete");
     const Status status = kafka::client::StatusFromKafka(topic.partitions[0].error_code);
     if (status.ok()) continue;
     if (MeansNoAnnouncementSupport(status)) {
@@ -152,10 +152,10 @@ env::Task<bool> GrowthAnnouncer::BackOff() {
 }
 
 Status ExplainDelayedGrowth(const PartitionGrowth& growth, const Status& cause) {
-  return MakeStatus(StatusCode::kUnavailable,
-                    "Cannot add partitions to topic {} yet, because its consumer groups could skip records: "
-                    "{}. The operator keeps retrying.",
-                    growth.topic, Message(cause));
+  return UnavailableError(
+      "Cannot add partitions to topic {} yet, because its consumer groups could skip records: "
+      "{}. The operator keeps retrying.",
+      growth.topic, Message(cause));
 }
 
 // Adds the partitions of all growths whose outcome is still OK, and stores the results there.

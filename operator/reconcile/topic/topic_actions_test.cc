@@ -49,7 +49,7 @@ TEST_F(TopicActionsTest, SendsNothingForAChangeThatHasFailed) {
 TEST_F(TopicActionsTest, ReportsATransientErrorOnlyIfItPersists) {
   for (const std::string_view reason : {"", "", "", "BrokerUnreachable"}) {
     TopicChange change = EmptyChange();
-    FailChange(change, snapshot_.observed, MakeStatus(StatusCode::kUnavailable, "down"));
+    FailChange(change, snapshot_.observed, UnavailableError("down"));
     EXPECT_EQ(ReadyReason(change.decision.status), reason);
     record_.OnOutcome(change.input, change.decision, change.failure, false);
   }

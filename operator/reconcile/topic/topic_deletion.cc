@@ -65,8 +65,7 @@ TopicDecision DecideDeletion(const TopicInput& input, const ObservedCluster& obs
   } else if (observed.cluster.state == State::kNoCredentials) {
     FailDeletion(decision, input, observed, absl::FailedPreconditionError(observed.cluster.message));
   } else if (observed.cluster.state == State::kNotReady) {
-    FailDeletion(decision, input, observed,
-                 MakeStatus(StatusCode::kUnavailable, "{} is not ready", observed.cluster.name));
+    FailDeletion(decision, input, observed, UnavailableError("{} is not ready", observed.cluster.name));
   } else if (!observed.observe_status.ok()) {
     FailDeletion(decision, input, observed, observed.observe_status);
   } else if (const auto& owner = input.ownership.other_owner) {

@@ -166,7 +166,7 @@ struct Scenario {
     if (verb == "wants" || verb == "holds") return ReadScalingDecision(in, verb == "wants");
     if (verb == "unclear") unconfirmed = true;
     if (verb == "replication") ReadReplication(in);
-    if (verb == "lost") failure = MakeStatus(StatusCode::kUnavailable, "connection to a:1 is gone");
+    if (verb == "lost") failure = UnavailableError("connection to a:1 is gone");
     if (verb == "owner" || verb == "successor") {
       in >> word;
       (verb == "owner" ? ownership.other_owner : ownership.successor) = k8s::ObjectName{"default", word};
@@ -187,7 +187,7 @@ struct Scenario {
                                                     : State::kNotReady;
     } else if (verb == "unreachable") {
       in >> observed.unreachable_for_ms;
-      observed.observe_status = MakeStatus(StatusCode::kUnavailable, "connection to a:1 is gone");
+      observed.observe_status = UnavailableError("connection to a:1 is gone");
     } else if (verb == "fails") {
       int code = 0;
       in >> code;

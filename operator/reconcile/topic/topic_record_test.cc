@@ -27,7 +27,7 @@ TEST_F(TopicRecordTest, SettledTopicWaitsForAResyncOrANewGeneration) {
 }
 
 TEST_F(TopicRecordTest, BacksOffAfterFailuresButNotAfterConflicts) {
-  const Status unavailable = MakeStatus(StatusCode::kUnavailable, "down");
+  const Status unavailable = UnavailableError("down");
   EXPECT_EQ(EndPass(unavailable), absl::Milliseconds(200));
   EXPECT_EQ(EndPass(MakeStatus(StatusCode::kAborted, "conflict")), absl::Milliseconds(200));
   EXPECT_EQ(EndPass(unavailable), absl::Milliseconds(400));

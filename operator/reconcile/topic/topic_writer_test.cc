@@ -38,7 +38,7 @@ TEST_F(TopicWriterTest, AbandonsAChangeWhoseFinalizerCannotBeAdded) {
 
 TEST_F(TopicWriterTest, ReportsADeletionOnceAlthoughItIsRetried) {
   topic_.meta.deletion_time_ms = 1;
-  api_.error = MakeStatus(StatusCode::kUnavailable, "down");
+  api_.error = UnavailableError("down");
   EXPECT_EQ(WriteDecision(TopicDecision::Finalizer::kRemove), api_.error);
   api_.error = MakeStatus(StatusCode::kNotFound, "gone");
   EXPECT_EQ(WriteDecision(TopicDecision::Finalizer::kRemove), OkStatus());
