@@ -183,8 +183,10 @@ TEST_F(ApiStoreTest, ListsInPages) {
   } while (!options.continue_token.empty());
   EXPECT_EQ(pages, (std::vector<size_t>{3, 3, 1}));
   k8s::ListOptions even;
-  even.selector.labels = "even in (yes, maybe)";
-  EXPECT_EQ(Do(store().List(k8s::kConfigMaps, even)).status().code(), StatusCode::kInvalidArgument);
+  for (const char* bad : {"even in (yes, maybe)", ",", "even,,even=yes"}) {
+    even.selector.labels = bad;
+    EXPECT_EQ(Do(store().List(k8s::kConfigMaps, even)).status().code(), StatusCode::kInvalidArgument) << bad;
+  }
   even.selector.labels = "even,even=yes";
   EXPECT_EQ(Do(store().List(k8s::kConfigMaps, even)).value().items.size(), 4u);
   even.selector.fields = "metadata.name=a-2";

@@ -58,6 +58,7 @@ StatusOr<Value> ApplyToTwo(const std::string& name, const Json& a, const Json& b
   if (name == "==") return Own(a == b);
   if (name == "!=") return Own(a != b);
   if (name == "in" && b.is_array()) return Own(std::find(b.begin(), b.end(), a) != b.end());
+  if (name == "in" && b.is_object()) return Own(a.is_string() && b.contains(a.get<std::string>()));
   if (name == "startsWith" && a.is_string() && b.is_string())
     return Own(a.get<std::string>().starts_with(b.get<std::string>()));
   if (!(a.is_number() && b.is_number()) && !(a.is_string() && b.is_string())) return NoOverload(name);

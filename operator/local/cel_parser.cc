@@ -59,8 +59,10 @@ class Parser {
     rest_.remove_prefix(std::min(rest_.find_first_not_of(" \t\r\n", bytes), rest_.size()));
   }
 
+  static bool InWord(char c) { return absl::ascii_isalnum(c) || c == '_'; }
   bool Take(std::string_view token) {
     if (!rest_.starts_with(token)) return false;
+    if (InWord(token.back()) && rest_.size() > token.size() && InWord(rest_[token.size()])) return false;
     Skip(token.size());
     return true;
   }
@@ -71,8 +73,7 @@ class Parser {
 
   // Takes a name or a number.
   std::string Word() {
-    const auto in_word = [](char c) { return absl::ascii_isalnum(c) || c == '_'; };
-    std::string word(rest_.begin(), std::find_if_not(rest_.begin(), rest_.end(), in_word));
+    std::string word(rest_.begin(), std::find_if_not(rest_.begin(), rest_.end(), InWord));
     if (word.empty()) Unexpected();
     Skip(word.size());
     return word;

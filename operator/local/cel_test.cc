@@ -33,6 +33,7 @@ TEST(Cel, Computes) {
       {"self.x > 1 && self.n >= 3 && self.n <= 3", "true"},
       {"self.name == 'kafka-1' ? self.n < 3 : true", "false"},
       {"'a' in self.tags && !('c' in self.tags)", "true"},
+      {"'log.dirs' in self.config && !('b' in self.config)", "true"},
       {"has(self.n) && !has(self.missing)", "true"},
       {"size(self.tags) == 2 && self.name.size() == 7", "true"},
       {"size('täg') == 3", "true"},
@@ -93,6 +94,7 @@ TEST(Cel, RejectsUnsupportedSyntax) {
                           "1 + 1 == 2",
                           "self.x > 1.5",
                           "self.tags[0]",
+                          "'a' inself.tags",
                           "self.name.matches(self.name)"}) {
     EXPECT_THAT(Result(bad), HasSubstr("parse: ")) << bad;
   }

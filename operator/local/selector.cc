@@ -19,7 +19,11 @@ StatusOr<ObjectSelector> ObjectSelector::Parse(const k8s::Selector& selector) {
   static const auto supported = api::RegularExpression::Constant("^(![^ ()=!]+|[^ ()=!]+(=[^ ()=!]*)?)$");
   ObjectSelector parsed;
   for (const bool is_field : {false, true}) {
-    for (const std::string_view text : NonEmptyParts(is_field ? selector.fields : selector.labels)) {
+    const std::string& list = is_field ? selector.fields : selector.labels;
+    // Skipping an empty requirement would select more objects than the caller intended.
+    if (list.starts_with(',') || list.find(",,") != std::string::npos)
+      return InvalidArgumentError("the selector \"{}\" has an empty requirement", list);
+    for (const std::string_view text : NonEmptyParts(list)) {
       const size_t equals = text.find('=');
       if (!supported.MatchesPartOf(text) || (is_field && equals == std::string_view::npos))
         return InvalidArgumentError("unable to parse requirement: \"{}\"", text);
