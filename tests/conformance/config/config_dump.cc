@@ -82,6 +82,7 @@ int main() {
   dohle::kafka::Dump("GROUP", ConfigResource::kGroup);
   dohle::kafka::Dump("CLIENT_METRICS", ConfigResource::kClientMetrics);
   for (const auto& key : dohle::kafka::KeysOf(ConfigResource::kTopic)) {
+    if (key.Has(dohle::kafka::ConfigKey::kDohleOnly)) continue;
     const auto synonyms = dohle::kafka::BrokerSynonymsOfTopicKey(key.name);
     if (!synonyms.empty()) fmt::print("SYNONYMS\t{}\t{}\n", key.name, fmt::join(synonyms, ","));
   }
