@@ -1,0 +1,93 @@
+// Session is what a running command uses to reach the cluster and the user. Its methods block, and only the
+// main thread may call them. The Kafka client runs on the first executor, so a command passes its tasks to
+// Wait():
+//
+//   DOHLE_ASSIGN_OR_RETURN(kafka::client::ClusterClient* client, session.Connect());
+//   const auto listings = session.Wait(kafka::client::GroupAdmin(*client).ListGroups());
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "cli/core/report.h"
+#include "cli/core/target.h"
+#include "cli/core/terminal.h"
+#include "lib/env/env.h"
+#include "lib/env/run_and_wait.h"
+#include "lib/kafka/client/cluster_client.h"
+
+namespace dohle::cli {
+
+struct SessionOptions {
+  // The start of a command line that reaches the same cluster, for advice to the user.
+  std::string program = "dohle";
+  bool json = false;                           // True for -o json.
+  bool yes = false;                            // True for --yes.
+  absl::Duration timeout = absl::Seconds(30);  // Limits each request, and each call of Retry().
+};
+
+class Session {
+ public:
+  // The references must outlive this object, and the executors of `env` must be running.
+  Session(env::Env& env, Terminal& terminal, Target& target, SessionOptions options);
+  ~Session();
+
+  env::Env& env() { return env_; }
+  Terminal& terminal() { return terminal_; }
+  const SessionOptions& options() const { return options_; }
+
+  // Opens the target on the first call, without contacting a broker.
+  StatusOr<Access> Open();
+  // Returns the client, which the session owns. The first call checks that a broker responds.
+  StatusOr<kafka::client::ClusterClient*> Connect();
+
+  // Runs `task` on the client's executor, and returns its result.
+  template <typename T>
+  T Wait(env::Task<T> task) {
+    return env::RunAndWait(*env_.executors[0], std::move(task));
+  }
+  void Sleep(absl::Duration duration);
+
+  // Connects if necessary, and sends one request as ClusterClient::Call() does. A coordinator is looked up
+  // again for every call. The caller must check the error codes in the response.
+  template <typename Response, typename Request>
+  StatusOr<kafka::client::DecodedResponse<Response>> Call(kafka::client::Route route, Request request,
+                                                          kafka::VersionRange versions = Request::kVersions) {
+    DOHLE_ASSIGN_OR_RETURN(kafka::client::ClusterClient * client, Connect());
+    return Wait(client->Call<Response>(std::move(route), std::move(request), versions));
+  }
+
+  // Repeats `attempt` with a backoff while it returns kUnavailable or kDeadlineExceeded, until the timeout.
+  // Returns the last status. The attempt must be safe to repeat.
+  Status Retry(const std::function<Status()>& attempt);
+
+  // Print a command's result to standard output. A command prints one result, unless it watches.
+  Status Print(const Table& table);
+  Status Print(const Report& report);
+  // Prints the outcome of a change, as `sentence` for people or as `report` in JSON.
+  Status Done(std::string_view sentence, const Report& report);
+  // Prints the next state of a watch. On a terminal, it replaces the previous state.
+  Status Redraw(const Report& report);
+  // Writes a line to standard error.
+  void Note(std::string_view sentence);
+
+  // Shows the `effect` of a destructive command on standard error, and fails unless the user agrees. With
+  // --yes, it succeeds without asking.
+  Status Confirm(const Table& effect, std::string_view question);
+  // Call this before a change. If a resource manages the object, it points to that resource, warns that the
+  // operator may revert the change, and asks as Confirm() does.
+  Status ConfirmIfManaged(Managed kind, std::string_view name);
+
+ private:
+  env::Env& env_;
+  Terminal& terminal_;
+  Target& target_;
+  const SessionOptions options_;
+  std::optional<Access> access_;
+  std::unique_ptr<kafka::client::ClusterClient> client_;
+};
+
+}  // namespace dohle::cli
