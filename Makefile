@@ -4,7 +4,7 @@ SHELL := /bin/bash
 # The targets share one build directory, and the suites must not compete for the processor.
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
-.PHONY: test test-all unit unit-all conformance robustness local interop chaos soak e2e install-tests arm64 sanitizers fuzz sim bench
+.PHONY: test test-all unit unit-all conformance robustness local cli-tests interop chaos soak e2e install-tests arm64 sanitizers fuzz sim bench
 .PHONY: format format-check compile-commands self-contained tidy
 .PHONY: docs screenshots
 
@@ -41,7 +41,7 @@ SHIPPED_BINS = $(foreach arch,$(ARCHS),$(call BUILD_DIR,$(arch))/bin)
 ## Running
 run: deps-build  ## Builds and starts the cluster that ./dohle-local describes, at first the quickstart (ARGS=--plain)
 	@$(CONFIGURE_PROGRAMS)
-	@$(NINJA) -C build dohle-operator dohle-broker
+	@$(NINJA) -C build dohle-operator dohle-broker dohle
 	@[[ -e dohle-local ]] || { mkdir dohle-local && cp manifests/samples/quickstart.yaml dohle-local/; }
 	@exec build/bin/dohle-operator --local dohle-local $(ARGS)
 
@@ -54,9 +54,9 @@ run-broker: deps-build  ## Builds and starts one broker on localhost:9092 with d
 	@exec build/bin/dohle-broker $(ARGS)
 
 ## Building
-programs: deps-build  ## Builds the broker, the operator and the kubectl plugin into build/bin
+programs: deps-build  ## Builds the broker, the operator and the command-line tool into build/bin
 	@$(CONFIGURE_PROGRAMS)
-	@$(NINJA) -C build dohle-broker dohle-operator kubectl-dohle
+	@$(NINJA) -C build dohle-broker dohle-operator dohle
 
 build: configure  ## Builds the programs and the tests into build/bin
 	@$(NINJA) -C build
@@ -75,7 +75,7 @@ programs-for-%:
 	  $(if $(filter dist,$(PRESET)),echo "The preset dist takes longer than that. PRESET=release suffices for a trial.";) \
 	  cmake --preset $(PRESET) -B $(call BUILD_DIR,$*) $(if $(call FOREIGN,$*),--toolchain cmake/$*.cmake) \
 	    -Wno-dev --log-level=WARNING -DDOHLE_TESTS=OFF; }
-	@$(NINJA) -C $(call BUILD_DIR,$*) dohle-broker dohle-operator kubectl-dohle
+	@$(NINJA) -C $(call BUILD_DIR,$*) dohle-broker dohle-operator dohle
 
 image: shipped-programs  ## Writes OCI images of the broker and the operator to build/image (PRESET=release, ARCHS="amd64 arm64")
 	@for program in dohle-broker dohle-operator; do \
@@ -107,7 +107,7 @@ clean:  ## Removes the build directories, but no data
 test: unit  ## Runs the unit tests, the simulations and the main scenarios with real brokers and clients
 	@DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-1} tests/run --no-build -- -m quick -n $(SCENARIO_JOBS) -q
 
-SUITES ?= unit-all sim conformance robustness local interop chaos e2e install-tests arm64 self-contained sanitizers fuzz
+SUITES ?= unit-all sim conformance robustness local cli-tests interop chaos e2e install-tests arm64 self-contained sanitizers fuzz
 test-all:  ## Runs the SUITES that have not passed on this commit, and prints all results (ARGS=--help); needs root
 	@tests/run_suites $(ARGS) $(SUITES)
 
@@ -126,6 +126,9 @@ robustness:  ## Sends hostile requests, damages files and makes configuration mi
 
 local:  ## Runs all scenarios of the operator without Kubernetes
 	@tests/run tests/local -- -n $(SCENARIO_JOBS) $(ARGS)
+
+cli-tests:  ## Runs the commands of `dohle` against Dohle and Apache Kafka
+	@tests/run tests/cli -- $(ARGS)
 
 interop:  ## Runs real clients, Apache Kafka's tools and mixed clusters
 	@tests/run tests/interop -- -n $(JOBS) $(ARGS)

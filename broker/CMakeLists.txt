@@ -12,6 +12,7 @@ add_subdirectory(replica)
 add_subdirectory(server)
 add_subdirectory(format)
 add_subdirectory(startup)
+add_subdirectory(client_security)
 add_subdirectory(migrate)
 
 configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/broker/version.h @ONLY)

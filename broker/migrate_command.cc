@@ -3,8 +3,8 @@
 #include <cstdio>
 #include <utility>
 
+#include "broker/client_security/client_security.h"
 #include "broker/migrate/checks.h"
-#include "broker/migrate/client_security.h"
 #include "broker/migrate/cluster_inspection.h"
 #include "broker/migrate/local_inspection.h"
 #include "broker/startup/node_security.h"

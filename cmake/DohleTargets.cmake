@@ -4,7 +4,8 @@ set(DOHLE_BATCH_BYTES 140000 CACHE STRING "Sources of about this total size are 
 option(DOHLE_PRECOMPILE "Use precompiled headers" ON)
 
 # A profile is a set of compiler options with a precompiled header. A directory selects the profile of its targets by
-# setting DOHLE_PROFILE, and its tests use the profile of the same name with the suffix _test.
+# setting DOHLE_PROFILE, and its tests use the profile of the same name with the suffix _test. The tests of `compact`
+# use common_test.
 set(DOHLE_PROFILE common)
 
 # dohle_profile(name [HEADERS name ...] [OPTIMIZE option] [NO_EXCEPTIONS] [DEPS target ...] [AFTER target])
@@ -161,7 +162,8 @@ function(dohle_test name)
   if(IS_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/testdata)
     list(APPEND ARG_DEFINES DOHLE_TESTDATA="${CMAKE_CURRENT_SOURCE_DIR}/testdata")
   endif()
-  dohle_program(${name} PROFILE ${DOHLE_PROFILE}_test SRCS ${ARG_SRCS} DEPS ${ARG_DEPS} test_main)
+  string(REGEX REPLACE "^compact$" common profile ${DOHLE_PROFILE})
+  dohle_program(${name} PROFILE ${profile}_test SRCS ${ARG_SRCS} DEPS ${ARG_DEPS} test_main)
   target_compile_definitions(${name} PRIVATE ${ARG_DEFINES})
   add_test(NAME ${name} COMMAND ${name})
   set_tests_properties(${name} PROPERTIES LABELS "${ARG_LABELS}" TIMEOUT ${ARG_TIMEOUT} ENVIRONMENT "${ARG_ENVIRONMENT}")

@@ -25,9 +25,6 @@ dohle_program(dohle-operator
   SRCS main.cc
   DEPS operator operator_command_line operator_commands operator_local_mode k8s_rest env_posix)
 
-# kubectl runs this program for `kubectl dohle` if it is in the PATH.
-dohle_program(kubectl-dohle SRCS kubectl_main.cc DEPS operator_plugin k8s_rest env_posix)
-
 # dohle-crd generates the CustomResourceDefinitions and their reference. The test checks that the files in the
 # tree are up to date.
 dohle_program(dohle-crd SRCS crd_main.cc DEPS operator_api base_command_line env_posix)

@@ -1,7 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "broker/migrate/client_security.h"
+#include "broker/client_security/client_security.h"
 #include "broker/migrate/local_inspection.h"
 #include "broker/storage/files/segment_place.h"
 #include "lib/env/sim/sim_world.h"
@@ -39,7 +39,7 @@ class InspectionTest : public ::testing::Test {
   }
 
   std::string ClientError(std::string_view properties) {
-    return std::string(Message(ClientSecurity(env_).Load(properties, {})));
+    return std::string(Message(server::ClientSecurity(env_).Load(properties, {})));
   }
 
   env::SimWorld world_{1};

@@ -21,6 +21,7 @@ import signal
 import pytest
 
 from harness.broker import free_port
+from harness.guide_commands import console_commands
 from harness.packages import ROOT
 from harness.process import Child, run
 from harness.scenario import check, equal, eventually
@@ -31,11 +32,6 @@ CLIENT_PORT, EXTERNAL_PORT, METRICS_PORT = "9092", "9094", "9404"
 TIMEOUT_S = 120
 # Matches the last columns of a table, which hold the throughput, the lag and the age.
 MEASUREMENTS = re.compile(r"(( +[\d.]+ \w*B/s){2} +\S+)? {2,}(\d+[smh])+$", re.MULTILINE)
-
-
-def _commands(block):
-    """Returns a list of each command in the block and its expected output."""
-    return [entry.split("\n", 1) for entry in re.split(r"^\$ ", block, flags=re.MULTILINE)[1:]]
 
 
 class Checkout:
@@ -113,7 +109,7 @@ def test_getting_started_commands_work(checkout):
     for marker, block in blocks:
         if marker == "stop":
             checkout.stop()
-        for command, expected in _commands(block):
+        for command, expected in console_commands(block):
             if marker == "background":
                 checkout.start(command)
             elif marker == "retry":

@@ -263,7 +263,7 @@ def check_third_party(texts, lines=None):
         if not path.endswith(CODE):
             continue
         for line, header, _ in includes(text):
-            if re.fullmatch(r"[a-z_0-9]+", header) or re.match(r"(lib|broker|operator|tests)/", header):
+            if re.fullmatch(r"[a-z_0-9]+", header) or re.match(r"(lib|broker|operator|cli|tests)/", header):
                 continue
             users = [globs for prefix, globs in known if header.startswith(prefix)]
             if not users:

@@ -1,4 +1,4 @@
-#include "broker/migrate/client_security.h"
+#include "broker/client_security/client_security.h"
 
 #include <utility>
 
@@ -12,7 +12,7 @@
 #include "lib/sasl/sasl_transport.h"
 #include "lib/tls/tls_transport.h"
 
-namespace dohle::migrate {
+namespace dohle::server {
 namespace {
 
 // The settings are read like those with which a node logs in to a listener of this name.
@@ -24,19 +24,23 @@ StatusOr<kafka::SecurityProtocol> ParseSecurityProtocol(const std::string& text)
   const std::string name = absl::AsciiStrToUpper(std::string(JavaTrim(text)));
   for (const SecurityProtocol protocol : {SecurityProtocol::kPlaintext, SecurityProtocol::kSsl,
                                           SecurityProtocol::kSaslPlaintext, SecurityProtocol::kSaslSsl}) {
-    if (name == server::Name(protocol)) return protocol;
+    if (name == Name(protocol)) return protocol;
   }
   return absl::InvalidArgumentError("security.protocol must be PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL.");
 }
 
 }  // namespace
 
-Status ClientSecurity::Load(std::string_view properties_text, const server::Environment& environment) {
-  DOHLE_ASSIGN_OR_RETURN(server::ConfigMap properties, server::ParseProperties(properties_text));
-  DOHLE_ASSIGN_OR_RETURN(const auto providers, server::ConfigProviders::Create(properties, environment));
+Status ClientSecurity::Load(std::string_view properties_text, const Environment& environment) {
+  DOHLE_ASSIGN_OR_RETURN(ConfigMap properties, ParseProperties(properties_text));
+  return Load(std::move(properties), environment);
+}
+
+Status ClientSecurity::Load(ConfigMap properties, const Environment& environment) {
+  DOHLE_ASSIGN_OR_RETURN(const auto providers, ConfigProviders::Create(properties, environment));
   properties.emplace("security.protocol", "PLAINTEXT");
   properties.emplace("sasl.mechanism", "GSSAPI");
-  server::ConfigMap settings;
+  ConfigMap settings;
   for (const auto& [key, value] : properties) {
     if (!key.starts_with("ssl.") && !key.starts_with("sasl.") && key != "security.protocol") continue;
     std::vector<std::string> secrets;
@@ -44,17 +48,18 @@ Status ClientSecurity::Load(std::string_view properties_text, const server::Envi
   }
   settings[kLoginMechanismKey] = settings["sasl.mechanism"];
   DOHLE_ASSIGN_OR_RETURN(const auto protocol, ParseSecurityProtocol(settings["security.protocol"]));
-  DOHLE_ASSIGN_OR_RETURN(values_, server::EffectiveValues::Parse(settings));
+  DOHLE_ASSIGN_OR_RETURN(values_, EffectiveValues::Parse(settings));
   if (kafka::UsesTls(protocol)) DOHLE_RETURN_IF_ERROR(AddTls(protocol));
-  return kafka::UsesSasl(protocol) ? AddSasl() : OkStatus();
+  if (!kafka::UsesSasl(protocol)) return OkStatus();
+  sasl_mechanism_ = JavaTrim(settings["sasl.mechanism"]);
+  return AddSasl();
 }
 
 Status ClientSecurity::AddTls(kafka::SecurityProtocol protocol) {
-  DOHLE_ASSIGN_OR_RETURN(server::SslConfig config, server::ReadSslConfig(values_, kClientListener, protocol));
-  const server::TlsUse use{.listener = kClientListener, .protocol = protocol, .connects = true};
-  DOHLE_ASSIGN_OR_RETURN(
-      const auto credentials,
-      server::MakeCredentials(server::ReadCredentialSource(env_.file_system, std::move(config)), use));
+  DOHLE_ASSIGN_OR_RETURN(SslConfig config, ReadSslConfig(values_, kClientListener, protocol));
+  const TlsUse use{.listener = kClientListener, .protocol = protocol, .connects = true};
+  DOHLE_ASSIGN_OR_RETURN(const auto credentials,
+                         MakeCredentials(ReadCredentialSource(env_.file_system, std::move(config)), use));
   tls_ = std::make_unique<tls::TlsTransport>(*transport_, env_.blocking_pool,
                                              [credentials] { return credentials->context; });
   transport_ = tls_.get();
@@ -72,8 +77,7 @@ Status ClientSecurity::AddSasl() {
   }
   sasl::JaasFile file;
   file["KafkaServer"].push_back(*std::move(entry));
-  StatusOr<server::SaslMechanismConfig> login =
-      server::ReadSaslLogin(values_, file, kClientListener, kLoginMechanismKey);
+  StatusOr<SaslMechanismConfig> login = ReadSaslLogin(values_, file, kClientListener, kLoginMechanismKey);
   if (!login.ok()) {
     // The original message names the keys of a node, which the client's file does not have.
     return absl::InvalidArgumentError(
@@ -81,9 +85,8 @@ Status ClientSecurity::AddSasl() {
         "sasl.jaas.config must name Apache Kafka's login module for that mechanism.");
   }
   login->jaas_origin = "sasl.jaas.config";
-  DOHLE_ASSIGN_OR_RETURN(mechanism_,
-                         server::MakeClientMechanism(*login, {env_, values_, accounts_, acceptor_}));
-  sasl_ = std::make_unique<sasl::SaslTransport>(*transport_, *mechanism_, "dohle-migrate");
+  DOHLE_ASSIGN_OR_RETURN(mechanism_, MakeClientMechanism(*login, {env_, values_, accounts_, acceptor_}));
+  sasl_ = std::make_unique<sasl::SaslTransport>(*transport_, *mechanism_, "dohle");
   transport_ = sasl_.get();
   return OkStatus();
 }
@@ -97,4 +100,4 @@ env::Task<void> ClientSecurity::Stop() {
   if (mechanism_ != nullptr) co_await mechanism_->Stop();
 }
 
-}  // namespace dohle::migrate
+}  // namespace dohle::server

@@ -14,24 +14,31 @@
 #include "lib/kerberos/gssapi_server.h"
 #include "lib/sasl/mechanism.h"
 
-namespace dohle::migrate {
+namespace dohle::server {
 
 class ClientSecurity {
  public:
   // `env` must outlive this object, and this object must outlive its connections.
-  explicit ClientSecurity(env::Env& env) : env_(env), transport_(&env.transport), accounts_(env, "") {}
+  explicit ClientSecurity(env::Env& env) : ClientSecurity(env, env.transport) {}
+  // Connects through `tcp`, which must outlive this object, instead of the transport of `env`.
+  ClientSecurity(env::Env& env, env::Transport& tcp) : env_(env), transport_(&tcp), accounts_(env, "") {}
 
   // Applies security.protocol and the keys ssl.* and sasl.* in the text of a properties file, and ignores the
   // other keys. Call it at most once. It blocks while it reads the stores. Returns kInvalidArgument with a
   // message that names the offending setting.
-  Status Load(std::string_view properties_text, const server::Environment& environment);
+  Status Load(std::string_view properties_text, const Environment& environment);
+  Status Load(ConfigMap properties, const Environment& environment);
 
   // Start and stop the login's background tasks. Both must run on the first executor.
   env::Task<Status> Start();
   env::Task<void> Stop();
 
-  // Returns the transport, which is that of `env` if Load() has not been called.
+  // Returns the transport, which only connects if Load() has not been called.
   env::Transport& transport() { return *transport_; }
+  // Returns the transport that performs the TLS handshake but no login, or null without TLS.
+  env::Transport* tls() { return tls_.get(); }
+  // Returns an empty string without SASL.
+  const std::string& sasl_mechanism() const { return sasl_mechanism_; }
 
  private:
   Status AddTls(kafka::SecurityProtocol protocol);
@@ -39,13 +46,14 @@ class ClientSecurity {
 
   env::Env& env_;
   env::Transport* transport_;
-  server::EffectiveValues values_;
+  EffectiveValues values_;
+  std::string sasl_mechanism_;
   // The factory of the mechanisms requires these two, although only servers use them.
-  server::StoredAccounts accounts_;
+  StoredAccounts accounts_;
   kerberos::Acceptor acceptor_{env_.blocking_pool, env_.clock};
   std::unique_ptr<env::Transport> tls_;
   std::unique_ptr<sasl::ClientMechanism> mechanism_;
   std::unique_ptr<env::Transport> sasl_;
 };
 
-}  // namespace dohle::migrate
+}  // namespace dohle::server

@@ -1,0 +1,20 @@
+set(DOHLE_PROFILE compact)
+
+# Each of these directories defines the library cli_NAME.
+set(parts
+  core
+  direct
+)
+foreach(part IN LISTS parts)
+  add_subdirectory(${part})
+endforeach()
+list(TRANSFORM parts PREPEND cli_)
+
+configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/cli/version.h @ONLY)
+dohle_program(dohle SRCS main.cc posix_terminal.cc subjects.cc DEPS ${parts} env_posix)
+
+# kubectl runs these links for `kubectl dohle` and for its completions, if they are in the PATH.
+add_custom_command(TARGET dohle POST_BUILD
+  COMMAND ${CMAKE_COMMAND} -E create_symlink dohle $<TARGET_FILE_DIR:dohle>/kubectl-dohle
+  COMMAND ${CMAKE_COMMAND} -E create_symlink dohle $<TARGET_FILE_DIR:dohle>/kubectl_complete-dohle)
+add_custom_target(kubectl-dohle DEPENDS dohle)

@@ -1,0 +1,1 @@
+"""Tests of the command-line tool against Dohle and Apache Kafka."""
