@@ -11,18 +11,23 @@
 #include "lib/base/status.h"
 #include "lib/env/executor.h"
 #include "lib/env/task.h"
+#include "lib/env/transport.h"
 
 namespace dohle::env {
 
 struct ProcessSpec {
-  // The path of the program, followed by its arguments. The program is not looked up in $PATH.
+  // The path of the program, followed by its arguments. By default, it is not looked up in $PATH.
   std::vector<std::string> argv;
-  // The complete environment of the program. No variables are inherited.
+  // The environment of the program. By default, no variables are inherited.
   std::vector<std::pair<std::string, std::string>> environment;
   // If empty, the program inherits the current working directory.
   std::string working_directory;
   // The file to which standard output and standard error are appended. If empty, both are inherited.
   std::string output_file;
+  // If true, the program is looked up in $PATH, and it also gets the variables of this process.
+  bool inherit_environment = false;
+  // If true, standard output and standard error go to Process::output(), and `output_file` is ignored.
+  bool capture_output = false;
 };
 
 enum class ProcessSignal { kTerminate, kKill };
@@ -45,6 +50,9 @@ class Process {
   virtual void Signal(ProcessSignal signal) = 0;
   // Waits for the process to exit. It may be called only once, and this object must outlive the wait.
   virtual Task<ExitStatus> Wait() = 0;
+  // Returns the captured output, which this object owns. A program that writes much blocks until the caller
+  // reads. The result is null without ProcessSpec::capture_output, and in a simulation.
+  virtual Connection* output() { return nullptr; }
 };
 
 class ProcessLauncher {

@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <sys/prctl.h>
+#include <sys/socket.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -19,6 +20,7 @@
 #include "lib/env/one_shot.h"
 #include "lib/env/posix/errno_status.h"
 #include "lib/env/posix/event_loop.h"
+#include "lib/env/posix/posix_connection.h"
 #include "lib/env/posix/unique_fd.h"
 
 namespace dohle::env {
@@ -35,10 +37,13 @@ ExitStatus ExitOf(int status) {
 
 class PosixProcess final : public Process, private EventLoop::Handler {
  public:
-  PosixProcess(EventLoop& loop, pid_t pid, UniqueFd descriptor)
+  PosixProcess(EventLoop& loop, pid_t pid, UniqueFd descriptor, UniqueFd output)
       : loop_(loop), pid_(pid), descriptor_(std::move(descriptor)) {
     // The pidfd is the only way to detect the exit. The caller has checked that it is valid.
     DOHLE_CHECK(loop_.Watch(descriptor_.get(), this));
+    if (!output.valid()) return;
+    loop_.connections.fetch_add(1, std::memory_order_relaxed);
+    output_ = std::make_unique<PosixConnection>(loop_, std::move(output), Endpoint{});
   }
   ~PosixProcess() override {
     loop_.Unwatch(descriptor_.get(), this);
@@ -49,6 +54,7 @@ class PosixProcess final : public Process, private EventLoop::Handler {
   }
 
   int64_t pid() const override { return pid_; }
+  Connection* output() override { return output_.get(); }
   void Signal(ProcessSignal signal) override {
     // The pid cannot be reused until the child has been reaped.
     if (!ended_) ::kill(pid_, signal == ProcessSignal::kKill ? SIGKILL : SIGTERM);
@@ -70,6 +76,7 @@ class PosixProcess final : public Process, private EventLoop::Handler {
   EventLoop& loop_;
   const pid_t pid_;
   UniqueFd descriptor_;
+  std::unique_ptr<Connection> output_;
   bool ended_ = false;
   const std::shared_ptr<OneShot<ExitStatus>> done_ = std::make_shared<OneShot<ExitStatus>>();
 };
@@ -84,6 +91,7 @@ struct Plan {
   int output = -1;
   int failure = -1;  // A pipe through which the child reports errno. A successful exec closes it.
   pid_t parent = 0;
+  bool search_path = false;
 };
 
 [[noreturn]] void RunChild(const Plan& plan) {
@@ -105,7 +113,7 @@ struct Plan {
   if (plan.output >= 0 && (::dup2(plan.output, STDOUT_FILENO) < 0 || ::dup2(plan.output, STDERR_FILENO) < 0))
     fail();
   if (plan.directory != nullptr && ::chdir(plan.directory) != 0) fail();
-  ::execve(plan.argv[0], plan.argv.data(), plan.environment.data());
+  (plan.search_path ? ::execvpe : ::execve)(plan.argv[0], plan.argv.data(), plan.environment.data());
   fail();
   ::_exit(127);
 }
@@ -195,15 +203,24 @@ StatusOr<std::unique_ptr<Process>> PosixProcessLauncher::Launch(Executor& execut
   std::vector<std::string> argv = spec.argv;
   std::vector<std::string> environment;
   for (const auto& [name, value] : spec.environment) environment.push_back(name + "=" + value);
+  if (spec.inherit_environment) environment = OurEnvironmentWith(spec.environment);
   Plan plan{Pointers(argv), Pointers(environment)};
+  plan.search_path = spec.inherit_environment;
   if (!spec.working_directory.empty()) plan.directory = spec.working_directory.c_str();
   const UniqueFd input(::open("/dev/null", O_RDONLY | O_CLOEXEC));
   UniqueFd output;
-  if (!spec.output_file.empty()) {
+  UniqueFd captured;
+  int ends[2];
+  if (spec.capture_output) {
+    if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+      return ErrnoStatus(errno, "capture the output of", spec.argv[0]);
+    captured = UniqueFd(ends[0]);
+    output = UniqueFd(ends[1]);
+    ::fcntl(captured.get(), F_SETFL, O_NONBLOCK);
+  } else if (!spec.output_file.empty()) {
     output = UniqueFd(::open(spec.output_file.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644));
     if (!output.valid()) return ErrnoStatus(errno, "open", spec.output_file);
   }
-  int ends[2];
   if (::pipe2(ends, O_CLOEXEC) != 0) return ErrnoStatus(errno, "create a pipe for", spec.argv[0]);
   const UniqueFd failure_read(ends[0]);
   UniqueFd failure_write(ends[1]);
@@ -228,7 +245,7 @@ StatusOr<std::unique_ptr<Process>> PosixProcessLauncher::Launch(Executor& execut
     ::waitpid(pid, nullptr, 0);
     return ErrnoStatus(reason, "watch the process of", spec.argv[0]);
   }
-  return std::make_unique<PosixProcess>(*loop, pid, std::move(descriptor));
+  return std::make_unique<PosixProcess>(*loop, pid, std::move(descriptor), std::move(captured));
 }
 
 StatusOr<std::string> RunAndCaptureOutput(const CommandSpec& command) {
