@@ -13,7 +13,7 @@
 namespace dohle {
 namespace {
 
-env::Task<void> InspectAndTerminate(migrate::ClientSecurity* security, kafka::client::ClusterClient* client,
+env::Task<void> InspectAndTerminate(server::ClientSecurity* security, kafka::client::ClusterClient* client,
                                     env::PosixEnv* posix, StatusOr<migrate::Inventory>* outcome) {
   const Status started = co_await security->Start();
   if (started.ok()) {
@@ -29,7 +29,7 @@ env::Task<void> InspectAndTerminate(migrate::ClientSecurity* security, kafka::cl
 StatusOr<migrate::Inventory> InspectRunningCluster(env::PosixEnv& posix, const CommandLine& line,
                                                    const server::Environment& environment) {
   DOHLE_ASSIGN_OR_RETURN(auto bootstrap, kafka::client::ParseBootstrapServers(line.bootstrap_servers));
-  migrate::ClientSecurity security(posix.env());
+  server::ClientSecurity security(posix.env());
   if (!line.command_config.empty()) {
     const StatusOr<std::string> text = posix.env().file_system.ReadFileToString(line.command_config);
     const Status loaded = text.ok() ? security.Load(*text, environment) : text.status();
@@ -92,7 +92,7 @@ StatusOr<bool> RunMigrateCheck(const CommandLine& line, const server::Environmen
   const std::vector<migrate::Finding> findings = migrate::CheckInventory(inventory, commands);
   const std::string report =
       fmt::format("Checked the cluster {} (brokers: {}, topics: {}, groups: {}).\n\n{}",
-                  migrate::ShellWord(inventory.cluster_id), inventory.brokers.size(), inventory.topics.size(),
+                  ShellWord(inventory.cluster_id), inventory.brokers.size(), inventory.topics.size(),
                   inventory.group_types.size(), migrate::FormatReport(findings));
   std::fwrite(report.data(), 1, report.size(), stdout);
   return migrate::CountProblems(findings) == 0;

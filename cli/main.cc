@@ -3,12 +3,15 @@
 
 #include <memory>
 
+#include "cli/core/completion.h"
+#include "cli/core/help.h"
 #include "cli/core/parser.h"
 #include "cli/core/session.h"
 #include "cli/direct/direct_target.h"
 #include "cli/posix_terminal.h"
 #include "cli/subjects.h"
 #include "cli/version.h"
+#include "lib/base/log.h"
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
 
@@ -35,7 +38,35 @@ Status RunCommand(const CommandLine& line, Terminal& terminal) {
   return status;
 }
 
+Status RunProgram(std::string_view name, const std::vector<std::string>& words, Terminal& terminal) {
+  const std::vector<Subject> subjects = AllSubjects();
+  if (name == "kubectl_complete-dohle") {
+    // The last line tells kubectl whether to offer file names (0) or not (4).
+    const std::string lines = Completions(subjects, words);
+    return terminal.Write(lines + (lines.empty() ? ":0\n" : ":4\n"));
+  }
+  if (!words.empty() && words[0] == "__complete")
+    return terminal.Write(Completions(subjects, {words.begin() + 1, words.end()}));
+  const std::string_view program = name == "kubectl-dohle" ? kPluginProgram : "dohle";
+  DOHLE_ASSIGN_OR_RETURN(const CommandLine line, ParseCommandLine(program, subjects, words));
+  if (line.version) return terminal.Write(fmt::format("{} {}\n", name, kToolVersion));
+  if (line.command == nullptr) return terminal.Write(HelpText(program, subjects, line.path));
+  return RunCommand(line, terminal);
+}
+
+int Main(std::string_view path, const std::vector<std::string>& words) {
+  log::LogToStderr();
+  log::SetLevel(log::Level::kWarning);
+  const std::string_view name = path.substr(path.rfind('/') + 1);
+  PosixTerminal terminal;
+  const Status status = RunProgram(name, words, terminal);
+  if (absl::IsCancelled(status) && terminal.output_closed()) return 0;
+  if (!Message(status).empty())
+    terminal.WriteError(PrintableLines(fmt::format("{}: {}", name, Message(status))));
+  return ExitCodeOf(status);
+}
+
 }  // namespace
 }  // namespace dohle::cli
 
-int main() {}
+int main(int argc, char** argv) { return argc == 0 ? 1 : dohle::cli::Main(argv[0], {argv + 1, argv + argc}); }

@@ -6,10 +6,9 @@
 #include <string_view>
 #include <vector>
 
-namespace dohle::migrate {
+#include "lib/base/shell_word.h"
 
-// Returns `text` as one word for bash. The result has only printable ASCII characters.
-std::string ShellWord(std::string_view text);
+namespace dohle::migrate {
 
 // Builds command lines. The fields hold the options of `migrate check`, so that each command uses the same
 // cluster, credentials and properties file as the check.

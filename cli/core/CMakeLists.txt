@@ -1,4 +1,4 @@
 # The parser, the help texts, and the session through which commands reach the cluster and the user.
 dohle_library(cli_core
   SRCS command_spec.cc completion.cc help.cc parser.cc report.cc session.cc
-  DEPS base_command_line kafka_client)
+  DEPS base_command_line kafka_client kafka_settings)

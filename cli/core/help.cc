@@ -1,0 +1,116 @@
+#include "cli/core/help.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "cli/core/parser.h"
+#include "lib/base/aligned_text.h"
+#include "lib/base/text_list.h"
+
+namespace dohle::cli {
+namespace {
+
+constexpr size_t kHelpWidth = 110;
+
+// Appends the words of `text` to `line`, and aligns the further lines with the first word.
+std::string WrapAfter(std::string line, std::string_view text) {
+  const size_t indent = line.size();
+  std::string out;
+  for (const std::string_view word : NonEmptyParts(text, ' ')) {
+    if (line.size() > indent && line.size() + word.size() >= kHelpWidth)
+      out += std::exchange(line, std::string(indent, ' ')) + '\n';
+    line.append(line.size() > indent ? " " : "").append(word);
+  }
+  return out + line + '\n';
+}
+
+// Each row holds a term and its description.
+std::string HelpSection(std::string_view heading, const std::vector<TextRow>& rows) {
+  if (rows.empty()) return "";
+  size_t width = 0;
+  for (const TextRow& row : rows) width = std::max(width, row[0].size());
+  std::string out = fmt::format("\n{}:\n", heading);
+  for (const TextRow& row : rows) out += WrapAfter(fmt::format("  {:<{}}   ", row[0], width), row[1]);
+  return out;
+}
+
+std::string FlagSection(std::string_view heading, const std::vector<Flag>& flags) {
+  std::vector<TextRow> rows;
+  for (const Flag& flag : flags) {
+    std::string names(flag.names);
+    if (const size_t comma = names.find(','); comma != names.npos) names.insert(comma + 1, " ");
+    rows.push_back({JoinWords(names, flag.value), std::string(flag.help)});
+  }
+  return HelpSection(heading, rows);
+}
+
+// Fills the paragraphs, keeps the indented lines, and puts an empty line before each block of either kind.
+std::string DetailsText(std::string_view details) {
+  std::string out, paragraph;
+  bool in_example = false;
+  while (!details.empty() || !paragraph.empty()) {
+    const std::string_view line = details.substr(0, details.find('\n'));
+    details.remove_prefix(std::min(line.size() + 1, details.size()));
+    const bool is_example = line.starts_with(' ');
+    if (!line.empty() && !is_example) {
+      paragraph = JoinWords(paragraph, line);
+    } else if (!paragraph.empty()) {
+      out += '\n' + WrapAfter("", std::exchange(paragraph, ""));
+    }
+    if (is_example) out += fmt::format("{}{}\n", in_example ? "" : "\n", line);
+    in_example = is_example;
+  }
+  return out;
+}
+
+std::string TopLevelHelp(std::string_view program, const std::vector<Subject>& subjects) {
+  std::vector<TextRow> named, unnamed;
+  for (const Subject& subject : subjects) {
+    if (!subject.name.empty()) {
+      named.push_back({std::string(subject.name), std::string(subject.summary)});
+      continue;
+    }
+    for (const CommandSpec& command : subject.commands)
+      unnamed.push_back({JoinWords(command.name, command.arguments), std::string(command.summary)});
+  }
+  std::vector<Flag> flags = AcceptedFlags(nullptr);
+  flags.push_back({"-h,--help", "", "Explains a command."});
+  flags.push_back({"--version", "", "Prints the version."});
+  return fmt::format("Inspects and operates Dohle and Apache Kafka clusters.\n\nUsage: {} COMMAND [FLAGS]\n",
+                     program) +
+         DetailsText(
+             "A command acts on a Cluster on Kubernetes if you run it as `kubectl dohle` or pass a flag "
+             "for Kubernetes, unless you also pass --bootstrap-server.") +
+         HelpSection("Commands", named) + HelpSection("Commands for the operator on Kubernetes", unnamed) +
+         FlagSection("Flags of all commands", flags) +
+         HelpSection("Exit codes", {{"0", "The command succeeded."},
+                                    {"1", "The command failed, found a problem, or was not confirmed."},
+                                    {"2", "The command line or a value is invalid."},
+                                    {"3", "The cluster is unavailable, or did not respond in time."},
+                                    {"4", "The login failed, or a permission is missing."},
+                                    {"5", "The topic, group or other object does not exist."}});
+}
+
+}  // namespace
+
+std::string HelpText(std::string_view program, const std::vector<Subject>& subjects, std::string_view path) {
+  if (path.empty()) return TopLevelHelp(program, subjects);
+  const std::vector<NamedCommand> commands = CommandsAt(subjects, path);
+  CommandSpec own{.arguments = "COMMAND", .summary = commands.front().subject->summary};
+  std::vector<TextRow> below;
+  for (const NamedCommand& named : commands) {
+    if (named.path == path) {
+      own = *named.command;
+    } else {
+      below.push_back({JoinWords(named.path.substr(path.size() + 1), named.command->arguments),
+                       std::string(named.command->summary)});
+    }
+  }
+  return fmt::format(
+      "{}\nUsage: {} {} [FLAGS]\n{}{}{}\n`{} --help` lists the flags that all commands accept.\n",
+      WrapAfter("", own.summary), program, JoinWords(path, own.arguments), DetailsText(own.details),
+      HelpSection("Commands", below), FlagSection("Flags", own.flags), program);
+}
+
+}  // namespace dohle::cli

@@ -58,4 +58,9 @@ std::string Render(const Report& report, bool json);
 // Appends `text` as a quoted JSON string, and replaces invalid UTF-8 with U+FFFD.
 void AppendJsonString(std::string_view text, std::string& out);
 
+// Returns `text` with its control characters escaped, so that it is safe to show on a terminal.
+std::string Printable(std::string_view text);
+// Does the same for each line of `text`, and ends each line with a newline.
+std::string PrintableLines(std::string_view text);
+
 }  // namespace dohle::cli

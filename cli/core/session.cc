@@ -1,0 +1,145 @@
+#include "cli/core/session.h"
+
+#include <algorithm>
+
+#include "lib/base/backoff.h"
+#include "lib/env/sleep.h"
+
+namespace dohle::cli {
+namespace {
+
+constexpr Backoff kSessionBackoff = Backoff::FromMs(10, 500);
+
+env::Task<void> SleepTask(absl::Duration duration) { co_await env::Sleep(duration); }
+
+env::Task<void> FunctionTask(std::function<void()> function) {
+  function();
+  co_return;
+}
+
+bool IsTransient(const Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+}
+
+// Returns the lines of `text` that fit on the screen. If it scrolled, the summary at the top would vanish.
+std::string FitToScreen(std::string_view text, Terminal::Size size) {
+  std::string out;
+  int free_rows = size.rows - 2;
+  while (!text.empty()) {
+    const size_t length = std::min(text.find('\n'), text.size() - 1);
+    free_rows -= std::max(1, (static_cast<int>(length) + size.columns - 1) / size.columns);
+    if (free_rows < 0)
+      return out + fmt::format("({} more lines)\n", std::count(text.begin(), text.end(), '\n'));
+    out += text.substr(0, length + 1);
+    text.remove_prefix(length + 1);
+  }
+  return out;
+}
+
+}  // namespace
+
+Session::Session(env::Env& env, Terminal& terminal, Target& target, SessionOptions options)
+    : env_(env), terminal_(terminal), target_(target), options_(std::move(options)) {}
+
+Session::~Session() {
+  if (client_ == nullptr) return;
+  // The calls that Close() ends run between these two tasks.
+  Wait(FunctionTask([this] { client_->Close(); }));
+  Wait(FunctionTask([this] { client_.reset(); }));
+}
+
+StatusOr<Access> Session::Open() {
+  if (!access_) access_ = target_.Open();
+  return *access_;
+}
+
+StatusOr<kafka::client::ClusterClient*> Session::Connect() {
+  if (client_ == nullptr) first_contact_ = MakeFirstContact();
+  DOHLE_RETURN_IF_ERROR(first_contact_);
+  return client_.get();
+}
+
+Status Session::MakeFirstContact() {
+  DOHLE_ASSIGN_OR_RETURN(const Access access, Open());
+  kafka::client::ClusterClientOptions options;
+  options.connection.client_id = "dohle";
+  options.connection.connect_timeout = std::min(options.connection.connect_timeout, options_.timeout);
+  options.connection.request_timeout = options_.timeout;
+  options.max_backoff = kSessionBackoff.max;
+  client_ = std::make_unique<kafka::client::ClusterClient>(*access.transport, *env_.executors[0],
+                                                           access.bootstrap, options);
+  const std::function<Status()> attempt = [this]() -> Status {
+    DOHLE_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, Wait(client_->RefreshView()));
+    if (!view.brokers.empty() || !options_.await_broker) return OkStatus();
+    return absl::UnavailableError("no broker has finished starting");
+  };
+  const Status status = options_.await_broker ? Retry(attempt) : attempt();
+  if (status.ok()) return status;
+  std::string_view reason = Message(status);
+  if (reason.ends_with('.')) reason.remove_suffix(1);
+  // A malformed response comes from a port that speaks another protocol, which is no usage error.
+  return MakeStatus(absl::IsInvalidArgument(status) ? StatusCode::kUnavailable : status.code(),
+                    "Cannot reach the cluster: {}.\nRun `{} doctor` to find the cause.", reason,
+                    options_.program);
+}
+
+void Session::ForgetCoordinator(const kafka::client::Route& route) {
+  if (route.kind != kafka::client::Route::Kind::kCoordinator) return;
+  Wait(FunctionTask([&] { client_->ForgetCoordinator(route.group); }));
+}
+
+void Session::Sleep(absl::Duration duration) { Wait(SleepTask(duration)); }
+
+Status Session::Retry(const std::function<Status()>& attempt) {
+  const env::MonotonicTime deadline = env_.clock.Now() + options_.timeout;
+  for (int failures = 0;; ++failures) {
+    const Status status = attempt();
+    const absl::Duration delay = kSessionBackoff.Delay(failures);
+    if (!IsTransient(status) || !first_contact_.ok() || env_.clock.Now() + delay >= deadline) return status;
+    Sleep(delay);
+  }
+}
+
+Status Session::WriteResult(std::string_view text) {
+  // The exit code of a command such as `cluster health` must not depend on whether the output was read.
+  const Status status = terminal_.Write(text);
+  return absl::IsCancelled(status) ? OkStatus() : status;
+}
+
+Status Session::Print(const Table& table) {
+  if (options_.format) return Print(Report{.fields = {}, .tables = {{"", table}}});
+  return WriteResult(Render(table, options_.json));
+}
+
+Status Session::Print(const Report& report) {
+  return WriteResult(options_.format ? options_.format(report) : Render(report, options_.json));
+}
+
+Status Session::Done(std::string_view sentence, const Report& report) {
+  return options_.json || options_.format ? Print(report) : WriteResult(PrintableLines(sentence));
+}
+
+Status Session::Redraw(const Report& report) {
+  const std::string text = Render(report, options_.json);
+  if (options_.json) return terminal_.Write(text);
+  constexpr char kClearScreen[] = "\x1b[H\x1b[J";
+  const std::optional<Terminal::Size> size = terminal_.OutputSize();
+  return terminal_.Write(size ? kClearScreen + FitToScreen(text, *size) : text + '\n');
+}
+
+void Session::Note(std::string_view sentence) { terminal_.WriteError(PrintableLines(sentence)); }
+
+Status Session::Confirm(const Table& effect, std::string_view question) {
+  if (!effect.rows.empty()) terminal_.WriteError(Render(effect, false));
+  return options_.yes ? OkStatus() : terminal_.Confirm(Printable(question));
+}
+
+Status Session::ConfirmIfManaged(Managed kind, std::string_view name) {
+  DOHLE_RETURN_IF_ERROR(Open().status());
+  const std::string manager = target_.ManagerOf(kind, name);
+  if (manager.empty()) return OkStatus();
+  Note(manager + "\nThe operator may revert a change that is made with this command.");
+  return Confirm({}, "Change it anyway?");
+}
+
+}  // namespace dohle::cli

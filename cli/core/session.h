@@ -27,6 +27,9 @@ struct SessionOptions {
   bool json = false;                           // True for -o json.
   bool yes = false;                            // True for --yes.
   absl::Duration timeout = absl::Seconds(30);  // Limits each request, and each call of Retry().
+  bool await_broker = false;                   // If true, Connect() waits up to `timeout` for a broker.
+  // If this is set, it formats the results. It receives a Table as a report whose only table has no name.
+  std::function<std::string(const Report&)> format = {};
 };
 
 class Session {
@@ -41,7 +44,8 @@ class Session {
 
   // Opens the target on the first call, without contacting a broker.
   StatusOr<Access> Open();
-  // Returns the client, which the session owns. The first call checks that a broker responds.
+  // Returns the client, which the session owns. The first call checks that a broker responds, and its
+  // failure is final.
   StatusOr<kafka::client::ClusterClient*> Connect();
 
   // Runs `task` on the client's executor, and returns its result.
@@ -57,6 +61,7 @@ class Session {
   StatusOr<kafka::client::DecodedResponse<Response>> Call(kafka::client::Route route, Request request,
                                                           kafka::VersionRange versions = Request::kVersions) {
     DOHLE_ASSIGN_OR_RETURN(kafka::client::ClusterClient * client, Connect());
+    ForgetCoordinator(route);
     return Wait(client->Call<Response>(std::move(route), std::move(request), versions));
   }
 
@@ -82,11 +87,16 @@ class Session {
   Status ConfirmIfManaged(Managed kind, std::string_view name);
 
  private:
+  Status MakeFirstContact();
+  void ForgetCoordinator(const kafka::client::Route& route);
+  Status WriteResult(std::string_view text);
+
   env::Env& env_;
   Terminal& terminal_;
   Target& target_;
   const SessionOptions options_;
-  std::optional<Access> access_;
+  std::optional<StatusOr<Access>> access_;
+  Status first_contact_;
   std::unique_ptr<kafka::client::ClusterClient> client_;
 };
 

@@ -20,7 +20,8 @@ class Terminal {
 
   virtual ~Terminal() = default;
 
-  // Write to standard output and standard error without buffering.
+  // Write to standard output and standard error without buffering. Write() returns kCancelled if the reader
+  // has closed the pipe. A command that passes this status on ends quietly and successfully.
   virtual Status Write(std::string_view text) = 0;
   virtual void WriteError(std::string_view text) = 0;
   // Waits until standard input has data, and returns the number of bytes read, which is 0 at its end.

@@ -1,0 +1,102 @@
+#include "cli/direct/direct_target.h"
+
+#include "broker/client_security/client_security.h"
+#include "broker/server/config/properties.h"
+#include "lib/base/text_list.h"
+#include "lib/env/run_and_wait.h"
+#include "lib/kafka/client/cluster_client.h"
+
+namespace dohle::cli {
+namespace {
+
+constexpr char kBootstrapKey[] = "bootstrap.servers";
+
+bool IsConnectionProperty(std::string_view key) {
+  return key == kBootstrapKey || key == "security.protocol" || key.starts_with("ssl.") ||
+         key.starts_with("sasl.") || key.starts_with("config.providers");
+}
+
+// Java clients ignore the name of a listener before an address, as in PLAINTEXT://localhost:9092.
+std::string WithoutListenerNames(std::string_view servers) {
+  std::string addresses;
+  for (const std::string_view server : NonEmptyParts(servers)) {
+    const size_t end = server.find("://");
+    addresses.append(end == server.npos ? server : server.substr(end + 3)).append(",");
+  }
+  return addresses;
+}
+
+class DirectTarget : public Target {
+ public:
+  DirectTarget(const Invocation& invocation, env::Env& env, Terminal& terminal, server::Environment variables)
+      : invocation_(invocation), env_(env), terminal_(terminal), variables_(std::move(variables)) {}
+
+  ~DirectTarget() override {
+    if (started_) env::RunAndWait(*env_.executors[0], security_.Stop());
+  }
+
+  StatusOr<Access> Open() override {
+    DOHLE_ASSIGN_OR_RETURN(server::ConfigMap properties, ClientProperties(invocation_, terminal_));
+    DOHLE_ASSIGN_OR_RETURN(auto bootstrap, kafka::client::ParseBootstrapServers(
+                                               WithoutListenerNames(properties[kBootstrapKey])));
+    properties.erase(kBootstrapKey);
+    if (!properties.empty()) {
+      if (const Status loaded = security_.Load(std::move(properties), variables_); !loaded.ok())
+        return MakeStatus(StatusCode::kInvalidArgument, "The client's properties are invalid: {}",
+                          Message(loaded));
+      started_ = true;
+      DOHLE_RETURN_IF_ERROR(env::RunAndWait(*env_.executors[0], security_.Start()));
+    }
+    return Access{std::move(bootstrap), &env_.transport, security_.tls(), &security_.transport(),
+                  security_.sasl_mechanism()};
+  }
+
+  std::string ManagerOf(Managed, std::string_view) override { return ""; }
+
+ private:
+  const Invocation& invocation_;
+  env::Env& env_;
+  Terminal& terminal_;
+  const server::Environment variables_;
+  server::ClientSecurity security_{env_};
+  bool started_ = false;
+};
+
+}  // namespace
+
+StatusOr<server::ConfigMap> ClientProperties(const Invocation& invocation, Terminal& terminal) {
+  server::ConfigMap properties;
+  const std::string file = invocation.Value("--command-config", terminal.Variable("DOHLE_COMMAND_CONFIG"));
+  if (!file.empty()) {
+    const StatusOr<std::string> text = terminal.ReadFile(file, server::kMaxPropertiesBytes);
+    StatusOr<server::ConfigMap> parsed = text.ok() ? server::ParseProperties(*text) : text.status();
+    if (!parsed.ok()) {
+      return MakeStatus(StatusCode::kInvalidArgument, "Cannot load the client's properties from {}: {}", file,
+                        Message(parsed.status()));
+    }
+    properties = *std::move(parsed);
+  }
+  DOHLE_ASSIGN_OR_RETURN(const auto overrides, invocation.Pairs("-X"));
+  for (const auto& [key, value] : overrides) {
+    // A file may be shared with an application, whereas a flag is evidently meant to have an effect.
+    if (!IsConnectionProperty(key)) {
+      return MakeStatus(StatusCode::kInvalidArgument,
+                        "The property {} would have no effect, because dohle only reads bootstrap.servers, "
+                        "security.protocol, ssl.* and sasl.*.",
+                        key);
+    }
+    properties[key] = value;
+  }
+  if (invocation.Has("--bootstrap-server"))
+    properties[kBootstrapKey] = invocation.Value("--bootstrap-server");
+  const std::string variable = terminal.Variable("DOHLE_BOOTSTRAP_SERVER");
+  properties.emplace(kBootstrapKey, variable.empty() ? "localhost:9092" : variable);
+  return properties;
+}
+
+std::unique_ptr<Target> MakeDirectTarget(const Invocation& invocation, env::Env& env, Terminal& terminal,
+                                         server::Environment variables) {
+  return std::make_unique<DirectTarget>(invocation, env, terminal, std::move(variables));
+}
+
+}  // namespace dohle::cli

@@ -4,8 +4,8 @@ dohle_library(base_log PROFILE plain
   DEPS absl::time fmt::fmt spdlog::spdlog)
 
 dohle_library(base
-  SRCS aligned_text.cc check.cc crc32c.cc heap.cc java_text.cc metrics.cc metrics_cells.cc metrics_exposition.cc text_list.cc
-    utf16.cc uuid.cc
+  SRCS aligned_text.cc check.cc crc32c.cc heap.cc java_text.cc metrics.cc metrics_cells.cc metrics_exposition.cc
+    shell_word.cc text_list.cc utf16.cc uuid.cc
   DEPS absl::status absl::statusor absl::strings absl::flat_hash_map absl::flat_hash_set absl::any_invocable
        absl::time base_log PkgConfig::ISAL)
 
