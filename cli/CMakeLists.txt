@@ -4,6 +4,9 @@ set(DOHLE_PROFILE compact)
 set(parts
   core
   direct
+  doctor
+  kubernetes
+  plugin
 )
 foreach(part IN LISTS parts)
   add_subdirectory(${part})

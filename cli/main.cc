@@ -8,6 +8,7 @@
 #include "cli/core/parser.h"
 #include "cli/core/session.h"
 #include "cli/direct/direct_target.h"
+#include "cli/kubernetes/kubernetes_target.h"
 #include "cli/posix_terminal.h"
 #include "cli/subjects.h"
 #include "cli/version.h"
@@ -20,7 +21,7 @@ namespace {
 
 // `line.invocation` also holds the flags that all commands accept, such as --namespace.
 std::unique_ptr<Target> MakeTarget(const CommandLine& line, env::Env& env, Terminal& terminal) {
-  if (line.on_kubernetes) return nullptr;
+  if (line.on_kubernetes) return MakeKubernetesTarget(env, line.invocation);
   return MakeDirectTarget(line.invocation, env, terminal, env::EnvironmentVariables());
 }
 
@@ -28,12 +29,14 @@ Status RunCommand(const CommandLine& line, Terminal& terminal) {
   // Without own_process, Ctrl-C terminates this process and any credential plugin that it runs.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
   posix.Start();
+  std::unique_ptr<Target> target = MakeTarget(line, posix.env(), terminal);
   Status status;
   {
-    const std::unique_ptr<Target> target = MakeTarget(line, posix.env(), terminal);
     Session session(posix.env(), terminal, *target, line.options);
     status = line.command->run(line.invocation, session);
   }
+  // The direct target needs the executor to stop, whereas the other target must outlive the executor's tasks.
+  if (!line.on_kubernetes) target.reset();
   posix.Stop();
   return status;
 }

@@ -1,11 +1,15 @@
 #include "cli/subjects.h"
 
 #include "cli/core/completion.h"
+#include "cli/doctor/doctor_commands.h"
+#include "cli/plugin/plugin_commands.h"
 
 namespace dohle::cli {
 
 std::vector<Subject> AllSubjects() {
   std::vector<Subject> subjects;
+  subjects.push_back(DoctorCommands());
+  subjects.push_back(PluginCommands());
   subjects.push_back(CompletionCommands());
   return subjects;
 }

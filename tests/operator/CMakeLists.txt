@@ -67,7 +67,7 @@ dohle_test(operator_heal_test
 
 dohle_test(kubectl_dohle_test
   SRCS plugin_test.cc
-  DEPS operator_plugin operator_api_fixture operator_local env_sim)
+  DEPS cli_plugin operator_api_fixture operator_local env_sim)
 
 dohle_test(operator_autoscaling_test
   SRCS broker_scaler_test.cc

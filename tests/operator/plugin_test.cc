@@ -1,4 +1,4 @@
-#include "operator/plugin/plugin.h"
+#include "cli/plugin/plugin.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -12,6 +12,7 @@
 namespace dohle::plugin {
 namespace {
 
+using Action = PluginCommand::Action;
 using k8s::Json;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
@@ -35,8 +36,8 @@ class PluginTest : public local::StoreTest {
     const StatusOr<Json> created = Do(store().Create(resource, object));
     ASSERT_TRUE(created.ok()) << created.status();
   }
-  std::string Run(std::vector<const char*> arguments) {
-    const auto command = ParsePluginCommand(arguments);
+  std::string Run(Action action, std::vector<std::string> arguments) {
+    const auto command = ReadPluginCommand(action, {std::move(arguments), {}});
     if (!command.ok()) return std::string(Message(command.status()));
     const StatusOr<std::string> output = Do(RunPlugin(&store(), *command, "kafka", 1'800'000'000'000));
     return output.ok() ? *output : std::string(Message(output.status()));
@@ -48,12 +49,12 @@ class PluginTest : public local::StoreTest {
 };
 
 TEST_F(PluginTest, FencesAndUnfences) {
-  EXPECT_EQ(Run({"fence", "main", "2", "0"}), "kafka/main: fenced brokers: 0,2\n");
+  EXPECT_EQ(Run(Action::kFence, {"main", "2", "0"}), "kafka/main: fenced brokers: 0,2\n");
   EXPECT_EQ(Annotation("dohle.dev/fence"), "0,2");
-  EXPECT_EQ(Run({"unfence", "main", "0"}), "kafka/main: fenced brokers: 2\n");
-  EXPECT_EQ(Run({"fence", "main", "all"}), "kafka/main: fenced brokers: *\n");
-  EXPECT_THAT(Run({"unfence", "main", "1"}), HasSubstr("Unfence all"));
-  EXPECT_EQ(Run({"unfence", "main", "all"}), "kafka/main: fenced brokers: none\n");
+  EXPECT_EQ(Run(Action::kUnfence, {"main", "0"}), "kafka/main: fenced brokers: 2\n");
+  EXPECT_EQ(Run(Action::kFence, {"main", "all"}), "kafka/main: fenced brokers: *\n");
+  EXPECT_THAT(Run(Action::kUnfence, {"main", "1"}), HasSubstr("Unfence all"));
+  EXPECT_EQ(Run(Action::kUnfence, {"main", "all"}), "kafka/main: fenced brokers: none\n");
   EXPECT_EQ(Annotation("dohle.dev/fence"), "");
 }
 
@@ -78,23 +79,23 @@ class StaleReadClient : public tests::FaultyClient {
 TEST_F(PluginTest, FenceKeepsConcurrentUpdate) {
   StaleReadClient client(store(), node().env().random);
   client.stale = Do(store().Get(k8s::kClusters, kName)).value();
-  Run({"fence", "main", "0"});
-  const auto command = ParsePluginCommand(std::vector<const char*>{"fence", "main", "1"});
+  Run(Action::kFence, {"main", "0"});
+  const auto command = ReadPluginCommand(Action::kFence, {{"main", "1"}, {}});
   EXPECT_TRUE(Do(RunPlugin(&client, *command, "kafka", 0)).ok());
   EXPECT_EQ(Annotation("dohle.dev/fence"), "0,1");
 }
 
 TEST_F(PluginTest, SetsAnnotationsAndShowsStatus) {
-  Run({"roll", "main"});
+  Run(Action::kRoll, {"main"});
   EXPECT_EQ(Annotation("dohle.dev/roll"), "2027-01-15T08:00:00Z");
-  Run({"approve", "main", "3f"});
+  Run(Action::kApprove, {"main", "3f"});
   EXPECT_EQ(Annotation("dohle.dev/approve"), "3f");
-  EXPECT_THAT(Run({"status", "main"}), HasSubstr("kafka/main"));
-  EXPECT_THAT(Run({"plan", "nobody"}), HasSubstr("there is no Cluster nobody in the namespace kafka"));
+  EXPECT_THAT(Run(Action::kStatus, {"main"}), HasSubstr("kafka/main"));
+  EXPECT_THAT(Run(Action::kPlan, {"nobody"}), HasSubstr("there is no Cluster nobody in the namespace kafka"));
 }
 
 TEST_F(PluginTest, ReportContainsOnlyObjectsOfCluster) {
-  const std::string report = Run({"report", "main"});
+  const std::string report = Run(Action::kReport, {"main"});
   EXPECT_THAT(report, HasSubstr("orders"));
   EXPECT_THAT(report, HasSubstr("main-config"));
   EXPECT_THAT(report, Not(HasSubstr("\"other\"")));
@@ -102,12 +103,12 @@ TEST_F(PluginTest, ReportContainsOnlyObjectsOfCluster) {
 }
 
 TEST(PluginLogsTest, BuildsKubectlArguments) {
-  const auto all = ParsePluginCommand(std::vector<const char*>{"logs", "main", "-f", "--context", "c"});
+  const auto all = ReadPluginCommand(Action::kLogs, {{"main"}, {{"--follow", {""}}, {"--context", {"c"}}}});
   EXPECT_THAT(LogsArguments(*all, "ns"),
               ElementsAre("logs", "--namespace", "ns", "--container", "broker", "--context", "c", "--follow",
                           "--prefix", "--tail=-1", "--max-log-requests=100", "--ignore-errors", "--selector",
                           "dohle.dev/cluster=main"));
-  const auto one = ParsePluginCommand(std::vector<const char*>{"logs", "main", "1"});
+  const auto one = ReadPluginCommand(Action::kLogs, {{"main", "1"}, {}});
   EXPECT_THAT(LogsArguments(*one, "ns"),
               ElementsAre("logs", "--namespace", "ns", "--container", "broker", "main-broker-1"));
 }

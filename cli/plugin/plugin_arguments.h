@@ -1,12 +1,11 @@
-// Parses the command line of kubectl-dohle, which kubectl runs for `kubectl dohle ...`.
+// Validates the arguments of the commands in plugin_commands.h.
 #pragma once
 
-#include <span>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "absl/time/time.h"
+#include "cli/core/command_spec.h"
 #include "lib/base/status.h"
 
 namespace dohle::plugin {
@@ -28,17 +27,14 @@ struct PluginCommand {
     kLogs,
     kReport,
     kImport,
-    kHelp,
-    kVersion,
   };
-  Action action = Action::kHelp;
+  Action action = Action::kStatus;
   std::string cluster;  // For import, it names a Kafka resource, and empty means all of them.
   // For fence and unfence, a single "*" means all brokers. For other commands, there is at most one id.
   std::vector<std::string> brokers;
   std::string plan_id;  // Used only by approve.
   bool follow = false;  // Used only by logs.
   bool watch = false;   // Used only by status.
-  bool yes = false;     // Used only by recover-quorum.
   // These are used only by import. Without files, it reads the API server. The file "-" is standard input.
   std::vector<std::string> files;
   std::string new_name;
@@ -50,9 +46,8 @@ struct PluginCommand {
   absl::Duration window_length = absl::Hours(1);
 };
 
-// Parses the arguments that follow the program's name. Returns kInvalidArgument with a message for the user
-// if they are invalid.
-StatusOr<PluginCommand> ParsePluginCommand(std::span<const char* const> arguments);
-std::string_view PluginHelpText();
+// Returns kInvalidArgument with a message for the user if an argument or a flag is invalid for `action`. The parser
+// must have checked the number of arguments. The function is pure.
+StatusOr<PluginCommand> ReadPluginCommand(PluginCommand::Action action, const cli::Invocation& invocation);
 
 }  // namespace dohle::plugin

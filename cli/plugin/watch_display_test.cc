@@ -1,4 +1,4 @@
-#include "operator/plugin/watch_display.h"
+#include "cli/plugin/watch_display.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "operator/plugin/cluster_progress.h"
+#include "cli/plugin/cluster_progress.h"
 
 namespace dohle::plugin {
 namespace {

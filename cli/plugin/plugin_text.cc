@@ -1,4 +1,4 @@
-#include "operator/plugin/plugin_text.h"
+#include "cli/plugin/plugin_text.h"
 
 #include <fmt/format.h>
 
@@ -11,11 +11,11 @@
 
 #include "absl/functional/function_ref.h"
 #include "absl/strings/ascii.h"
+#include "cli/plugin/cluster_progress.h"
 #include "lib/base/aligned_text.h"
 #include "lib/base/byte_size_text.h"
 #include "operator/api/observed.h"
 #include "operator/k8s/object.h"
-#include "operator/plugin/cluster_progress.h"
 #include "operator/resources/names.h"
 #include "operator/resources/quorum.h"
 

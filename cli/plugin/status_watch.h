@@ -5,11 +5,11 @@
 #include <optional>
 #include <string_view>
 
+#include "cli/plugin/watch_display.h"
 #include "lib/base/status.h"
 #include "lib/env/clock.h"
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
-#include "operator/plugin/watch_display.h"
 
 namespace dohle::plugin {
 

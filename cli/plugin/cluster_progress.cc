@@ -1,4 +1,4 @@
-#include "operator/plugin/cluster_progress.h"
+#include "cli/plugin/cluster_progress.h"
 
 #include <fmt/format.h>
 

@@ -5,10 +5,10 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/plugin/plugin_arguments.h"
 #include "lib/base/status.h"
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
-#include "operator/plugin/plugin_command.h"
 
 namespace dohle::plugin {
 

@@ -1,13 +1,13 @@
-#include "operator/plugin/status_watch.h"
+#include "cli/plugin/status_watch.h"
 
 #include <fmt/format.h>
 
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/plugin/plugin.h"
 #include "lib/env/sleep.h"
 #include "operator/k8s/object.h"
-#include "operator/plugin/plugin.h"
 
 namespace dohle::plugin {
 namespace {

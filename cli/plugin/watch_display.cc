@@ -1,4 +1,4 @@
-#include "operator/plugin/watch_display.h"
+#include "cli/plugin/watch_display.h"
 
 #include <fmt/format.h>
 
@@ -7,9 +7,9 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "cli/plugin/cluster_progress.h"
+#include "cli/plugin/plugin_text.h"
 #include "operator/k8s/object.h"
-#include "operator/plugin/cluster_progress.h"
-#include "operator/plugin/plugin_text.h"
 
 namespace dohle::plugin {
 namespace {

@@ -1,9 +1,9 @@
-#include "operator/plugin/recover_command.h"
+#include "cli/plugin/recover_command.h"
 
 #include <nlohmann/json.hpp>
 
+#include "cli/plugin/plugin.h"
 #include "lib/env/sleep.h"
-#include "operator/plugin/plugin.h"
 
 namespace dohle::plugin {
 

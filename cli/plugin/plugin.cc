@@ -1,4 +1,4 @@
-#include "operator/plugin/plugin.h"
+#include "cli/plugin/plugin.h"
 
 #include <fmt/format.h>
 
@@ -8,12 +8,12 @@
 #include <set>
 #include <utility>
 
+#include "cli/plugin/cluster_progress.h"
+#include "cli/plugin/plugin_text.h"
 #include "lib/base/text_list.h"
 #include "operator/api/kinds.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/requests.h"
-#include "operator/plugin/cluster_progress.h"
-#include "operator/plugin/plugin_text.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_requests.h"
 #include "operator/resources/objects.h"

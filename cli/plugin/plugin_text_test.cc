@@ -1,4 +1,4 @@
-#include "operator/plugin/plugin_text.h"
+#include "cli/plugin/plugin_text.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "operator/plugin/import_command.h"
+#include "cli/plugin/import_command.h"
 
 #include <fmt/format.h>
 
@@ -6,11 +6,11 @@
 #include <nlohmann/json.hpp>
 #include <set>
 
+#include "cli/plugin/plugin.h"
 #include "operator/api/yaml.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/requests.h"
 #include "operator/local/yaml_document.h"
-#include "operator/plugin/plugin.h"
 #include "operator/strimzi/import.h"
 
 namespace dohle::plugin {

@@ -6,17 +6,17 @@
 #include <string>
 #include <vector>
 
+#include "cli/plugin/plugin_arguments.h"
 #include "lib/base/status.h"
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
-#include "operator/plugin/plugin_command.h"
 
 namespace dohle::plugin {
 
 // Executes `command` for a Cluster in the namespace `ns`, and returns the text to print. `now_ms` is the
 // current Unix time. kStatus uses it to detect a stale status, kRoll writes it into the annotation that
 // requests a restart, and kOpenWindow computes the end of the window from it. Returns kNotFound if the
-// Cluster does not exist. The caller must handle --watch and the actions kImport, kLogs, kRecoverQuorum, kHelp and kVersion
+// Cluster does not exist. The caller must handle --watch and the actions kImport, kLogs and kRecoverQuorum
 // itself. The task must run on the executor of `client`, and `client` must outlive the task.
 env::Task<StatusOr<std::string>> RunPlugin(k8s::Client* client, PluginCommand command, std::string ns,
                                            int64_t now_ms);

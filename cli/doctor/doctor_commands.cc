@@ -1,0 +1,206 @@
+#include "cli/doctor/doctor_commands.h"
+
+#include "cli/doctor/address_probe.h"
+#include "lib/kafka/acl.h"
+#include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/messages/describe_groups_request.h"
+#include "lib/kafka/messages/describe_groups_response.h"
+#include "lib/kafka/messages/metadata_request.h"
+#include "lib/kafka/messages/metadata_response.h"
+
+namespace dohle::cli {
+namespace {
+
+using kafka::AclOperation;
+using kafka::client::Route;
+
+// `operations` is the bit field of KIP-430.
+bool Allows(int32_t operations, AclOperation operation) {
+  return (operations >> static_cast<int>(operation) & 1) != 0;
+}
+
+// Runs the checks in order, and stops at the first problem. Each check adds a row, and marks it when it has passed.
+class Examination {
+ public:
+  Examination(const Invocation& invocation, Session& session, Access access)
+      : invocation_(invocation), session_(session), access_(std::move(access)) {}
+
+  const Table& checks() const { return checks_; }
+
+  std::optional<Diagnosis> Run() {
+    for (const env::Endpoint& address : access_.bootstrap) {
+      if (auto diagnosis = CheckAddress("bootstrap", address)) return diagnosis;
+    }
+    if (auto diagnosis = CheckBrokers()) return diagnosis;
+    for (const std::string& topic : invocation_.Values("--topic")) {
+      if (auto diagnosis = CheckTopic(topic)) return diagnosis;
+    }
+    for (const std::string& group : invocation_.Values("--group")) {
+      if (auto diagnosis = CheckGroup(group)) return diagnosis;
+    }
+    return std::nullopt;
+  }
+
+ private:
+  void Begin(std::string_view check, std::string_view target) {
+    checks_.rows.push_back({check, target, "failed", Cell()});
+  }
+
+  std::nullopt_t Pass(std::string_view details) {
+    checks_.rows.back()[2] = "ok";
+    checks_.rows.back()[3] = details;
+    return std::nullopt;
+  }
+
+  std::optional<Diagnosis> CheckAddress(std::string_view check, const env::Endpoint& address) {
+    Begin(check, ToString(address));
+    kafka::client::ClusterView view;
+    if (auto diagnosis = ProbeAddress(session_, access_, address, view)) return diagnosis;
+    if (!view_) view_ = view;
+    if (view.cluster_id != view_->cluster_id) {
+      return Diagnosis{"address",
+                       MakeStatus(StatusCode::kFailedPrecondition, "{} belongs to another cluster than {}",
+                                  ToString(address), ToString(access_.bootstrap.front())),
+                       "All addresses must lead to the same cluster."};
+    }
+    return Pass(fmt::format("connected {} TLS{}{}", access_.tls ? "with" : "without",
+                            access_.sasl_mechanism.empty() ? "" : ", logged in with ",
+                            access_.sasl_mechanism));
+  }
+
+  std::optional<Diagnosis> CheckBrokers() {
+    if (view_->brokers.empty())
+      return Unhealthy(absl::UnavailableError("the cluster lists no broker for this listener"));
+    std::map<std::string, int32_t> owners;
+    for (const auto& [id, address] : view_->brokers) {
+      const std::string check = fmt::format("broker {}", id.value());
+      const auto [owner, is_new] = owners.emplace(ToString(address), id.value());
+      if (!is_new) {
+        Begin(check, owner->first);
+        return Diagnosis{"address",
+                         MakeStatus(StatusCode::kFailedPrecondition, "brokers {} and {} both advertise {}",
+                                    owner->second, id.value(), owner->first),
+                         "Give each broker its own address in advertised.listeners."};
+      }
+      std::optional<Diagnosis> diagnosis = CheckAddress(check, address);
+      if (!diagnosis) continue;
+      diagnosis->remedy += fmt::format(
+          " The bootstrap address works, but {} directs clients to this address. If the address is wrong, "
+          "correct advertised.listeners on that broker.",
+          check);
+      return diagnosis;
+    }
+    return std::nullopt;
+  }
+
+  std::optional<Diagnosis> CheckTopic(const std::string& name) {
+    Begin("topic", name);
+    kafka::MetadataRequest request{.allow_auto_topic_creation = false,
+                                   .include_topic_authorized_operations = true};
+    request.topics->emplace_back().name = name;
+    const auto response = session_.Call<kafka::MetadataResponse>(Route::Any(), std::move(request), {8, 13});
+    if (!response.ok()) return Unhealthy(response.status());
+    if (response->message.topics.empty())
+      return Unhealthy(absl::UnavailableError("the broker did not describe the topic"));
+    const auto& topic = response->message.topics.front();
+    const Status status = kafka::client::StatusFromKafka(topic.error_code);
+    if (absl::IsPermissionDenied(status)) return Denied("Describe", "topic", name);
+    if (absl::IsNotFound(status) || absl::IsInvalidArgument(status)) {
+      return Diagnosis{
+          "topic", MakeStatus(StatusCode::kNotFound, "the topic {} does not exist", name),
+          fmt::format("Check the name, or run `{} topic create {}`.", session_.options().program, name)};
+    }
+    if (!status.ok()) return Unhealthy(status);
+    const bool read = Allows(topic.topic_authorized_operations, AclOperation::kRead);
+    const bool write = Allows(topic.topic_authorized_operations, AclOperation::kWrite);
+    if (!write && invocation_.Has("--write")) return Denied("Write", "topic", name);
+    if (!read && (!write || invocation_.Has("--group"))) return Denied("Read", "topic", name);
+    for (const auto& partition : topic.partitions) {
+      if (partition.leader_id >= 0) continue;
+      return Unhealthy(MakeStatus(StatusCode::kUnavailable, "partition {} of the topic {} has no leader",
+                                  partition.partition_index, name));
+    }
+    return Pass(fmt::format("{} read, {} write, all partitions have a leader", read ? "may" : "may not",
+                            write ? "may" : "may not"));
+  }
+
+  std::optional<Diagnosis> CheckGroup(const std::string& name) {
+    Begin("group", name);
+    int32_t operations = 0;
+    const Status status = session_.Retry([&]() -> Status {
+      kafka::DescribeGroupsRequest request{.include_authorized_operations = true};
+      request.groups.emplace_back(name);
+      // These versions also report the permissions for a group that does not exist or is not a classic group.
+      DOHLE_ASSIGN_OR_RETURN(const auto response, session_.Call<kafka::DescribeGroupsResponse>(
+                                                      Route::Coordinator(name), std::move(request), {3, 5}));
+      if (response.message.groups.empty())
+        return absl::UnavailableError("the broker did not describe the group");
+      operations = response.message.groups.front().authorized_operations;
+      return kafka::client::StatusFromKafka(response.message.groups.front().error_code);
+    });
+    if (!status.ok() && !absl::IsPermissionDenied(status)) {
+      Diagnosis diagnosis = Unhealthy(status);
+      diagnosis.remedy += " Groups need at least as many brokers as offsets.topic.replication.factor.";
+      return diagnosis;
+    }
+    if (!status.ok() || !Allows(operations, AclOperation::kRead)) return Denied("Read", "group", name);
+    return Pass("may join and commit offsets");
+  }
+
+  Diagnosis Unhealthy(Status problem) const {
+    return {"cluster", std::move(problem),
+            fmt::format("Run `{} cluster health`, and start any broker that is missing.",
+                        session_.options().program)};
+  }
+
+  static Diagnosis Denied(std::string_view operation, std::string_view type, std::string_view name) {
+    return {
+        "permission",
+        MakeStatus(StatusCode::kPermissionDenied, "you lack the permission {} on the {} {}", operation, type,
+                   name),
+        "Ask an administrator to add the ACL to your User resource, or to grant it with `dohle acl create`."};
+  }
+
+  const Invocation& invocation_;
+  Session& session_;
+  const Access access_;
+  std::optional<kafka::client::ClusterView> view_;  // The metadata from the first bootstrap address.
+  Table checks_{{"check", "target", "result", "details"}};
+};
+
+Status RunDoctor(const Invocation& invocation, Session& session) {
+  if (invocation.Has("--write") && !invocation.Has("--topic"))
+    return absl::InvalidArgumentError("--write needs --topic");
+  DOHLE_ASSIGN_OR_RETURN(Access access, session.Open());
+  Examination examination(invocation, session, std::move(access));
+  const std::optional<Diagnosis> found = examination.Run();
+  const Report report{{{"ok", !found},
+                       {"kind", found ? found->kind : Cell()},
+                       {"problem", found ? Message(found->problem) : Cell()},
+                       {"remedy", found ? found->remedy : Cell()}},
+                      {{"checks", examination.checks()}}};
+  DOHLE_RETURN_IF_ERROR(session.options().json ? session.Print(report) : session.Print(examination.checks()));
+  if (!found) return OkStatus();
+  return MakeStatus(found->problem.code(), "{}\n{}", Message(found->problem), found->remedy);
+}
+
+}  // namespace
+
+Subject DoctorCommands() {
+  constexpr std::string_view kSummary = "Finds the first reason why a client cannot use the cluster.";
+  return {"doctor",
+          kSummary,
+          {{"",
+            "",
+            kSummary,
+            RunDoctor,
+            {{"-t,--topic", "TOPIC", "Checks that the topic has leaders, and that you may read or write it."},
+             {"-g,--group", "GROUP", "Checks that you may consume as a member of the group."},
+             {"--write", "", "Requires the permission to write to the topic."}},
+            "It checks DNS, TCP, TLS and the login for each bootstrap address and for each address that a "
+            "broker advertises. It writes no record. "
+            "Run it where the client runs, with the client's properties:\n\n"
+            "  dohle doctor -b kafka:9092 --command-config client.properties -t orders -g billing"}}};
+}
+
+}  // namespace dohle::cli

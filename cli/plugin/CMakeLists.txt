@@ -1,0 +1,9 @@
+# The commands that operate a Cluster through the API server, such as `kubectl dohle status`.
+set(DOHLE_PROFILE operator)
+
+dohle_library(cli_plugin
+  SRCS cluster_progress.cc import_command.cc plugin.cc plugin_arguments.cc plugin_commands.cc plugin_text.cc
+       recover_command.cc status_watch.cc watch_display.cc
+  DEPS cli_kubernetes operator_local operator_resources operator_strimzi)
+
+dohle_test(cli_plugin_test SRCS plugin_arguments_test.cc plugin_text_test.cc watch_display_test.cc DEPS cli_plugin)

@@ -1,0 +1,84 @@
+#include "cli/plugin/plugin_arguments.h"
+
+#include <algorithm>
+#include <cctype>
+
+namespace dohle::plugin {
+namespace {
+
+using Action = PluginCommand::Action;
+
+bool IsBrokerId(std::string_view text) {
+  constexpr size_t kMaxBrokerIdDigits = 9;
+  return !text.empty() && text.size() <= kMaxBrokerIdDigits &&
+         std::all_of(text.begin(), text.end(), [](unsigned char c) { return std::isdigit(c) != 0; });
+}
+
+bool LooksLikeFileName(std::string_view text) {
+  return text.find('/') != std::string_view::npos || text.ends_with(".yaml") || text.ends_with(".yml") ||
+         text.ends_with(".json");
+}
+
+StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::string> words) {
+  const bool accepts_all = action == Action::kFence || action == Action::kUnfence;
+  if (accepts_all && words.size() == 1 && words[0] == "all") return std::vector<std::string>{"*"};
+  for (const std::string& word : words) {
+    if (IsBrokerId(word)) continue;
+    return MakeStatus(StatusCode::kInvalidArgument, "expected a broker id such as 0 or 1, not \"{}\"", word);
+  }
+  return words;
+}
+
+// Ignoring one of these common flags could change another cluster than the user meant.
+Status RejectBrokerFlags(Action action, const cli::Invocation& invocation) {
+  for (const char* flag : {"--bootstrap-server", "--command-config", "--cluster", "--as-user"}) {
+    if (!invocation.Has(flag)) continue;
+    return MakeStatus(StatusCode::kInvalidArgument, "{} applies only to commands that connect to brokers",
+                      flag);
+  }
+  if (action == Action::kReport || invocation.Value("--output") != "json") return OkStatus();
+  return absl::InvalidArgumentError(
+      "this command has no JSON output. Use `kubectl get clusters.dohle.dev -o json`");
+}
+
+StatusOr<absl::Duration> ParseWindowLength(const std::string& text) {
+  absl::Duration length;
+  if (absl::ParseDuration(text, &length) && length >= absl::ZeroDuration() && length <= absl::Hours(7 * 24))
+    return length;
+  return MakeStatus(StatusCode::kInvalidArgument,
+                    "expected a duration of at most 168h, such as 30m or 2h, not \"{}\"", text);
+}
+
+}  // namespace
+
+StatusOr<PluginCommand> ReadPluginCommand(Action action, const cli::Invocation& invocation) {
+  DOHLE_RETURN_IF_ERROR(RejectBrokerFlags(action, invocation));
+  PluginCommand command{.action = action,
+                        .follow = invocation.Has("--follow"),
+                        .watch = invocation.Has("--watch"),
+                        .files = invocation.Values("--filename"),
+                        .new_name = invocation.Value("--name"),
+                        .allow_plaintext = invocation.Has("--allow-plaintext"),
+                        .ns = invocation.Value("--namespace"),
+                        .kubeconfig = invocation.Value("--kubeconfig"),
+                        .context = invocation.Value("--context")};
+  const std::vector<std::string>& words = invocation.arguments;
+  if (words.empty()) return command;
+  command.cluster = words[0];
+  if (command.action == Action::kImport && LooksLikeFileName(command.cluster)) {
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "expected the name of a Kafka resource, but \"{}\" looks like a file name. To read the "
+                      "file, use -f {}",
+                      command.cluster, command.cluster);
+  }
+  if (command.action == Action::kApprove) {
+    command.plan_id = words[1];
+  } else if (command.action == Action::kOpenWindow && words.size() > 1) {
+    DOHLE_ASSIGN_OR_RETURN(command.window_length, ParseWindowLength(words[1]));
+  } else {
+    DOHLE_ASSIGN_OR_RETURN(command.brokers, ParseBrokers(command.action, {words.begin() + 1, words.end()}));
+  }
+  return command;
+}
+
+}  // namespace dohle::plugin

@@ -1,0 +1,38 @@
+#include "cli/plugin/plugin_arguments.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+namespace dohle::plugin {
+namespace {
+
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using Action = PluginCommand::Action;
+
+std::string ErrorOf(Action action, const cli::Invocation& invocation) {
+  return std::string(Message(ReadPluginCommand(action, invocation).status()));
+}
+
+TEST(PluginArgumentsTest, OpensAWindowForAnHourByDefault) {
+  EXPECT_EQ(ReadPluginCommand(Action::kOpenWindow, {{"main"}, {}})->window_length, absl::Hours(1));
+  EXPECT_EQ(ReadPluginCommand(Action::kOpenWindow, {{"main", "1h30m"}, {}})->window_length,
+            absl::Minutes(90));
+  EXPECT_THAT(ErrorOf(Action::kOpenWindow, {{"main", "30"}, {}}), HasSubstr("such as 30m or 2h"));
+  EXPECT_THAT(ErrorOf(Action::kOpenWindow, {{"main", "inf"}, {}}), HasSubstr("at most 168h"));
+}
+
+TEST(PluginArgumentsTest, ReadsBrokersAndPlans) {
+  EXPECT_THAT(ReadPluginCommand(Action::kFence, {{"main", "0", "2"}, {}})->brokers, ElementsAre("0", "2"));
+  EXPECT_THAT(ReadPluginCommand(Action::kFence, {{"main", "all"}, {}})->brokers, ElementsAre("*"));
+  EXPECT_EQ(ReadPluginCommand(Action::kApprove, {{"main", "3f"}, {}})->plan_id, "3f");
+}
+
+TEST(PluginArgumentsTest, ExplainsUsageErrors) {
+  EXPECT_THAT(ErrorOf(Action::kImport, {{"strimzi.yaml"}, {}}), HasSubstr("use -f strimzi.yaml"));
+  EXPECT_THAT(ErrorOf(Action::kFence, {{"main", "main-broker-0"}, {}}), HasSubstr("expected a broker id"));
+  EXPECT_THAT(ErrorOf(Action::kRoll, {{"main"}, {{"--cluster", {"other"}}}}), HasSubstr("applies only"));
+}
+
+}  // namespace
+}  // namespace dohle::plugin

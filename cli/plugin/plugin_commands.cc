@@ -1,0 +1,163 @@
+#include "cli/plugin/plugin_commands.h"
+
+#include <nlohmann/json.hpp>
+
+#include "cli/core/session.h"
+#include "cli/kubernetes/api_access.h"
+#include "cli/plugin/import_command.h"
+#include "cli/plugin/plugin.h"
+#include "cli/plugin/recover_command.h"
+#include "cli/plugin/status_watch.h"
+#include "lib/env/posix/posix_env.h"
+#include "lib/env/posix/standard_streams.h"
+#include "operator/local/yaml_document.h"
+
+namespace dohle::cli {
+namespace {
+
+using plugin::PluginCommand;
+using Verb = PluginCommand::Action;
+
+// Replaces this process with `kubectl logs`, which connects to the API server with its own credentials.
+Status ShowLogs(const PluginCommand& command, const std::string& ns) {
+  std::vector<std::string> arguments = LogsArguments(command, ns);
+  arguments.insert(arguments.begin(), "kubectl");
+  return env::ExecProgram(arguments);
+}
+
+Status PrintImport(Terminal& terminal, const std::vector<k8s::Json>& objects, const PluginCommand& command) {
+  const plugin::ImportOutput output = RunImport(objects, command);
+  DOHLE_RETURN_IF_ERROR(terminal.Write(output.manifests));
+  terminal.WriteError(output.report);
+  // The report has already explained a failure.
+  return output.manifests.empty() ? absl::FailedPreconditionError("") : OkStatus();
+}
+
+// Files are converted without a kubeconfig or an API server.
+Status ImportFiles(Terminal& terminal, const PluginCommand& command) {
+  std::vector<k8s::Json> objects;
+  for (const std::string& file : command.files) {
+    DOHLE_ASSIGN_OR_RETURN(const std::string text, terminal.ReadFile(file, local::kMaxYamlBytes));
+    DOHLE_RETURN_IF_ERROR(plugin::ParseImportFile(file, text, objects));
+  }
+  return PrintImport(terminal, objects, command);
+}
+
+Status RecoverQuorum(Session& session, k8s::Client* client, PluginCommand command, const std::string& ns) {
+  const k8s::ObjectName name{ns, command.cluster};
+  DOHLE_ASSIGN_OR_RETURN(const auto plan, session.Wait(plugin::AwaitRecoveryPlan(client, name)));
+  DOHLE_RETURN_IF_ERROR(session.terminal().Write(plan.description));
+  if (!session.options().yes) DOHLE_RETURN_IF_ERROR(env::Confirm("Recover the quorum?"));
+  DOHLE_ASSIGN_OR_RETURN(const auto now, session.Wait(plugin::AwaitRecoveryPlan(client, name)));
+  if (now.id != plan.id)
+    return absl::AbortedError(
+        "Nothing was changed, because the operator now proposes another plan. Run the command again.");
+  command.action = Verb::kApprove;
+  command.plan_id = plan.id;
+  DOHLE_ASSIGN_OR_RETURN(const std::string approved,
+                         session.Wait(RunPlugin(client, command, ns, session.env().clock.WallTimeMs())));
+  DOHLE_RETURN_IF_ERROR(session.Wait(AwaitRecoveryStart(client, name, plan)));
+  return session.terminal().Write(
+      fmt::format("{}Run `kubectl dohle status {} --watch` to follow the progress.\n", approved, name.name));
+}
+
+std::optional<plugin::Screen> CurrentScreen() {
+  const std::optional<env::TerminalSize> size = env::StandardOutputTerminal();
+  return size ? std::optional(plugin::Screen{size->columns, size->rows}) : std::nullopt;
+}
+
+Status RunWithClient(Session& session, k8s::Client* client, const PluginCommand& command,
+                     const std::string& ns) {
+  Terminal& terminal = session.terminal();
+  if (command.action == Verb::kImport) {
+    DOHLE_ASSIGN_OR_RETURN(const auto objects, session.Wait(plugin::ListStrimziResources(client, ns)));
+    return PrintImport(terminal, objects, command);
+  }
+  if (command.action == Verb::kRecoverQuorum) return RecoverQuorum(session, client, command, ns);
+  if (command.watch) {
+    // The executor can use the terminal, because the main thread is blocked until the watch ends.
+    const plugin::WatchOutput output{CurrentScreen,
+                                     [&](std::string_view text) { return terminal.Write(text).ok(); }};
+    return session.Wait(WatchStatus(client, &session.env().clock, {ns, command.cluster}, output));
+  }
+  DOHLE_ASSIGN_OR_RETURN(const std::string text,
+                         session.Wait(RunPlugin(client, command, ns, session.env().clock.WallTimeMs())));
+  return terminal.Write(text);
+}
+
+env::Task<void> DestroyOnExecutor(std::unique_ptr<k8s::Client>& client) {
+  client.reset();
+  co_return;
+}
+
+Status RunVerb(Verb verb, const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const PluginCommand command, plugin::ReadPluginCommand(verb, invocation));
+  if (!command.files.empty()) return ImportFiles(session.terminal(), command);
+  DOHLE_ASSIGN_OR_RETURN(const std::string ns, SelectedNamespace(session.env(), invocation));
+  if (verb == Verb::kLogs) return ShowLogs(command, ns);
+  DOHLE_ASSIGN_OR_RETURN(auto client, OpenApiClient(session.env(), invocation));
+  const Status status = RunWithClient(session, client.get(), command, ns);
+  session.Wait(DestroyOnExecutor(client));
+  return status;
+}
+
+// As with kubectl, every failure has the exit code 1, except that a usage error has 2.
+template <Verb verb>
+Status Handle(const Invocation& invocation, Session& session) {
+  const Status status = RunVerb(verb, invocation, session);
+  return status.ok() || absl::IsInvalidArgument(status) ? status : absl::UnknownError(status.message());
+}
+
+}  // namespace
+
+Subject PluginCommands() {
+  return {
+      "",
+      "Operates a Cluster on Kubernetes.",
+      {{"status",
+        "CLUSTER",
+        "Shows the brokers, the conditions and the pending steps.",
+        Handle<Verb::kStatus>,
+        {{"-w,--watch", "", "Keeps showing the status, with progress bars for restarts and reassignments."}}},
+       {"plan", "CLUSTER", "Shows the operator's next steps and what blocks them.", Handle<Verb::kPlan>},
+       {"approve", "CLUSTER PLAN-ID", "Approves a plan that is waiting for approval.",
+        Handle<Verb::kApprove>},
+       {"roll", "CLUSTER", "Starts a rolling restart of all brokers.", Handle<Verb::kRoll>},
+       {"restart", "CLUSTER BROKER", "Restarts one broker or controller as soon as that is safe.",
+        Handle<Verb::kRestart>},
+       {"replace-volumes", "CLUSTER BROKER",
+        "Gives one broker or controller empty volumes if no data is lost.", Handle<Verb::kReplaceVolumes>},
+       {"open-window", "CLUSTER [TIME]", "Opens the maintenance windows once, for 1h or a time such as 30m.",
+        Handle<Verb::kOpenWindow>},
+       {"fence", "CLUSTER BROKER...", "Stops brokers and keeps them stopped. \"all\" means every broker.",
+        Handle<Verb::kFence>},
+       {"unfence", "CLUSTER BROKER...", "Starts fenced brokers again. \"all\" means every broker.",
+        Handle<Verb::kUnfence>},
+       {"hibernate", "CLUSTER", "Stops all brokers and keeps their volumes and configuration.",
+        Handle<Verb::kHibernate>},
+       {"wake", "CLUSTER", "Starts a hibernated cluster again.", Handle<Verb::kWake>},
+       {"recover-quorum",
+        "CLUSTER",
+        "Rebuilds a metadata quorum that has lost its majority.",
+        Handle<Verb::kRecoverQuorum>,
+        {},
+        "It shows what may be lost, and asks for confirmation unless you pass --yes."},
+       {"logs",
+        "CLUSTER [BROKER]",
+        "Prints the logs of one broker or of all brokers.",
+        Handle<Verb::kLogs>,
+        {{"-f,--follow", "", "Keeps printing new lines."}}},
+       {"report", "CLUSTER", "Prints a JSON report for support requests, with secrets redacted.",
+        Handle<Verb::kReport>},
+       {"import",
+        "[KAFKA]",
+        "Converts Strimzi's resources and prints them. It changes nothing.",
+        Handle<Verb::kImport>,
+        {{"-f,--filename", "FILE",
+          "Reads a file instead of the namespace. Repeat it for more. \"-\" is standard input."},
+         {"--name", "NAME", "Gives the Cluster another name than the Kafka resource has."},
+         {"--allow-plaintext", "",
+          "Drops the protections that cannot be converted, instead of refusing to lose them."}}}}};
+}
+
+}  // namespace dohle::cli
