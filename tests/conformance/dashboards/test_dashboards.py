@@ -158,6 +158,8 @@ WITHOUT_SERIES |= {
 }
 # This family needs a deleted Topic. tests/local/test_topic_deletion.py checks it.
 WITHOUT_SERIES |= {"dohle_topic_deletion_timestamp_seconds"}
+# This family has series only until a group's first commit.
+WITHOUT_SERIES |= {"dohle_consumergroup_start_offset"}
 RULES_WITHOUT_SERIES = {
     "dohle_broker:restarted:recent",
     "dohle_cluster:scaled:recent",
@@ -345,6 +347,7 @@ def test_boards_have_working_queries(operator_prometheus):
     eventually(
         lambda: (
             has_data(prometheus, "dohle_consumergroup:time_to_loss:seconds")
+            and has_data(prometheus, f'dohle_consumergroup:lag_records:sum{{consumergroup="{GROUP}"}}')
             and has_data(prometheus, "dohle_volume:time_to_full:seconds")
             and has_data(prometheus, "dohle_cluster:traffic_imbalance:ratio")
         ),
