@@ -66,6 +66,7 @@ nav:
           - how-to/upgrade.md
           - how-to/recover.md
           - how-to/disk-failures.md
+          - how-to/inspect-volume.md
           - how-to/fix-configuration.md
           - how-to/fix-manifests.md
           - how-to/recover-quorum.md
