@@ -47,6 +47,7 @@ class Checkout:
         self._create("cmake/install_dependencies.sh").symlink_to("/bin/true")
         flags = f"NINJA=true CONFIGURE_PROGRAMS=true ARGS=--metrics-port={self._ports[METRICS_PORT]}"
         self._environment = {**os.environ, "MAKEFLAGS": flags, "LC_ALL": "C", "no_proxy": "localhost"}
+        self._environment["DOHLE_BOOTSTRAP_SERVER"] = f"localhost:{self._ports[CLIENT_PORT]}"
 
     def _create(self, path):
         (self._directory / path).parent.mkdir(parents=True, exist_ok=True)
