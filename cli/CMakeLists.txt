@@ -2,11 +2,14 @@ set(DOHLE_PROFILE compact)
 
 # Each of these directories defines the library cli_NAME.
 set(parts
+  cluster
+  configs
   core
   direct
   doctor
   kubernetes
   plugin
+  security
 )
 foreach(part IN LISTS parts)
   add_subdirectory(${part})

@@ -22,6 +22,7 @@ StatusCode CodeOf(ErrorCode error) {
     case ErrorCode::kTopicAuthorizationFailed:
     case ErrorCode::kGroupAuthorizationFailed:
     case ErrorCode::kClusterAuthorizationFailed:
+    case ErrorCode::kDelegationTokenAuthorizationFailed:
       return StatusCode::kPermissionDenied;
     case ErrorCode::kInvalidTopicException:
     case ErrorCode::kInvalidPartitions:

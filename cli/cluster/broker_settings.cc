@@ -1,0 +1,199 @@
+#include "cli/cluster/broker_settings.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "cli/cluster/cluster_state.h"
+#include "cli/configs/admin_calls.h"
+#include "cli/configs/propagation.h"
+#include "cli/configs/settings.h"
+#include "lib/base/java_text.h"
+#include "lib/kafka/messages/api_versions_request.h"
+#include "lib/kafka/messages/api_versions_response.h"
+
+namespace dohle::cli {
+namespace {
+
+using kafka::client::ClusterAdmin;
+using kafka::client::ClusterClient;
+using kafka::client::Route;
+
+Status RunConfigList(const Invocation& invocation, Session& session) {
+  Table table{{"broker", "name", "value", "source"}};
+  const auto add = [&](NodeId broker) -> Status {
+    const ConfigResource resource{ConfigResource::Kind::kBroker, broker == kNoNode ? "" : ToString(broker)};
+    DOHLE_ASSIGN_OR_RETURN(const auto settings, ListSettings(session, resource, invocation.Has("--all")));
+    Cell owner(broker);
+    if (broker == kNoNode) owner.text = "all";
+    for (const std::vector<Cell>& row : SettingsTable(settings).rows)
+      table.rows.push_back({owner, row[0], row[1], row[2]});
+    return OkStatus();
+  };
+  if (!invocation.Has("--all")) DOHLE_RETURN_IF_ERROR(add(kNoNode));
+  Status completeness;
+  if (invocation.Has("--broker") || invocation.Has("--all")) {
+    DOHLE_ASSIGN_OR_RETURN(const NodeId id, OnlineBrokerOf(invocation, session));
+    DOHLE_RETURN_IF_ERROR(add(id));
+  } else {
+    DOHLE_ASSIGN_OR_RETURN(const BrokerRegistry registry, ReadBrokerRegistry(session));
+    for (const auto& [id, broker] : registry.brokers) {
+      completeness.Update(broker.fenced ? MakeStatus(StatusCode::kUnavailable,
+                                                     "The list is incomplete, because broker {} is offline.",
+                                                     id.value())
+                                        : add(id));
+    }
+  }
+  DOHLE_RETURN_IF_ERROR(session.Print(table));
+  return completeness;
+}
+
+// Returns the broker of --broker, or the default of all brokers, after warning about a managed cluster.
+StatusOr<ConfigResource> BrokersToChange(const Invocation& invocation, Session& session) {
+  ConfigResource resource{ConfigResource::Kind::kBroker, ""};
+  if (invocation.Has("--broker")) {
+    DOHLE_ASSIGN_OR_RETURN(const NodeId id, OnlineBrokerOf(invocation, session));
+    resource.name = ToString(id);
+  }
+  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kCluster, ""));
+  return resource;
+}
+
+Status RunConfigSet(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(auto changes, ParseSettingChanges(invocation.arguments, {}));
+  if (changes.empty() && !invocation.Has("--secret"))
+    return absl::InvalidArgumentError("Give at least one setting, as KEY=VALUE or with --secret.");
+  for (const std::string& name : invocation.Values("--secret")) {
+    if (name.find('=') != std::string::npos)
+      return absl::InvalidArgumentError(
+          "--secret takes only a key, and reads the value from standard input.");
+    DOHLE_ASSIGN_OR_RETURN(std::string value, session.terminal().ReadSecret(name + ": "));
+    if (value.empty())
+      return MakeStatus(StatusCode::kInvalidArgument, "Standard input has no value for {}.", name);
+    changes.push_back({name, std::move(value)});
+  }
+  DOHLE_ASSIGN_OR_RETURN(const ConfigResource resource, BrokersToChange(invocation, session));
+  return AlterSettingsAndReport(session, resource, changes);
+}
+
+Status RunConfigUnset(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const auto changes, ParseSettingChanges({}, invocation.arguments));
+  DOHLE_ASSIGN_OR_RETURN(const ConfigResource resource, BrokersToChange(invocation, session));
+  return AlterSettingsAndReport(session, resource, changes);
+}
+
+Status RunLogLevelList(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const NodeId id, OnlineBrokerOf(invocation, session));
+  DOHLE_ASSIGN_OR_RETURN(const auto loggers,
+                         ListSettings(session, {ConfigResource::Kind::kLogger, ToString(id)}, /*all=*/true));
+  Table table{{"logger", "level"}};
+  for (const Setting& logger : loggers) table.rows.push_back({logger.name, logger.value.value_or("")});
+  return session.Print(table);
+}
+
+Status RunLogLevelSet(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(auto changes, ParseSettingChanges(invocation.arguments, {}));
+  for (SettingChange& change : changes) absl::AsciiStrToUpper(&*change.value);
+  DOHLE_ASSIGN_OR_RETURN(const NodeId id, OnlineBrokerOf(invocation, session));
+  return AlterSettingsAndReport(session, {ConfigResource::Kind::kLogger, ToString(id)}, changes);
+}
+
+Status RunFeatures(const Invocation&, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const auto features,
+                         QueryAdmin(session, "list the features", &ClusterAdmin::DescribeFeatures));
+  Table table{{"feature", "level", "max_supported"}};
+  for (const auto& feature : features)
+    table.rows.push_back({feature.name, feature.finalized, feature.max_supported});
+  return session.Print(table);
+}
+
+StatusOr<bool> HasFeatureLevel(Session& session, NodeId broker, std::string_view name, int32_t level) {
+  const kafka::ApiVersionsRequest request{.client_software_name = "dohle", .client_software_version = "1"};
+  DOHLE_ASSIGN_OR_RETURN(const auto response,
+                         session.Call<kafka::ApiVersionsResponse>(Route::Broker(broker), request));
+  for (const auto& feature : response.message.finalized_features) {
+    if (feature.name.view() == name) return feature.max_version_level == level;
+  }
+  return level == 0;
+}
+
+Status RunSetFeature(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const auto changes, ParseSettingChanges(invocation.arguments, {}));
+  const std::string& name = changes[0].name;
+  const int32_t level = ParseJavaInt(*changes[0].value).value_or(-1);
+  const std::string advice = fmt::format("See `{} cluster features`", session.options().program);
+  if (level < 0 || level > INT16_MAX)
+    return MakeStatus(StatusCode::kInvalidArgument, "'{}' is not the number of a level. {}.",
+                      *changes[0].value, advice);
+  DOHLE_ASSIGN_OR_RETURN(const auto features,
+                         QueryAdmin(session, "list the features", &ClusterAdmin::DescribeFeatures));
+  const auto feature = std::ranges::find(features, name, &kafka::client::FeatureDescription::name);
+  if (feature == features.end())
+    return MakeStatus(StatusCode::kNotFound, "The cluster has no feature {}. {}.", name, advice);
+  const Report report{{{"feature", name}, {"previous_level", feature->finalized}, {"level", level}}};
+  if (feature->finalized == level)
+    return session.Done(fmt::format("{} already has level {}.", name, level), report);
+  DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kCluster, ""));
+  DOHLE_RETURN_IF_ERROR(session.Confirm(
+      {{"feature", "level", "new_level"}, {{name, feature->finalized, level}}},
+      level > feature->finalized ? "Some levels can never be lowered again. Raise this level?"
+                                 : "Clients that need the current level will fail. Lower this level?"));
+  DOHLE_RETURN_IF_ERROR(RetryAction(session, "change the level of " + name, [&](ClusterClient& client) {
+    return session.Wait(ClusterAdmin(client).UpdateFeature(name, static_cast<int16_t>(level)));
+  }));
+  AwaitOnBrokers(session, [&](NodeId broker) { return HasFeatureLevel(session, broker, name, level); });
+  return session.Done(fmt::format("Changed {} from level {} to {}.", name, feature->finalized, level),
+                      report);
+}
+
+}  // namespace
+
+std::vector<CommandSpec> BrokerSettingCommands() {
+  constexpr Flag kOneBroker{"--broker", "ID",
+                            "Change only this broker instead of the default of all brokers."};
+  constexpr Flag kRequiredBroker{"--broker", "ID", "Select the broker. This flag is required."};
+  return {
+      {"config list",
+       "",
+       "List the dynamic settings of the brokers.",
+       RunConfigList,
+       {{"--broker", "ID", "Omit the settings of the other brokers."},
+        {"--all", "", "List every setting of the broker, including those of its file and the defaults."}}},
+      {"config set",
+       "[KEY=VALUE...]",
+       "Change settings of the brokers without a restart.",
+       RunConfigSet,
+       {kOneBroker,
+        {"--secret", "KEY",
+         "Read the value of this setting from a prompt or from a line of standard input. Use it for "
+         "passwords."}},
+       "Either all settings change or none does.\n\n  dohle cluster config set message.max.bytes=2097152"},
+      {"config unset", "KEY...", "Remove dynamic settings of the brokers.", RunConfigUnset, {kOneBroker}},
+      {"log-level list",
+       "",
+       "List the loggers of a broker with their levels.",
+       RunLogLevelList,
+       {kRequiredBroker}},
+      {"log-level set",
+       "LOGGER=LEVEL...",
+       "Change the log levels of a broker until it restarts.",
+       RunLogLevelSet,
+       {kRequiredBroker},
+       "The levels are TRACE, DEBUG, INFO, WARN, ERROR and FATAL.\n\n  dohle cluster log-level set --broker "
+       "1 root=DEBUG"},
+      {"features",
+       "",
+       "List the feature levels of the cluster.",
+       RunFeatures,
+       {},
+       "Level 0 means that a feature is disabled. MAX-SUPPORTED is the limit of the broker that responds."},
+      {"set-feature",
+       "FEATURE=LEVEL",
+       "Raise or lower the level of a feature.",
+       RunSetFeature,
+       {},
+       "The controller refuses a level that a node does not support, and a downgrade that would lose "
+       "metadata.\n\n  dohle cluster set-feature transaction.version=2"},
+  };
+}
+
+}  // namespace dohle::cli

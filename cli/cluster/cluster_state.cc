@@ -1,0 +1,122 @@
+#include "cli/cluster/cluster_state.h"
+
+#include <algorithm>
+
+#include "cli/configs/admin_calls.h"
+#include "lib/base/java_text.h"
+#include "lib/kafka/messages/describe_cluster_request.h"
+#include "lib/kafka/messages/describe_cluster_response.h"
+#include "lib/kafka/messages/describe_log_dirs_request.h"
+#include "lib/kafka/messages/describe_log_dirs_response.h"
+
+namespace dohle::cli {
+
+using kafka::client::ClusterAdmin;
+using kafka::client::ClusterClient;
+using kafka::client::Route;
+using kafka::client::TopicAdmin;
+
+StatusOr<BrokerRegistry> ReadBrokerRegistry(Session& session) {
+  const kafka::DescribeClusterRequest request{.include_fenced_brokers = true};
+  DOHLE_ASSIGN_OR_RETURN(const auto response, CallChecked<kafka::DescribeClusterResponse>(
+                                                  session, "list the brokers", Route::Any(), request));
+  BrokerRegistry registry{std::string(response.message.cluster_id), {}};
+  for (const auto& broker : response.message.brokers) {
+    const env::Endpoint endpoint{std::string(broker.host), static_cast<uint16_t>(broker.port)};
+    registry.brokers[NodeId(broker.broker_id)] = {env::ToString(endpoint),
+                                                  std::optional<std::string>(broker.rack), broker.is_fenced};
+  }
+  return registry;
+}
+
+StatusOr<NodeId> ParseNodeArgument(std::string_view text) {
+  const int32_t id = ParseJavaInt(text).value_or(-1);
+  if (id < 0) return MakeStatus(StatusCode::kInvalidArgument, "'{}' is not a node id, such as 1.", text);
+  return NodeId(id);
+}
+
+StatusOr<NodeId> OnlineBrokerOf(const Invocation& invocation, Session& session) {
+  if (invocation.Values("--broker").size() != 1)
+    return absl::InvalidArgumentError("Select one broker with --broker.");
+  DOHLE_ASSIGN_OR_RETURN(const NodeId id, ParseNodeArgument(invocation.Value("--broker")));
+  DOHLE_ASSIGN_OR_RETURN(const BrokerRegistry registry, ReadBrokerRegistry(session));
+  if (!registry.brokers.contains(id)) {
+    return MakeStatus(StatusCode::kNotFound,
+                      "The cluster has no broker {}. List the brokers with `{} cluster brokers`.", id.value(),
+                      session.options().program);
+  }
+  if (registry.brokers.at(id).fenced)
+    return MakeStatus(StatusCode::kUnavailable, "Broker {} is offline. Start it first.", id.value());
+  return id;
+}
+
+StatusOr<PartitionStates> ReadPartitionStates(Session& session, const std::optional<std::string>& topic,
+                                              const std::vector<int32_t>& indexes) {
+  PartitionStates states;
+  if (!topic) {
+    DOHLE_ASSIGN_OR_RETURN(const auto topics,
+                           QueryAdmin(session, "list the topics", &TopicAdmin::ListTopics));
+    for (const auto& listed : topics) {
+      for (const auto& partition : listed.partitions) states[{listed.name, partition.index}] = partition;
+    }
+    return states;
+  }
+  DOHLE_RETURN_IF_ERROR(
+      RetryAction(session, "describe the topic " + *topic, [&](ClusterClient& client) -> Status {
+        DOHLE_ASSIGN_OR_RETURN(const auto described,
+                               session.Wait(TopicAdmin(client).DescribeTopics({*topic})).front());
+        for (const auto& partition : described.partitions) {
+          if (indexes.empty() || std::ranges::count(indexes, partition.index) > 0)
+            states[{*topic, partition.index}] = partition;
+        }
+        return OkStatus();
+      }));
+  for (const int32_t index : indexes) {
+    if (!states.contains({*topic, index}))
+      return MakeStatus(StatusCode::kNotFound, "The topic {} has no partition {}.", *topic, index);
+  }
+  return states;
+}
+
+StatusOr<ReassignmentStates> ReadReassignments(Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const auto listed,
+                         QueryAdmin(session, "list the reassignments", &ClusterAdmin::ListReassignments));
+  ReassignmentStates states;
+  for (const auto& reassignment : listed) states[{reassignment.topic, reassignment.partition}] = reassignment;
+  return states;
+}
+
+StatusOr<kafka::client::QuorumDescription> ReadQuorum(Session& session) {
+  return QueryAdmin(session, "describe the metadata quorum", &ClusterAdmin::DescribeQuorum);
+}
+
+bool FollowsQuorumLeader(const kafka::client::QuorumDescription& quorum,
+                         const kafka::client::QuorumReplica& replica) {
+  constexpr int64_t kMaxLagMs = 10'000;
+  // The leader reports its current time for itself, so the clock of this machine does not matter.
+  int64_t now_ms = 0;
+  for (const auto& voter : quorum.voters) now_ms = std::max(now_ms, voter.last_caught_up_ms);
+  return replica.last_caught_up_ms >= 0 && now_ms - replica.last_caught_up_ms <= kMaxLagMs;
+}
+
+StatusOr<std::vector<BrokerDirectory>> ReadBrokerDirectories(Session& session, NodeId broker) {
+  const auto response = session.Call<kafka::DescribeLogDirsResponse>(
+      Route::Broker(broker), kafka::DescribeLogDirsRequest{.topics = std::nullopt});
+  DOHLE_RETURN_IF_ERROR(WithAction(fmt::format("read the log directories of broker {}", broker.value()),
+                                   response.ok() ? StatusIn(response->message) : response.status()));
+  std::vector<BrokerDirectory> directories;
+  for (const auto& result : response->message.results) {
+    directories.push_back({broker, std::string(result.log_dir), StatusIn(result).ok(), result.is_cordoned,
+                           result.total_bytes, result.usable_bytes});
+    for (const auto& topic : result.topics) {
+      for (const auto& partition : topic.partitions) {
+        directories.back().replicas.push_back({{std::string(topic.name), partition.partition_index},
+                                               partition.partition_size,
+                                               partition.is_future_key});
+      }
+    }
+  }
+  return directories;
+}
+
+}  // namespace dohle::cli

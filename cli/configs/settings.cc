@@ -1,0 +1,158 @@
+#include "cli/configs/settings.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+
+#include "cli/configs/admin_calls.h"
+#include "cli/configs/propagation.h"
+#include "lib/base/java_text.h"
+#include "lib/kafka/messages/describe_configs_request.h"
+#include "lib/kafka/messages/describe_configs_response.h"
+#include "lib/kafka/messages/incremental_alter_configs_request.h"
+#include "lib/kafka/messages/incremental_alter_configs_response.h"
+
+namespace dohle::cli {
+namespace {
+
+using kafka::client::ClusterClient;
+using kafka::client::Route;
+using Kind = ConfigResource::Kind;
+using SettingsByName = std::map<std::string, Setting>;
+
+// The index is the protocol's ConfigSource.
+constexpr std::string_view kSettingSources[] = {"unknown", "topic",  "broker",  "cluster", "file",
+                                                "default", "logger", "unknown", "group"};
+
+// Returns the source of the values that are set on the resource itself.
+std::string_view OwnSource(const ConfigResource& resource) {
+  if (resource.kind == Kind::kTopic) return "topic";
+  if (resource.kind == Kind::kGroup) return "group";
+  if (resource.kind == Kind::kLogger) return "logger";
+  return resource.name.empty() ? "cluster" : "broker";
+}
+
+std::string ResourceText(const ConfigResource& resource) {
+  if (resource.kind == Kind::kLogger) return "the loggers of broker " + resource.name;
+  if (resource.kind == Kind::kBroker)
+    return resource.name.empty() ? "all brokers" : "broker " + resource.name;
+  return fmt::format("the {} {}", OwnSource(resource), resource.name);
+}
+
+// Only a broker itself can describe and validate its own settings.
+Route RouteFor(const ConfigResource& resource) {
+  const std::optional<int32_t> id = ParseJavaInt(resource.name);
+  const bool is_node = resource.kind == Kind::kBroker || resource.kind == Kind::kLogger;
+  return is_node && id ? Route::Broker(NodeId(*id)) : Route::Any();
+}
+
+StatusOr<SettingsByName> FetchSettings(Session& session, const Route& route, const ConfigResource& resource,
+                                       bool all) {
+  kafka::DescribeConfigsRequest request;
+  request.resources.push_back({static_cast<int8_t>(resource.kind), resource.name, std::nullopt});
+  DOHLE_ASSIGN_OR_RETURN(const auto response,
+                         session.Call<kafka::DescribeConfigsResponse>(route, std::move(request)));
+  if (response.message.results.size() != 1) return absl::UnavailableError("the response has no result");
+  DOHLE_RETURN_IF_ERROR(StatusIn(response.message.results[0]));
+  SettingsByName settings;
+  for (const auto& config : response.message.results[0].configs) {
+    const auto index = static_cast<uint8_t>(config.config_source);
+    const std::string_view source = kSettingSources[index < std::size(kSettingSources) ? index : 0];
+    if (!all && source != OwnSource(resource)) continue;
+    Setting setting{std::string(config.name), std::nullopt, source, config.is_sensitive};
+    if (config.value && !config.is_sensitive) setting.value = std::string(*config.value);
+    settings.emplace(config.name.view(), std::move(setting));
+  }
+  return settings;
+}
+
+bool ShowsChange(const SettingsByName& settings, const SettingChange& change) {
+  const auto found = settings.find(change.name);
+  if (found == settings.end()) return !change.value;
+  return change.value && (found->second.sensitive || found->second.value == change.value);
+}
+
+}  // namespace
+
+StatusOr<std::vector<Setting>> ListSettings(Session& session, const ConfigResource& resource, bool all) {
+  std::vector<Setting> settings;
+  DOHLE_RETURN_IF_ERROR(
+      RetryAction(session, "read the settings of " + ResourceText(resource), [&](ClusterClient&) -> Status {
+        DOHLE_ASSIGN_OR_RETURN(SettingsByName by_name,
+                               FetchSettings(session, RouteFor(resource), resource, all));
+        for (auto& [name, setting] : by_name) settings.push_back(std::move(setting));
+        return OkStatus();
+      }));
+  return settings;
+}
+
+Table SettingsTable(const std::vector<Setting>& settings) {
+  Table table{{"name", "value", "source"}};
+  for (const Setting& setting : settings) {
+    Cell value = setting.value ? Cell(*setting.value) : Cell();
+    if (setting.sensitive) value.text = "(hidden)";
+    table.rows.push_back({setting.name, value, setting.source});
+  }
+  return table;
+}
+
+Status AlterSettings(Session& session, const ConfigResource& resource,
+                     const std::vector<SettingChange>& changes) {
+  constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
+  kafka::IncrementalAlterConfigsRequest request;
+  request.resources.push_back({static_cast<int8_t>(resource.kind), resource.name, {}});
+  for (const SettingChange& change : changes)
+    request.resources[0].configs.push_back({change.name, change.value ? kSet : kDelete, change.value});
+  const Route route = RouteFor(resource);
+  DOHLE_RETURN_IF_ERROR(
+      RetryAction(session, "change the settings of " + ResourceText(resource), [&](ClusterClient&) -> Status {
+        DOHLE_ASSIGN_OR_RETURN(const auto response,
+                               session.Call<kafka::IncrementalAlterConfigsResponse>(route, request));
+        if (response.message.responses.size() != 1)
+          return absl::UnavailableError("the response has no result");
+        return StatusIn(response.message.responses[0]);
+      }));
+  if (resource.kind == Kind::kLogger) return OkStatus();  // Log levels do not pass through the controller.
+  AwaitOnBrokers(session, [&](NodeId broker) -> StatusOr<bool> {
+    if (route.kind == Route::Kind::kBroker && route.broker != broker) return true;
+    DOHLE_ASSIGN_OR_RETURN(const SettingsByName settings,
+                           FetchSettings(session, Route::Broker(broker), resource, /*all=*/false));
+    return std::ranges::all_of(changes,
+                               [&](const SettingChange& change) { return ShowsChange(settings, change); });
+  });
+  return OkStatus();
+}
+
+StatusOr<std::vector<SettingChange>> ParseSettingChanges(const std::vector<std::string>& set,
+                                                         const std::vector<std::string>& unset) {
+  // The errors quote no argument, because a misplaced value could be a password.
+  std::vector<SettingChange> changes;
+  for (const std::string& argument : set) {
+    const size_t equals = argument.find('=');
+    if (equals == 0 || equals == std::string::npos)
+      return absl::InvalidArgumentError("Write each setting in the form KEY=VALUE.");
+    changes.push_back({argument.substr(0, equals), argument.substr(equals + 1)});
+  }
+  for (const std::string& name : unset) {
+    if (name.find('=') != std::string::npos)
+      return absl::InvalidArgumentError("To remove a setting, give its key without a value.");
+    changes.push_back({name, std::nullopt});
+  }
+  return changes;
+}
+
+Status AlterSettingsAndReport(Session& session, const ConfigResource& resource,
+                              const std::vector<SettingChange>& changes) {
+  DOHLE_RETURN_IF_ERROR(AlterSettings(session, resource, changes));
+  std::vector<std::string> set, unset;
+  for (const SettingChange& change : changes) (change.value ? set : unset).push_back(change.name);
+  std::string outcome = set.empty() ? "" : fmt::format("Set {} ", fmt::join(set, ", "));
+  if (!unset.empty())
+    outcome += fmt::format("{} {} ", set.empty() ? "Unset" : "and unset", fmt::join(unset, ", "));
+  return session.Done(
+      fmt::format("{}for {}.", outcome, ResourceText(resource)),
+      {{{"resource", OwnSource(resource)}, {"name", resource.name}, {"set", set}, {"unset", unset}}});
+}
+
+}  // namespace dohle::cli

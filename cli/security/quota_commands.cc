@@ -1,0 +1,178 @@
+#include "cli/security/quota_commands.h"
+
+#include <algorithm>
+#include <cmath>
+
+#include "cli/configs/admin_calls.h"
+#include "cli/configs/propagation.h"
+#include "cli/configs/settings.h"
+#include "lib/base/java_text.h"
+#include "lib/kafka/messages/alter_client_quotas_request.h"
+#include "lib/kafka/messages/alter_client_quotas_response.h"
+#include "lib/kafka/messages/describe_client_quotas_request.h"
+#include "lib/kafka/messages/describe_client_quotas_response.h"
+
+namespace dohle::cli {
+namespace {
+
+using kafka::client::ClusterClient;
+using kafka::client::Route;
+
+// Maps each type of an entity to its name. A missing name stands for the default of that type.
+using QuotaOwner = std::map<std::string, std::optional<std::string>>;
+using QuotaValues = std::map<std::string, double>;
+using QuotasByOwner = std::map<QuotaOwner, QuotaValues>;
+
+constexpr const char* kQuotaOwnerTypes[] = {"user", "client-id", "ip"};
+
+StatusOr<QuotaOwner> SelectedQuotaOwner(const Invocation& invocation, bool required) {
+  QuotaOwner owner;
+  for (const std::string type : kQuotaOwnerTypes) {
+    const std::vector<std::string> names = invocation.Values("--" + type);
+    const bool is_default = invocation.Has("--default-" + type);
+    if (names.size() + is_default > 1)
+      return MakeStatus(StatusCode::kInvalidArgument, "Give either one --{0} or --default-{0}.", type);
+    if (is_default) owner[type] = std::nullopt;
+    if (!names.empty()) owner[type] = names[0];
+  }
+  if (owner.contains("ip") && owner.size() > 1)
+    return absl::InvalidArgumentError("The quota of an address cannot also name a user or a client id.");
+  if (owner.empty() && required)
+    return absl::InvalidArgumentError("Select the clients with a flag such as --user, --client-id or --ip.");
+  return owner;
+}
+
+// Returns the quotas of all owners that include the parts of `owner`.
+StatusOr<QuotasByOwner> FetchQuotas(Session& session, const Route& route, const QuotaOwner& owner) {
+  constexpr int8_t kMatchName = 0, kMatchDefault = 1;
+  kafka::DescribeClientQuotasRequest request;
+  for (const auto& [type, name] : owner)
+    request.components.push_back({type, name ? kMatchName : kMatchDefault, name});
+  DOHLE_ASSIGN_OR_RETURN(const auto response,
+                         session.Call<kafka::DescribeClientQuotasResponse>(route, request));
+  DOHLE_RETURN_IF_ERROR(StatusIn(response.message));
+  QuotasByOwner quotas;
+  if (!response.message.entries) return quotas;
+  for (const auto& entry : *response.message.entries) {
+    QuotaOwner found;
+    for (const auto& part : entry.entity)
+      found[std::string(part.entity_type)] = std::optional<std::string>(part.entity_name);
+    for (const auto& value : entry.values) quotas[found][std::string(value.key)] = value.value;
+  }
+  return quotas;
+}
+
+StatusOr<QuotasByOwner> ReadQuotas(Session& session, const QuotaOwner& owner) {
+  StatusOr<QuotasByOwner> quotas;
+  DOHLE_RETURN_IF_ERROR(RetryAction(session, "list the quotas", [&](ClusterClient&) {
+    quotas = FetchQuotas(session, Route::Any(), owner);
+    return quotas.status();
+  }));
+  return quotas;
+}
+
+Table QuotaTable(const QuotasByOwner& quotas) {
+  Table table{{"user", "client_id", "ip", "quota", "value"}};
+  for (const auto& [owner, values] : quotas) {
+    for (const auto& [key, value] : values) {
+      std::vector<Cell>& row = table.rows.emplace_back();
+      for (const char* type : kQuotaOwnerTypes)
+        row.push_back(owner.contains(type) ? Cell(owner.at(type).value_or("<default>")) : Cell());
+      row.insert(row.end(), {key, value});
+    }
+  }
+  return table;
+}
+
+// A User manages only the quotas that name its principal and nothing else.
+Status ConfirmManagedQuota(Session& session, const QuotaOwner& owner) {
+  if (owner.size() != 1 || !owner.contains("user") || !owner.at("user")) return OkStatus();
+  return session.ConfirmIfManaged(Managed::kUser, *owner.at("user"));
+}
+
+Status ChangeQuotas(Session& session, const QuotaOwner& owner, const QuotaValues& values, bool remove) {
+  kafka::AlterClientQuotasRequest request;
+  auto& entry = request.entries.emplace_back();
+  for (const auto& [type, name] : owner) entry.entity.push_back({type, name});
+  for (const auto& [key, value] : values) entry.ops.push_back({key, value, remove});
+  DOHLE_RETURN_IF_ERROR(RetryAction(session, "change the quotas", [&](ClusterClient&) -> Status {
+    DOHLE_ASSIGN_OR_RETURN(const auto response,
+                           session.Call<kafka::AlterClientQuotasResponse>(Route::Controller(), request));
+    if (response.message.entries.size() != 1) return absl::UnavailableError("the response has no result");
+    return StatusIn(response.message.entries[0]);
+  }));
+  AwaitOnBrokers(session, [&](NodeId broker) -> StatusOr<bool> {
+    DOHLE_ASSIGN_OR_RETURN(QuotasByOwner quotas, FetchQuotas(session, Route::Broker(broker), owner));
+    return std::ranges::includes(quotas[owner], values) != remove;
+  });
+  return OkStatus();
+}
+
+Status RunQuotaList(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const QuotaOwner owner, SelectedQuotaOwner(invocation, /*required=*/false));
+  DOHLE_ASSIGN_OR_RETURN(const QuotasByOwner quotas, ReadQuotas(session, owner));
+  return session.Print(QuotaTable(quotas));
+}
+
+Status RunQuotaSet(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const QuotaOwner owner, SelectedQuotaOwner(invocation, /*required=*/true));
+  DOHLE_ASSIGN_OR_RETURN(const auto changes, ParseSettingChanges(invocation.arguments, {}));
+  QuotaValues values;
+  for (const auto& [key, text] : changes) {
+    const double value = ParseJavaDouble(*text).value_or(0);
+    if (!std::isfinite(value) || value <= 0)
+      return MakeStatus(StatusCode::kInvalidArgument, "{} must be a positive number, not '{}'.", key, *text);
+    values[key] = value;
+  }
+  DOHLE_RETURN_IF_ERROR(ConfirmManagedQuota(session, owner));
+  DOHLE_RETURN_IF_ERROR(ChangeQuotas(session, owner, values, /*remove=*/false));
+  return session.Print(Report{{}, {{"quotas", QuotaTable({{owner, values}})}}});
+}
+
+Status RunQuotaDelete(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const QuotaOwner owner, SelectedQuotaOwner(invocation, /*required=*/true));
+  DOHLE_ASSIGN_OR_RETURN(QuotasByOwner quotas, ReadQuotas(session, owner));
+  const auto missing = [&](std::string_view what) {
+    return MakeStatus(StatusCode::kNotFound, "No {} is set for exactly these clients. See `{} quota list`.",
+                      what, session.options().program);
+  };
+  QuotaValues values = invocation.arguments.empty() ? quotas[owner] : QuotaValues();
+  for (const std::string& key : invocation.arguments) {
+    if (!quotas[owner].contains(key)) return missing(key);
+    values[key] = quotas[owner][key];
+  }
+  if (values.empty()) return missing("quota");
+  const Table effect = QuotaTable({{owner, values}});
+  DOHLE_RETURN_IF_ERROR(ConfirmManagedQuota(session, owner));
+  DOHLE_RETURN_IF_ERROR(session.Confirm(effect, "Delete these quotas?"));
+  DOHLE_RETURN_IF_ERROR(ChangeQuotas(session, owner, values, /*remove=*/true));
+  return session.Done(fmt::format("Deleted {} quota{}.", values.size(), values.size() == 1 ? "" : "s"),
+                      {{}, {{"deleted", effect}}});
+}
+
+}  // namespace
+
+Subject QuotaCommands() {
+  const std::vector<Flag> flags = {
+      {"--user", "NAME", "Select a user."},
+      {"--client-id", "ID", "Select a client id, either of the selected user or of all users."},
+      {"--ip", "ADDRESS", "Select an IP address."},
+      {"--default-user", "", "Select the default for each user."},
+      {"--default-client-id", "", "Select the default for each client id."},
+      {"--default-ip", "", "Select the default for each IP address."},
+  };
+  return {
+      "quota",
+      "Limit the traffic of users, client ids and addresses.",
+      {
+          {"list", "", "List the quotas.", RunQuotaList, flags},
+          {"set", "QUOTA=VALUE...", "Set quotas, which each broker enforces on its own.", RunQuotaSet, flags,
+           "Users and client ids have producer_byte_rate, consumer_byte_rate, request_percentage and "
+           "controller_mutation_rate. Addresses have connection_creation_rate.\n\n  dohle quota set --user "
+           "alice producer_byte_rate=1048576"},
+          {"delete", "[QUOTA...]", "Delete some or all quotas of the selected clients.", RunQuotaDelete,
+           flags},
+      }};
+}
+
+}  // namespace dohle::cli
