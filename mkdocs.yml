@@ -75,6 +75,7 @@ nav:
       - Work without Kubernetes:
           - how-to/local-mode.md
           - how-to/run-brokers.md
+          - how-to/administer-cluster.md
   - Security:
       - security/index.md
       - security/network-policy.md

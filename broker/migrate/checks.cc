@@ -26,7 +26,7 @@ void CheckFeatures(const Inventory& inventory, const Commands& commands, Finding
          fmt::format("The feature {} has level {}, but a Dohle node can only join at the levels {} to {}. "
                      "Change the level. If Apache Kafka refuses the change, move to a new cluster instead.",
                      name, level, range.min, range.max),
-         {commands.Tool("kafka-features.sh", {too_high ? "downgrade" : "upgrade", "--feature", target})}});
+         {commands.Tool("dohle cluster set-feature", {}, target)}});
   }
   if (inventory.max_metadata_version != metadata::kLatestMetadataVersion) {
     findings.push_back({Severity::kNote,
@@ -53,13 +53,13 @@ void CheckGroups(const Inventory& inventory, const Commands& commands, Findings&
       finding.text +=
           "Move its application to a consumer group, and stop its members. Then delete the share group, "
           "which discards its position in the topics.";
-      finding.commands = {commands.Tool("kafka-share-groups.sh", {"--delete", "--group", id})};
+      finding.commands = {commands.Tool("dohle group delete", {}, id)};
     } else if (type == "streams") {
       finding.text +=
           "To keep the application and its offsets, stop all instances, wait until the group is empty, and "
           "start them with group.protocol=classic. Only if the application is no longer needed, delete the "
           "group together with its offsets.";
-      finding.commands = {commands.Tool("kafka-streams-groups.sh", {"--delete", "--group", id})};
+      finding.commands = {commands.Tool("dohle group delete", {}, id)};
     } else {
       finding.text += "Stop its members, and delete it with the tool for that type of group.";
     }
@@ -77,14 +77,16 @@ void CheckTopics(const Inventory& inventory, const Commands& commands, Findings&
                          "it off, and DELETES the records that are only in the remote storage. Copy those "
                          "records first if you need them.",
                          topic),
-             {commands.AlterConfig("topics", topic, "--add-config",
-                                   "remote.storage.enable=false,remote.log.delete.on.disable=true")}});
+             {commands.Tool(
+                 "dohle topic alter",
+                 {"--config", "remote.storage.enable=false", "--config", "remote.log.delete.on.disable=true"},
+                 topic)}});
       } else if (const auto error = server::StoredSettingError(kTopic, key, value)) {
         findings.push_back({Severity::kProblem,
                             fmt::format("Dohle cannot use a setting of the topic {}: {}. The command resets "
                                         "the setting to the brokers' default.",
                                         topic, *error),
-                            {commands.AlterConfig("topics", topic, "--delete-config", key)}});
+                            {commands.Tool("dohle topic alter", {"--delete-config", key}, topic)}});
       } else if (const auto reason = server::IgnoredStoredSettingReason(kTopic, key);
                  reason && !key.starts_with("remote.")) {
         findings.push_back({Severity::kNote, fmt::format("In the topic {}, {}", topic, *reason)});
@@ -100,7 +102,7 @@ void CheckUninspectedNodes(const Inventory& inventory, const Commands& commands,
          fmt::format("Broker {} is offline, so its settings and groups cannot be checked. Start it. Only if "
                      "it has been removed permanently and holds no replicas, unregister it.",
                      id.value()),
-         {commands.Tool("kafka-cluster.sh unregister", {"--id", std::to_string(id.value())})}});
+         {commands.Tool("dohle cluster unregister", {}, ToString(id))}});
   }
   if (inventory.local) return;
   findings.push_back(
@@ -126,21 +128,18 @@ void CheckOldRecords(const LocalNode& local, const Commands& commands, Findings&
                topic, index)});
       continue;
     }
-    const std::string file = "delete-records.json";
-    const std::string plan =
-        fmt::format(R"({{"version":1,"partitions":[{{"topic":"{}","partition":{},"offset":{}}}]}})", topic,
-                    index, old.end_offset);
+    const std::string offset = old.end_offset < 0 ? "end" : std::to_string(old.end_offset);
     findings.push_back(
         {Severity::kProblem,
          fmt::format("The partition {}-{} has records in a format from before Kafka 0.11, which Dohle cannot "
-                     "read. The commands DELETE {}, and Apache Kafka removes the files within "
+                     "read. The command DELETES {}, and Apache Kafka removes the files within "
                      "log.retention.check.interval.ms. If you need the records, or if the topic is "
                      "compacted, copy it to a new topic and delete it instead.",
                      topic, index,
                      old.end_offset < 0 ? std::string("all of its records")
                                         : fmt::format("its records below offset {}", old.end_offset)),
-         {fmt::format("echo {} > {}", ShellWord(plan), file),
-          commands.Tool("kafka-delete-records.sh", {"--offset-json-file", file})}});
+         {commands.Tool("dohle topic trim", {"--partition", std::to_string(index), "--offset", offset},
+                        topic)}});
   }
 }
 

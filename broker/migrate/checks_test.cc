@@ -64,22 +64,25 @@ TEST_F(ChecksTest, FeaturesAreMovedIntoTheSupportedRange) {
   inventory_.features["metadata.version"] = 5;
   inventory_.features["share.version"] = 2;
   inventory_.features["x.version"] = 1;
-  EXPECT_THAT(Remedies(),
-              ElementsAre("kafka-features.sh --bootstrap-server a:1 upgrade --feature metadata.version=7",
-                          "kafka-features.sh --bootstrap-server a:1 downgrade --feature share.version=1",
-                          "kafka-features.sh --bootstrap-server a:1 downgrade --feature x.version=0"));
+  EXPECT_THAT(Remedies(), ElementsAre("dohle cluster set-feature --bootstrap-server a:1 metadata.version=7",
+                                      "dohle cluster set-feature --bootstrap-server a:1 share.version=1",
+                                      "dohle cluster set-feature --bootstrap-server a:1 x.version=0"));
 }
 
 TEST_F(ChecksTest, AGroupIdCannotInjectACommand) {
   commands_.command_config = "my file";
   inventory_.group_types = {{"a'\n    rm -r \\", "share"}, {"b $(c)", "streams"}, {"c", "future"}};
   EXPECT_EQ(Problems(), 3u);
-  EXPECT_THAT(Remedies(),
-              ElementsAre("kafka-share-groups.sh --bootstrap-server a:1 --command-config 'my file' "
-                          "--delete --group $'a\\x27\\x0a    rm -r \\x5c'",
-                          "kafka-streams-groups.sh --bootstrap-server a:1 --command-config 'my file' "
-                          "--delete --group 'b $(c)'"));
+  EXPECT_THAT(Remedies(), ElementsAre("dohle group delete --bootstrap-server a:1 --command-config 'my file' "
+                                      "$'a\\x27\\x0a    rm -r \\x5c'",
+                                      "dohle group delete --bootstrap-server a:1 --command-config 'my file' "
+                                      "'b $(c)'"));
   EXPECT_THAT(Report(), Not(HasSubstr("\n    rm")));
+}
+
+TEST_F(ChecksTest, AGroupIdCannotInjectAFlag) {
+  inventory_.group_types = {{"--yes", "share"}};
+  EXPECT_THAT(Remedies(), ElementsAre("dohle group delete --bootstrap-server a:1 -- --yes"));
 }
 
 TEST_F(ChecksTest, NodesWithTheSamePluginShareAFinding) {
@@ -118,8 +121,9 @@ TEST_F(ChecksTest, HiddenJaasEntriesAreNoProblemButAnUnknownMechanismIs) {
 
 TEST_F(ChecksTest, ADynamicPluginIsDeletedWhereItIsSet) {
   Node(2).dynamic["principal.builder.class"] = "a.B";
-  EXPECT_THAT(Remedies(), ElementsAre("kafka-configs.sh --bootstrap-server a:1 --alter --entity-type brokers "
-                                      "--entity-name 2 --delete-config principal.builder.class"));
+  EXPECT_THAT(
+      Remedies(),
+      ElementsAre("dohle cluster config unset --bootstrap-server a:1 --broker 2 principal.builder.class"));
 }
 
 TEST_F(ChecksTest, ADynamicListenerMustAlsoBeInTheFile) {
@@ -133,7 +137,8 @@ TEST_F(ChecksTest, TopicsLeaveTieredStorageBeforeTheBrokers) {
   Node(1).file["remote.log.storage.system.enable"] = "true";
   inventory_.topics = {{"cold", {{"remote.storage.enable", "TRUE"}}},
                        {"warm", {{"remote.storage.enable", "false"}}}};
-  EXPECT_THAT(Remedies(), ElementsAre(HasSubstr("--entity-name cold --add-config"), HasSubstr("sed -i")));
+  EXPECT_THAT(Remedies(),
+              ElementsAre(HasSubstr("remote.log.delete.on.disable=true cold"), HasSubstr("sed -i")));
 }
 
 TEST_F(ChecksTest, OldRecordsOfAnInternalTopicAreNeverDeleted) {
@@ -142,7 +147,8 @@ TEST_F(ChecksTest, OldRecordsOfAnInternalTopicAreNeverDeleted) {
   EXPECT_EQ(Problems(), 1u);
   EXPECT_THAT(Remedies(), IsEmpty());
   inventory_.local->old_records[0].partition.topic = "orders";
-  EXPECT_THAT(Remedies(), ElementsAre(HasSubstr(R"("offset":20)"), HasSubstr("kafka-delete-records.sh")));
+  EXPECT_THAT(Remedies(),
+              ElementsAre("dohle topic trim --bootstrap-server a:1 --partition 3 --offset 20 orders"));
 }
 
 TEST_F(ChecksTest, TheLocalFileReplacesTheSettingsOfTheRunningBroker) {

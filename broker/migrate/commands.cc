@@ -6,21 +6,13 @@
 
 namespace dohle::migrate {
 
-std::string Commands::Tool(std::string_view program, const std::vector<std::string>& arguments) const {
+std::string Commands::Tool(std::string_view program, const std::vector<std::string>& flags,
+                           std::optional<std::string_view> name) const {
   std::string line = fmt::format("{} --bootstrap-server {}", program, ShellWord(bootstrap_servers));
   if (!command_config.empty()) line += " --command-config " + ShellWord(command_config);
-  for (const std::string& argument : arguments) line += " " + ShellWord(argument);
+  for (const std::string& word : flags) line += " " + ShellWord(word);
+  if (name) line += (name->starts_with('-') ? " -- " : " ") + ShellWord(*name);
   return line;
-}
-
-std::string Commands::AlterConfig(std::string_view entity_type, std::string_view entity_name,
-                                  std::string_view option, std::string_view argument) const {
-  std::vector<std::string> words = {"--alter", "--entity-type", std::string(entity_type)};
-  words.emplace_back(entity_name.empty() ? "--entity-default" : "--entity-name");
-  if (!entity_name.empty()) words.emplace_back(entity_name);
-  words.emplace_back(option);
-  words.emplace_back(argument);
-  return Tool("kafka-configs.sh", words);
 }
 
 std::string Commands::RemoveProperty(std::string_view key) const {

@@ -2,6 +2,7 @@
 // name of a group, so every argument is quoted. The functions are pure.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -17,11 +18,10 @@ struct Commands {
   std::string command_config;  // The path of the client's properties, or an empty string.
   std::string properties_file = "server.properties";
 
-  // Returns a call of one of Apache Kafka's tools. `program` may include a subcommand, and is not quoted.
-  std::string Tool(std::string_view program, const std::vector<std::string>& arguments) const;
-  // Returns a call of kafka-configs.sh. An empty `entity_name` selects the default of all brokers.
-  std::string AlterConfig(std::string_view entity_type, std::string_view entity_name, std::string_view option,
-                          std::string_view argument) const;
+  // Returns a call of `program`, which may include a subcommand and is not quoted. `name` is the topic, group
+  // or key on which the command acts. It is never taken for a flag, even if it starts with a dash.
+  std::string Tool(std::string_view program, const std::vector<std::string>& flags,
+                   std::optional<std::string_view> name = std::nullopt) const;
   // Returns a command that removes `key` from the properties file, together with its continuation lines.
   std::string RemoveProperty(std::string_view key) const;
   // Returns a command that appends a setting to the properties file, where it overrides earlier lines.

@@ -170,10 +170,11 @@ class SettingChecker {
     constexpr auto kBroker = server::ConfigResource::kBroker;
     const std::string place = owner ? NodeNames({*owner}) : "all brokers";
     if (value && (IsUnsupported(name, *value) || server::StoredSettingError(kBroker, name, *value))) {
+      std::vector<std::string> flags;
+      if (owner) flags = {"--broker", ToString(*owner)};
       AddProblem(fmt::format("Dohle does not support the dynamic setting {}={} of {}. {}", name, *value,
                              place, ConsequenceOf(name)),
-                 {commands_.AlterConfig("brokers", owner ? std::to_string(owner->value()) : "",
-                                        "--delete-config", name)});
+                 {commands_.Tool("dohle cluster config unset", flags, name)});
       return;
     }
     if (!server::IgnoredStoredSettingReason(kBroker, name)) return;

@@ -6,7 +6,7 @@ import collections
 import os
 
 from harness import broker as brokers
-from harness import packages
+from harness import packages, tool
 from harness.cluster_state import ClusterState
 from harness.process import PATIENCE, run
 from harness.scenario import check, equal, eventually
@@ -16,17 +16,6 @@ SHARE_GROUP = "org.apache.kafka.tools.consumer.group.ShareGroupCommand"
 STREAMS_GROUP = "org.apache.kafka.tools.streams.StreamsGroupCommand"
 CLIENT_METRICS = "org.apache.kafka.tools.ClientMetricsCommand"
 _SHARE_CONSUMER = "org.apache.kafka.tools.consumer.ConsoleShareConsumer"
-_SCRIPTS = {
-    "kafka-cluster.sh": tools.CLUSTER,
-    "kafka-configs.sh": tools.CONFIG,
-    "kafka-delete-records.sh": tools.DELETE_RECORDS,
-    "kafka-features.sh": tools.FEATURES,
-    "kafka-leader-election.sh": tools.LEADERS,
-    "kafka-metadata-quorum.sh": tools.QUORUM,
-    "kafka-share-groups.sh": SHARE_GROUP,
-    "kafka-streams-groups.sh": STREAMS_GROUP,
-    "kafka-topics.sh": tools.TOPIC,
-}
 
 Report = collections.namedtuple("Report", "code text problems")
 Problem = collections.namedtuple("Problem", "text commands")
@@ -62,26 +51,15 @@ def await_no_problem(bootstrap, *words, environment=None):
 def shell(kafka_tools, command):
     """Runs one command with bash in the directory of the broker or cluster, and returns its output.
 
-    Bash only splits the arguments of Apache's scripts. Their tools then run in the shared JVM of
-    `kafka_tools`.
+    If `dohle` asks for a confirmation, the answer is yes.
     """
-    directory = kafka_tools.broker.directory
-    functions = "".join(f"{name}() {{ printf '%s\\0' {name} \"$@\"; }}\n" for name in _SCRIPTS)
-    out = run(
-        [
-            packages.command("bash", "bash"),
-            "-euc",
-            f'{functions}dohle-broker() {{ "$0" "$@"; }}\n{command}',
-            brokers.dohle_executable(),
-        ],
-        cwd=directory,
+    functions = 'dohle-broker() { "$0" "$@"; }\ndohle() { "$TOOL" "$@"; }'
+    return run(
+        [packages.command("bash", "bash"), "-euc", f"{functions}\n{command}", brokers.dohle_executable()],
+        stdin="yes\n",
+        env={**os.environ, "TOOL": str(tool.DOHLE)},
+        cwd=kafka_tools.broker.directory,
     )[1]
-    if "\0" not in out:
-        return out
-    script, *words = out.split("\0")[:-1]
-    return kafka_tools.call(
-        _SCRIPTS[script], *(directory / word if word.endswith(".json") else word for word in words)
-    )
 
 
 def ask(broker, api, version, body):

@@ -4,6 +4,7 @@ Consumers with group.protocol=consumer and transactional producers are active th
 """
 
 import contextlib
+import json
 import re
 import textwrap
 
@@ -57,14 +58,14 @@ def _run(ground, command, node=None):
 
 def _replace(ground, node, kind):
     """Follows the numbered steps of the guide for one node."""
-    check_node, list_lagging, start, probe, describe_quorum, elect = "\n".join(
+    check_node, health, start, probe, describe_quorum, elect = "\n".join(
         _blocks("Replace the nodes")
     ).splitlines()
     if kind == DOHLE:
         contains(
             _run(ground, check_node, node), "The check found no problem.", f"the check of node {node.node_id}"
         )
-    eventually(lambda: "Partition:" not in _run(ground, list_lagging), "no partition is under-replicated")
+    eventually(lambda: _run(ground, health), "the cluster is healthy")
     node.stop()
     equal(f"dohle-broker {PROPERTIES}", start, "the guide's command, which the harness runs in the same form")
     node.become(kind).start()
@@ -73,7 +74,9 @@ def _replace(ground, node, kind):
     ground.cluster.await_brokers()
     ground.cluster.await_whole(timeout_s=120)
     eventually(
-        lambda: [row["Lag"] for row in tools.rows(_run(ground, describe_quorum), "NodeId")] == ["0"] * 3,
+        lambda: (
+            [row["lag"] for row in json.loads(_run(ground, f"{describe_quorum} -o json"))["nodes"]] == [0] * 3
+        ),
         "the quorum has caught up",
     )
     eventually(lambda: [_run(ground, elect)], "the preferred leaders are elected")
