@@ -2,6 +2,7 @@
 
 #include "broker/client_security/client_security.h"
 #include "broker/server/config/properties.h"
+#include "cli/direct/operator_marks.h"
 #include "lib/base/text_list.h"
 #include "lib/env/run_and_wait.h"
 #include "lib/kafka/client/cluster_client.h"
@@ -37,8 +38,6 @@ class DirectTarget : public Target {
 
   StatusOr<Access> Open() override {
     if (access_) return *access_;
-    if (invocation_.Has("--as-user"))
-      return absl::InvalidArgumentError("--as-user cannot be combined with --bootstrap-server.");
     DOHLE_ASSIGN_OR_RETURN(server::ConfigMap properties, ClientProperties(invocation_, terminal_));
     DOHLE_ASSIGN_OR_RETURN(auto bootstrap, kafka::client::ParseBootstrapServers(
                                                WithoutListenerNames(properties[kBootstrapKey])));
@@ -50,11 +49,16 @@ class DirectTarget : public Target {
       started_ = true;
       DOHLE_RETURN_IF_ERROR(env::RunAndWait(*env_.executors[0], security_.Start()));
     }
-    return Access{std::move(bootstrap), &env_.transport, security_.tls(), &security_.transport(),
-                  security_.sasl_mechanism()};
+    access_ = Access{std::move(bootstrap), &env_.transport, security_.tls(), &security_.transport(),
+                     security_.sasl_mechanism()};
+    return *access_;
   }
 
-  std::string ManagerOf(Managed, std::string_view) override { return ""; }
+  std::string ManagerOf(Managed kind, std::string_view name) override {
+    // This session has its own connections, because Apache Kafka may close one after a request for the user registry.
+    Session session(env_, terminal_, *this, {.timeout = absl::Seconds(5)});
+    return ManagerKnownToBrokers(session, kind, name);
+  }
 
  private:
   const Invocation& invocation_;
@@ -62,6 +66,7 @@ class DirectTarget : public Target {
   Terminal& terminal_;
   const server::Environment variables_;
   server::ClientSecurity security_{env_};
+  std::optional<Access> access_;
   bool started_ = false;
 };
 

@@ -11,6 +11,7 @@ from harness.broker import free_port
 from harness.certificates import Authority
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
+from harness.tool import Tool
 from harness.users import PARTITIONS, Site, acl, secured_spec, user
 from local.clients import CLIENTS
 from local.world import LONG, SOON, World, condition, secret, topic
@@ -115,6 +116,22 @@ def site(module_world):
 @pytest.fixture
 def world(site):
     return site.world
+
+
+def test_users_and_their_cluster_are_known_to_the_tool(site):
+    """The tool learns from the brokers alone that resources manage them."""
+    properties = site.directory / "tool.properties"
+    properties.write_text(
+        "security.protocol=SASL_SSL\nsasl.mechanism=SCRAM-SHA-512\nssl.truststore.type=PEM\n"
+        f"ssl.truststore.location={site.world.secret_file('main-ca-bundle', 'ca.crt')}\n"
+        f"sasl.jaas.config={site.secret('admin')['sasl.jaas.config'].decode()}\n"
+    )
+    tool = Tool(site.directory, site.bootstrap("scram"), properties)
+    for words, warning in (
+        ("user delete admin", "The User resource admin manages"),
+        ("cluster config set log.retention.ms=1", "A Cluster resource manages"),
+    ):
+        contains(tool.run(*words.split(), stdin="no\n", code=1).err, warning, "the warning")
 
 
 def test_user_acls_and_quotas(site, world):
