@@ -74,7 +74,7 @@ def test_plugin_refuses_a_wrong_command(world):
     """A wrong command fails with an explanation and the proper exit code."""
     for words, code, expected_error in (
         (("status", "nobody"), 1, f"there is no Cluster nobody in the namespace {NAMESPACE}"),
-        (("reboot", "quickstart"), 2, "unknown command reboot; see kubectl dohle --help"),
+        (("reboot", "quickstart"), 2, "unknown command 'reboot'"),
         (("fence", "quickstart"), 2, "usage: kubectl dohle fence CLUSTER BROKER"),
     ):
         exit_code, _, err = world.kubectl("dohle", *words, "-n", NAMESPACE, check=False)

@@ -16,25 +16,8 @@ USERS = {"view": "victor", "edit": "alice", "admin": "adam"}
 
 
 def kinds_in_report(world, role):
-    """Runs `kubectl dohle report` with a built-in role.
-
-    It uses a token, because the plugin does not support --as.
-    """
-    account = f"report-{role}"
-    world.kubectl("create", "-n", PLACE, "serviceaccount", account)
-    world.kubectl(
-        "create",
-        "-n",
-        PLACE,
-        "rolebinding",
-        account,
-        f"--clusterrole={role}",
-        f"--serviceaccount={PLACE}:{account}",
-    )
-    config = json.loads(world.kubectl("config", "view", "--minify", "--flatten", "-o", "json")[1])
-    config["users"][0]["user"] = {"token": world.kubectl("create", "-n", PLACE, "token", account)[1].strip()}
-    path = world.directory / f"{account}.kubeconfig"
-    path.write_text(json.dumps(config))
+    """Runs `kubectl dohle report` with a built-in role."""
+    path = world.kubeconfig_with_role(f"report-{role}", role, PLACE)
     report = json.loads(world.dohle("report", NAME, "--kubeconfig", str(path), namespace=PLACE))
     return " ".join(thing["kind"] for thing in report["items"])
 

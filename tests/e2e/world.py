@@ -153,6 +153,22 @@ class World:
         """Runs `kubectl dohle` and returns its standard output."""
         return self.kubectl("dohle", *words, "-n", namespace)[1]
 
+    def kubeconfig_with_role(self, account, role, namespace):
+        """Creates a ServiceAccount with a ClusterRole, and returns the path of a kubeconfig with its token.
+
+        The plugin needs a token, because it does not support --as.
+        """
+        create = ["create", "-n", namespace]
+        self.kubectl(*create, "serviceaccount", account)
+        subject = f"--serviceaccount={namespace}:{account}"
+        self.kubectl(*create, "rolebinding", account, f"--clusterrole={role}", subject)
+        config = json.loads(self.kubectl("config", "view", "--minify", "--flatten", "-o", "json")[1])
+        config["users"][0]["user"] = {"token": self.kubectl(*create, "token", account)[1].strip()}
+        config["contexts"][0]["context"]["namespace"] = namespace
+        path = self.directory / f"{account}.kubeconfig"
+        path.write_text(json.dumps(config))
+        return path
+
     def helm(self, *arguments, **options):
         return run(["helm", *arguments], timeout_s=deadlines.HELM + 10, **options)[1]
 

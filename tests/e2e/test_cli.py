@@ -1,0 +1,150 @@
+"""Runs the documented commands of `kubectl dohle` against three secured brokers with only internal listeners."""
+
+import contextlib
+import pathlib
+import re
+
+import pytest
+
+from e2e import deadlines
+from e2e.world import PLUGIN, ROOT, VERSION, cluster, topic
+from harness import packages
+from harness.guide_commands import console_commands, shell_commands, tool_commands
+from harness.guide_yaml import guide_yaml
+from harness.process import run
+from harness.scenario import contains, equal, eventually
+from harness.tool import Tool
+
+PLACE = "tool"
+
+
+def person(world, name, role):
+    """Returns a Tool whose kubeconfig has a built-in role in the namespace."""
+    tool = Tool(world.directory)
+    tool.environment["KUBECONFIG"] = str(world.kubeconfig_with_role(name, role, PLACE))
+    return tool
+
+
+def plugin(tool, words, **options):
+    return tool.shell(f"kubectl dohle {words}", **options)
+
+
+def is_running(pid):
+    with contextlib.suppress(OSError):
+        return pathlib.Path(f"/proc/{pid}/cmdline").read_bytes() != b""
+    return False
+
+
+@pytest.fixture(scope="module")
+def editor(world, all_nodes):
+    """Starts the sample Cluster, in whose topic `orders` a record blocks the group `billing`."""
+    world.namespace(PLACE)
+    world.apply((ROOT / "manifests/samples/users.yaml").read_text().replace("10Gi", "1Gi"), PLACE)
+    world.apply([topic("events", "main", topicName="shop.events", partitions=1)], PLACE)
+    for name in ("clusters/main", "topics/orders", "topics/events", "users/shop", "users/billing"):
+        world.ready(*name.split("/"), deadlines.CLUSTER_READY, PLACE)
+    with contextlib.closing(person(world, "editor", "edit")) as tool:
+        plugin(tool, "topic produce orders -p 2 --as-user shop", stdin="tea\nnot an order\ncake\n")
+        plugin(tool, "group import billing - --yes", stdin="orders,0,0\norders,1,0\norders,2,1\n")
+        yield tool
+    world.leave(PLACE)
+
+
+def test_cli_skips_a_record_as_the_readme_shows(editor):
+    """The README abbreviates the start of an output with three dots."""
+    block = re.search(r"```console\n(\$ kubectl dohle .*?)```", (ROOT / "README.md").read_text(), re.S)[1]
+    for command, shown in console_commands(block):
+        contains(editor.shell(command).out, shown.removeprefix("...\n"), f"the output of `{command}`")
+    (reset,) = tool_commands("README.md", "group reset")
+    editor.shell(reset, stdin="yes\n")
+    contains(plugin(editor, "group export billing").out, "orders,2,2", "the offsets after the reset")
+
+
+def test_cli_sends_a_record_as_the_guide_shows(editor):
+    plugin(editor, "topic create greetings")
+    commands = " && ".join(tool_commands("docs/getting-started-kubernetes.md"))
+    equal("hello\n", editor.shell(commands.replace("orders", "greetings")).out, "the records")
+
+
+def test_cli_refuses_a_viewer_until_a_role_allows_one_user(editor, world):
+    viewer = person(world, "viewer", "view")
+
+    def refused(words, reason):
+        result = plugin(viewer, words, code=4)
+        world.note(result.err)
+        equal("", result.out, "the output of a refused command")
+        contains(result.err, reason, "the refusal")
+
+    plugin(viewer, "status main")
+    refused("topic consume orders", "permission to get the Secret main-node-certs")
+    refused("topic consume orders --as-user billing", "permission to get the Secret billing")
+    role = guide_yaml("grant-access", "Let a person act as one User")
+    world.apply(role.replace("pods/portforward", "pods/log"), PLACE)
+    world.kubectl(
+        "create",
+        "-n",
+        PLACE,
+        "rolebinding",
+        "billing",
+        "--role=act-as-billing",
+        f"--serviceaccount={PLACE}:viewer",
+    )
+    refused("topic consume orders --as-user billing", "to create pods/portforward")
+    world.apply(role, PLACE)
+    consume, doctor = (
+        viewer.shell(line).out for line in tool_commands("docs/how-to/grant-access.md", "--as-user")
+    )
+    world.note(doctor)
+    contains(consume, "not an order", "the records")
+    contains(doctor, "may read, may not write", "the doctor's output")
+    refused("topic consume shop.events --as-user billing", "shop.events")
+    refused("topic consume orders", "main-node-certs")
+
+
+def test_cli_points_to_the_managing_resource(editor):
+    for words, resource in (
+        ("topic alter shop.events --config retention.ms=1", "topics.dohle.dev events"),
+        ("user delete billing", "users.dohle.dev billing"),
+        ("cluster config set log.retention.ms=1", "clusters.dohle.dev main"),
+    ):
+        contains(plugin(editor, words, stdin="no\n", code=1).err, f"edit {resource}", "the warning")
+
+
+def test_cli_asks_which_cluster_is_meant(editor, world):
+    world.apply([cluster("other", paused=True)], PLACE)
+    try:
+        contains(plugin(editor, "topic list", code=2).err, "main, other", "the error")
+        contains(plugin(editor, "topic list --cluster main").out, "orders", "the topics")
+    finally:
+        world.delete("cluster", "other", PLACE)
+
+
+def test_cli_follows_a_restarted_pod_and_leaves_no_process(editor, world):
+    """The topic has one replica, so the consumer must reach the new Pod."""
+    plugin(editor, "topic create single -p 1 -r 1 -c min.insync.replicas=1")
+    plugin(editor, "topic produce single", stdin="before\n")
+    timeout = f"--timeout={deadlines.POD_BACK}s"
+    consumer = editor.start("topic", "consume", "single", "--follow", timeout, program=PLUGIN)
+    equal("before", consumer.next_line(deadlines.KCAT), "the first record")
+    leader = editor.json("topic", "describe", "single", program=PLUGIN)["partitions"][0]["leader"]
+    pod = world.broker_pod("main", leader, PLACE)
+    world.delete("pod", pod["metadata"]["name"], PLACE, wait=False)
+    world.broker_ready("main", leader, PLACE, unlike=pod)
+    plugin(editor, f"topic produce single {timeout}", stdin="after\n")
+    equal("after", consumer.next_line(deadlines.POD_BACK), f"the second record {consumer.log_tail()}")
+    children = run([packages.command("pgrep", "procps"), "-P", consumer.process.pid])[1].split()
+    consumer.kill()
+    eventually(lambda: not any(map(is_running, children)), "kubectl has ended", deadlines.GONE)
+
+
+def test_cli_inspects_a_volume_as_the_guide_shows(editor, world):
+    world.lab.import_image(ROOT / "build/image/dohle-kafka.tar")
+    pod = guide_yaml("inspect-volume", "Mount the volume")
+    contains(pod, f"dohle-kafka:{VERSION}", "the guide's Pod")
+    (editor.directory / "inspect.yaml").write_text(pod.replace("registry.example.com/team", "localhost"))
+    output = "".join(
+        editor.shell(line).out for line in shell_commands("docs/how-to/inspect-volume.md", inline=False)
+    )
+    for text in ("meta.properties", "not an order", "TopicRecord"):
+        contains(output, text, "the output of the guide's commands")
+    world.broker_ready("main", 1, PLACE)
