@@ -17,7 +17,8 @@ foreach(schema IN LISTS schemas)
   endif()
 endforeach()
 add_custom_command(
-  OUTPUT ${message_sources} ${messages_dir}/metadata_record.cc ${inspection_sources} ${message_headers}
+  OUTPUT ${message_sources} ${messages_dir}/metadata_record.cc ${messages_dir}/metadata_printers.cc
+    ${inspection_sources} ${message_headers}
   COMMAND kafka_generator ${CMAKE_CURRENT_SOURCE_DIR}/schema ${messages_dir}
   DEPENDS kafka_generator ${schemas}
   COMMENT "Generating the Kafka protocol"
@@ -76,10 +77,15 @@ dohle_library(kafka_scram PROFILE plain
   SRCS scram.cc
   DEPS base OpenSSL::Crypto)
 
-# Prints messages and finds them by name (message_registry.h). Only tests and tools need this library.
-dohle_library(kafka_inspection PROFILE tool
-  SRCS printer.cc ${inspection_sources} ${unused_messages}
+# Prints the records of the metadata log.
+dohle_library(kafka_metadata_printers PROFILE compact
+  SRCS printer.cc ${messages_dir}/metadata_printers.cc
   DEPS kafka)
+
+# Prints all messages and finds them by name (message_registry.h). Only tests and tools need this library.
+dohle_library(kafka_inspection PROFILE tool
+  SRCS ${inspection_sources} ${unused_messages}
+  DEPS kafka_metadata_printers)
 
 dohle_test(kafka_test
   SRCS codec_test.cc compression_test.cc compressor_test.cc decode_limit_test.cc error_code_test.cc malformed_test.cc messages_test.cc record_batch_test.cc text_test.cc

@@ -1,5 +1,6 @@
 // Prints a message on one line for the generated ToString functions. Long texts, arrays and messages are
-// truncated. A target that calls ToString on a message must depend on the library kafka_inspection.
+// truncated. A target that calls ToString on a message must depend on the library kafka_inspection. For the
+// records of the metadata log, the much smaller kafka_metadata_printers is enough.
 #pragma once
 
 #include <optional>

@@ -40,8 +40,9 @@ std::string ApiKeysSource(const Messages& messages);
 // Return metadata_record.h and metadata_record.cc, which define the variant of all metadata records.
 std::string MetadataRecordHeader(const Messages& messages);
 std::string MetadataRecordSource(const Messages& messages);
-// Returns printers.cc, which defines ToString() for every message.
-std::string PrintersSource(const Messages& messages);
+// Returns metadata_printers.cc or printers.cc, which together define ToString() for every message.
+enum class PrinterSet { kMetadataLog, kOthers };
+std::string PrintersSource(const Messages& messages, PrinterSet set);
 // Returns registry.cc, which defines AllMessages() from lib/kafka/message_registry.h.
 std::string RegistrySource(const Messages& messages);
 

@@ -1,5 +1,5 @@
-// Generates the definitions of ToString. Only tests and tools print messages, so these definitions have their
-// own library and the programs do not wait for them to compile.
+// Generates the definitions of ToString. `dohle log dump` prints the records of the metadata log, and only tests
+// print other messages. The two sets have separate sources, so that no program waits for the larger one.
 #include "lib/kafka/generator/emit.h"
 
 namespace dohle::kafka::generator {
@@ -13,11 +13,13 @@ constexpr std::string_view kPrintersSource = R"(// Generated from lib/kafka/sche
 @INCLUDES@
 namespace dohle::kafka {
 @FUNCTIONS@
+}  // namespace dohle::kafka
+)";
+
+constexpr std::string_view kVariantToString = R"(
 std::string ToString(const MetadataRecord& record) {
   return std::visit([](const auto& message) { return ToString(message); }, record);
 }
-
-}  // namespace dohle::kafka
 )";
 
 constexpr std::string_view kToString = R"(
@@ -40,16 +42,26 @@ std::string PrintFields(const std::string& type, const Struct& fields) {
   return text + "}\n";
 }
 
+PrinterSet PrinterSetOf(const Message& message) {
+  for (const char* control_record : {"KRaftVersionRecord", "LeaderChangeMessage", "SnapshotFooterRecord",
+                                     "SnapshotHeaderRecord", "VotersRecord"}) {
+    if (message.name == control_record) return PrinterSet::kMetadataLog;
+  }
+  return message.kind == "metadata_record" ? PrinterSet::kMetadataLog : PrinterSet::kOthers;
+}
+
 }  // namespace
 
-std::string PrintersSource(const Messages& messages) {
+std::string PrintersSource(const Messages& messages, PrinterSet set) {
   std::string includes, functions;
   for (const Message& message : WithoutRemoved(messages)) {
+    if (PrinterSetOf(message) != set) continue;
     includes += Include(message) + "\n";
     for (const Struct& nested : message.structs)
       functions += PrintFields(message.name + "::" + nested.name, nested);
     functions += PrintFields(message.name, message.body) + Fill(kToString, {{"NAME", message.name}});
   }
+  if (set == PrinterSet::kMetadataLog) functions += kVariantToString;
   return Fill(kPrintersSource, {{"INCLUDES", includes}, {"FUNCTIONS", functions}});
 }
 

@@ -72,7 +72,8 @@ int Run(const fs::path& schemas, const fs::path& output) {
       {"declarations.h", DeclarationsHeader(messages)},
       {"metadata_record.h", MetadataRecordHeader(messages)},
       {"metadata_record.cc", MetadataRecordSource(messages)},
-      {"printers.cc", PrintersSource(messages)},
+      {"metadata_printers.cc", PrintersSource(messages, PrinterSet::kMetadataLog)},
+      {"printers.cc", PrintersSource(messages, PrinterSet::kOthers)},
       {"registry.cc", RegistrySource(messages)},
   };
   for (const Message& message : WithoutRemoved(messages)) {
