@@ -2,41 +2,26 @@
 
 #include <algorithm>
 
+#include "broker/storage/segment/transaction_index_format.h"
 #include "lib/base/crc32c.h"
-#include "lib/kafka/writer.h"
 
 namespace dohle::storage {
 namespace {
-
-constexpr size_t kEntryBytes = 34;
-
-std::string EncodeEntry(const AbortedTransactionEntry& entry) {
-  kafka::Writer writer(kEntryBytes);
-  writer.Int16(0);
-  writer.Int64(entry.producer_id.value());
-  for (const Offset offset : {entry.first_offset, entry.last_offset, entry.last_stable_offset})
-    writer.Int64(offset.value());
-  return writer.Finish().bytes;
-}
-
-AbortedTransactionEntry DecodeEntry(const char* entry) {
-  const auto field = [entry](size_t i) { return kafka::LoadBigEndian<int64_t>(entry + 2 + 8 * i); };
-  return {ProducerId(field(0)), Offset(field(1)), Offset(field(2)), Offset(field(3))};
-}
 
 // Calls `visit` for the entries [first, end) of `file` until it returns false.
 Status VisitEntries(const env::File& file, const std::string& path, uint64_t first, uint64_t end,
                     AbortedVisitor visit) {
   constexpr uint64_t kEntriesPerRead = 120;
-  char buffer[kEntriesPerRead * kEntryBytes];
+  char buffer[kEntriesPerRead * kAbortedEntryBytes];
   for (; first < end; first += kEntriesPerRead) {
-    const auto bytes = static_cast<size_t>(std::min(kEntriesPerRead, end - first) * kEntryBytes);
-    DOHLE_ASSIGN_OR_RETURN(const size_t read, file.ReadAt(first * kEntryBytes, buffer, bytes));
-    if (read != bytes) return DataLossError("{} ends within an entry", path);
-    for (const char* entry = buffer; entry < buffer + bytes; entry += kEntryBytes) {
+    const auto bytes = static_cast<size_t>(std::min(kEntriesPerRead, end - first) * kAbortedEntryBytes);
+    DOHLE_ASSIGN_OR_RETURN(const size_t read, file.ReadAt(first * kAbortedEntryBytes, buffer, bytes));
+    if (read != bytes) return MakeStatus(StatusCode::kDataLoss, "{} ends within an entry", path);
+    for (const char* entry = buffer; entry < buffer + bytes; entry += kAbortedEntryBytes) {
       if (const auto version = kafka::LoadBigEndian<int16_t>(entry); version != 0)
-        return DataLossError("{} has an entry with the unsupported version {}", path, version);
-      if (!visit(DecodeEntry(entry))) return OkStatus();
+        return MakeStatus(StatusCode::kDataLoss, "{} has an entry with the unsupported version {}", path,
+                          version);
+      if (!visit(DecodeAbortedEntry(entry))) return OkStatus();
     }
   }
   return OkStatus();
@@ -61,8 +46,9 @@ StatusOr<Offset> VisitTransactionIndex(const SegmentPlace& place, Offset from, b
   if (file.status().code() == StatusCode::kNotFound) return kNoOffset;
   if (!file.ok()) return file.status();
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, (*file)->Size());
-  if (size % kEntryBytes != 0 && !allow_partial) return DataLossError("{} ends within an entry", path);
-  const uint64_t count = size / kEntryBytes;
+  if (size % kAbortedEntryBytes != 0 && !allow_partial)
+    return MakeStatus(StatusCode::kDataLoss, "{} ends within an entry", path);
+  const uint64_t count = size / kAbortedEntryBytes;
   if (count == 0) return kNoOffset;
   uint64_t first = 0;
   for (uint64_t end = count; first < end;) {
@@ -86,7 +72,7 @@ Status AppendToTransactionIndex(const SegmentPlace& place, const AbortedTransact
   }
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, file->Size());
   // If a full disk has left an incomplete last entry, it is overwritten.
-  return file->WriteAt(size - size % kEntryBytes, EncodeEntry(entry));
+  return file->WriteAt(size - size % kAbortedEntryBytes, EncodeAbortedEntry(entry));
 }
 
 Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset) {
@@ -95,14 +81,15 @@ Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset) {
   if (file.status().code() == StatusCode::kNotFound) return OkStatus();
   if (!file.ok()) return file.status();
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, (*file)->Size());
-  uint64_t keep = size - size % kEntryBytes;
+  uint64_t keep = size - size % kAbortedEntryBytes;
   // The search runs backwards, because a crash can only have damaged the end, for example by leaving zeros there.
   // A marker follows its records, so such an entry is implausible.
-  char bytes[kEntryBytes];
-  for (; keep > 0; keep -= kEntryBytes) {
-    DOHLE_ASSIGN_OR_RETURN(const size_t read, (*file)->ReadAt(keep - kEntryBytes, bytes, sizeof(bytes)));
+  char bytes[kAbortedEntryBytes];
+  for (; keep > 0; keep -= kAbortedEntryBytes) {
+    DOHLE_ASSIGN_OR_RETURN(const size_t read,
+                           (*file)->ReadAt(keep - kAbortedEntryBytes, bytes, sizeof(bytes)));
     if (read != sizeof(bytes)) continue;
-    const AbortedTransactionEntry entry = DecodeEntry(bytes);
+    const AbortedTransactionEntry entry = DecodeAbortedEntry(bytes);
     if (entry.first_offset < entry.last_offset && entry.last_offset < offset) break;
   }
   if (keep == 0) return place.file_system->Remove(path);
@@ -112,7 +99,7 @@ Status TruncateTransactionIndex(const SegmentPlace& place, Offset offset) {
 }
 
 FileDigest ExtendDigest(const FileDigest& digest, const AbortedTransactionEntry& entry) {
-  return {digest.bytes + kEntryBytes, Crc32cExtend(digest.crc, EncodeEntry(entry))};
+  return {digest.bytes + kAbortedEntryBytes, Crc32cExtend(digest.crc, EncodeAbortedEntry(entry))};
 }
 
 StatusOr<FileDigest> ReadTransactionIndexDigest(const SegmentPlace& place) {
