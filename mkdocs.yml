@@ -34,6 +34,7 @@ nav:
       - Build applications:
           - how-to/write-clients.md
           - how-to/consumer-protocol.md
+          - how-to/manage-groups.md
           - how-to/transactions.md
           - how-to/connect-clients.md
           - how-to/manage-topics.md
@@ -66,6 +67,7 @@ nav:
           - how-to/upgrade.md
           - how-to/recover.md
           - how-to/disk-failures.md
+          - how-to/dump-logs.md
           - how-to/inspect-volume.md
           - how-to/fix-configuration.md
           - how-to/fix-manifests.md

@@ -7,9 +7,12 @@ set(parts
   core
   direct
   doctor
+  group
   kubernetes
+  log
   plugin
   security
+  transaction
 )
 foreach(part IN LISTS parts)
   add_subdirectory(${part})

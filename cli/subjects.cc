@@ -3,19 +3,25 @@
 #include "cli/cluster/cluster_commands.h"
 #include "cli/core/completion.h"
 #include "cli/doctor/doctor_commands.h"
+#include "cli/group/group_commands.h"
+#include "cli/log/log_commands.h"
 #include "cli/plugin/plugin_commands.h"
 #include "cli/security/acl_commands.h"
 #include "cli/security/quota_commands.h"
 #include "cli/security/user_commands.h"
+#include "cli/transaction/transaction_commands.h"
 
 namespace dohle::cli {
 
 std::vector<Subject> AllSubjects() {
   std::vector<Subject> subjects;
+  subjects.push_back(GroupCommands());
   subjects.push_back(ClusterCommands());
   subjects.push_back(AclCommands());
   subjects.push_back(UserCommands());
   subjects.push_back(QuotaCommands());
+  subjects.push_back(TransactionCommands());
+  subjects.push_back(LogCommands());
   subjects.push_back(DoctorCommands());
   subjects.push_back(PluginCommands());
   subjects.push_back(CompletionCommands());

@@ -239,7 +239,7 @@ def test_static_members_restart_without_a_rebalance(ground):
 
 
 def test_tools_of_the_guide_work(ground):
-    """Runs the commands of docs/how-to/consumer-protocol.md."""
+    """Follows docs/how-to/consumer-protocol.md with Apache Kafka's tools."""
 
     def consumer_groups(*words):
         return ground.tools.ask(tools.GROUP, "--group", group.id, *words)

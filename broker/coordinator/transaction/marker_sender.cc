@@ -51,7 +51,7 @@ bool RemoveRejectedTargets(const MarkerJob& job, std::vector<MarkerTarget>& targ
   log::LimitedWarning(
       "coordinator",
       "{}-{} has rejected the transaction marker of {} with {}. The producer must restart, and then gets a "
-      "new producer id. Check the partition with kafka-transactions.sh find-hanging.",
+      "new producer id. Check the partition with `dohle transaction find-hanging`.",
       first->topic, first->partition.value(), job.transactional_id, kafka::Name(first->error));
   std::erase_if(targets, is_rejected);
   return true;

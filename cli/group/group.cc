@@ -1,0 +1,32 @@
+#include "cli/group/group.h"
+
+#include <algorithm>
+
+namespace dohle::cli {
+
+int64_t PartitionLag::lag() const {
+  if (range.end < 0 || committed > range.end) return -1;
+  if (committed >= 0) return range.end - committed;
+  return range.start == range.end ? 0 : -1;
+}
+
+GroupLag LagOf(const Group& group, const LogRanges& ranges) {
+  GroupLag result;
+  if (!group.offsets) return result;
+  for (const auto& [partition, offset] : *group.offsets) result.partitions[partition].committed = offset;
+  result.complete = group.member_count >= 0;
+  for (const std::string& topic : group.topics) {
+    if (ranges.unreadable_topics.contains(topic)) result.complete = false;
+    for (auto it = ranges.partitions.lower_bound({topic, PartitionIndex(0)});
+         it != ranges.partitions.end() && it->first.topic == topic; ++it)
+      result.partitions[it->first].range = it->second;
+  }
+  for (const auto& [partition, position] : result.partitions) {
+    if (position.lag() < 0) result.complete = false;
+    result.known += std::clamp<int64_t>(position.lag(), 0, INT64_MAX - result.known);
+  }
+  if (result.partitions.empty()) result.complete = false;
+  return result;
+}
+
+}  // namespace dohle::cli

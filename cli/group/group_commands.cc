@@ -1,0 +1,221 @@
+#include "cli/group/group_commands.h"
+
+#include "cli/configs/settings.h"
+#include "cli/group/group_changes.h"
+#include "cli/group/group_requests.h"
+#include "cli/group/log_ranges.h"
+#include "cli/group/offsets_csv.h"
+
+namespace dohle::cli {
+namespace {
+
+// This is enough for a leader to move. An offline partition must not hide the lag of the others for longer.
+constexpr absl::Duration kLagPatience = absl::Seconds(5);
+
+Cell TotalLagCell(const GroupLag& lag) {
+  if (lag.complete) return lag.known;
+  Cell unknown;
+  if (lag.known > 0) unknown.text = fmt::format(">={}", lag.known);
+  return unknown;
+}
+
+Cell TextOrAbsent(const std::string& text) { return text.empty() ? Cell() : Cell(text); }
+
+// People see "orders:0,1 refunds:0", and JSON has an object that maps each topic to its partitions.
+Cell AssignmentCell(const std::set<TopicPartition>& assignment) {
+  std::map<std::string_view, std::vector<int32_t>> topics;
+  for (const TopicPartition& partition : assignment)
+    topics[partition.topic].push_back(partition.partition.value());
+  std::string text;
+  std::string json;
+  for (const auto& [topic, indexes] : topics) {
+    text += fmt::format("{}{}:{}", text.empty() ? "" : " ", topic, Cell(indexes).text);
+    json += fmt::format("{}{}:{}", json.empty() ? "" : ",", Cell(topic).json, Cell(indexes).json);
+  }
+  Cell cell = TextOrAbsent(text);
+  cell.json = "{" + json + "}";
+  return cell;
+}
+
+Table MemberTable(const Group& group, bool verbose) {
+  Table table{{"member_id", "client_id", "host", "assignment"}};
+  if (verbose)
+    table.columns.insert(table.columns.end(), {"target_assignment", "epoch", "protocol", "instance_id"});
+  for (const GroupMember& member : group.members) {
+    table.rows.push_back({member.id, member.client_id, member.host, AssignmentCell(member.assignment),
+                          member.target_assignment ? AssignmentCell(*member.target_assignment) : Cell(),
+                          Cell::IfKnown(member.epoch), TextOrAbsent(member.protocol),
+                          TextOrAbsent(member.instance_id.value_or(""))});
+    table.rows.back().resize(table.columns.size());
+  }
+  return table;
+}
+
+Report GroupReport(const Group& group, const GroupLag& lag, bool verbose) {
+  // A partition has a list of members, because the members of a share group read the same partitions.
+  std::map<TopicPartition, std::vector<std::string>> readers;
+  for (const GroupMember& member : group.members) {
+    for (const TopicPartition& partition : member.assignment) readers[partition].push_back(member.id);
+  }
+  Table partitions{
+      {"topic", "partition", "start_offset", "committed_offset", "end_offset", "lag", "members"}};
+  for (const auto& [partition, position] : lag.partitions)
+    partitions.rows.push_back({partition.topic, partition.partition.value(),
+                               Cell::IfKnown(position.range.start), Cell::IfKnown(position.committed),
+                               Cell::IfKnown(position.range.end), Cell::IfKnown(position.lag()),
+                               readers[partition]});
+  Report report{{{"group", group.id},
+                 {"kind", group.kind},
+                 {"state", group.state},
+                 {"coordinator", group.coordinator},
+                 {"member_count", Cell::IfKnown(group.member_count)},
+                 {"lag", TotalLagCell(lag)}},
+                {{"partitions", std::move(partitions)}, {"members", MemberTable(group, verbose)}}};
+  if (verbose) {
+    report.fields.emplace_back("assignor", TextOrAbsent(group.assignor));
+    report.fields.emplace_back("target_epoch", Cell::IfKnown(group.target_epoch));
+  }
+  return report;
+}
+
+Status RunGroupList(const Invocation&, Session& session) {
+  const GroupList list = ReadAllGroups(session);
+  if (list.groups.empty()) DOHLE_RETURN_IF_ERROR(list.status);
+  std::set<std::string> topics;
+  for (const Group& group : list.groups) topics.insert(group.topics.begin(), group.topics.end());
+  const LogRanges ranges = ReadLogRanges(session, topics, kLagPatience);
+  Table table{{"group", "kind", "state", "members", "lag"}};
+  if (session.options().json) table.columns.push_back("minimum_lag");
+  for (const Group& group : list.groups) {
+    const GroupLag lag = LagOf(group, ranges);
+    table.rows.push_back(
+        {group.id, group.kind, group.state, Cell::IfKnown(group.member_count), TotalLagCell(lag)});
+    if (session.options().json) table.rows.back().push_back(lag.known);
+  }
+  DOHLE_RETURN_IF_ERROR(session.Print(table));
+  return list.status.ok() ? ranges.status : list.status;
+}
+
+Status RunGroupDescribe(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const absl::Duration interval, invocation.Duration("--interval", absl::Seconds(2)));
+  if (interval < absl::Milliseconds(10))
+    return absl::InvalidArgumentError("--interval must be at least 10ms.");
+  const bool watch = invocation.Has("--watch");
+  for (bool first = true;; first = false) {
+    const StatusOr<Group> group = ReadGroup(session, invocation.arguments[0]);
+    Status problem = group.status();
+    Report report{{{"group", invocation.arguments[0]}, {"lag", Cell()}}};
+    if (group.ok()) {
+      const LogRanges ranges = ReadLogRanges(session, group->topics, watch ? interval : kLagPatience);
+      report =
+          GroupReport(*group, LagOf(*group, ranges), invocation.Has("--verbose") || session.options().json);
+      problem = ranges.status;
+    } else if (first || !(absl::IsUnavailable(problem) || absl::IsDeadlineExceeded(problem))) {
+      return problem;
+    }
+    if (!watch) {
+      problem.Update(session.Print(report));
+      return problem;
+    }
+    report.fields.emplace_back("time", Cell::Time(session.env().clock.WallTimeMs()));
+    if (!problem.ok()) report.fields.emplace_back("problem", Message(problem));
+    DOHLE_RETURN_IF_ERROR(session.Redraw(report));
+    session.Sleep(interval);
+  }
+}
+
+Status RunGroupExport(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const Group group, ReadGroup(session, invocation.arguments[0]));
+  if (!group.offsets || group.offsets->empty())
+    return MakeStatus(StatusCode::kNotFound, "The group {} has no committed offsets to export.", group.id);
+  if (!session.options().json) return session.terminal().Write(FormatOffsetsCsv(*group.offsets));
+  Table table{{"topic", "partition", "committed_offset"}};
+  for (const auto& [partition, offset] : *group.offsets)
+    table.rows.push_back({partition.topic, partition.partition.value(), offset});
+  return session.Print(table);
+}
+
+ConfigResource GroupResource(const Invocation& invocation) {
+  return {ConfigResource::Kind::kGroup, invocation.arguments[0]};
+}
+
+Status RunGroupConfigList(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const auto settings,
+                         ListSettings(session, GroupResource(invocation), invocation.Has("--all")));
+  return session.Print(SettingsTable(settings));
+}
+
+Status RunGroupConfigSet(const Invocation& invocation, Session& session) {
+  const std::vector<std::string> pairs(invocation.arguments.begin() + 1, invocation.arguments.end());
+  DOHLE_ASSIGN_OR_RETURN(const auto changes, ParseSettingChanges(pairs, {}));
+  return AlterSettingsAndReport(session, GroupResource(invocation), changes);
+}
+
+Status RunGroupConfigUnset(const Invocation& invocation, Session& session) {
+  const std::vector<std::string> keys(invocation.arguments.begin() + 1, invocation.arguments.end());
+  DOHLE_ASSIGN_OR_RETURN(const auto changes, ParseSettingChanges({}, keys));
+  return AlterSettingsAndReport(session, GroupResource(invocation), changes);
+}
+
+}  // namespace
+
+Subject GroupCommands() {
+  constexpr Flag kDryRun{"--dry-run", "", "Show the old and the new offsets, and change nothing."};
+  constexpr std::string_view kLagDetails =
+      "The lag is the distance from the committed offset to the high watermark, so it includes transaction "
+      "markers. It is unknown, and shown as \"-\", if a partition is offline or has records but no committed "
+      "offset. A total such as \">=12\" leaves out such partitions, and is null in JSON.";
+  return {
+      "group",
+      "Inspect consumer groups and change their offsets.",
+      {{"list", "", "List the groups with their total lag.", RunGroupList, {}, kLagDetails},
+       {"describe",
+        "GROUP",
+        "Show a group's members and the lag of each partition.",
+        RunGroupDescribe,
+        {{"-w,--watch", "", "Keep the output up to date until you interrupt the command."},
+         {"--interval", "DURATION", "Wait this long between the updates of --watch. The default is 2s."},
+         {"--verbose", "",
+          "Also show the assignor, the epochs, the target assignments and the members' protocols."}},
+        kLagDetails},
+       {"reset",
+        "GROUP",
+        "Move the offsets of a group whose consumers are stopped.",
+        RunGroupReset,
+        {{"-t,--topic", "TOPIC",
+          "Select a topic. It may be repeated. The default is all topics of the group."},
+         {"-p,--partition", "IDS", "Select partitions, such as 0,2. The default is all partitions."},
+         {"--to", "start|end|N", "Move to the first record, behind the last record, or to the offset N."},
+         {"--to-time", "TIME",
+          "Move to the first record at or after a time, such as 2026-01-31T12:00:00Z or -15m."},
+         {"--shift-by", "N", "Skip N offsets, or go back if N is negative."},
+         kDryRun},
+        "An offset outside the log is replaced with the nearest end of the log. These examples skip one "
+        "record and repeat the last hour:\n\n"
+        "  dohle group reset billing --topic orders --partition 2 --shift-by 1\n"
+        "  dohle group reset billing --to-time -1h"},
+       {"export", "GROUP", "Print a group's offsets as CSV lines of the form TOPIC,PARTITION,OFFSET.",
+        RunGroupExport},
+       {"import",
+        "GROUP FILE",
+        "Set a group's offsets to those in a CSV file.",
+        RunGroupImport,
+        {kDryRun},
+        "The file comes from `dohle group export` or from Apache Kafka's tool, and \"-\" means standard "
+        "input. Other partitions keep their offsets. The consumers must be stopped."},
+       {"delete",
+        "GROUP...",
+        "Delete groups, or one group's offsets for a topic.",
+        RunGroupDelete,
+        {{"-t,--topic", "TOPIC",
+          "Delete only the offsets for this topic, to which no member may be subscribed."}}},
+       {"config list",
+        "GROUP",
+        "List the settings of a group.",
+        RunGroupConfigList,
+        {{"--all", "", "Include the settings that have their default."}}},
+       {"config set", "GROUP KEY=VALUE...", "Change settings of a group.", RunGroupConfigSet},
+       {"config unset", "GROUP KEY...", "Restore the defaults of a group's settings.", RunGroupConfigUnset}}};
+}
+
+}  // namespace dohle::cli

@@ -1,0 +1,207 @@
+"""Tests `dohle group` with the consumers of librdkafka and with Apache Kafka's tool."""
+
+import json
+import time
+
+import pytest
+
+from harness import packages
+from harness.cluster import BOTH, Cluster
+from harness.process import run
+from harness.scenario import check, contains, equal, eventually
+from harness.tool import Tool
+from interop import tools
+
+from .librdkafka import librdkafka
+
+_START_MS = int(time.time() - 600) * 1000
+
+
+@pytest.fixture
+def client(cluster, tmp_path):
+    with librdkafka(cluster, tmp_path) as call:
+        yield call
+
+
+@pytest.fixture
+def topic(client, new_topic):
+    """Returns a topic with ten records in each of its three partitions."""
+    name = new_topic()
+    client("produce", name, [10, 10, 10], _START_MS)
+    return name
+
+
+def commit(client, group, topic, values):
+    eventually(lambda: client("commit", group, topic, values) is None, "the coordinator is ready")
+    return group
+
+
+@pytest.fixture
+def group(client, topic, unique):
+    return commit(client, unique("group"), topic, [2, 5, 10])
+
+
+def offsets(cluster, group, topic):
+    return [cluster.state.committed_offset(group, topic, partition) for partition in range(3)]
+
+
+def listed(dohle, group):
+    return next(line.split()[1:] for line in dohle("group", "list").splitlines() if line.split()[0] == group)
+
+
+def lags(description):
+    return [description["lag"], *(row["lag"] for row in description["partitions"])]
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_an_active_group_is_described_and_protected(cluster, dohle, client, topic, group, protocol):
+    client("join", group, topic, protocol)
+    equal([protocol, "Stable", "1", "13"], listed(dohle, group), "the listing")
+    described = dohle.json("group", "describe", group)
+    equal([13, 8, 5, 0], lags(described), "the lags")
+    equal(cluster.state.group_coordinator(group).node_id, described["coordinator"], "the coordinator")
+    (member,) = described["members"]
+    equal((protocol, {topic: [0, 1, 2]}), (member["protocol"], member["assignment"]), "the member")
+    equal([member["member_id"]], described["partitions"][1]["members"], "the reader of a partition")
+    for words in (
+        ("reset", group, "--to", "end"),
+        ("import", group, "-"),
+        ("delete", group),
+        ("delete", group, "-t", topic),
+    ):
+        contains(dohle.run("group", *words, "--yes", stdin=f"{topic},0,0", code=1).err, "Stop", "the advice")
+    contains(dohle.run("group", "reset", group, "--to", "end", "--dry-run").err, "is active", "the warning")
+    equal([2, 5, 10], offsets(cluster, group, topic), "the offsets")
+
+
+def test_an_unknown_lag_is_not_zero(dohle, client, topic, unique):
+    for committed, expected, total in (([10], [0, None, None], "-"), ([4, 10, 99], [6, 0, None], ">=6")):
+        group = commit(client, unique("group"), topic, committed)
+        equal([None, *expected], lags(dohle.json("group", "describe", group)), "the lags")
+        equal(total, listed(dohle, group)[-1], "the total")
+
+
+@pytest.mark.quick
+def test_a_record_is_skipped(dohle, cluster, new_topic, unique):
+    topic, group = new_topic(), unique("group")
+    dohle("topic", "produce", topic, "-p", 1, stdin="bad\ngood\n")
+    dohle("group", "describe", group, code=5)
+    dohle("group", "reset", group, "-t", topic, "--to", "start", "--yes")
+    equal(["classic", "Empty", "0", "2"], listed(dohle, group), "the listing")
+    shown = dohle.run("group", "reset", group, "-p", 1, "--shift-by", 1, stdin="yes\n").err
+    equal([topic, "1", "0", "1", "1"], shown.splitlines()[1].split(), "the plan")
+    equal([0, 1, 0], offsets(cluster, group, topic), "the offsets")
+
+
+def test_each_goal_of_a_reset(cluster, dohle, topic, group):
+    for words, code, expected in (
+        ("--to end --dry-run --yes", 0, [2, 5, 10]),
+        ("--to end", 1, [2, 5, 10]),
+        ("--to end --shift-by 1 --yes", 2, [2, 5, 10]),
+        ("--to end -p 0,3 --yes", 5, [2, 5, 10]),
+        (f"--to end -t {topic} -t missing --yes", 5, [2, 5, 10]),
+        ("--shift-by -3 --yes", 0, [0, 2, 7]),
+        ("--to 4 -p 0,2 --yes", 0, [4, 2, 4]),
+        (f"--to-time {_START_MS + 5500} --yes", 0, [6, 6, 6]),
+        ("--to-time -1s -p 1 --yes", 0, [6, 10, 6]),
+        ("--to start --yes", 0, [0, 0, 0]),
+        ("--to end --yes", 0, [10, 10, 10]),
+    ):
+        dohle("group", "reset", group, *words.split(), code=code, stdin="no\n")
+        equal(expected, offsets(cluster, group, topic), f"the offsets after {words}")
+
+
+@pytest.mark.parametrize("change", ["commit", "join"])
+def test_a_change_during_the_question_is_noticed(cluster, dohle, client, topic, group, change):
+    reset = dohle.start("group", "reset", group, "--to", "end")
+    eventually(lambda: "[yes/no]" in reset.log_tail(), "the tool asks")
+    client(change, group, topic, [3] if change == "commit" else "consumer")
+    reset.send("yes")
+    equal(1, reset.finish(), "the exit code")
+    contains(reset.log_tail(), "in the meantime" if change == "commit" else "is active", "the error")
+    equal(5, offsets(cluster, group, topic)[1], "the offset of another partition")
+
+
+def test_exports_are_interchangeable_with_the_java_tool(cluster, dohle, topic, group, unique, tmp_path):
+    file, theirs, ours = tmp_path / "offsets.csv", unique("group"), unique("group")
+    file.write_text(dohle("group", "export", group))
+    java = [
+        "java",
+        "-cp",
+        f"{packages.kafka_jars()}/*",
+        tools.GROUP,
+        "--bootstrap-server",
+        cluster.bootstrap,
+        "--timeout",
+        "60000",
+    ]
+    exported = run(
+        [*java, "--group", theirs, "--reset-offsets", "--from-file", file, "--execute", "--export"]
+    )[1]
+    dohle("group", "import", ours, "-", "--yes", stdin=exported)
+    dohle("group", "import", ours, "-", "--yes", stdin=f"{topic},0,0\nmissing,0,0\n", code=5)
+    for copy in (theirs, ours):
+        equal([2, 5, 10], offsets(cluster, copy, topic), f"the offsets of {copy}")
+
+
+def test_deletion(cluster, dohle, client, topic, group, new_topic):
+    other = new_topic()
+    commit(client, group, other, [0, 0, 0])
+    dohle("group", "delete", group, stdin="no\n", code=1)
+    dohle("group", "delete", group, "missing", "--yes", code=5)
+    dohle("group", "delete", group, "--topic", other, "--yes")
+    equal(
+        [-1, -1, -1, 2, 5, 10], offsets(cluster, group, other) + offsets(cluster, group, topic), "the offsets"
+    )
+    equal({"deleted": [group]}, dohle.json("group", "delete", group, "--yes"), "the result")
+    dohle("group", "describe", group, code=5)
+
+
+def test_a_watch_follows_the_coordinator_and_shows_an_offline_partition(kind, tmp_path):
+    with (
+        Cluster(tmp_path, dict.fromkeys((1, 2, 3), (kind, BOTH))) as cluster,
+        librdkafka(cluster.start(), tmp_path) as client,
+    ):
+        dohle = Tool(tmp_path, cluster.bootstrap)
+        victim = eventually(lambda: cluster.state.group_coordinator("g"), "the group has a coordinator")
+        for name, replicas in (
+            ("safe", sorted(cluster.nodes, key=lambda n: n != victim.node_id)),
+            ("single", [victim.node_id]),
+        ):
+            cluster.state.create_topic(
+                name, -1, assignment={0: replicas}, configs={"min.insync.replicas": "1"}
+            )
+            cluster.await_whole(name)
+            client("produce", name, [10])
+            commit(client, "g", name, [4])
+        watch = dohle.start("group", "describe", "g", "--watch", "--interval", "100ms", "-o", "json")
+        try:
+            equal([12, 6, 6], lags(json.loads(watch.next_line(60))), "the first lags")
+            victim.stop()
+            dohle("group", "reset", "g", "-t", "safe", "--to", 9, "--yes")
+            watch.wait_for(
+                lambda lines: lags(json.loads(lines[-1])) == [None, 1, None], "the watch shows the new lags"
+            )
+        finally:
+            dohle.close()
+        contains(dohle("group", "list", code=3), ">=1", "the total")
+        dohle("group", "reset", "g", "--to", "start", "--yes", "--timeout", "2s", code=3)
+        equal(9, cluster.state.committed_offset("g", "safe"), "the offset after the refused reset")
+
+
+def test_the_guides(cluster, dohle, client, topic, group):
+    names = {"billing": group, "GROUP": group, "orders": topic, "TOPIC": topic, "PARTITION": 0, "OFFSET": 2}
+    results = dohle.run_page("docs/how-to/manage-groups.md", r"^(?!.*(--watch|delete)).*dohle \w+ \w", names)
+    check(any("value-2" in result.out for result in results), "the guide did not show the blocking record")
+    equal([3, 5, 10], offsets(cluster, group, topic), "the offsets after the skip, the replay and the import")
+    dohle.run_page("docs/how-to/manage-groups.md", "delete.*--topic", names)
+    commit(client, group, topic, [2, 5, 10])
+    dohle.run_page("docs/how-to/consumer-protocol.md", " group ", names)
+    contains(dohle("group", "config", "list", group), "60000", "the settings")
+    dohle("group", "config", "unset", group, "consumer.session.timeout.ms")
+    equal([], dohle.json("group", "config", "list", group), "the settings")
+    dohle.run_page("docs/how-to/coming-from-strimzi.md", " group ", names)
+    for page in ("robustness", "runbooks/DohleConsumerLag", "runbooks/DohleUnreadRecordsExpireSoon"):
+        commit(client, group, topic, [2, 5, 10])
+        dohle.run_page(f"docs/{page}.md", " group ", names)
+        equal([-1, -1, -1], offsets(cluster, group, topic), f"the offsets after {page}")
