@@ -10,6 +10,7 @@ add_subdirectory(authorizer)
 add_subdirectory(controller)
 add_subdirectory(replica)
 add_subdirectory(server)
+add_subdirectory(container)
 add_subdirectory(format)
 add_subdirectory(startup)
 add_subdirectory(client_security)
@@ -28,7 +29,7 @@ dohle_program(dohle-broker PROFILE broker_compact
   SRCS main.cc migrate_command.cc recover_command.cc storage_command.cc
   # The linker keeps the first copy of a template instantiation, so the libraries of the data path come first.
   DEPS env_posix broker_network broker_handlers broker_fetch broker_replica broker_storage kafka_messages broker_metadata
-       broker broker_command_line broker_migrate)
+       broker broker_command_line broker_container broker_migrate)
 
 dohle_test(broker_command_line_test
   SRCS command_line_test.cc

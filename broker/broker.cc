@@ -163,6 +163,7 @@ struct Broker::Parts {
   std::unique_ptr<TransactionPlane> transactions;
   std::unique_ptr<TransactionParticipant> participant;
   std::unique_ptr<server::FetchSessionCache> fetch_sessions;
+  std::vector<std::string> initial_users;
   env::Executor* ping_executor = env.executors.front();
   std::unique_ptr<server::PingSender> ping_sender;
   std::unique_ptr<server::Registration> registration;
@@ -182,6 +183,10 @@ Broker::~Broker() = default;
 
 void Broker::SetPingExecutor(env::Executor& executor) { parts_->ping_executor = &executor; }
 
+void Broker::SetInitialUsers(std::vector<std::string> scram_users) {
+  parts_->initial_users = std::move(scram_users);
+}
+
 Status Broker::Parts::ListenForAdmin() {
   if (config().metrics_port < 0) return OkStatus();
   http::HttpLimits limits;
@@ -200,7 +205,7 @@ Status Broker::Parts::ListenForAdmin() {
 
 Status Broker::Parts::OpenStorage() {
   DOHLE_RETURN_IF_ERROR(RepairMetaProperties(env, StorageDirectories(config()), config().node_id));
-  DOHLE_RETURN_IF_ERROR(FormatNewDirectories(env, live_config.startup_config(), host_name));
+  DOHLE_RETURN_IF_ERROR(FormatNewDirectories(env, live_config.startup_config(), host_name, initial_users));
   // Check the metadata directory first, because opening a log directory removes its clean shutdown marker.
   DOHLE_ASSIGN_OR_RETURN(metadata_directory,
                          OpenMetadataDirectory(env.file_system, live_config.startup_config()));

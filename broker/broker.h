@@ -36,6 +36,9 @@ class Broker {
   // must run until Stop() has returned.
   void SetPingExecutor(env::Executor& executor);
 
+  // Sets the SCRAM users with which Start() formats new storage (format/scram_users.h). Call it before Start().
+  void SetInitialUsers(std::vector<std::string> scram_users);
+
   // Starts the node, and returns once it serves requests. If it returns an error, the caller must still call
   // Stop(). Unless the node is only a controller, it waits for the metadata quorum without a time limit. Must
   // run on the first executor.

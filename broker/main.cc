@@ -11,18 +11,20 @@
 
 #include "broker/broker.h"
 #include "broker/command_line.h"
+#include "broker/container/adapter.h"
 #include "broker/format/metadata_directory.h"
 #include "broker/metadata/quorum_recovery.h"
 #include "broker/migrate_command.h"
 #include "broker/recover_command.h"
 #include "broker/server/config/config_sources.h"
-#include "broker/server/config/kafka_environment.h"
+#include "broker/server/config/environment.h"
 #include "broker/storage/registry/disk_diagnosis.h"
 #include "broker/storage_command.h"
 #include "broker/version.h"
 #include "lib/base/log.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
+#include "lib/env/posix/standard_streams.h"
 #include "lib/env/sleep.h"
 
 namespace dohle {
@@ -54,24 +56,20 @@ server::Environment ReadEnvironment(char** variables) {
   return environment;
 }
 
-StatusOr<server::LoadedConfig> LoadConfig(env::FileSystem& file_system, const CommandLine& line,
-                                          char** variables) {
-  server::ConfigSources sources;
-  if (line.properties_file) {
-    sources.file_name = *line.properties_file;
-    DOHLE_ASSIGN_OR_RETURN(sources.file_text, file_system.ReadFileToString(*line.properties_file));
-  }
-  sources.environment = ReadEnvironment(variables);
-  sources.overrides = line.overrides;
-  sources.file_system = &file_system;
-  return server::LoadConfigSources(sources);
+StatusOr<container::Adapted> CollectSources(env::FileSystem& file_system, const CommandLine& line,
+                                            const server::Environment& environment) {
+  constexpr size_t kMaxMountInfoBytes = size_t{16} << 20;
+  auto adapted =
+      container::Adapt({environment, line.properties_file, line.overrides, container::FilesOf(file_system),
+                        env::ReadStream("/proc/self/mountinfo", kMaxMountInfoBytes).value_or("")});
+  if (adapted.ok()) adapted->sources.file_system = &file_system;
+  return adapted;
 }
 
 // MIT Kerberos takes the path of krb5.conf only from the environment, which must not change once threads run.
-void ExportKerberosConfig() {
-  const char* java_options = std::getenv("KAFKA_OPTS");
-  if (java_options == nullptr) return;
-  const std::string path = server::FileInJavaOptions(java_options, "java.security.krb5.conf");
+void ExportKerberosConfig(const server::Environment& environment) {
+  const std::string path =
+      server::FileInJavaOptions(container::JavaOptions(environment), "java.security.krb5.conf");
   if (!path.empty()) setenv("KRB5_CONFIG", path.c_str(), /*replace=*/1);
 }
 
@@ -86,7 +84,7 @@ void SetUpLog(const server::BrokerConfig& config) {
 // Starts the broker on the first executor while the main thread waits for a termination signal. Startup may
 // wait for other nodes indefinitely, and must not prevent a shutdown.
 env::Task<void> StartOrTerminate(Broker* broker, env::PosixEnv* posix, Status* outcome,
-                                 std::function<void()> terminate) {
+                                 std::string ready_message, std::function<void()> terminate) {
   const int64_t began_ms = posix->env().clock.WallTimeMs();
   *outcome = co_await broker->Start();
   if (!outcome->ok()) {
@@ -100,6 +98,7 @@ env::Task<void> StartOrTerminate(Broker* broker, env::PosixEnv* posix, Status* o
   }
   log::Info("broker", "Started dohle-broker {} in {} ms.", kVersion,
             posix->env().clock.WallTimeMs() - began_ms);
+  if (!ready_message.empty()) log::Info("broker", "{}", ready_message);
 }
 
 env::Task<void> AwaitFile(std::string file, env::PosixEnv* posix) {
@@ -135,7 +134,8 @@ env::Task<void> ReturnFreeMemoryPeriodically() {
 }
 
 // `arguments` is the command line, with which the process restarts itself during a recovery of the quorum.
-int Serve(env::PosixEnv& posix, server::LoadedConfig config, const std::vector<std::string>& arguments) {
+int Serve(env::PosixEnv& posix, server::LoadedConfig config, const container::Adapted& adapted,
+          const std::vector<std::string>& arguments) {
   posix.Start();
   env::Spawn(*posix.env().background_executor, ReturnFreeMemoryPeriodically());
   const std::vector<std::string> log_dirs = StorageDirectories(config.config);
@@ -156,9 +156,11 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config, const std::vector<s
     if (env::IsDeviceFailure(status)) failure = env::MarkDeviceFailure(std::move(failure));
     terminate();
   });
+  broker.SetInitialUsers(adapted.scram_users);
   broker.SetPingExecutor(*for_pings.env().executors.front());
   Status started;
-  env::Spawn(*posix.env().executors.front(), StartOrTerminate(&broker, &posix, &started, terminate));
+  env::Spawn(*posix.env().executors.front(),
+             StartOrTerminate(&broker, &posix, &started, adapted.ready_message, terminate));
   posix.WaitForTermination();
   log::Info("broker", "Shutting down.");
   broker.Stop();
@@ -171,6 +173,8 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config, const std::vector<s
   }
   if (failure.ok() && !absl::IsCancelled(started)) failure = started;
   if (!failure.ok()) {
+    if (absl::IsPermissionDenied(failure) && !adapted.permission_advice.empty())
+      failure = MakeStatus(failure.code(), "{}. {}", Message(failure), adapted.permission_advice);
     log::Error("broker", "{}", Message(failure));
     const int code = Fail(failure);
     if (!env::IsDeviceFailure(failure)) return code;
@@ -198,9 +202,10 @@ int Main(int argc, char** argv, char** variables) {
   if (line->command == CommandLine::Command::kAwaitFile) return RunAwaitFile(line->awaited_file);
   const bool serve = line->command == CommandLine::Command::kServe;
   if (!serve) log::LogToStderr();
-  ExportKerberosConfig();
+  const server::Environment environment = ReadEnvironment(variables);
+  ExportKerberosConfig(environment);
   if (line->command == CommandLine::Command::kMigrateCheck) {
-    const StatusOr<bool> passed = RunMigrateCheck(*line, ReadEnvironment(variables));
+    const StatusOr<bool> passed = RunMigrateCheck(*line, environment);
     return passed.ok() ? int{!*passed} : Fail(passed.status());
   }
   // The configuration determines the number of threads, so a minimal environment is used to read it.
@@ -209,7 +214,11 @@ int Main(int argc, char** argv, char** variables) {
     std::printf("%s\n", ToString(for_files.env().random.NextUuid()).c_str());
     return 0;
   }
-  auto config = LoadConfig(for_files.env().file_system, *line, variables);
+  const auto adapted = CollectSources(for_files.env().file_system, *line, environment);
+  if (!adapted.ok()) return Fail(adapted.status());
+  line->scram_users.insert(line->scram_users.begin(), adapted->scram_users.begin(),
+                           adapted->scram_users.end());
+  auto config = server::LoadConfigSources(adapted->sources);
   if (!config.ok()) return Fail(config.status());
   SetUpLog(config->config);
   for (const std::string& warning : config->warnings) log::Warning("config", "{}", warning);
@@ -221,7 +230,7 @@ int Main(int argc, char** argv, char** variables) {
   env::PosixEnv posix({.event_loops = own.dohle_event_loops,
                        .io_threads = own.dohle_io_threads > 0 ? own.dohle_io_threads : 8,
                        .background_loop = true});
-  if (serve) return Serve(posix, std::move(*config), {argv, argv + argc});
+  if (serve) return Serve(posix, std::move(*config), *adapted, {argv, argv + argc});
   Status done = line->command == CommandLine::Command::kStorageFormat
                     ? RunStorageFormat(posix.env(), *line, config->config, env::LocalHostName())
                     : RunStorageInfo(posix.env(), config->config);

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/client_security/client_security.h"
+#include "broker/container/adapter.h"
 #include "broker/migrate/checks.h"
 #include "broker/migrate/cluster_inspection.h"
 #include "broker/migrate/local_inspection.h"
@@ -82,10 +83,11 @@ StatusOr<bool> RunMigrateCheck(const CommandLine& line, const server::Environmen
   if (line.properties_file) {
     commands.properties_file = *line.properties_file;
     env::FileSystem& file_system = posix.env().file_system;
-    server::ConfigSources sources{
-        .file_name = *line.properties_file, .environment = environment, .file_system = &file_system};
-    DOHLE_ASSIGN_OR_RETURN(sources.file_text, file_system.ReadFileToString(sources.file_name));
-    DOHLE_ASSIGN_OR_RETURN(local, migrate::InspectLocalNode(posix.env(), sources, &TryNodeSecurity));
+    DOHLE_ASSIGN_OR_RETURN(
+        container::Adapted adapted,
+        container::Adapt({environment, line.properties_file, {}, container::FilesOf(file_system)}));
+    adapted.sources.file_system = &file_system;
+    DOHLE_ASSIGN_OR_RETURN(local, migrate::InspectLocalNode(posix.env(), adapted.sources, &TryNodeSecurity));
   }
   DOHLE_ASSIGN_OR_RETURN(migrate::Inventory inventory, InspectRunningCluster(posix, line, environment));
   inventory.local = std::move(local);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/command_line.h"
-#include "broker/server/config/kafka_environment.h"
+#include "broker/server/config/environment.h"
 #include "lib/base/status.h"
 
 namespace dohle {

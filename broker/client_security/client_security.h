@@ -8,7 +8,7 @@
 
 #include "broker/server/authentication/stored_accounts.h"
 #include "broker/server/config/effective_values.h"
-#include "broker/server/config/kafka_environment.h"
+#include "broker/server/config/environment.h"
 #include "lib/env/env.h"
 #include "lib/kafka/security_protocol.h"
 #include "lib/kerberos/gssapi_server.h"

@@ -6,6 +6,7 @@
 #include "broker/format/enforced_identity.h"
 #include "broker/format/initial_controllers.h"
 #include "broker/format/metadata_directory.h"
+#include "broker/format/scram_users.h"
 #include "broker/metadata/format.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/storage/registry/meta_properties.h"
@@ -99,7 +100,8 @@ StatusOr<int16_t> FirstMetadataVersion(const server::LoadedConfig& loaded) {
 
 }  // namespace
 
-Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, const std::string& host_name) {
+Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, const std::string& host_name,
+                            const std::vector<std::string>& scram_users) {
   const server::BrokerConfig& config = loaded.config;
   const std::string& given_id = loaded.config.dohle_cluster_id;
   if (!given_id.empty() && loaded.config.dohle_cluster_id_enforced)
@@ -125,6 +127,9 @@ Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, c
   DOHLE_ASSIGN_OR_RETURN(options.initial_controllers, FirstVoters(loaded));
   if (!all) options.initial_controllers = {};  // The node has run before, so it needs a new directory id.
   DOHLE_ASSIGN_OR_RETURN(options.metadata_version, FirstMetadataVersion(loaded));
+  for (const std::string& user : scram_users) {
+    DOHLE_ASSIGN_OR_RETURN(options.credential_records.emplace_back(), ScramUserRecord(user));
+  }
   const bool chosen = !loaded.config.dohle_initial_controllers.empty();
   // Only a standalone node makes itself the first voter. With controller.quorum.voters, the voters are not
   // stored in the log, and the voters of a larger dynamic quorum are unknown here.

@@ -34,7 +34,8 @@ std::vector<server::ListenerConfig> ControllerEndpoints(const server::BrokerConf
 //
 // Does nothing if all directories are formatted, unless dohle.cluster.id.enforced is set
 // (enforced_identity.h). Returns kFailedPrecondition if the directories may not be formatted automatically.
-// This function blocks.
-Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, const std::string& host_name);
+// A new cluster gets the `scram_users`, whose syntax scram_users.h describes. This function blocks.
+Status FormatNewDirectories(env::Env& env, const server::LoadedConfig& loaded, const std::string& host_name,
+                            const std::vector<std::string>& scram_users = {});
 
 }  // namespace dohle

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "broker/server/config/kafka_environment.h"
+#include "broker/server/config/environment.h"
 #include "broker/storage/files/partition_directory.h"
 #include "broker/storage/registry/log_directory.h"
 #include "lib/base/log.h"

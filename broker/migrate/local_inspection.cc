@@ -60,8 +60,7 @@ StatusOr<LocalNode> InspectLocalNode(env::Env& env, const server::ConfigSources&
   LocalNode node;
   // A syntax error is also the error of LoadConfigSources() below.
   server::ConfigMap file = server::ParseProperties(sources.file_text).value_or(server::ConfigMap());
-  for (server::EnvironmentSetting& setting : server::SettingsFromEnvironment(sources.environment, file))
-    file[setting.key] = std::move(setting.value);
+  for (const server::AddedSetting& setting : sources.settings) file[setting.key] = setting.value;
   node.file.insert(file.begin(), file.end());
   for (const char* key : {"broker.id", "node.id"}) {
     if (const auto id = ParseJavaInt(JavaTrim(file[key]))) node.id = NodeId(*id);

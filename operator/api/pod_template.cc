@@ -54,9 +54,9 @@ std::string NormalizedMountPath(const std::string& mount_path) {
 
 // Returns the operator's claim on the broker property that the variable `name` sets, or null.
 const OwnedConfig* OwnedConfigOfVariable(const std::string& name) {
-  constexpr std::string_view kPrefix = "KAFKA_";
-  if (!name.starts_with(kPrefix)) return nullptr;
-  const std::string lower = absl::AsciiStrToLower(name.substr(kPrefix.size()));
+  const std::string_view prefix = name.starts_with("KAFKA_CFG_") ? "KAFKA_CFG_" : "KAFKA_";
+  if (!name.starts_with(prefix)) return nullptr;
+  const std::string lower = absl::AsciiStrToLower(name.substr(prefix.size()));
   return FindOwnedBrokerConfig(absl::StrReplaceAll(lower, {{"_", "."}}));
 }
 

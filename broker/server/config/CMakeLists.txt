@@ -1,6 +1,6 @@
 dohle_library(broker_config PROFILE compact
   SRCS broker_config.cc config_alter.cc config_view.cc effective_values.cc
-       config_providers.cc listener_config.cc properties.cc topic_config.cc config_sources.cc kafka_environment.cc setting_effect.cc
+       config_providers.cc listener_config.cc properties.cc topic_config.cc config_sources.cc environment.cc setting_effect.cc
        authorizer_config.cc consumer_group_config.cc sasl_config.cc ssl_config.cc
   DEPS base env kafka_settings sasl PkgConfig::RE2)
 

@@ -12,7 +12,8 @@
 #include <string_view>
 #include <vector>
 
-#include "broker/server/config/kafka_environment.h"
+#include "broker/server/config/config_def.h"
+#include "broker/server/config/environment.h"
 #include "lib/env/file_system.h"
 
 namespace dohle::server {

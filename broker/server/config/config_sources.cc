@@ -132,6 +132,8 @@ StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources) {
   MergedSettings settings;
   std::vector<PlacedText> errors;
   std::vector<PlacedText> warnings;
+  for (const std::string& text : sources.errors) errors.push_back({0, text});
+  for (const std::string& text : sources.warnings) warnings.push_back({INT32_MAX, text});
   DOHLE_ASSIGN_OR_RETURN(std::vector<PropertyLine> lines, ParsePropertyLines(sources.file_text));
   for (PropertyLine& line : lines) {
     const std::string place = fmt::format("{}, line {}", sources.file_name, line.number);
@@ -148,10 +150,8 @@ StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources) {
     }
     settings.Set(line.key, std::move(line.value), {line.number, place});
   }
-  for (EnvironmentSetting& setting : SettingsFromEnvironment(sources.environment, settings.values())) {
-    settings.Set(setting.key, std::move(setting.value),
-                 {INT32_MAX, "environment variable " + setting.variable});
-  }
+  for (const AddedSetting& setting : sources.settings)
+    settings.Set(setting.key, setting.value, {INT32_MAX, setting.origin});
   for (const auto& [key, value] : sources.overrides)
     settings.Set(key, value, {INT32_MAX, "--override " + key});
 

@@ -9,17 +9,28 @@
 #include <vector>
 
 #include "broker/server/config/broker_config.h"
-#include "broker/server/config/kafka_environment.h"
+#include "broker/server/config/environment.h"
 #include "lib/env/file_system.h"
 
 namespace dohle::server {
 
+// A setting that broker/container has derived from a variable, a mounted file or a volume.
+struct AddedSetting {
+  std::string key;
+  std::string value;
+  std::string origin;  // The place that messages name, such as "environment variable KAFKA_NODE_ID".
+};
+
 struct ConfigSources {
   std::string file_name;  // The name that messages use for the properties file.
   std::string file_text;  // Empty if there is no file.
-  Environment environment;
+  std::vector<AddedSetting> settings;
   std::vector<std::pair<std::string, std::string>> overrides;  // The keys and values of --override, in order.
   env::FileSystem* file_system = nullptr;  // Config providers read from it. If it is null, placeholders stay.
+  Environment environment;                 // Only config providers read it.
+  // The problems that were found while the sources were collected. They are reported with all others.
+  std::vector<std::string> errors;
+  std::vector<std::string> warnings;
 };
 
 // Returns the configuration, with a warning for each setting that has no effect. If the broker cannot start,

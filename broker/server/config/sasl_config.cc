@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "broker/server/config/kafka_environment.h"
+#include "broker/server/config/environment.h"
 #include "lib/base/java_text.h"
 
 namespace dohle::server {
