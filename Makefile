@@ -77,9 +77,9 @@ programs-for-%:
 	    -Wno-dev --log-level=WARNING -DDOHLE_TESTS=OFF; }
 	@$(NINJA) -C $(call BUILD_DIR,$*) dohle-broker dohle-operator dohle
 
-image: shipped-programs  ## Writes OCI images of the broker and the operator to build/image (PRESET=release, ARCHS="amd64 arm64")
-	@for program in dohle-broker dohle-operator; do \
-	  python3 -B packaging/image.py --program $$program --binary $(SHIPPED_BINS:%=%/$$program) \
+image: deps-image shipped-programs  ## Writes the OCI images to build/image (PRESET=release, ARCHS="amd64 arm64")
+	@for program in dohle-broker dohle-kafka dohle-operator; do \
+	  python3 -B packaging/image.py --program $$program --binary $(SHIPPED_BINS:%=%/$${program/kafka/broker}) \
 	    --output build/image/$$program.tar || exit 1; done
 
 package: deps-package shipped-programs  ## Writes a Debian package and a relocatable archive to build/package (PRESET, ARCHS)
@@ -138,6 +138,9 @@ chaos:  ## Cuts networks, kills brokers, fills disks and moves clocks; needs roo
 
 soak:  ## Runs mixed load with faults for an hour and checks that memory use is flat (ARGS=--soak-seconds=600); needs root
 	@tests/run tests/soak -- -s $(ARGS)
+
+containers:  ## Runs the images with Podman, Docker Compose and Testcontainers; needs root
+	@tests/run tests/containers -- $(ARGS)
 
 e2e:  ## Starts a real Kubernetes and runs the chart and the operator on it; needs root
 	@tests/run tests/e2e -- $(ARGS)

@@ -42,6 +42,8 @@ class Architecture:
 
     def libraries(self, binary):
         """Maps the paths from which `binary` loads its libraries and its loader to files on this machine."""
+        if "INTERP" not in sysroot.output("readelf", "--program-headers", binary):
+            return {}  # The program is linked statically.
         ldd = [*self.emulator, "-E", "LD_TRACE_LOADED_OBJECTS=1"] if self.foreign else ["ldd"]
         found = {}
         for line in sysroot.output(*ldd, binary).splitlines():

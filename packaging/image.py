@@ -7,6 +7,9 @@ maintenance windows. Binaries for several architectures make a multi-platform im
 layout and a Docker archive, so `ctr images import`, `podman load` and `docker load` all accept it. The same
 input always produces the same bytes.
 
+The image dohle-kafka holds the broker too, and adds the programs and scripts that kafka_layout.py lists.
+It takes `dohle` from the directory of the broker.
+
   packaging/image.py --program dohle-broker --binary build/bin/dohle-broker --output dohle-broker.tar
 """
 
@@ -21,6 +24,7 @@ import re
 import tarfile
 
 import architectures
+import kafka_layout
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
 USER = 65532  # Distroless images use this ID for their unprivileged user. The operator expects it.
@@ -32,6 +36,8 @@ MANIFEST = "application/vnd.oci.image.manifest.v1+json"
 CERTIFICATES = pathlib.Path("/etc/ssl/certs/ca-certificates.crt")
 DEBIAN_VERSION = pathlib.Path("/etc/debian_version")
 OS_RELEASE = pathlib.Path("/etc/os-release")
+# The broker reads the files in this directory. broker/container/adapter.h describes them.
+DESCRIPTION = "/usr/share/dohle-image"
 TIME_ZONES = pathlib.Path("/usr/share/zoneinfo")
 
 
@@ -50,10 +56,12 @@ class Program:
     # Maps paths in the image to files in the repository.
     files: dict = dataclasses.field(default_factory=dict)
     time_zones: bool = False  # If true, the image contains the time zone database.
+    user: int = USER
+    replaces_kafka: bool = False  # If true, `arguments` is the whole command, and there is no entry point.
 
     @property
     def path(self):
-        return f"/{self.name}"
+        return "/dohle-broker" if self.replaces_kafka else f"/{self.name}"
 
 
 PROGRAMS = {
@@ -65,14 +73,24 @@ PROGRAMS = {
             (9092, 9404),
             ("/etc/dohle/server.properties",),
             "/var/lib/dohle",
-            {"/etc/dohle/server.properties": "packaging/server.properties"},
+            {
+                f"{top}/server.properties": "packaging/server.properties"
+                for top in ("/etc/dohle", DESCRIPTION)
+            },
+        ),
+        # This image declares no volume, which would hide a user's volume at a parent directory.
+        Program(
+            "dohle-kafka",
+            60 * 10**6,
+            (9092,),
+            (kafka_layout.COMMAND,),
+            files={f"{DESCRIPTION}/server.properties": "packaging/dohle-kafka/server.properties"},
+            user=kafka_layout.USER,
+            replaces_kafka=True,
         ),
         Program("dohle-operator", 60 * 10**6, (9404,), time_zones=True),
     ]
 }
-
-PASSWD = f"root:x:0:0:root:/:/sbin/nologin\nnonroot:x:{USER}:{USER}:nonroot:/:/sbin/nologin\n"
-GROUP = f"root:x:0:\nnonroot:x:{USER}:\n"
 
 
 def version():
@@ -112,9 +130,13 @@ def time_zones():
 def root_file_system(program, binary):
     """Returns the files of the program's image in the form that make_tar() takes."""
     architecture = architectures.of(binary)
+    name, login = (
+        ("appuser", "/home/appuser:/bin/bash") if program.replaces_kafka else ("nonroot", "/:/sbin/nologin")
+    )
+    users = f"root:x:0:0:root:/:/sbin/nologin\n{name}:x:{program.user}:{program.user}:{name}:{login}\n"
     files = {
-        "/etc/passwd": (0o644, 0, PASSWD.encode()),
-        "/etc/group": (0o644, 0, GROUP.encode()),
+        "/etc/passwd": (0o644, 0, users.encode()),
+        "/etc/group": (0o644, 0, f"root:x:0:\n{name}:x:{program.user}:\n".encode()),
         "/etc/nsswitch.conf": (0o644, 0, b"hosts: files dns\n"),
         "/usr/share/doc/dohle/LICENSE": (0o644, 0, (ROOT / "LICENSE").read_bytes()),
         program.path: (0o755, 0, architecture.stripped(binary)),
@@ -126,6 +148,10 @@ def root_file_system(program, binary):
     for path, file in program.files.items():
         files[path] = (0o644, 0, (ROOT / file).read_bytes())
     found = architecture.libraries(binary)
+    if program.replaces_kafka:
+        files |= kafka_layout.files(binary)
+        for path, file in kafka_layout.programs(binary).items():
+            found |= {path: file, **architecture.libraries(file)}
     if provider := legacy_provider(found):
         found[f"/{provider.relative_to(architecture.root)}"] = provider
     for path, file in found.items():
@@ -147,7 +173,15 @@ def root_file_system(program, binary):
     for package, record in records.items():
         if record:
             files[f"/var/lib/dpkg/status.d/{package}"] = (0o644, 0, record.encode())
+    if f"{DESCRIPTION}/server.properties" in files:
+        directories = sorted(path for path, entry in with_parents(files).items() if entry[2] is None)
+        files[f"{DESCRIPTION}/directories"] = (0o644, 0, "\n".join(directories).encode())
     return files
+
+
+def with_parents(files):
+    parents = {str(parent) for path in files for parent in pathlib.PurePath(path).parents if parent.name}
+    return {**dict.fromkeys(parents, (0o755, 0, None)), **files}
 
 
 def add(tar, name, mode, owner, content):
@@ -170,11 +204,9 @@ def make_tar(files):
     `files` maps each path to (mode, owner, content). The content is None for a directory, and a path for a
     link.
     """
-    parents = {str(parent) for path in files for parent in pathlib.PurePath(path).parents if parent.name}
-    files = {**dict.fromkeys(parents, (0o755, 0, None)), **files}
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w", format=tarfile.USTAR_FORMAT) as tar:
-        for name, (mode, owner, content) in sorted(files.items()):
+        for name, (mode, owner, content) in sorted(with_parents(files).items()):
             add(tar, name.lstrip("/"), mode, owner, content)
     return out.getvalue()
 
@@ -194,11 +226,11 @@ def settings(program):
         "org.opencontainers.image.licenses": "Apache-2.0",
     }
     return {
-        "User": f"{USER}:{USER}",
+        "User": f"{program.user}:{program.user}",
         "WorkingDir": program.data,
-        "Env": ["PATH=/"],
+        "Env": [f"PATH={kafka_layout.PATH if program.replaces_kafka else '/'}"],
         "Labels": labels,
-        "Entrypoint": [program.path],
+        "Entrypoint": [] if program.replaces_kafka else [program.path],
         "Cmd": list(program.arguments),
         "StopSignal": "SIGTERM",
         "ExposedPorts": {f"{port}/tcp": {} for port in program.ports},

@@ -142,7 +142,7 @@ if __name__ == "__main__":
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--program", choices=sorted(image.PROGRAMS), default=program.name)
+    parser.add_argument("--program", choices=["dohle-broker", "dohle-operator"], default=program.name)
     parser.add_argument("--binary")
     options, rest = parser.parse_known_args()
     program = image.PROGRAMS[options.program]

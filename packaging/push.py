@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Publishes the two images and the Helm charts to a registry, and prints the command that installs the
+"""Publishes the images and the Helm charts to a registry, and prints the command that installs the
 operator.
 
 `make push` runs this script. Log in to the registry first. docs/installation.md describes the procedure.

@@ -41,10 +41,11 @@ def location(architecture):
 
 
 def required_packages():
-    """Returns the libraries of the build, and the C++ library that Clang uses on this machine."""
+    """Returns the libraries of the build, Clang's C++ library, and the utilities of dohle-kafka."""
     compiler_dependencies = output("dpkg-query", "--show", "--showformat=${Depends}", "clang-19")
     libraries = re.findall(r"^build +(\S+-dev) ", DEPENDENCIES.read_text(), re.MULTILINE)
-    return ["libc6-dev", *re.findall(r"libstdc\+\+-\d+-dev", compiler_dependencies), *libraries]
+    utilities = re.findall(r"^image +(\S+) ", DEPENDENCIES.read_text(), re.MULTILINE)
+    return ["libc6-dev", *re.findall(r"libstdc\+\+-\d+-dev", compiler_dependencies), *libraries, *utilities]
 
 
 def download(packages, architecture, directory):

@@ -112,6 +112,8 @@ def dependency_groups(scenarios):
             groups.add("e2e")
         elif not {"quick", "ci"}.intersection(markers):
             groups.add("test-all")
+        if test_id.startswith("containers/"):
+            groups.update(["image", "podman"])
         if test_id.startswith("install/"):
             groups.add("package")
         if "chaos" in test_id.partition("::")[0] or test_id.startswith("soak/"):
