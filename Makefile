@@ -4,7 +4,7 @@ SHELL := /bin/bash
 # The targets share one build directory, and the suites must not compete for the processor.
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
-.PHONY: test test-all unit unit-all conformance robustness local cli-tests interop chaos soak e2e install-tests arm64 sanitizers fuzz sim bench
+.PHONY: test test-all unit unit-all conformance robustness local cli-tests interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench
 .PHONY: format format-check compile-commands self-contained tidy
 .PHONY: docs screenshots
 
@@ -107,7 +107,7 @@ clean:  ## Removes the build directories, but no data
 test: unit  ## Runs the unit tests, the simulations and the main scenarios with real brokers and clients
 	@DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-1} tests/run --no-build -- -m quick -n $(SCENARIO_JOBS) -q
 
-SUITES ?= unit-all sim conformance robustness local cli-tests interop chaos e2e install-tests arm64 self-contained sanitizers fuzz
+SUITES ?= unit-all sim conformance robustness local cli-tests interop chaos containers e2e install-tests arm64 self-contained sanitizers fuzz
 test-all:  ## Runs the SUITES that have not passed on this commit, and prints all results (ARGS=--help); needs root
 	@tests/run_suites $(ARGS) $(SUITES)
 

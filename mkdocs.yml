@@ -33,6 +33,7 @@ nav:
   - How-to guides:
       - Build applications:
           - how-to/write-clients.md
+          - how-to/integration-tests.md
           - how-to/consumer-protocol.md
           - how-to/manage-groups.md
           - how-to/transactions.md
@@ -119,6 +120,7 @@ nav:
       - runbooks/DohleVolumeFullSoon.md
   - Reference:
       - reference/compatibility.md
+      - reference/container-images.md
       - crd-reference.md
       - reference/conditions.md
       - reference/kubernetes-objects.md

@@ -12,6 +12,7 @@ from install.system import TIMEOUT_S
 
 VERSION = re.search(r"project\(dohle VERSION (\S+)", (packages.ROOT / "CMakeLists.txt").read_text()).group(1)
 IMAGES = ["dohle-broker", "dohle-operator"]
+ALL_IMAGES = [*IMAGES, "dohle-kafka"]
 PROGRAMS = [*IMAGES, "kubectl-dohle"]
 
 
@@ -75,13 +76,13 @@ class Image:
                 )
 
     def version(self):
-        """Runs the entry point with --version as the image's user."""
+        """Runs the entry point, or else Kafka's start script, with --version as the image's user."""
         return run(
             [
                 "chroot",
                 f"--userspec={self.config['User']}",
                 self.root,
-                *self.config["Entrypoint"],
+                *(self.config.get("Entrypoint") or ["/opt/kafka/bin/kafka-server-start.sh"]),
                 "--version",
             ]
         )[1].strip()

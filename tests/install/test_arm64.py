@@ -70,6 +70,11 @@ class TestImages:
         (openssl,) = image.root.glob("var/lib/dpkg/status.d/libssl3*")
         assert "\nArchitecture: arm64\n" in openssl.read_text()
 
+    def test_variant_has_utilities_for_its_platform(self, pull, qemu):
+        root = pull("dohle-kafka", "arm64").root
+        for program in ("/bin/sh", "/bin/ls", "/opt/kafka/bin/kafka-topics.sh"):
+            run(["bwrap", "--bind", root, "/", "--ro-bind", qemu, "/qemu", "/qemu", program, "--help"])
+
     def test_broker_returns_the_produced_records(self, pull, qemu, tmp_path):
         image = pull("dohle-broker", "arm64")
         produce_and_consume([*self.container(image, qemu), *image.config["Cmd"]], tmp_path / "broker.log")

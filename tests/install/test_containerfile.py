@@ -10,7 +10,7 @@ import pytest
 
 from harness import packages
 from harness.process import die_with_parent, run
-from install.commands import IMAGES, VERSION, Image, make
+from install.commands import ALL_IMAGES, PROGRAMS, VERSION, Image, make
 from install.system import BUILD_TIMEOUT_S, host_ccache, host_release
 
 
@@ -23,7 +23,7 @@ def context_with_prebuilt_programs(directory):
         ignore=shutil.ignore_patterns(".git", "build", "build-*", "dohle-data", "dohle-local"),
     )
     (directory / "prebuilt").mkdir()
-    run(["cp", *(packages.ROOT / "build/bin" / program for program in IMAGES), directory / "prebuilt"])
+    run(["cp", *(packages.ROOT / "build/bin" / program for program in PROGRAMS), directory / "prebuilt"])
     # make prefers GNUmakefile to Makefile.
     (directory / "GNUmakefile").write_text("shipped-programs:\n\tmkdir build && mv prebuilt build/bin\n")
     return directory
@@ -44,7 +44,7 @@ def storage(tmp_path_factory):
 
 @pytest.mark.story
 class TestContainerfile:
-    def test_builds_both_images(self, new_system, storage, tmp_path):
+    def test_builds_all_images(self, new_system, storage, tmp_path):
         base = new_system(host_release() or "12", "containerfile")
         context = packages.ROOT
         if os.environ.get("DOHLE_INSTALL_PREBUILT"):
@@ -71,7 +71,7 @@ class TestContainerfile:
         buildah("add", "base", base.root, "/")
         buildah("config", "--env=CCACHE_DIR=/ccache", f"--env=PATH={base.environment['PATH']}", "base")
         buildah("commit", "--rm", "base", "localhost/base")
-        for program in IMAGES:
+        for program in ALL_IMAGES:
             buildah(
                 "build",
                 "--layers",
@@ -93,12 +93,12 @@ class TestContainerfile:
 
     def test_they_match_the_images_of_make_image(self, registry, tmp_path):
         make("image")
-        for program in IMAGES:
+        for program in ALL_IMAGES:
             actual = Image(f"docker://{registry}/{program}:{VERSION}", tmp_path / program / "actual")
             expected = Image(
                 f"oci-archive:{packages.ROOT}/build/image/{program}.tar", tmp_path / program / "expected"
             )
-            assert actual.version() == f"{program} {VERSION}"
+            assert actual.version() == f"{program.replace('kafka', 'broker')} {VERSION}"
             for setting in [
                 "User",
                 "Entrypoint",

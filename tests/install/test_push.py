@@ -9,7 +9,7 @@ import pytest
 from harness import packages
 from harness.broker import free_port
 from harness.process import run
-from install.commands import IMAGES, VERSION, Image, make
+from install.commands import ALL_IMAGES, IMAGES, VERSION, Image, make
 
 
 @pytest.mark.parametrize(
@@ -52,12 +52,12 @@ class TestPublished:
         """Publishes everything and returns the words of the printed command."""
         return shlex.split(make("push", f"REGISTRY={registry}/team", "PLAIN_HTTP=1")[1].splitlines()[-1])
 
-    @pytest.mark.parametrize("program", IMAGES)
+    @pytest.mark.parametrize("program", ALL_IMAGES)
     def test_image_can_be_pulled_and_run(self, command, registry, tmp_path, program):
         pulled = Image(f"docker://{registry}/team/{program}:{VERSION}", tmp_path / "pulled")
         built = Image(f"oci-archive:{packages.ROOT}/build/image/{program}.tar", tmp_path / "built")
         assert (pulled.config, pulled.files) == (built.config, built.files)
-        assert pulled.version() == f"{program} {VERSION}"
+        assert pulled.version() == f"{program.replace('kafka', 'broker')} {VERSION}"
 
     def test_printed_command_uses_the_published_images(self, command, registry, helm):
         assert command[:2] == ["helm", "install"]
