@@ -12,6 +12,7 @@ set(parts
   log
   plugin
   security
+  topic
   transaction
 )
 foreach(part IN LISTS parts)

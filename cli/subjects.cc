@@ -9,12 +9,14 @@
 #include "cli/security/acl_commands.h"
 #include "cli/security/quota_commands.h"
 #include "cli/security/user_commands.h"
+#include "cli/topic/topic_commands.h"
 #include "cli/transaction/transaction_commands.h"
 
 namespace dohle::cli {
 
 std::vector<Subject> AllSubjects() {
   std::vector<Subject> subjects;
+  subjects.push_back(TopicCommands());
   subjects.push_back(GroupCommands());
   subjects.push_back(ClusterCommands());
   subjects.push_back(AclCommands());

@@ -1,0 +1,11 @@
+# This code runs for every record, so it is optimised for speed.
+dohle_library(cli_topic_records PROFILE common
+  SRCS input_record.cc record_format.cc record_printer.cc
+  DEPS cli_core kafka PkgConfig::JANSSON)
+
+dohle_library(cli_topic PROFILE compact
+  SRCS topic_changes.cc topic_client.cc topic_commands.cc topic_consumer.cc topic_producer.cc topic_reports.cc
+  DEPS cli_configs cli_core cli_topic_records)
+
+set(DOHLE_PROFILE common)
+dohle_test(cli_topic_test SRCS records_test.cc DEPS cli_topic_records)

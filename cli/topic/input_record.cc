@@ -1,0 +1,94 @@
+#include "cli/topic/input_record.h"
+
+#include <jansson.h>
+
+#include <memory>
+
+#include "absl/strings/escaping.h"
+
+namespace dohle::cli {
+namespace {
+
+// Reads the field `name` or its variant in Base64. `bytes` stays empty if the field is null or absent.
+Status ReadJsonBytes(const json_t* object, const std::string& name, std::optional<std::string>& bytes) {
+  const json_t* plain = json_object_get(object, name.c_str());
+  if (const json_t* encoded = json_object_get(object, (name + "_base64").c_str())) {
+    if (plain != nullptr)
+      return MakeStatus(StatusCode::kInvalidArgument, "it has both {0} and {0}_base64", name);
+    if (!json_is_string(encoded) ||
+        !absl::Base64Unescape({json_string_value(encoded), json_string_length(encoded)}, &bytes.emplace()))
+      return MakeStatus(StatusCode::kInvalidArgument, "the field {}_base64 must be a string in Base64", name);
+  } else if (json_is_string(plain)) {
+    bytes.emplace(json_string_value(plain), json_string_length(plain));
+  } else if (plain != nullptr && !json_is_null(plain)) {
+    return MakeStatus(StatusCode::kInvalidArgument, "the field {} must be a string or null", name);
+  }
+  return OkStatus();
+}
+
+std::optional<int64_t> JsonInteger(const json_t* object, const char* name) {
+  const json_t* field = json_object_get(object, name);
+  return json_is_integer(field) ? std::optional<int64_t>(json_integer_value(field)) : std::nullopt;
+}
+
+uint32_t LittleEndianWord(std::string_view bytes) {
+  uint32_t word = 0;
+  for (size_t i = 0; i < bytes.size(); ++i) word |= uint32_t{static_cast<uint8_t>(bytes[i])} << (8 * i);
+  return word;
+}
+
+}  // namespace
+
+StatusOr<InputRecord> ParseTextRecord(std::string_view line, std::string_view key_separator) {
+  InputRecord record;
+  if (!key_separator.empty()) {
+    const size_t at = line.find(key_separator);
+    if (at == std::string_view::npos)
+      return MakeStatus(StatusCode::kInvalidArgument, "it lacks the key separator '{}'", key_separator);
+    record.key.emplace(line.substr(0, at));
+    line.remove_prefix(at + key_separator.size());
+  }
+  record.value.emplace(line);
+  return record;
+}
+
+StatusOr<InputRecord> ParseJsonRecord(std::string_view line) {
+  json_error_t error;
+  const std::unique_ptr<json_t, void (*)(json_t*)> json(
+      json_loadb(line.data(), line.size(), JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error), json_decref);
+  if (json == nullptr)
+    return MakeStatus(StatusCode::kInvalidArgument, "it is not a JSON object ({})", error.text);
+  InputRecord record;
+  DOHLE_RETURN_IF_ERROR(ReadJsonBytes(json.get(), "key", record.key));
+  DOHLE_RETURN_IF_ERROR(ReadJsonBytes(json.get(), "value", record.value));
+  if (!record.value && json_object_get(json.get(), "value") == nullptr)
+    return absl::InvalidArgumentError("it needs the field value or value_base64");
+  const json_t* headers = json_object_get(json.get(), "headers");
+  if (headers != nullptr && !json_is_array(headers))
+    return absl::InvalidArgumentError("the field headers must be an array");
+  for (size_t i = 0; i < json_array_size(headers); ++i) {
+    std::optional<std::string> key, value;
+    DOHLE_RETURN_IF_ERROR(ReadJsonBytes(json_array_get(headers, i), "key", key));
+    DOHLE_RETURN_IF_ERROR(ReadJsonBytes(json_array_get(headers, i), "value", value));
+    if (!key) return absl::InvalidArgumentError("each header must be an object with a key");
+    record.headers.push_back({*std::move(key), std::move(value)});
+  }
+  record.timestamp_ms = JsonInteger(json.get(), "timestamp");
+  record.partition = JsonInteger(json.get(), "partition");
+  return record;
+}
+
+int32_t PartitionOfKey(std::string_view key, int32_t partitions) {
+  // This is the 32-bit MurmurHash2 with Kafka's seed.
+  constexpr uint32_t kSeed = 0x9747b28c, kMultiplier = 0x5bd1e995;
+  uint32_t hash = kSeed ^ static_cast<uint32_t>(key.size());
+  for (; key.size() >= 4; key.remove_prefix(4)) {
+    const uint32_t word = LittleEndianWord(key.substr(0, 4)) * kMultiplier;
+    hash = (hash * kMultiplier) ^ ((word ^ (word >> 24)) * kMultiplier);
+  }
+  if (!key.empty()) hash = (hash ^ LittleEndianWord(key)) * kMultiplier;
+  hash = (hash ^ (hash >> 13)) * kMultiplier;
+  return static_cast<int32_t>((hash ^ (hash >> 15)) & INT32_MAX) % partitions;
+}
+
+}  // namespace dohle::cli

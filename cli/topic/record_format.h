@@ -1,0 +1,41 @@
+// RecordFormat converts a record to the text that `topic consume` prints. It is an immutable value.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/base/status.h"
+#include "lib/kafka/record.h"
+
+namespace dohle::cli {
+
+class RecordFormat {
+ public:
+  // Parses a format with kcat's placeholders, which `topic consume --help` lists. With `for_terminal`, the
+  // control characters and the invalid UTF-8 of a record appear as \xNN, except for tabs and line feeds.
+  // Returns kInvalidArgument for an unknown placeholder or escape sequence.
+  static StatusOr<RecordFormat> Parse(std::string_view format, bool for_terminal);
+  // Returns the format that prints one JSON object on each line. A key or a value that is not valid UTF-8
+  // becomes the field "key_base64" or "value_base64". ParseJsonRecord() reads such lines.
+  static RecordFormat JsonLines();
+
+  // Appends the text for `record` to `out`.
+  void Append(std::string_view topic, int32_t partition, const kafka::Record& record, std::string& out) const;
+
+ private:
+  struct Piece {
+    std::string literal;
+    char placeholder = 0;  // The letter of the placeholder that follows the literal, or 0.
+  };
+
+  void AppendBytes(std::string_view bytes, std::string& out) const;
+  void AppendHeaders(const kafka::EncodedHeaders& headers, std::string& out) const;
+
+  std::vector<Piece> pieces_;
+  bool for_terminal_ = false;
+  bool json_ = false;
+};
+
+}  // namespace dohle::cli

@@ -1,0 +1,52 @@
+// RecordPrinter prints the records of Fetch responses that an application would see. It verifies each batch,
+// and skips control batches and aborted transactions (KIP-98). The class is not thread-safe.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cli/topic/record_format.h"
+#include "lib/kafka/messages/fetch_response.h"
+
+namespace dohle::cli {
+
+// The part of a partition that remains to be printed.
+struct UnreadRange {
+  int64_t next = 0;
+  int64_t end = INT64_MAX;  // The record at this offset is not printed.
+};
+
+class RecordPrinter {
+ public:
+  // The printer passes the text of at most `max_records` records to `write`, in pieces of about 64 KiB.
+  RecordPrinter(std::string topic, RecordFormat format, int64_t max_records,
+                std::function<Status(std::string_view)> write)
+      : topic_(std::move(topic)),
+        format_(std::move(format)),
+        write_(std::move(write)),
+        remaining_(max_records) {}
+
+  // Prints the records of `data` that lie in `range`, and advances `range.next`. An incomplete last batch is
+  // ignored. Returns the error of `write`, or kDataLoss after printing the records before a damaged batch.
+  Status Print(const kafka::FetchResponse::PartitionData& data, UnreadRange& range);
+
+  // Returns how many more records may be printed.
+  int64_t remaining() const { return remaining_; }
+
+ private:
+  Status PrintBatches(const kafka::FetchResponse::PartitionData& data, UnreadRange& range);
+  Status PrintBatch(int32_t partition, const kafka::RecordBatchView& batch, UnreadRange& range);
+  Status Flush();
+
+  std::string topic_;
+  RecordFormat format_;
+  std::function<Status(std::string_view)> write_;
+  int64_t remaining_;
+  std::string buffer_;
+  Status write_status_;
+};
+
+}  // namespace dohle::cli

@@ -1,0 +1,352 @@
+#include "cli/topic/topic_consumer.h"
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/numbers.h"
+#include "cli/topic/record_printer.h"
+#include "cli/topic/topic_client.h"
+#include "lib/env/auto_reset_event.h"
+#include "lib/env/running_tasks.h"
+#include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/messages/fetch_request.h"
+
+namespace dohle::cli {
+namespace {
+
+using kafka::client::ClusterClient;
+using kafka::client::Route;
+using kafka::client::StatusFromKafka;
+
+// Runs Fetch requests on the client's executor while the main thread prints. An idle or frozen broker therefore
+// does not delay the records of the others. Only the main thread calls the public methods.
+class BackgroundFetches {
+ public:
+  struct Result {
+    NodeId broker;
+    StatusOr<kafka::client::DecodedResponse<kafka::FetchResponse>> response;
+  };
+
+  BackgroundFetches(Session& session, ClusterClient& client) : session_(session), client_(client) {}
+  ~BackgroundFetches() { session_.Wait(Cancel()); }
+
+  bool InProgress(NodeId broker) const { return busy_.contains(broker); }
+
+  void Start(NodeId broker, kafka::FetchRequest request) {
+    busy_.insert(broker);
+    env::Spawn(*session_.env().executors[0], Fetch(broker, std::move(request), running_.Take()));
+  }
+
+  // Returns the oldest result, or nothing after at most `max_wait`.
+  std::optional<Result> Next(absl::Duration max_wait) {
+    std::optional<Result> result;
+    session_.Wait(Take(max_wait, result));
+    if (result) busy_.erase(result->broker);
+    return result;
+  }
+
+ private:
+  env::Task<void> Fetch(NodeId broker, kafka::FetchRequest request, env::RunningTasks::Hold) {
+    auto call = client_.Call<kafka::FetchResponse>(Route::Broker(broker), std::move(request), {12, 16});
+    auto response = co_await std::move(call);
+    results_.push_back({broker, std::move(response)});
+    arrived_.Notify();
+  }
+
+  env::Task<void> Take(absl::Duration max_wait, std::optional<Result>& result) {
+    if (results_.empty()) co_await arrived_.WaitFor(max_wait);
+    if (results_.empty()) co_return;
+    result = std::move(results_.front());
+    results_.erase(results_.begin());
+  }
+
+  env::Task<void> Cancel() {
+    client_.Close();
+    co_await running_.WaitUntilIdle();
+  }
+
+  Session& session_;
+  ClusterClient& client_;
+  std::set<NodeId> busy_;        // Only the main thread uses it.
+  std::vector<Result> results_;  // Only the executor uses it.
+  env::AutoResetEvent arrived_;
+  env::RunningTasks running_;
+};
+
+struct ConsumeOptions {
+  // At most one of these three is set. Without any, each partition is read from its start.
+  std::optional<int64_t> offset;
+  std::optional<int64_t> before_end;
+  std::optional<int64_t> time_ms;
+  bool follow = false;
+  bool all_partitions = false;
+  bool read_committed = false;
+  absl::Duration idle_timeout;
+};
+
+class TopicConsumer {
+ public:
+  TopicConsumer(Session& session, ClusterClient& client, TopicClient& topic, RecordPrinter& printer,
+                const ConsumeOptions& options)
+      : session_(session), topic_(topic), printer_(printer), options_(options), fetches_(session, client) {}
+
+  Status Run(const std::vector<int32_t>& partitions) {
+    DOHLE_RETURN_IF_ERROR(Seek(partitions));
+    refreshed_at_ = printed_at_ = Now();
+    while (!cursors_.empty() && printer_.remaining() > 0 && !IsIdle()) {
+      DOHLE_RETURN_IF_ERROR(StartFetches());
+      const std::optional<BackgroundFetches::Result> result = fetches_.Next(kRetryDelay);
+      if (result) DOHLE_RETURN_IF_ERROR(Process(*result));
+      DOHLE_RETURN_IF_ERROR(RefreshIfDue(result && result->response.ok() ? result->broker : kNoNode));
+    }
+    return OkStatus();
+  }
+
+ private:
+  static constexpr int32_t kPartitionBytes = 1 << 20, kResponseBytes = 4 << 20;
+  static constexpr absl::Duration kLongPoll = absl::Milliseconds(500);
+  static constexpr absl::Duration kRetryDelay = absl::Milliseconds(100);
+  static constexpr absl::Duration kRefreshInterval = absl::Seconds(2);
+
+  struct Cursor {
+    UnreadRange range;
+    NodeId fetching_from = kNoNode;  // The late response of any other broker is ignored.
+    bool caught_up = false;
+    env::MonotonicTime advanced_at;
+    env::MonotonicTime retry_at;
+    env::MonotonicTime give_up_at = env::MonotonicTime::Max();
+  };
+
+  env::MonotonicTime Now() const { return session_.env().clock.Now(); }
+
+  Status Seek(const std::vector<int32_t>& partitions) {
+    OffsetByPartition starts, ends;
+    DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, TopicClient::kStart, starts));
+    DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, TopicClient::kEnd, ends, options_.read_committed));
+    if (options_.time_ms) {
+      starts = ends;
+      DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, std::max<int64_t>(*options_.time_ms, 0), starts));
+    }
+    for (const int32_t partition : partitions) {
+      const int64_t end = ends[partition];
+      if (options_.offset > end) return OffsetBeyondEnd(topic_.name(), partition, *options_.offset, end);
+      int64_t next = options_.offset.value_or(starts[partition]);
+      if (options_.before_end) next = std::max(next, end - *options_.before_end);
+      if (options_.follow || next < end)
+        cursors_[partition].range = {next, options_.follow ? INT64_MAX : end};
+    }
+    return OkStatus();
+  }
+
+  // A partition that cannot be read may have more records, so it does not count as idle.
+  bool IsIdle() const {
+    return Now() - printed_at_ >= options_.idle_timeout &&
+           std::all_of(cursors_.begin(), cursors_.end(),
+                       [](const auto& entry) { return entry.second.caught_up; });
+  }
+
+  Status StartFetches() {
+    // A broker fills its response in the order of the request, so the partition that has waited longest is first.
+    std::map<NodeId, std::multimap<env::MonotonicTime, int32_t>> by_leader;
+    const env::MonotonicTime now = Now();
+    for (const auto& [partition, cursor] : cursors_) {
+      const NodeId leader = topic_.leader(partition).id;
+      if (now < cursor.retry_at || fetches_.InProgress(leader)) continue;
+      if (leader == kNoNode) {
+        DOHLE_RETURN_IF_ERROR(RetryLater(partition, absl::UnavailableError("the partition has no leader")));
+      } else {
+        by_leader[leader].emplace(cursor.advanced_at, partition);
+      }
+    }
+    const absl::Duration wait = std::min({kLongPoll, session_.options().timeout / 2, options_.idle_timeout});
+    for (const auto& [leader, partitions] : by_leader) {
+      kafka::FetchRequest request{.max_wait_ms = static_cast<int32_t>(absl::ToInt64Milliseconds(wait)),
+                                  .min_bytes = 1,
+                                  .max_bytes = kResponseBytes,
+                                  .isolation_level = options_.read_committed};
+      request.topics.push_back({topic_.name(), topic_.id()});
+      for (const auto& [advanced_at, partition] : partitions) {
+        cursors_[partition].fetching_from = leader;
+        request.topics[0].partitions.push_back({.partition = partition,
+                                                .current_leader_epoch = topic_.leader(partition).epoch,
+                                                .fetch_offset = cursors_[partition].range.next,
+                                                .partition_max_bytes = kPartitionBytes});
+      }
+      fetches_.Start(leader, std::move(request));
+    }
+    return OkStatus();
+  }
+
+  Status Process(const BackgroundFetches::Result& result) {
+    const Status status = result.response.ok() ? StatusFromKafka(result.response->message.error_code)
+                                               : result.response.status();
+    if (!status.ok()) {
+      for (const auto& [partition, cursor] : cursors_) {
+        if (cursor.fetching_from == result.broker) DOHLE_RETURN_IF_ERROR(RetryLater(partition, status));
+      }
+      return OkStatus();
+    }
+    for (const auto& topic : result.response->message.responses) {
+      bool limited = result.response->message.throttle_time_ms > 0;
+      for (const auto& data : topic.partitions) limited |= data.records && !data.records->empty();
+      for (const auto& data : topic.partitions) {
+        const auto found = cursors_.find(data.partition_index);
+        if (found == cursors_.end() || found->second.fetching_from != result.broker) continue;
+        DOHLE_RETURN_IF_ERROR(ProcessPartition(data, limited, found->second));
+        if (printer_.remaining() == 0) return OkStatus();
+        if (found->second.range.next >= found->second.range.end) cursors_.erase(found);
+      }
+    }
+    return OkStatus();
+  }
+
+  // `limited` is true if a quota or the size of the response can explain why the partition got no records.
+  Status ProcessPartition(const kafka::FetchResponse::PartitionData& data, bool limited, Cursor& cursor) {
+    const int32_t partition = data.partition_index;
+    if (data.error_code == ToCode(kafka::ErrorCode::kOffsetOutOfRange))
+      return SkipDeleted(partition, cursor.range);
+    if (data.error_code != 0) return RetryLater(partition, StatusFromKafka(data.error_code));
+    const int64_t position = cursor.range.next, remaining = printer_.remaining();
+    DOHLE_RETURN_IF_ERROR(printer_.Print(data, cursor.range));
+    if (cursor.range.next > position) cursor.advanced_at = Now();
+    if (printer_.remaining() < remaining) printed_at_ = Now();
+    const int64_t end = options_.read_committed ? data.last_stable_offset : data.high_watermark;
+    cursor.caught_up = options_.follow && cursor.range.next >= end;
+    if (!cursor.caught_up && !limited)
+      return RetryLater(partition, absl::UnavailableError("the leader returns no records"));
+    cursor.give_up_at = env::MonotonicTime::Max();
+    return OkStatus();
+  }
+
+  Status SkipDeleted(int32_t partition, UnreadRange& range) {
+    OffsetByPartition starts;
+    DOHLE_RETURN_IF_ERROR(topic_.FindOffsets({partition}, TopicClient::kStart, starts));
+    if (starts[partition] <= range.next)
+      return RetryLater(
+          partition, absl::DataLossError("the log was truncated, for example by an unclean leader election"));
+    session_.Note(fmt::format("Skipping the offsets {} to {} of partition {}, which have been deleted.",
+                              range.next, starts[partition] - 1, partition));
+    range.next = starts[partition];
+    return OkStatus();
+  }
+
+  // Schedules another fetch, or returns an error if `error` is permanent or has lasted too long.
+  Status RetryLater(int32_t partition, const Status& error) {
+    Cursor& cursor = cursors_[partition];
+    if (!IsTransientTopicError(error) || Now() >= cursor.give_up_at) {
+      return TopicFailure(session_,
+                          fmt::format("read offset {} in partition {} of", cursor.range.next, partition),
+                          topic_.name(), error);
+    }
+    cursor.caught_up = false;
+    cursor.retry_at = Now() + kRetryDelay;
+    cursor.give_up_at = std::min(cursor.give_up_at, Now() + session_.options().timeout);
+    leaders_are_stale_ = true;
+    return OkStatus();
+  }
+
+  // Prefers the broker that has just responded, because it is alive and no long poll occupies its connection.
+  Status RefreshIfDue(NodeId responder) {
+    if (!leaders_are_stale_ && responder == kNoNode) return OkStatus();
+    if (Now() - refreshed_at_ >= (leaders_are_stale_ ? kRetryDelay : kRefreshInterval)) {
+      const Status status = topic_.Refresh(responder == kNoNode ? Route::Any() : Route::Broker(responder));
+      if (!IsTransientTopicError(status))
+        DOHLE_RETURN_IF_ERROR(TopicFailure(session_, "read", topic_.name(), status));
+      refreshed_at_ = Now();
+      leaders_are_stale_ = false;
+    }
+    if (options_.follow && options_.all_partitions) {
+      for (auto added = static_cast<int32_t>(cursors_.size()); added < topic_.partition_count(); ++added)
+        cursors_[added] = {};
+    }
+    return OkStatus();
+  }
+
+  Session& session_;
+  TopicClient& topic_;
+  RecordPrinter& printer_;
+  const ConsumeOptions options_;
+  BackgroundFetches fetches_;
+  std::map<int32_t, Cursor> cursors_;  // A partition is removed when its range has been printed.
+  env::MonotonicTime printed_at_;
+  env::MonotonicTime refreshed_at_;
+  bool leaders_are_stale_ = false;
+};
+
+StatusOr<ConsumeOptions> ParseConsumeOptions(const Invocation& invocation, int64_t now_ms) {
+  ConsumeOptions options{.follow = invocation.Has("--follow") || invocation.Has("--idle-timeout"),
+                         .all_partitions = !invocation.Has("--partition"),
+                         .read_committed = invocation.Has("--read-committed")};
+  DOHLE_ASSIGN_OR_RETURN(options.idle_timeout,
+                         invocation.Duration("--idle-timeout", absl::InfiniteDuration()));
+  if (invocation.Has("--time")) {
+    if (invocation.Has("--offset"))
+      return absl::InvalidArgumentError("Pass only one of --offset and --time.");
+    DOHLE_ASSIGN_OR_RETURN(options.time_ms, invocation.TimeMs("--time", now_ms));
+  }
+  const std::string offset = invocation.Value("--offset", "start");
+  if (offset == "start") return options;
+  int64_t number = 0;
+  if (offset != "end" && (!absl::SimpleAtoi(offset, &number) || number == INT64_MIN))
+    return MakeStatus(StatusCode::kInvalidArgument,
+                      "--offset must be start, end or a number, but it is '{}'.", offset);
+  if (offset == "end" || offset.find('-') != std::string::npos) {
+    options.before_end = -number;
+  } else {
+    options.offset = number;
+  }
+  return options;
+}
+
+Status RunTopicConsume(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const ConsumeOptions options,
+                         ParseConsumeOptions(invocation, session.env().clock.WallTimeMs()));
+  DOHLE_ASSIGN_OR_RETURN(const int64_t count, invocation.Integer("--count", INT64_MAX, 0, INT64_MAX));
+  Terminal& terminal = session.terminal();
+  RecordFormat format = RecordFormat::JsonLines();
+  if (!session.options().json) {
+    DOHLE_ASSIGN_OR_RETURN(
+        format, RecordFormat::Parse(invocation.Value("--format", "%s\n"), terminal.OutputSize().has_value()));
+  } else if (invocation.Has("--format")) {
+    return absl::InvalidArgumentError("Pass only one of --format and -o json.");
+  }
+  DOHLE_ASSIGN_OR_RETURN(auto* client, session.Connect());
+  TopicClient topic(session, invocation.arguments[0]);
+  DOHLE_RETURN_IF_ERROR(topic.Open());
+  DOHLE_ASSIGN_OR_RETURN(const std::vector<int32_t> partitions, topic.Select(invocation));
+  RecordPrinter printer(topic.name(), std::move(format), count,
+                        [&](std::string_view text) { return terminal.Write(text); });
+  return TopicConsumer(session, *client, topic, printer, options).Run(partitions);
+}
+
+}  // namespace
+
+CommandSpec TopicConsumeCommand() {
+  return {"consume",
+          "TOPIC",
+          "Prints the records of a topic.",
+          RunTopicConsume,
+          {{"-p,--partition", "IDS", "Reads only these partitions, such as 0,2. The default is all."},
+           {"--offset", "start|end|N|-N",
+            "Starts each partition here. -N is N offsets before its end. The default is start."},
+           {"--time", "TIME", "Starts at this time, such as 2026-01-31T12:00:00Z or -15m."},
+           {"--count", "N", "Stops after N records."},
+           {"-f,--follow", "", "Waits for new records instead of stopping at the current end."},
+           {"--idle-timeout", "DURATION", "Follows the topic until no record has arrived for this long."},
+           {"--format", "FORMAT", "Prints each record in this format. The default is '%s\\n'."},
+           {"--read-committed", "", "Omits aborted transactions, and does not read past an open one."}},
+          "The command joins no group and commits no offset. It keeps the order within each partition, and "
+          "fails if "
+          "a partition is unavailable for longer than --timeout.\n\n"
+          "A format may contain %s (value), %k (key), %S and %K (their sizes, or -1 for null), %h (headers), "
+          "%t (topic), "
+          "%p (partition), %o (offset), %T (Unix time in milliseconds), %% and escape sequences such as \\n "
+          "and \\t. "
+          "On a terminal, control characters and binary data appear as \\xNN. With -o json, each record is "
+          "one line, "
+          "and binary data is in the fields key_base64 and value_base64.\n\n"
+          "  dohle topic consume orders --partition 2 --offset 1500 --count 1 -o json\n"
+          "  dohle topic consume orders --offset end --follow --format '%k: %s\\n'"};
+}
+
+}  // namespace dohle::cli

@@ -1,0 +1,161 @@
+#include "cli/topic/topic_reports.h"
+
+#include <algorithm>
+
+#include "absl/strings/numbers.h"
+#include "cli/configs/settings.h"
+#include "cli/topic/topic_client.h"
+#include "lib/kafka/client/topic_admin.h"
+
+namespace dohle::cli {
+namespace {
+
+using kafka::client::TopicDescription;
+using TopicsByName = std::map<std::string, TopicDescription>;
+
+// Returns the named topics, or all topics if `names` is empty.
+StatusOr<TopicsByName> LoadTopics(Session& session, const std::vector<std::string>& names) {
+  DOHLE_ASSIGN_OR_RETURN(auto* client, session.Connect());
+  kafka::client::TopicAdmin admin(*client);
+  TopicsByName topics;
+  const auto load = [&]() -> Status {
+    if (names.empty()) {
+      DOHLE_ASSIGN_OR_RETURN(auto all, session.Wait(admin.ListTopics()));
+      for (const TopicDescription& topic : all) topics[topic.name] = topic;
+    }
+    for (const std::string& name : names) {
+      const auto found = session.Wait(admin.DescribeTopics({name}));
+      DOHLE_RETURN_IF_ERROR(TopicFailure(session, "describe", name, found[0].status()));
+      topics[name] = *found[0];
+    }
+    return OkStatus();
+  };
+  DOHLE_RETURN_IF_ERROR(session.Retry(load));
+  return topics;
+}
+
+StatusOr<size_t> MinIsrOf(Session& session, const std::string& topic) {
+  DOHLE_ASSIGN_OR_RETURN(const auto settings, ListSettings(session, {.name = topic}, /*all=*/true));
+  for (const Setting& setting : settings) {
+    size_t value = 0;
+    if (setting.name == "min.insync.replicas" && absl::SimpleAtoi(setting.value.value_or(""), &value))
+      return value;
+  }
+  return MakeStatus(StatusCode::kUnknown, "The broker reports no valid min.insync.replicas for topic {}.",
+                    topic);
+}
+
+Cell ReplicationFactorOf(const TopicDescription& topic) {
+  return topic.partitions.empty() ? Cell() : Cell(topic.partitions[0].replicas.size());
+}
+
+Status RunTopicList(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const TopicsByName topics, LoadTopics(session, {}));
+  Table table{{"topic", "partitions", "replicas"}};
+  for (const auto& [name, topic] : topics) {
+    if (!topic.internal || invocation.Has("--internal"))
+      table.rows.push_back({name, topic.partitions.size(), ReplicationFactorOf(topic)});
+  }
+  return session.Print(table);
+}
+
+// This contacts no leader, because it has to work while brokers are down.
+Status PrintImpairedPartitions(const Invocation& invocation, Session& session, const TopicsByName& topics) {
+  const bool by_min_isr = invocation.Has("--under-min-isr");
+  Table table{{"topic", "partition", "leader", "replicas", "isr"}};
+  if (by_min_isr) table.columns.push_back("min_isr");
+  for (const auto& [name, topic] : topics) {
+    size_t min_isr = 0;
+    for (const auto& partition : topic.partitions) {
+      const bool offline = partition.leader == kNoNode;
+      // The brokers limit min.insync.replicas to the number of replicas, so a full ISR always suffices.
+      if (!offline && partition.isr.size() >= partition.replicas.size()) continue;
+      if (by_min_isr && min_isr == 0) {
+        DOHLE_ASSIGN_OR_RETURN(min_isr, MinIsrOf(session, name));
+      }
+      if (!offline && !invocation.Has("--under-replicated") && partition.isr.size() >= min_isr) continue;
+      table.rows.push_back({name, partition.index, partition.leader, partition.replicas, partition.isr});
+      if (by_min_isr) table.rows.back().push_back(std::min(min_isr, partition.replicas.size()));
+    }
+  }
+  if (!table.rows.empty() || session.options().json) return session.Print(table);
+  session.Note("No partition matches.");
+  return OkStatus();
+}
+
+// Adds a row for each partition, even if the lookup of some offsets fails.
+Status AddPartitionRows(Session& session, const TopicDescription& topic, Table& table) {
+  constexpr absl::Duration kLeaderWait = absl::Seconds(2);
+  TopicClient client(session, topic.name, std::min(kLeaderWait, session.options().timeout));
+  Status status = client.Open();
+  std::vector<int32_t> online;
+  for (int32_t partition = 0; partition < client.partition_count(); ++partition) {
+    if (client.leader(partition).id != kNoNode) online.push_back(partition);
+  }
+  OffsetByPartition starts, ends;
+  status.Update(client.FindOffsets(online, TopicClient::kStart, starts));
+  std::erase_if(online, [&](int32_t partition) { return !starts.contains(partition); });
+  status.Update(client.FindOffsets(online, TopicClient::kEnd, ends));
+  for (const auto& partition : topic.partitions) {
+    const auto cell = [&](OffsetByPartition& offsets) {
+      return offsets.contains(partition.index) ? Cell(offsets[partition.index]) : Cell();
+    };
+    table.rows.push_back({topic.name, partition.index, partition.leader, partition.replicas, partition.isr,
+                          cell(starts), cell(ends)});
+  }
+  return status;
+}
+
+Status RunTopicDescribe(const Invocation& invocation, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const TopicsByName topics, LoadTopics(session, invocation.arguments));
+  if (invocation.Has("--under-replicated") || invocation.Has("--under-min-isr") ||
+      invocation.Has("--offline"))
+    return PrintImpairedPartitions(invocation, session, topics);
+  Table summary{{"topic", "id", "partitions", "replicas"}};
+  Table partitions{{"topic", "partition", "leader", "replicas", "isr", "start_offset", "end_offset"}};
+  Table configs{{"topic", "setting", "value", "source"}};
+  Status incomplete;
+  for (const auto& [name, topic] : topics) {
+    if (topic.internal && invocation.arguments.empty()) continue;
+    summary.rows.push_back({name, ToString(topic.id), topic.partitions.size(), ReplicationFactorOf(topic)});
+    const auto settings = ListSettings(session, {.name = name}, invocation.Has("--all-configs"));
+    incomplete.Update(settings.status());
+    for (const Setting& setting : settings.value_or(std::vector<Setting>())) {
+      configs.rows.push_back(
+          {name, setting.name, setting.value ? Cell(*setting.value) : Cell(), setting.source});
+    }
+    incomplete.Update(AddPartitionRows(session, topic, partitions));
+  }
+  DOHLE_RETURN_IF_ERROR(
+      session.Print(Report{{}, {{"topics", summary}, {"partitions", partitions}, {"configs", configs}}}));
+  return incomplete;
+}
+
+}  // namespace
+
+CommandSpec TopicListCommand() {
+  return {"list",
+          "",
+          "Lists the topics.",
+          RunTopicList,
+          {{"--internal", "", "Includes internal topics, such as __consumer_offsets."}}};
+}
+
+CommandSpec TopicDescribeCommand() {
+  return {
+      "describe",
+      "[TOPIC...]",
+      "Shows the partitions, offsets and settings of topics.",
+      RunTopicDescribe,
+      {{"--all-configs", "", "Includes the settings that a topic inherits."},
+       {"--under-replicated", "", "Lists only the partitions with a replica that is not in sync."},
+       {"--under-min-isr", "", "Lists only the partitions with too few in-sync replicas for acks=all."},
+       {"--offline", "", "Lists only the partitions without a leader."}},
+      "Without a name, the command covers all topics. The three filters also search the internal topics, and "
+      "each of them lists a partition without a leader. A replica that a reassignment is still copying is "
+      "not in sync.\n\n"
+      "  dohle topic describe orders\n"
+      "  dohle topic describe --under-replicated"};
+}
+
+}  // namespace dohle::cli
