@@ -15,6 +15,7 @@ SECTIONS = (
     "security",
     "transactions",
     "cold-read",
+    "command-line",
     "curves",
     "footprint",
     "operator",
