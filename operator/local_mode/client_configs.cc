@@ -84,11 +84,9 @@ class ConfigPlanner {
     if (stem.empty()) {
       hint += fmt::format(" needs a ready User with authentication.type {}.", type);
     } else {
-      hint += fmt::format(
-          "{2}: kcat -F {0}.kcat -L, or kafka-topics.sh --bootstrap-server {1} --command-config "
-          "{0}.properties --list",
-          env::JoinPath(ClientsDirectory(data_directory_, name_), stem), bootstrap,
-          type.empty() || for_users ? "" : " (add your credentials to a copy of the file)");
+      hint += fmt::format("{1}: dohle topic list --command-config {0}.properties",
+                          env::JoinPath(ClientsDirectory(data_directory_, name_), stem),
+                          type.empty() || for_users ? "" : " (add your credentials to a copy of the file)");
     }
     configs_.hints.push_back(std::move(hint));
   }

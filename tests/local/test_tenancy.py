@@ -6,7 +6,7 @@ import stat
 
 import pytest
 
-from harness import packages
+from harness import packages, tool
 from harness.broker import free_port
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
@@ -25,14 +25,13 @@ def _user(name, authentication):
 
 
 def _printed_command(world, listener):
-    """Returns the kcat configuration, the bootstrap servers and the Java configuration that the operator
-    prints.
+    """Returns the kcat configuration, the bootstrap servers and the Java configuration that belong to the
+    command that the operator prints.
     """
-    pattern = (
-        rf"Listener {listener} of Cluster main: kcat -F (\S+) -L, or kafka-topics.sh --bootstrap-server "
-        r"(\S+) --command-config (\S+) --list"
-    )
-    return re.search(pattern, world.wait_for_log(pattern)).groups()
+    pattern = rf"Listener {listener} of Cluster main: dohle topic list --command-config (\S+)\.properties"
+    stem = re.search(pattern, world.wait_for_log(pattern))[1]
+    with open(f"{stem}.kcat", encoding="utf-8") as file:
+        return file.name, re.search(r"bootstrap\.servers=(\S+)", file.read())[1], f"{stem}.properties"
 
 
 def _kcat(config, *words, stdin=None):
@@ -66,6 +65,9 @@ def test_printed_configurations_work(secured):
     for listener in ("mutual", "scram"):
         kcat, bootstrap, properties = _printed_command(secured, listener)
         _kcat(kcat, "-P", "-t", "orders", stdin=f"through {listener}\n")
+        contains(
+            run([tool.DOHLE, "topic", "list", "--command-config", properties])[1], "orders", "the topics"
+        )
         eventually(
             lambda: f"through {listener}" in _kcat(kcat, "-C", "-t", "orders", "-e", "-q"),
             "the record is read",
