@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "lib/base/shell_word.h"
 #include "operator/k8s/object.h"
 #include "operator/local/manifest_directory.h"
 #include "operator/local/object_fields.h"
@@ -44,12 +45,13 @@ std::string ClientsDirectory(const std::string& data_directory, const k8s::Objec
 class ConfigPlanner {
  public:
   ConfigPlanner(const Json& cluster, const Objects& users, const Objects& secrets,
-                const std::string& data_directory)
+                const std::string& data_directory, const std::string& tool)
       : cluster_(cluster),
         name_(k8s::NameOf(cluster)),
         users_(users),
         secrets_(secrets),
-        data_directory_(data_directory) {}
+        data_directory_(data_directory),
+        tool_(tool) {}
 
   ClientConfigs Plan() {
     for (const Json& listener : k8s::FindList(cluster_, "spec.listeners")) {
@@ -84,9 +86,10 @@ class ConfigPlanner {
     if (stem.empty()) {
       hint += fmt::format(" needs a ready User with authentication.type {}.", type);
     } else {
-      hint += fmt::format("{1}: dohle topic list --command-config {0}.properties",
-                          env::JoinPath(ClientsDirectory(data_directory_, name_), stem),
-                          type.empty() || for_users ? "" : " (add your credentials to a copy of the file)");
+      hint += fmt::format(
+          "{2}: {0} topic list --command-config {1}", tool_,
+          ShellWord(env::JoinPath(ClientsDirectory(data_directory_, name_), stem + ".properties")),
+          type.empty() || for_users ? "" : " (add your credentials to a copy of the file)");
     }
     configs_.hints.push_back(std::move(hint));
   }
@@ -157,21 +160,40 @@ class ConfigPlanner {
   const Objects& users_;
   const Objects& secrets_;
   const std::string& data_directory_;
+  const std::string& tool_;
   ClientConfigs configs_;
 };
 
 }  // namespace
 
 ClientConfigs PlanClientConfigs(const Json& cluster, const Objects& users, const Objects& secrets,
-                                const std::string& data_directory) {
-  return ConfigPlanner(cluster, users, secrets, data_directory).Plan();
+                                const std::string& data_directory, const std::string& tool) {
+  return ConfigPlanner(cluster, users, secrets, data_directory, tool).Plan();
+}
+
+std::vector<std::string> FirstRecordHints(const Objects& clusters, const std::vector<Json>& topics,
+                                          const std::string& tool) {
+  for (const Json& topic : topics) {
+    const auto cluster = clusters.find({k8s::NameOf(topic).ns, FindString(topic, "spec.cluster")});
+    if (cluster == clusters.end() || FindString(topic, "status.topicId").empty()) continue;
+    for (const Json& listener : k8s::FindList(*cluster->second, "status.listeners")) {
+      const std::string bootstrap = FindString(listener, "bootstrap");
+      if (bootstrap.empty() || FindString(listener, "protocol", "PLAINTEXT") != "PLAINTEXT") continue;
+      const std::string target = FindString(topic, "status.topicName") + " -b " + ShellWord(bootstrap);
+      return {fmt::format("Write a record: echo hello | {} topic produce {}", tool, target),
+              fmt::format("Read it:        {} topic consume {}", tool, target)};
+    }
+  }
+  return {};
 }
 
 ClientConfigWriter::ClientConfigWriter(env::Env& env, env::Executor& executor, k8s::Client& client,
-                                       std::string data_directory)
+                                       std::string data_directory, std::string tool)
     : file_system_(env.file_system),
       executor_(executor),
+      client_(client),
       data_directory_(std::move(data_directory)),
+      tool_(std::move(tool)),
       clusters_(client, env.random, k8s::kClusters, [this](const auto&...) { changed_ = true; }),
       users_(client, env.random, k8s::kUsers, [this](const auto&...) { changed_ = true; }),
       secrets_(client, env.random, k8s::kSecrets, [this](const auto&...) { changed_ = true; }) {}
@@ -183,8 +205,18 @@ env::Task<void> ClientConfigWriter::Run() {
     env::Spawn(executor_, follower->Run());
   while (!stop_.stopped()) {
     if (changed_) changed_ = !WriteAll();
+    // One short page suffices for an example, whereas a follower would copy thousands of Topics.
+    const k8s::ListOptions options{.limit = 5};
+    const StatusOr<k8s::ListPage> topics = co_await client_.List(k8s::kTopics, options);
+    if (topics.ok()) first_record_hints_ = FirstRecordHints(clusters_.objects(), topics->items, tool_);
     co_await stop_.SleepFor(kClientConfigInterval);
   }
+}
+
+std::vector<std::string> ClientConfigWriter::hints() const {
+  std::vector<std::string> all = hints_;
+  all.insert(all.end(), first_record_hints_.begin(), first_record_hints_.end());
+  return all;
 }
 
 void ClientConfigWriter::Stop() {
@@ -201,7 +233,7 @@ bool ClientConfigWriter::WriteAll() {
   });
   for (const auto& [name, cluster] : clusters_.objects()) {
     const ClientConfigs configs =
-        PlanClientConfigs(*cluster, users_.objects(), secrets_.objects(), data_directory_);
+        PlanClientConfigs(*cluster, users_.objects(), secrets_.objects(), data_directory_, tool_);
     local::FileSet& files = files_.try_emplace(name, ClientsDirectory(data_directory_, name)).first->second;
     written.Update(files.Update(file_system_, configs.files));
     hints_.insert(hints_.end(), configs.hints.begin(), configs.hints.end());

@@ -6,6 +6,8 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/log.h"
+#include "lib/base/shell_word.h"
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
 #include "operator/api/kinds.h"
@@ -69,7 +71,9 @@ Status LocalMode::Start(const env::Endpoint& http) {
   env::Spawn(executor_, pods_->Run());
   proxy_ = std::make_unique<local::ServiceProxy>(env_, executor_, *store_);
   env::Spawn(executor_, proxy_->Run());
-  client_configs_ = std::make_unique<ClientConfigWriter>(env_, executor_, *store_, options_.data_directory);
+  client_configs_ =
+      std::make_unique<ClientConfigWriter>(env_, executor_, *store_, options_.data_directory,
+                                           ShellWord(env::JoinPath(options_.program_directory, "dohle")));
   env::Spawn(executor_, client_configs_->Run());
   manifests_ = std::make_unique<local::ManifestDirectory>(env_, *store_, options_.directory);
   env::Spawn(executor_, manifests_->Run());
@@ -89,10 +93,15 @@ env::Task<void> LocalMode::Stop() {
 
 std::vector<std::string> LocalMode::errors() const {
   std::vector<std::string> all;
-  if (manifests_ == nullptr) return all;  // Start() creates all components together.
-  for (const local::ManifestError& error : manifests_->errors()) all.push_back(ToString(error));
-  all.insert(all.end(), proxy_->errors().begin(), proxy_->errors().end());
-  all.insert(all.end(), client_configs_->hints().begin(), client_configs_->hints().end());
+  for (const local::ManifestError& error : errors_) all.push_back(ToString(error));
+  if (proxy_ != nullptr) {
+    const std::vector<std::string>& proxy_errors = proxy_->errors();
+    all.insert(all.end(), proxy_errors.begin(), proxy_errors.end());
+  }
+  if (client_configs_ != nullptr) {
+    const std::vector<std::string> hints = client_configs_->hints();
+    all.insert(all.end(), hints.begin(), hints.end());
+  }
   return all;
 }
 

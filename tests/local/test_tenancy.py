@@ -1,6 +1,7 @@
 """Tests credentials in local mode, and Topics whose spec.bootstrapServers is secured or not allowed."""
 
 import base64
+import pathlib
 import re
 import stat
 
@@ -28,10 +29,10 @@ def _printed_command(world, listener):
     """Returns the kcat configuration, the bootstrap servers and the Java configuration that belong to the
     command that the operator prints.
     """
-    pattern = rf"Listener {listener} of Cluster main: dohle topic list --command-config (\S+)\.properties"
-    stem = re.search(pattern, world.wait_for_log(pattern))[1]
-    with open(f"{stem}.kcat", encoding="utf-8") as file:
-        return file.name, re.search(r"bootstrap\.servers=(\S+)", file.read())[1], f"{stem}.properties"
+    pattern = rf"Listener {listener} of Cluster main: \S+ topic list --command-config (\S+)"
+    properties = pathlib.Path(re.search(pattern, world.wait_for_log(pattern))[1])
+    kcat = properties.with_suffix(".kcat")
+    return str(kcat), re.search(r"bootstrap.servers=(.*)", kcat.read_text())[1], str(properties)
 
 
 def _kcat(config, *words, stdin=None):
@@ -59,6 +60,19 @@ def secured(module_world):
     for name in ("alice", "bob"):
         module_world.ready("User", name)
     return module_world
+
+
+def test_printed_commands_list_the_topics(secured):
+    for listener in ("mutual", "scram"):
+        pattern = rf"Listener {listener} of Cluster main: (.*)"
+        command = re.search(pattern, secured.wait_for_log(pattern))[1]
+        contains(run(["bash", "-c", command])[1], "orders", command)
+
+
+def test_printed_commands_write_and_read_a_record(world):
+    world.up(topic("orders", partitions=1))
+    write, read = (world.wait_for_log(label).split(label)[1].strip() for label in ("a record:", "Read it:"))
+    contains(run(["bash", "-c", f"{write} && {read}"])[1], "hello", read)
 
 
 def test_printed_configurations_work(secured):
