@@ -8,6 +8,7 @@ set(parts
   direct
   doctor
   group
+  kafka_scripts
   kubernetes
   log
   plugin

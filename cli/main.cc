@@ -8,6 +8,7 @@
 #include "cli/core/parser.h"
 #include "cli/core/session.h"
 #include "cli/direct/direct_target.h"
+#include "cli/kafka_scripts/translation.h"
 #include "cli/kubernetes/kubernetes_target.h"
 #include "cli/posix_terminal.h"
 #include "cli/subjects.h"
@@ -41,7 +42,9 @@ Status RunCommand(const CommandLine& line, Terminal& terminal) {
   return status;
 }
 
-Status RunProgram(std::string_view name, const std::vector<std::string>& words, Terminal& terminal) {
+bool IsKafkaScript(std::string_view name) { return name.starts_with("kafka-"); }
+
+Status RunProgram(std::string_view name, const std::vector<std::string>& words, PosixTerminal& terminal) {
   const std::vector<Subject> subjects = AllSubjects();
   if (name == "kubectl_complete-dohle") {
     // The last line tells kubectl whether to offer file names (0) or not (4).
@@ -50,10 +53,16 @@ Status RunProgram(std::string_view name, const std::vector<std::string>& words, 
   }
   if (!words.empty() && words[0] == "__complete")
     return terminal.Write(Completions(subjects, {words.begin() + 1, words.end()}));
+  if (!words.empty() && words[0] == "--list-kafka-scripts") return terminal.Write(KafkaScriptNames());
   const std::string_view program = name == "kubectl-dohle" ? kPluginProgram : "dohle";
-  DOHLE_ASSIGN_OR_RETURN(const CommandLine line, ParseCommandLine(program, subjects, words));
+  DOHLE_ASSIGN_OR_RETURN(const CommandLine line, IsKafkaScript(name)
+                                                     ? TranslateKafkaScript(name, subjects, words)
+                                                     : ParseCommandLine(program, subjects, words));
   if (line.version) return terminal.Write(fmt::format("{} {}\n", name, kToolVersion));
-  if (line.command == nullptr) return terminal.Write(HelpText(program, subjects, line.path));
+  if (line.command == nullptr)
+    return terminal.Write(IsKafkaScript(name) ? KafkaScriptHelp(name)
+                                              : HelpText(program, subjects, line.path));
+  if (line.secret) terminal.set_secret(*line.secret);
   return RunCommand(line, terminal);
 }
 
@@ -66,7 +75,7 @@ int Main(std::string_view path, const std::vector<std::string>& words) {
   if (absl::IsCancelled(status) && terminal.output_closed()) return 0;
   if (!Message(status).empty())
     terminal.WriteError(PrintableLines(fmt::format("{}: {}", name, Message(status))));
-  return ExitCodeOf(status);
+  return IsKafkaScript(name) ? int{!status.ok()} : ExitCodeOf(status);
 }
 
 }  // namespace

@@ -77,6 +77,8 @@ std::string TopLevelHelp(std::string_view program, const std::vector<Subject>& s
   std::vector<Flag> flags = AcceptedFlags(nullptr);
   flags.push_back({"-h,--help", "", "Explains a command."});
   flags.push_back({"--version", "", "Prints the version."});
+  flags.push_back(
+      {"--list-kafka-scripts", "", "Lists the scripts of Apache Kafka that a link to dohle can replace."});
   return fmt::format("Inspects and operates Dohle and Apache Kafka clusters.\n\nUsage: {} COMMAND [FLAGS]\n",
                      program) +
          DetailsText(

@@ -3,6 +3,7 @@
 // config". The path of the top level is empty.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,6 +51,7 @@ struct CommandLine {
   bool on_kubernetes = false;  // True if the target is a Cluster on Kubernetes.
   Invocation invocation;
   SessionOptions options;
+  std::optional<std::string> secret;  // A password, which only the command lines of Kafka's scripts contain.
 };
 
 // `program` is "dohle" or kPluginProgram, and `words` excludes it. All errors are kInvalidArgument.

@@ -68,6 +68,16 @@ def stored_acls(cluster, principal):
     }
 
 
+@pytest.mark.parametrize("kind", ["dohle"])
+def test_kafka_configs_sets_a_password(secured):
+    _, dohle, port = secured
+    dohle.shell(
+        "exec -a kafka-configs.sh dohle --alter --entity-type users --entity-name carol "
+        "--add-config 'SCRAM-SHA-256=[iterations=8192,password=a b=]'"
+    )
+    eventually(lambda: logs_in(port, sasl.SCRAM_256, "carol", "a b="), "the password works")
+
+
 def test_the_guide_grants_and_revokes_access(secured, tmp_path):
     cluster, dohle, port = secured
     cluster.state.create_topic("orders.eu", 1, 3)

@@ -1,0 +1,144 @@
+#include "cli/kafka_scripts/script_forms.h"
+
+#include "cli/kafka_scripts/script_output.h"
+
+namespace dohle::cli {
+namespace {
+
+using ScriptRules = std::vector<ScriptRule>;
+
+constexpr ScriptRule kTopicArgument{"--topic=", "--"};
+constexpr ScriptRule kGroupArgument{"--group=", "--"};
+
+ScriptRules Extended(ScriptRules rules, const ScriptRules& more) {
+  rules.insert(rules.end(), more.begin(), more.end());
+  return rules;
+}
+
+std::vector<ScriptForm> TopicAndClusterForms() {
+  constexpr ScriptRule kPartitions{"--partitions=", "--partitions"};
+  return {
+      {"kafka-topics", "--list --exclude-internal", "topic list", "", {}, FormatNames},
+      {"kafka-topics", "--list", "topic list", "--internal", {}, FormatNames},
+      {"kafka-topics",
+       "--create",
+       "topic create",
+       "",
+       {kTopicArgument,
+        kPartitions,
+        {"--replication-factor=", "--replicas"},
+        {"--config=", "--config"},
+        {"--if-not-exists", "--if-not-exists"}}},
+      {"kafka-topics",
+       "--describe",
+       "topic describe",
+       "",
+       {kTopicArgument,
+        {"--under-replicated-partitions", "--under-replicated"},
+        {"--under-min-isr-partitions", "--under-min-isr"},
+        {"--unavailable-partitions", "--offline"}},
+       FormatTopics},
+      {"kafka-topics", "--alter", "topic alter", "", {kTopicArgument, kPartitions}},
+      {"kafka-topics", "--delete", "topic delete", "", {kTopicArgument, {"--if-exists", "--if-exists"}}},
+      {"kafka-broker-api-versions", "", "cluster api-versions", "", {}, FormatApiVersions},
+      {"kafka-cluster",
+       "cluster-id",
+       "cluster id",
+       "",
+       {{"--config= -c=", "--command-config"}, {"-b=", "-b"}},
+       FormatClusterId},
+      {"kafka-metadata-quorum", "describe --status", "cluster quorum", "", {}, FormatQuorumStatus},
+      {"kafka-metadata-quorum", "describe --replication", "cluster quorum"},
+  };
+}
+
+std::vector<ScriptForm> ConsoleForms() {
+  // dohle always waits for all in-sync replicas, which satisfies any requested number of acknowledgements.
+  const ScriptRules producer = {kTopicArgument,
+                                {"--sync --request-required-acks= --command-property=acks="},
+                                {"--compression-codec=", "--compression"}};
+  return {
+      {"kafka-console-producer", "--property=parse.key=true", "topic produce", "--key-separator \\t",
+       Extended(producer, {{"--property=key.separator=", "--key-separator"}})},
+      {"kafka-console-producer", "", "topic produce", "",
+       Extended(producer, {{"--property=parse.key=false --property=key.separator="}})},
+      // translation.cc adds --format, which depends on several properties at once.
+      {"kafka-console-consumer",
+       "",
+       "topic consume",
+       "--follow --offset end",
+       {kTopicArgument,
+        {"--from-beginning --offset=earliest", "--offset start"},
+        {"--offset=latest --isolation-level=read_uncommitted"},
+        {"--offset=", "--offset"},
+        {"--partition=", "--partition"},
+        {"--max-messages=", "--count"},
+        {"--timeout-ms=", "--idle-timeout"},
+        {"--isolation-level=read_committed", "--read-committed"},
+        {"--property=print.key= --property=print.value= --property=key.separator="},
+        {"--property=print.partition= --property=print.offset="}}},
+  };
+}
+
+std::vector<ScriptForm> AdministrationForms() {
+  constexpr ScriptRule kTopic{"--entity-name= --topic=", "--"};
+  const ScriptRules changes = {
+      kTopic, {"--add-config=", "--config", true}, {"--delete-config=", "--delete-config", true}};
+  const ScriptRules settings = {kTopic, {"--all", "--all-configs"}};
+  const ScriptRules resources = {{"--topic=", "--topic"},
+                                 {"--group=", "--group"},
+                                 {"--cluster", "--cluster-resource"},
+                                 {"--transactional-id=", "--transactional-id"},
+                                 {"--resource-pattern-type=", "--pattern"}};
+  const ScriptRules acls = Extended(resources, {{"--operation=", "--operation"}, {"--force"}});
+  return {
+      {"kafka-configs", "--alter --entity-type=topics", "topic alter", "", changes},
+      {"kafka-configs", "--alter --topic=", "topic alter", "", changes},
+      {"kafka-configs", "--describe --entity-type=topics", "topic describe", "", settings,
+       FormatTopicSettings},
+      {"kafka-configs", "--describe --topic=", "topic describe", "", settings, FormatTopicSettings},
+      {"kafka-configs",
+       "--alter --entity-type=brokers --add-config=",
+       "cluster config set",
+       "",
+       {{"--entity-default"}, {"--entity-name=", "--broker"}, {"--add-config=", "--", true}}},
+      {"kafka-configs",
+       "--alter --entity-type=users password=",
+       "user set-password",
+       "",
+       {{"--entity-name=", "--"}, {"mechanism=", "--mechanism"}, {"iterations=", "--iterations"}}},
+      {"kafka-acls", "--list", "acl list", "", Extended(resources, {{"--principal=", "--principal"}})},
+      {"kafka-acls", "--add --allow-principal=", "acl create", "",
+       Extended(acls, {{"--allow-principal=", "--principal"},
+                       {"--allow-host=", "--host"},
+                       {"--producer", "--producer"},
+                       {"--consumer", "--consumer"}})},
+      {"kafka-acls", "--add --deny-principal=", "acl create", "--permission deny",
+       Extended(acls, {{"--deny-principal=", "--principal"}, {"--deny-host=", "--host"}})},
+      {"kafka-consumer-groups", "--list", "group list", "", {}, FormatNames},
+      {"kafka-consumer-groups",
+       "--describe",
+       "group describe",
+       "",
+       {kGroupArgument, {"--offsets"}},
+       FormatGroupOffsets},
+      {"kafka-consumer-groups", "--delete", "group delete", "", {kGroupArgument}},
+  };
+}
+
+}  // namespace
+
+std::vector<ScriptForm> ScriptForms() {
+  std::vector<ScriptForm> forms;
+  for (const auto declare : {TopicAndClusterForms, ConsoleForms, AdministrationForms}) {
+    for (ScriptForm& form : declare()) {
+      form.rules = Extended(form.rules, {{"--bootstrap-server=", "-b"},
+                                         {"--command-config=", "--command-config"},
+                                         {"--command-property=", "-X"}});
+      forms.push_back(std::move(form));
+    }
+  }
+  return forms;
+}
+
+}  // namespace dohle::cli
