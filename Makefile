@@ -6,7 +6,7 @@ SHELL := /bin/bash
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
 .PHONY: test test-all unit unit-all conformance robustness local cli-tests interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench
 .PHONY: format format-check compile-commands self-contained tidy
-.PHONY: docs screenshots
+.PHONY: cli-reference docs screenshots
 
 JOBS ?= $(shell nproc)
 export JOBS
@@ -92,6 +92,9 @@ push: $(if $(REGISTRY),$(if $(ENGINE),,deps-package image))  ## Publishes the im
 manifests: deps-e2e  ## Regenerates the derived files in dashboards/, charts/ and manifests/
 	@dashboards/generate
 	@PATH="$$(tests/e2e/kube/lab programs | tail -1):$$PATH" charts/generate
+
+cli-reference: programs  ## Regenerates docs/reference/dohle.md from the help of the command-line tool
+	@python3 -B packaging/help_text.py build/bin/dohle > docs/reference/dohle.md
 
 docs: deps-docs  ## Builds the documentation site into build/site, and fails on broken links
 	@PYTHONDONTWRITEBYTECODE=1 mkdocs build --strict

@@ -126,6 +126,8 @@ nav:
       - reference/kubernetes-objects.md
       - reference/broker-configuration.md
       - reference/commands.md
+      - reference/dohle.md
+      - reference/kafka-scripts.md
       - metrics.md
       - durability.md
       - robustness.md

@@ -1,6 +1,9 @@
-"""Generates man pages and shell completions from the output of a program's --help.
+"""Generates man pages, shell completions and the reference of `dohle` from the output of --help.
 
-The parser expects the layout that all Dohle programs use:
+`dohle` has one help text for each command, whose layout cli/core/help.cc defines, and it completes itself.
+When this file is run with the path of `dohle`, it prints docs/reference/dohle.md.
+
+The broker and the operator use this layout:
 
     NAME: summary
 
@@ -9,14 +12,14 @@ The parser expects the layout that all Dohle programs use:
             --option VALUE   An indented option belongs to this command.
 
       --option VALUE   This option applies to all commands.
-
-    Flags: --option VALUE; --another-option
 """
 
 import dataclasses
 import pathlib
 import re
 import subprocess
+import sys
+import textwrap
 
 import architectures
 
@@ -38,14 +41,69 @@ class Entry:
     details: list = dataclasses.field(default_factory=list)
 
 
+def output(binary, *words):
+    """Runs a program of any architecture, and returns its standard output."""
+    command = [*architectures.of(binary).emulator, binary, *words]
+    return subprocess.run(command, check=True, capture_output=True, text=True).stdout
+
+
+class ToolHelp:
+    """Parses the help of `dohle`, or of its command with the words `path`, and of all commands below it."""
+
+    def __init__(self, binary, path=()):
+        self.program, self.path = " ".join(["dohle", *path]), path
+        summary, usage, *blocks = output(binary, *path, "--help").rstrip().split("\n\n")
+        self.summary, self.usage = summary.replace("\n", " "), usage.removeprefix("Usage: ")
+        self.paragraphs, self.sections, words = [], {}, []
+        # The last block of a command only refers to the top level.
+        for block in blocks[:-1] if path else blocks:
+            heading, *rows = re.sub(r"\n {3,}", " ", block).split("\n  ")
+            if block.startswith(" ") or not rows:
+                self.paragraphs.append(block)
+            elif heading.startswith("Commands"):
+                words += [row.split()[0] for row in rows]
+            else:
+                self.sections[heading[:-1]] = [Entry(*re.split(r" {3,}", row, maxsplit=1)) for row in rows]
+        self.below = [ToolHelp(binary, (*path, word)) for word in dict.fromkeys(words)]
+        # A group of commands within a subject has no text of its own.
+        self.is_empty = len(path) > 1 and " COMMAND " in self.usage
+
+    def roff(self):
+        usage = _roff_entries([Entry(self.usage, self.summary)])
+        if self.path:
+            lines = [f".SS {_roff(self.program)}", *usage]
+        else:
+            lines = [".SH SYNOPSIS", *usage, ".SH DESCRIPTION"]
+        for text in self.paragraphs:
+            body = [_roff(line) for line in text.splitlines()]
+            lines += [".PP", ".nf", *body, ".fi"] if text.startswith(" ") else [".PP", *body]
+        for heading, entries in self.sections.items():
+            lines += ([] if self.path else [f".SH {heading.upper()}"]) + _roff_entries(entries)
+        lines += [] if self.path else [".SH COMMANDS"]
+        return ([] if self.is_empty else lines) + [line for page in self.below for line in page.roff()]
+
+    def markdown(self):
+        blocks = [f"{'#' * min(3, 1 + len(self.path))} {self.program}", _markdown(self.summary)]
+        blocks.append(f"```text\n{self.usage}\n```")
+        for text in self.paragraphs:
+            blocks.append(f"```sh\n{textwrap.dedent(text)}\n```" if text.startswith(" ") else _markdown(text))
+        for heading, entries in self.sections.items():
+            rows = [f"| `{entry.term}` | {_markdown(entry.description)} |" for entry in entries]
+            blocks.append("\n".join([f"| {heading} | Meaning |", "|---|---|", *rows]))
+        return "\n\n".join(([] if self.is_empty else blocks) + [page.markdown() for page in self.below])
+
+
+def _markdown(text):
+    """Escapes the characters that have a meaning in Markdown, except within code."""
+    return re.sub(r"(`[^`]*`)|[*|\\]|(?<!\w)_", lambda match: match[1] or "\\" + match[0], text)
+
+
 class Help:
     """Runs a program with --help and parses the output."""
 
     def __init__(self, binary):
         self.program = pathlib.Path(binary).name
-        command = [*architectures.of(binary).emulator, binary, "--help"]
-        text = subprocess.run(command, check=True, capture_output=True, text=True).stdout
-        title, *lines = text.splitlines()
+        title, *lines = output(binary, "--help").splitlines()
         self.invocation, self.summary = title.rstrip(".").split(": ", 1)
         self.usages, self.options = [], []
         for line in filter(str.strip, lines):
@@ -57,8 +115,6 @@ class Help:
             self.usages.append(Entry(term, description))
         elif line.startswith("  -"):
             self.options.append(Entry(term, description))
-        elif line.startswith("Flags: "):
-            self.options += [Entry(option, "") for option in line.removeprefix("Flags: ").split("; ")]
         elif line.startswith("    ") and self.usages:
             entry = Entry(term, description) if term.startswith("-") else Entry("", line.strip())
             (self.options or self.usages)[-1].details.append(entry)
@@ -67,6 +123,10 @@ class Help:
                 f"Cannot parse this line of `{self.program} --help`: {line!r}. "
                 "packaging/help_text.py describes the expected layout."
             )
+
+    def roff(self):
+        options = [".SH OPTIONS", *_roff_entries(self.options)] if self.options else []
+        return [".SH SYNOPSIS", *_roff_entries(self.usages), *options]
 
     def commands(self):
         """Maps each command, such as "/storage/format", to its subcommands and its options.
@@ -101,7 +161,7 @@ def _fill(template, values):
 
 
 def completion(help_text, shell):
-    """Returns the completion script for "bash", "zsh", "fish" or "kubectl"."""
+    """Returns the completion script for "bash", "zsh" or "fish"."""
     commands = help_text.commands()
     function = "_" + help_text.program.replace("-", "_")
     cases, fish_rules = [], []
@@ -161,11 +221,8 @@ def man_page(help_text, version, date, files, related):
         ".ad l",
         ".SH NAME",
         f"{name} \\- {help_text.summary}",
-        ".SH SYNOPSIS",
-        *_roff_entries(help_text.usages),
+        *help_text.roff(),
     ]
-    if help_text.options:
-        lines += [".SH OPTIONS", *_roff_entries(help_text.options)]
     if files:
         lines += [
             ".SH FILES",
@@ -173,3 +230,8 @@ def man_page(help_text, version, date, files, related):
         ]
     lines += [".SH SEE ALSO", ", ".join(f"\\fB{_roff(page)}\\fR(1)" for page in related)]
     return "\n".join(lines) + "\n"
+
+
+if __name__ == "__main__":
+    print(ToolHelp(pathlib.Path(sys.argv[1])).markdown())
+    print("\n<!-- `make cli-reference` generates this page from the help texts in cli/. -->")

@@ -29,7 +29,8 @@ import image  # noqa: E402
 
 ROOT = image.ROOT
 PACKAGING = ROOT / "packaging"
-PROGRAMS = ["dohle-broker", "dohle-operator", "kubectl-dohle"]
+PROGRAMS = ["dohle-broker", "dohle-operator", "dohle"]
+KUBECTL_LINKS = ["kubectl-dohle", "kubectl_complete-dohle"]
 AUTHORS = "The Dohle authors"
 MAN_PAGE_FILES = {
     "dohle-broker": {
@@ -75,18 +76,24 @@ def stage(binaries, architecture, tree, date):
     """Writes the files that both packages contain to `tree`."""
     for program in PROGRAMS:
         write(tree / "bin" / program, architecture.stripped(binaries / program), 0o755)
-        text = help_text.Help(binaries / program)
+        text = (help_text.ToolHelp if program == "dohle" else help_text.Help)(binaries / program)
         related = [other for other in PROGRAMS if other != program]
         write(
             tree / f"share/man/man1/{program}.1",
             help_text.man_page(text, image.version(), date.date(), MAN_PAGE_FILES.get(program), related),
         )
-        write(tree / f"share/bash-completion/completions/{program}", help_text.completion(text, "bash"))
-        write(tree / f"share/zsh/site-functions/_{program}", help_text.completion(text, "zsh"))
-        write(tree / f"share/fish/vendor_completions.d/{program}.fish", help_text.completion(text, "fish"))
-        if program == "kubectl-dohle":
-            write(tree / "bin/kubectl_complete-dohle", help_text.completion(text, "kubectl"), 0o755)
-            write(tree / "share/man/man1/kubectl_complete-dohle.1", ".so man1/kubectl-dohle.1\n")
+        for shell, path in {
+            "bash": f"share/bash-completion/completions/{program}",
+            "zsh": f"share/zsh/site-functions/_{program}",
+            "fish": f"share/fish/vendor_completions.d/{program}.fish",
+        }.items():
+            if program == "dohle":
+                write(tree / path, help_text.output(binaries / program, "completion", shell))
+            else:
+                write(tree / path, help_text.completion(text, shell))
+    for link in KUBECTL_LINKS:
+        (tree / "bin" / link).symlink_to("dohle")
+        write(tree / f"share/man/man1/{link}.1", ".so man1/dohle.1\n")
     for path, source in {
         "etc/dohle/server.properties": "packaging/systemd/server.properties",
         "lib/systemd/system/dohle-broker.service": "packaging/systemd/dohle-broker.service",
@@ -190,7 +197,7 @@ def main():
             architecture = architectures.of(binaries / PROGRAMS[0])
             tree = pathlib.Path(directory, f"dohle-{image.version()}-linux-{architecture.name}")
             stage(binaries, architecture, tree, date)
-            copy = shutil.copytree(tree, tree.with_name(f"deb-{architecture.name}"))
+            copy = shutil.copytree(tree, tree.with_name(f"deb-{architecture.name}"), symlinks=True)
             results += [build_deb(architecture, copy, date), build_archive(architecture, tree, date)]
         for outdated in options.output.glob("dohle[-_][0-9]*"):
             outdated.unlink()

@@ -2,3 +2,5 @@
 dohle_library(cli_core
   SRCS command_spec.cc completion.cc help.cc parser.cc report.cc session.cc
   DEPS base_command_line kafka_client kafka_settings)
+
+dohle_test(cli_core_test SRCS core_test.cc DEPS cli_core)

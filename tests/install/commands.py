@@ -13,7 +13,7 @@ from install.system import TIMEOUT_S
 VERSION = re.search(r"project\(dohle VERSION (\S+)", (packages.ROOT / "CMakeLists.txt").read_text()).group(1)
 IMAGES = ["dohle-broker", "dohle-operator"]
 ALL_IMAGES = [*IMAGES, "dohle-kafka"]
-PROGRAMS = [*IMAGES, "kubectl-dohle"]
+PROGRAMS = [*IMAGES, "dohle"]
 
 
 def make(*arguments, check=True, environment=None, timeout_s=TIMEOUT_S):

@@ -72,7 +72,8 @@ def test_man_page_has_every_word_of_the_help(tree, program):
     )
     assert warnings == ""
     words = re.compile(r"[\w-]+").findall
-    assert set(words(run([tree / "bin" / program, "--help"])[1])) - set(words(page)) <= {"Flags"}
+    text = run([tree / "bin" / program, "--help"])[1]
+    assert set(words(text.lower())) - set(words(page.lower())) <= {"usage"}
 
 
 def complete(tree, shell, line):
@@ -89,8 +90,8 @@ def complete(tree, shell, line):
         ]
     elif shell == "bash":
         script = (
-            '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); "_${1//-/_}"; printf "%s\\n" '
-            '"${COMPREPLY[@]}"'
+            '. "$0"; COMP_WORDS=("$@"); COMP_CWORD=$(($# - 1)); COMP_LINE=$*; COMP_POINT=${#COMP_LINE}; '
+            '"_${1//-/_}"; printf "%s\\n" "${COMPREPLY[@]}"'
         )
         command = ["bash", "-c", script, tree / f"share/bash-completion/completions/{program}", *words]
     else:
@@ -99,7 +100,9 @@ def complete(tree, shell, line):
         command = ["zsh", "-f", "-c", script, tree / f"share/zsh/site-functions/_{program}", *words]
     # Use an empty directory, because fish would also offer file names.
     (tree / "empty").mkdir(exist_ok=True)
-    return {word for word in run(command, cwd=tree / "empty")[1].split() if word.startswith(current)}
+    environment = {**os.environ, "PATH": f"{tree}/bin:{os.environ['PATH']}"}
+    offered = run(command, env=environment, cwd=tree / "empty")[1]
+    return {word for word in offered.split() if word.startswith(current)}
 
 
 @pytest.mark.parametrize("shell", ["bash", "zsh", "fish"])
@@ -112,12 +115,15 @@ def test_completion_depends_on_the_command(tree, shell):
         "dohle-operator --local directory de": {"delete", "describe"},
         "dohle-operator --local de": set(),
         "dohle-operator check --b": {"--bootstrap", "--broker-image"},
-        "kubectl-dohle -n production hi": {"hibernate"},
+        "dohle -n production hi": {"hibernate"},
+        "dohle -b host:port topic de": {"delete", "describe"},
+        "dohle topic consume orders --fol": {"--follow"},
+        "dohle topic list -o ": {"json", "table"},
     }.items():
         assert complete(tree, shell, line) == expected, line
 
 
-@pytest.mark.parametrize("program", PROGRAMS)
+@pytest.mark.parametrize("program", ["dohle-broker", "dohle-operator"])
 def test_completion_offers_every_option_of_the_help(tree, program):
     offered, pending = set(), [f"{program} "]
     while pending:
@@ -130,7 +136,7 @@ def test_completion_offers_every_option_of_the_help(tree, program):
 def test_kubectl_completion_follows_the_protocol(tree):
     *commands, directive = run([tree / "bin/kubectl_complete-dohle", ""])[1].splitlines()
     assert set(commands) == set(
-        re.findall(r"^  kubectl dohle (\S+)", run([tree / "bin/kubectl-dohle", "--help"])[1], re.MULTILINE)
+        re.findall(r"^  ([a-z]\S+)", run([tree / "bin/kubectl-dohle", "--help"])[1], re.MULTILINE)
     )
     assert directive == ":4"
     assert run([tree / "bin/kubectl_complete-dohle", "--kubeconfig", ""])[1] == ":0\n"

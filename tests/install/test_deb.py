@@ -72,6 +72,7 @@ class TestLifeCycle:
 
     def test_contains_manuals_and_completions(self, system):
         expected = {
+            "/usr/bin/kubectl-dohle",
             "/usr/bin/kubectl_complete-dohle",
             "/usr/share/doc/dohle/copyright",
             "/usr/share/doc/dohle/CHANGELOG.md.gz",

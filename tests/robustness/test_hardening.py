@@ -22,7 +22,7 @@ def check_signs(text, signs, what):
     check(not missing, f"{what} lacks: {', '.join(missing)}")
 
 
-@pytest.mark.parametrize("program", ["dohle-broker", "dohle-operator", "kubectl-dohle"])
+@pytest.mark.parametrize("program", ["dohle-broker", "dohle-operator", "dohle"])
 def test_program_is_linked_with_protections(program):
     check_signs(
         readelf("--file-header", "--program-headers", "--dynamic", BUILD / "bin" / program),

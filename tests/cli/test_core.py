@@ -1,0 +1,96 @@
+"""Tests the parser, the choice of the cluster, and the handling of the standard streams."""
+
+import os
+import pty
+import subprocess
+import termios
+
+import pytest
+
+from harness.process import die_with_parent
+from harness.tool import DOHLE
+
+only_dohle = pytest.mark.parametrize("kind", ["dohle"])
+
+
+@pytest.mark.quick
+def test_mistakes_are_explained(offline):
+    for line, expected in {
+        "topics list": "did you mean 'topic'?",
+        "topic lsit": "did you mean 'list'?",
+        "consume orders": "did you mean 'topic consume'?",
+        "topic create a --replcas 3": "did you mean '--replicas'?",
+        "topic create": "usage: dohle topic create TOPIC...",
+        "topic list extra": "usage: dohle topic list",
+        "topic create a -p": "-p needs a value",
+        "topic create a -yp x": "--partitions must be a whole number",
+        "-o yaml topic list": "must be table or json",
+        "topic list --timeout 5": "must be a duration",
+        "topic list -X acks=1": "acks would have no effect",
+        "topic list --command-config missing": "cannot open missing",
+    }.items():
+        result = offline.run(*line.split(), code=2)
+        assert expected in result.err and not result.out, line
+
+
+@pytest.mark.quick
+def test_help_and_completion_at_each_level(offline):
+    assert offline() == offline("help") == offline("--help")
+    assert "unset KEY..." in offline("cluster", "config")
+    assert "Usage: kubectl dohle topic consume" in offline(
+        "help", "topic", "consume", program="kubectl-dohle"
+    )
+    assert offline("-n", "topic", "group", "res", program="kubectl_complete-dohle") == "reset\n:4\n"
+    script = ". <(dohle completion bash); COMP_LINE='dohle -b a:1 topic de' COMP_POINT=99 _dohle"
+    assert offline.shell(script + "; echo ${COMPREPLY[@]}").out == "describe delete\n"
+
+
+@pytest.mark.quick
+def test_precedence_of_the_addresses(offline):
+    def failure(*flags):
+        return offline.run("topic", "list", *flags, code=3).err.splitlines()[0]
+
+    assert "127.0.0.1:1" in failure()
+    for host in (2, 3):
+        (offline.directory / f"file{host}").write_text(f"acks=all\nbootstrap.servers=127.0.0.{host}:1\n")
+    offline.environment["DOHLE_COMMAND_CONFIG"] = "file2"
+    assert "127.0.0.2:1" in failure()
+    assert "127.0.0.3:1" in failure("--command-config", "file3")
+    assert "127.0.0.4:1" in failure("-X", "bootstrap.servers=127.0.0.4:1")
+    assert "127.0.0.5:1" in failure("-b", "PLAINTEXT://127.0.0.5:1", "-n", "ignored")
+    assert "kubeconfig" in offline.run("topic", "list", "-n", "kafka", code=None).err
+
+
+@pytest.mark.quick
+@only_dohle
+def test_closed_pipe_is_quiet_but_a_full_disk_is_not(dohle, new_topic):
+    topic = new_topic(1)
+    dohle.shell(f"seq 100000 | dohle topic produce {topic}")
+    assert dohle.shell(f"dohle topic consume {topic} --follow | head -1") == (0, "1\n", "")
+    assert "No space left" in dohle.shell("dohle topic list >/dev/full", code=1).err
+
+
+@only_dohle
+def test_question_stays_out_of_the_json(dohle, cluster, unique):
+    topic = unique("-dash")
+    dohle("topic", "create", "--", topic)
+    refused = dohle.run("topic", "delete", "-o", "json", "--", topic, code=1)
+    assert "[yes/no]" in refused.err and not refused.out
+    assert topic in cluster.state.topics()
+
+
+@only_dohle
+@pytest.mark.parametrize(("typed", "code"), [(b"hidden\n", 0), (b"hidden\x03", 1)], ids=["enter", "ctrl-c"])
+def test_password_is_not_echoed(dohle, unique, typed, code):
+    person, terminal = pty.openpty()
+    command = [DOHLE, "user", "set-password", unique("typist")]
+    process = subprocess.Popen(
+        command, stdin=terminal, stderr=terminal, env=dohle.environment, preexec_fn=die_with_parent
+    )
+    assert b"assword" in os.read(person, 4096)
+    os.write(person, typed)
+    assert process.wait(60) == code
+    assert b"hidden" not in os.read(person, 4096)
+    assert termios.tcgetattr(terminal)[3] & termios.ECHO
+    os.close(person)
+    os.close(terminal)
