@@ -5,6 +5,8 @@
 #include "cli/cluster/cluster_state.h"
 #include "cli/configs/admin_calls.h"
 #include "cli/configs/propagation.h"
+#include "lib/kafka/messages/api_versions_request.h"
+#include "lib/kafka/messages/api_versions_response.h"
 #include "lib/kafka/messages/describe_cluster_request.h"
 #include "lib/kafka/messages/describe_cluster_response.h"
 #include "lib/kafka/messages/unregister_broker_request.h"
@@ -33,6 +35,35 @@ Status RunBrokers(const Invocation&, Session& session) {
                           broker.fenced ? "offline" : "online", leaders[id], replicas[id]});
   }
   return session.Print(table);
+}
+
+StatusOr<std::string> ReadClusterId(Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(ClusterClient * client, session.Connect());
+  DOHLE_ASSIGN_OR_RETURN(const kafka::client::ClusterView view, session.Wait(client->View()));
+  return view.cluster_id;
+}
+
+Status RunClusterId(const Invocation&, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const std::string id, ReadClusterId(session));
+  return session.Done(id, {{{"cluster_id", id}}});
+}
+
+Status RunApiVersions(const Invocation&, Session& session) {
+  DOHLE_ASSIGN_OR_RETURN(const BrokerRegistry registry, ReadBrokerRegistry(session));
+  Table brokers{{"broker", "address", "rack", "error"}}, apis{{"broker", "api", "key", "min", "max"}};
+  const kafka::ApiVersionsRequest request{.client_software_name = "dohle", .client_software_version = "1"};
+  for (const auto& [id, broker] : registry.brokers) {
+    if (broker.fenced) continue;
+    const auto response = session.Call<kafka::ApiVersionsResponse>(Route::Broker(id), request);
+    const Status status = response.ok() ? StatusIn(response->message) : response.status();
+    brokers.rows.push_back({id, broker.address, broker.rack ? Cell(*broker.rack) : Cell(),
+                            status.ok() ? Cell() : Cell(Message(status))});
+    if (!status.ok()) continue;
+    for (const auto& api : response->message.api_keys)
+      apis.rows.push_back({id, ApiName(static_cast<kafka::ApiKey>(api.api_key)), api.api_key, api.min_version,
+                           api.max_version});
+  }
+  return session.Print(Report{{}, {{"brokers", brokers}, {"apis", apis}}});
 }
 
 Status RunUnregister(const Invocation& invocation, Session& session) {
@@ -69,6 +100,7 @@ Status RunUnregister(const Invocation& invocation, Session& session) {
 
 Status RunQuorum(const Invocation&, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const QuorumDescription quorum, ReadQuorum(session));
+  DOHLE_ASSIGN_OR_RETURN(const std::string cluster_id, ReadClusterId(session));
   Table nodes{{"node", "role", "directory_id", "log_end_offset", "lag", "last_caught_up"}};
   const auto add = [&](const QuorumReplica& node, std::string_view role) {
     const bool known = node.log_end_offset >= 0 && quorum.high_watermark >= 0;
@@ -81,7 +113,8 @@ Status RunQuorum(const Invocation&, Session& session) {
   for (const QuorumReplica& voter : quorum.voters)
     add(voter, voter.id == quorum.leader ? "leader" : "follower");
   for (const QuorumReplica& observer : quorum.observers) add(observer, "observer");
-  return session.Print(Report{{{"leader", quorum.leader},
+  return session.Print(Report{{{"cluster_id", cluster_id},
+                               {"leader", quorum.leader},
                                {"epoch", quorum.leader_epoch},
                                {"high_watermark", Cell::IfKnown(quorum.high_watermark)}},
                               {{"nodes", nodes}}});
@@ -155,6 +188,13 @@ Status RunRemoveVoter(const Invocation& invocation, Session& session) {
 std::vector<CommandSpec> MembershipCommands() {
   return {
       {"brokers", "", "List the registered brokers.", RunBrokers},
+      {"id", "", "Prints the id of the cluster.", RunClusterId},
+      {"api-versions",
+       "",
+       "Lists the versions of the requests that each online broker supports.",
+       RunApiVersions,
+       {},
+       "A broker that cannot be reached is listed with its error, but the command still succeeds."},
       {"unregister", "BROKER", "Remove the registration of a broker that has left permanently.",
        RunUnregister},
       {"quorum",
