@@ -30,14 +30,13 @@ Status RunCommand(const CommandLine& line, Terminal& terminal) {
   // Without own_process, Ctrl-C terminates this process and any credential plugin that it runs.
   env::PosixEnv posix({.event_loops = 1, .io_threads = 1, .own_process = false});
   posix.Start();
-  std::unique_ptr<Target> target = MakeTarget(line, posix.env(), terminal);
+  const std::unique_ptr<Target> target = MakeTarget(line, posix.env(), terminal);
   Status status;
   {
     Session session(posix.env(), terminal, *target, line.options);
     status = line.command->run(line.invocation, session);
   }
-  // The direct target needs the executor to stop, whereas the other target must outlive the executor's tasks.
-  if (!line.on_kubernetes) target.reset();
+  target->Close();
   posix.Stop();
   return status;
 }

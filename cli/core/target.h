@@ -33,6 +33,8 @@ class Target {
 
   // Loads the addresses and the credentials, but contacts no broker. Call it at most once.
   virtual StatusOr<Access> Open() = 0;
+  // Ends the background work while the executors still run. The target is destroyed after they have stopped.
+  virtual void Close() {}
 
   // Returns a sentence that names the resource that manages an object and explains how to edit that
   // resource. It is empty if no such resource is known. Open() must have succeeded.

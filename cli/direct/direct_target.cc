@@ -32,7 +32,7 @@ class DirectTarget : public Target {
   DirectTarget(const Invocation& invocation, env::Env& env, Terminal& terminal, server::Environment variables)
       : invocation_(invocation), env_(env), terminal_(terminal), variables_(std::move(variables)) {}
 
-  ~DirectTarget() override {
+  void Close() override {
     if (started_) env::RunAndWait(*env_.executors[0], security_.Stop());
   }
 

@@ -16,8 +16,7 @@ namespace dohle::cli {
 // DOHLE_BOOTSTRAP_SERVER and localhost:9092. All errors are kInvalidArgument.
 StatusOr<server::ConfigMap> ClientProperties(const Invocation& invocation, Terminal& terminal);
 
-// The references must outlive the target, and the executors must run until it has been destroyed. The config
-// providers of the properties read `variables`.
+// The references must outlive the target. The config providers of the properties read `variables`.
 std::unique_ptr<Target> MakeDirectTarget(const Invocation& invocation, env::Env& env, Terminal& terminal,
                                          server::Environment variables);
 
