@@ -149,46 +149,46 @@ Status RunSetFeature(const Invocation& invocation, Session& session) {
 
 std::vector<CommandSpec> BrokerSettingCommands() {
   constexpr Flag kOneBroker{"--broker", "ID",
-                            "Change only this broker instead of the default of all brokers."};
-  constexpr Flag kRequiredBroker{"--broker", "ID", "Select the broker. This flag is required."};
+                            "Changes only this broker instead of the default of all brokers."};
+  constexpr Flag kRequiredBroker{"--broker", "ID", "Selects the broker. This flag is required."};
   return {
       {"config list",
        "",
-       "List the dynamic settings of the brokers.",
+       "Lists the dynamic settings of the brokers.",
        RunConfigList,
-       {{"--broker", "ID", "Omit the settings of the other brokers."},
-        {"--all", "", "List every setting of the broker, including those of its file and the defaults."}}},
+       {{"--broker", "ID", "Omits the settings of the other brokers."},
+        {"--all", "", "Lists every setting of the broker, including those of its file and the defaults."}}},
       {"config set",
        "[KEY=VALUE...]",
-       "Change settings of the brokers without a restart.",
+       "Changes settings of the brokers without a restart.",
        RunConfigSet,
        {kOneBroker,
         {"--secret", "KEY",
-         "Read the value of this setting from a prompt or from a line of standard input. Use it for "
+         "Reads the value of this setting from a prompt or from a line of standard input. Use it for "
          "passwords."}},
        "Either all settings change or none does.\n\n  dohle cluster config set message.max.bytes=2097152"},
-      {"config unset", "KEY...", "Remove dynamic settings of the brokers.", RunConfigUnset, {kOneBroker}},
+      {"config unset", "KEY...", "Removes dynamic settings of the brokers.", RunConfigUnset, {kOneBroker}},
       {"log-level list",
        "",
-       "List the loggers of a broker with their levels.",
+       "Lists the loggers of a broker with their levels.",
        RunLogLevelList,
        {kRequiredBroker}},
       {"log-level set",
        "LOGGER=LEVEL...",
-       "Change the log levels of a broker until it restarts.",
+       "Changes the log levels of a broker until it restarts.",
        RunLogLevelSet,
        {kRequiredBroker},
        "The levels are TRACE, DEBUG, INFO, WARN, ERROR and FATAL.\n\n  dohle cluster log-level set --broker "
        "1 root=DEBUG"},
       {"features",
        "",
-       "List the feature levels of the cluster.",
+       "Lists the feature levels of the cluster.",
        RunFeatures,
        {},
        "Level 0 means that a feature is disabled. MAX-SUPPORTED is the limit of the broker that responds."},
       {"set-feature",
        "FEATURE=LEVEL",
-       "Raise or lower the level of a feature.",
+       "Raises or lowers the level of a feature.",
        RunSetFeature,
        {},
        "The controller refuses a level that a node does not support, and a downgrade that would lose "

@@ -11,7 +11,8 @@
 namespace dohle::cli {
 
 Subject ClusterCommands() {
-  Subject subject{"cluster", "Inspect and change the brokers, the quorum and the placement of replicas.", {}};
+  Subject subject{
+      "cluster", "Inspects and changes the brokers, the quorum and the placement of replicas.", {}};
   for (const auto declare : {HealthCommands, MembershipCommands, BrokerSettingCommands, LogDirCommands,
                              ReassignmentCommands, ThrottleCommands, ElectionCommands}) {
     for (CommandSpec& command : declare()) subject.commands.push_back(std::move(command));

@@ -108,11 +108,11 @@ Status RunElect(const Invocation& invocation, Session& session) {
 std::vector<CommandSpec> ElectionCommands() {
   return {{"elect",
            "[TOPIC]",
-           "Give partitions back to their preferred leaders, or force an election.",
+           "Gives partitions back to their preferred leaders, or forces an election.",
            RunElect,
-           {{"-p,--partition", "IDS", "Select only these partitions of the topic."},
+           {{"-p,--partition", "IDS", "Selects only these partitions of the topic."},
             {"--unclean", "",
-             "Give each offline partition a leader, even if that replica lacks acknowledged records. Those "
+             "Gives each offline partition a leader, even if that replica lacks acknowledged records. Those "
              "records are lost."}},
            "Without a topic, the command selects all partitions. A preferred leader must be in sync."}};
 }

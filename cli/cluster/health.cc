@@ -114,7 +114,7 @@ std::vector<HealthProblem> FindHealthProblems(const HealthObservation& observati
 std::vector<CommandSpec> HealthCommands() {
   return {{"health",
            "",
-           "Check the brokers, the quorum, the log directories and the partitions.",
+           "Checks the brokers, the quorum, the log directories and the partitions.",
            RunHealth,
            {},
            "The exit code is 0 if the cluster is healthy, and 1 if it has a problem. If no problem is found "

@@ -180,26 +180,26 @@ std::vector<CommandSpec> ReassignmentCommands() {
   return {
       {"reassignments",
        "",
-       "Show how many bytes each moving replica has copied.",
+       "Shows how many bytes each moving replica has copied.",
        RunReassignments,
-       {{"-w,--watch", "", "Update the result every second until all moves have finished."}}},
+       {{"-w,--watch", "", "Updates the result every second until all moves have finished."}}},
       {"reassign",
        "TOPIC",
-       "Move partitions to other brokers, or change their number of replicas.",
+       "Moves partitions to other brokers, or changes their number of replicas.",
        RunReassign,
-       {{"-p,--partition", "IDS", "Select the partitions. This flag is required."},
+       {{"-p,--partition", "IDS", "Selects the partitions. This flag is required."},
         {"--replicas", "BROKERS",
-         "List the ids of all brokers that will have a replica, beginning with the preferred leader. This "
+         "Lists the ids of all brokers that will have a replica, beginning with the preferred leader. This "
          "flag is required."},
         {"--throttle", "RATE",
-         "Copy at most this many bytes per second on each broker, until you run `cluster throttle off`."}},
+         "Copies at most this many bytes per second on each broker, until you run `cluster throttle off`."}},
        "The old replicas are deleted after the new ones have caught up.\n\n  dohle cluster reassign orders "
        "--partition 0 --replicas 2,3,4 --throttle 50MiB"},
       {"cancel-reassignments",
        "[TOPIC]",
-       "Return moving partitions to their previous brokers.",
+       "Returns moving partitions to their previous brokers.",
        RunCancelReassignments,
-       {{"-p,--partition", "IDS", "Select only these partitions of the topic."}},
+       {{"-p,--partition", "IDS", "Selects only these partitions of the topic."}},
        "Without a topic, the command cancels all reassignments."},
   };
 }

@@ -124,7 +124,7 @@ void RemindOfThrottle(Session& session) {
 std::vector<CommandSpec> ThrottleCommands() {
   return {{"throttle",
            "RATE",
-           "Change or remove the limit on copying replicas.",
+           "Changes or removes the limit on copying replicas.",
            RunThrottle,
            {},
            "RATE is the number of bytes per second for each broker, or `off`. It applies to the "

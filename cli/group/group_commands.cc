@@ -160,62 +160,63 @@ Status RunGroupConfigUnset(const Invocation& invocation, Session& session) {
 }  // namespace
 
 Subject GroupCommands() {
-  constexpr Flag kDryRun{"--dry-run", "", "Show the old and the new offsets, and change nothing."};
+  constexpr Flag kDryRun{"--dry-run", "", "Shows the old and the new offsets, and changes nothing."};
   constexpr std::string_view kLagDetails =
       "The lag is the distance from the committed offset to the high watermark, so it includes transaction "
       "markers. It is unknown, and shown as \"-\", if a partition is offline or has records but no committed "
       "offset. A total such as \">=12\" leaves out such partitions, and is null in JSON.";
   return {
       "group",
-      "Inspect consumer groups and change their offsets.",
-      {{"list", "", "List the groups with their total lag.", RunGroupList, {}, kLagDetails},
+      "Inspects consumer groups and changes their offsets.",
+      {{"list", "", "Lists the groups with their total lag.", RunGroupList, {}, kLagDetails},
        {"describe",
         "GROUP",
-        "Show a group's members and the lag of each partition.",
+        "Shows a group's members and the lag of each partition.",
         RunGroupDescribe,
-        {{"-w,--watch", "", "Keep the output up to date until you interrupt the command."},
-         {"--interval", "DURATION", "Wait this long between the updates of --watch. The default is 2s."},
+        {{"-w,--watch", "", "Keeps the output up to date until you interrupt the command."},
+         {"--interval", "DURATION", "Waits this long between the updates of --watch. The default is 2s."},
          {"--verbose", "",
-          "Also show the assignor, the epochs, the target assignments and the members' protocols."}},
+          "Also shows the assignor, the epochs, the target assignments and the members' protocols."}},
         kLagDetails},
        {"reset",
         "GROUP",
-        "Move the offsets of a group whose consumers are stopped.",
+        "Moves the offsets of a group whose consumers are stopped.",
         RunGroupReset,
         {{"-t,--topic", "TOPIC",
-          "Select a topic. It may be repeated. The default is all topics of the group."},
-         {"-p,--partition", "IDS", "Select partitions, such as 0,2. The default is all partitions."},
-         {"--to", "start|end|N", "Move to the first record, behind the last record, or to the offset N."},
+          "Selects a topic. It may be repeated. The default is all topics of the group."},
+         {"-p,--partition", "IDS", "Selects partitions, such as 0,2. The default is all partitions."},
+         {"--to", "start|end|N", "Moves to the first record, behind the last record, or to the offset N."},
          {"--to-time", "TIME",
-          "Move to the first record at or after a time, such as 2026-01-31T12:00:00Z or -15m."},
-         {"--shift-by", "N", "Skip N offsets, or go back if N is negative."},
+          "Moves to the first record at or after a time, such as 2026-01-31T12:00:00Z or -15m."},
+         {"--shift-by", "N", "Skips N offsets, or goes back if N is negative."},
          kDryRun},
         "An offset outside the log is replaced with the nearest end of the log. These examples skip one "
         "record and repeat the last hour:\n\n"
         "  dohle group reset billing --topic orders --partition 2 --shift-by 1\n"
         "  dohle group reset billing --to-time -1h"},
-       {"export", "GROUP", "Print a group's offsets as CSV lines of the form TOPIC,PARTITION,OFFSET.",
+       {"export", "GROUP", "Prints a group's offsets as CSV lines of the form TOPIC,PARTITION,OFFSET.",
         RunGroupExport},
        {"import",
         "GROUP FILE",
-        "Set a group's offsets to those in a CSV file.",
+        "Sets a group's offsets to those in a CSV file.",
         RunGroupImport,
         {kDryRun},
         "The file comes from `dohle group export` or from Apache Kafka's tool, and \"-\" means standard "
         "input. Other partitions keep their offsets. The consumers must be stopped."},
        {"delete",
         "GROUP...",
-        "Delete groups, or one group's offsets for a topic.",
+        "Deletes groups, or one group's offsets for a topic.",
         RunGroupDelete,
         {{"-t,--topic", "TOPIC",
-          "Delete only the offsets for this topic, to which no member may be subscribed."}}},
+          "Deletes only the offsets for this topic, to which no member may be subscribed."}}},
        {"config list",
         "GROUP",
-        "List the settings of a group.",
+        "Lists the settings of a group.",
         RunGroupConfigList,
-        {{"--all", "", "Include the settings that have their default."}}},
-       {"config set", "GROUP KEY=VALUE...", "Change settings of a group.", RunGroupConfigSet},
-       {"config unset", "GROUP KEY...", "Restore the defaults of a group's settings.", RunGroupConfigUnset}}};
+        {{"--all", "", "Includes the settings that have their default."}}},
+       {"config set", "GROUP KEY=VALUE...", "Changes settings of a group.", RunGroupConfigSet},
+       {"config unset", "GROUP KEY...", "Restores the defaults of a group's settings.",
+        RunGroupConfigUnset}}};
 }
 
 }  // namespace dohle::cli

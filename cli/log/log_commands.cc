@@ -174,23 +174,25 @@ Status RunLogDump(const Invocation& invocation, Session& session) {
 }  // namespace
 
 Subject LogCommands() {
-  return {
-      "log",
-      "Inspect the files of a broker offline.",
-      {{"dump",
-        "PATH...",
-        "Decode and verify segments, indexes, snapshots or whole directories.",
-        RunLogDump,
-        {{"--summary", "", "Print only the problems and one line for each file."},
-         {"--records", "", "Also print the keys, values and headers of a topic's records."},
-         {"--base64", "", "Print records with their keys and values in Base64, which preserves binary data."},
-         {"--contiguous", "", "Treat absent offsets as damage. Use it for topics that were never compacted."},
-         {"--show-secrets", "", "Print the credentials in metadata records, which are redacted by default."}},
-        "The command only reads, and contacts no broker. It prints the byte position of any damage, "
-        "continues behind it, and exits with 1. The newest files of a running broker can appear damaged. "
-        "With -o json, each line is an object.\n\n"
-        "  dohle log dump --summary /var/lib/dohle\n"
-        "  dohle log dump --records orders-0/00000000000000000000.log"}}};
+  return {"log",
+          "Inspects the files of a broker offline.",
+          {{"dump",
+            "PATH...",
+            "Decodes and verifies segments, indexes, snapshots or whole directories.",
+            RunLogDump,
+            {{"--summary", "", "Prints only the problems and one line for each file."},
+             {"--records", "", "Also prints the keys, values and headers of a topic's records."},
+             {"--base64", "",
+              "Prints records with their keys and values in Base64, which preserves binary data."},
+             {"--contiguous", "",
+              "Treats absent offsets as damage. Use it for topics that were never compacted."},
+             {"--show-secrets", "",
+              "Prints the credentials in metadata records, which are redacted by default."}},
+            "The command only reads, and contacts no broker. It prints the byte position of any damage, "
+            "continues behind it, and exits with 1. The newest files of a running broker can appear damaged. "
+            "With -o json, each line is an object.\n\n"
+            "  dohle log dump --summary /var/lib/dohle\n"
+            "  dohle log dump --records orders-0/00000000000000000000.log"}}};
 }
 
 }  // namespace dohle::cli

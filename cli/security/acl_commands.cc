@@ -109,17 +109,17 @@ Status RunAclDelete(const Invocation& invocation, Session& session) {
 Subject AclCommands() {
   return {
       "acl",
-      "Grant and revoke permissions.",
+      "Grants and revokes permissions.",
       {
-          {"list", "", "List the ACLs.", RunAclList, AclFlags(AclPurpose::kList),
+          {"list", "", "Lists the ACLs.", RunAclList, AclFlags(AclPurpose::kList),
            "Without flags, the command lists all ACLs. Principals, hosts and operations must match exactly, "
            "so User:alice does not select the ACLs of User:*.\n\n  dohle acl list --topic orders"},
-          {"create", "", "Allow or deny operations on resources.", RunAclCreate,
+          {"create", "", "Allows or denies operations on resources.", RunAclCreate,
            AclFlags(AclPurpose::kCreate),
            "Principals, hosts and resources can be repeated, and the command creates an ACL for each "
            "combination.\n\n  dohle acl create --principal User:bob --consumer --topic orders --group "
            "billing"},
-          {"delete", "", "Show the matching ACLs, and delete them.", RunAclDelete,
+          {"delete", "", "Shows the matching ACLs, and deletes them.", RunAclDelete,
            AclFlags(AclPurpose::kDelete),
            "The command deletes only the ACLs that it has shown, even if another one matches by the time you "
            "agree.\n\n  dohle acl delete --principal User:bob"},

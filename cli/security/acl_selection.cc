@@ -17,13 +17,13 @@ using kafka::AclPermission;
 using kafka::AclResourceType;
 
 constexpr std::pair<AclResourceType, Flag> kAclResourceFlags[] = {
-    {AclResourceType::kTopic, {"-t,--topic", "TOPIC", "Select a topic."}},
-    {AclResourceType::kGroup, {"--group", "GROUP", "Select a group."}},
-    {AclResourceType::kTransactionalId, {"--transactional-id", "ID", "Select a transactional id."}},
-    {AclResourceType::kCluster, {"--cluster-resource", "", "Select the cluster itself."}},
-    {AclResourceType::kDelegationToken, {"--token", "ID", "Select a delegation token."}},
+    {AclResourceType::kTopic, {"-t,--topic", "TOPIC", "Selects a topic."}},
+    {AclResourceType::kGroup, {"--group", "GROUP", "Selects a group."}},
+    {AclResourceType::kTransactionalId, {"--transactional-id", "ID", "Selects a transactional id."}},
+    {AclResourceType::kCluster, {"--cluster-resource", "", "Selects the cluster itself."}},
+    {AclResourceType::kDelegationToken, {"--token", "ID", "Selects a delegation token."}},
     {AclResourceType::kUser,
-     {"--token-owner", "PRINCIPAL", "Select a principal as the owner of delegation tokens."}},
+     {"--token-owner", "PRINCIPAL", "Selects a principal as the owner of delegation tokens."}},
 };
 
 // Makes "DescribeConfigs", "describe-configs" and "DESCRIBE_CONFIGS" equal.
@@ -107,24 +107,24 @@ StatusOr<std::vector<AclFilter>> SelectedResources(const Invocation& invocation,
 
 std::vector<Flag> AclFlags(AclPurpose purpose) {
   std::vector<Flag> flags = {
-      {"--principal", "PRINCIPAL", "Select a principal, such as User:alice."},
-      {"--host", "ADDRESS", "Select the IP address of a client instead of all addresses."},
-      {"--operation", "NAMES", "Select operations, such as read,describe_configs."},
+      {"--principal", "PRINCIPAL", "Selects a principal, such as User:alice."},
+      {"--host", "ADDRESS", "Selects the IP address of a client instead of all addresses."},
+      {"--operation", "NAMES", "Selects operations, such as read,describe_configs."},
       {"--producer", "",
-       "Select Write and Describe on the topics and transactional ids, and Create on the topics."},
-      {"--consumer", "", "Select Read on the topics and groups, and Describe on the topics."},
+       "Selects Write and Describe on the topics and transactional ids, and Create on the topics."},
+      {"--consumer", "", "Selects Read on the topics and groups, and Describe on the topics."},
   };
   for (const auto& [type, flag] : kAclResourceFlags) flags.push_back(flag);
   // The index is the purpose.
   constexpr std::string_view kPatternHelp[] = {
-      "Use literal, prefixed, any or match. The default is match, which also finds the prefixes and "
+      "Uses literal, prefixed, any or match. The default is match, which also finds the prefixes and "
       "wildcards that apply to a resource.",
-      "Use literal or prefixed. The default is literal, for which the name * means all resources.",
-      "Use literal, prefixed, any or match. The default is literal if you select a resource, and any "
+      "Uses literal or prefixed. The default is literal, for which the name * means all resources.",
+      "Uses literal, prefixed, any or match. The default is literal if you select a resource, and any "
       "otherwise."};
   constexpr std::string_view kPermissionHelp[] = {
-      "Use allow, deny or any. The default is any.", "Use allow or deny. The default is allow.",
-      "Use allow, deny or any. The default is allow, so that revoking access never lifts a denial."};
+      "Uses allow, deny or any. The default is any.", "Uses allow or deny. The default is allow.",
+      "Uses allow, deny or any. The default is allow, so that revoking access never lifts a denial."};
   flags.push_back({"--pattern", "TYPE", kPatternHelp[static_cast<size_t>(purpose)]});
   flags.push_back({"--permission", "TYPE", kPermissionHelp[static_cast<size_t>(purpose)]});
   return flags;

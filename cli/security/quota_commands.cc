@@ -154,23 +154,23 @@ Status RunQuotaDelete(const Invocation& invocation, Session& session) {
 
 Subject QuotaCommands() {
   const std::vector<Flag> flags = {
-      {"--user", "NAME", "Select a user."},
-      {"--client-id", "ID", "Select a client id, either of the selected user or of all users."},
-      {"--ip", "ADDRESS", "Select an IP address."},
-      {"--default-user", "", "Select the default for each user."},
-      {"--default-client-id", "", "Select the default for each client id."},
-      {"--default-ip", "", "Select the default for each IP address."},
+      {"--user", "NAME", "Selects a user."},
+      {"--client-id", "ID", "Selects a client id, either of the selected user or of all users."},
+      {"--ip", "ADDRESS", "Selects an IP address."},
+      {"--default-user", "", "Selects the default for each user."},
+      {"--default-client-id", "", "Selects the default for each client id."},
+      {"--default-ip", "", "Selects the default for each IP address."},
   };
   return {
       "quota",
-      "Limit the traffic of users, client ids and addresses.",
+      "Limits the traffic of users, client ids and addresses.",
       {
-          {"list", "", "List the quotas.", RunQuotaList, flags},
-          {"set", "QUOTA=VALUE...", "Set quotas, which each broker enforces on its own.", RunQuotaSet, flags,
+          {"list", "", "Lists the quotas.", RunQuotaList, flags},
+          {"set", "QUOTA=VALUE...", "Sets quotas, which each broker enforces on its own.", RunQuotaSet, flags,
            "Users and client ids have producer_byte_rate, consumer_byte_rate, request_percentage and "
            "controller_mutation_rate. Addresses have connection_creation_rate.\n\n  dohle quota set --user "
            "alice producer_byte_rate=1048576"},
-          {"delete", "[QUOTA...]", "Delete some or all quotas of the selected clients.", RunQuotaDelete,
+          {"delete", "[QUOTA...]", "Deletes some or all quotas of the selected clients.", RunQuotaDelete,
            flags},
       }};
 }

@@ -159,19 +159,19 @@ Status RunTokenExpire(const Invocation& invocation, Session& session) {
 
 std::vector<CommandSpec> TokenCommands() {
   return {
-      {"token list", "", "List the delegation tokens without their secrets.", RunTokenList},
+      {"token list", "", "Lists the delegation tokens without their secrets.", RunTokenList},
       {"token create",
        "FILE",
-       "Create a delegation token, and write its login to a new file.",
+       "Creates a delegation token, and writes its login to a new file.",
        RunTokenCreate,
-       {{"--renewer", "PRINCIPAL", "Let this principal renew and expire the token too."},
-        {"--owner", "PRINCIPAL", "Make the token act as this principal instead of you."},
+       {{"--renewer", "PRINCIPAL", "Lets this principal renew and expire the token too."},
+        {"--owner", "PRINCIPAL", "Makes the token act as this principal instead of you."},
         {"--max-lifetime", "DURATION",
-         "Allow renewals only for this time. The default is the limit of the brokers."}},
+         "Allows renewals only for this time. The default is the limit of the brokers."}},
        "The file contains the property sasl.jaas.config for a Java client. Put it into a directory that "
        "other users cannot read."},
-      {"token renew", "TOKEN", "Extend the validity of a delegation token.", RunTokenRenew},
-      {"token expire", "TOKEN", "Remove a delegation token at once.", RunTokenExpire},
+      {"token renew", "TOKEN", "Extends the validity of a delegation token.", RunTokenRenew},
+      {"token expire", "TOKEN", "Removes a delegation token at once.", RunTokenExpire},
   };
 }
 

@@ -130,25 +130,25 @@ Status RunUserDelete(const Invocation& invocation, Session& session) {
 Subject UserCommands() {
   Subject subject{
       "user",
-      "Manage SCRAM passwords and delegation tokens.",
+      "Manages SCRAM passwords and delegation tokens.",
       {
-          {"list", "", "List the users that have a SCRAM password.", RunUserList},
+          {"list", "", "Lists the users that have a SCRAM password.", RunUserList},
           {"set-password",
            "USER",
-           "Create a SCRAM user, or change its password.",
+           "Creates a SCRAM user, or changes its password.",
            RunSetPassword,
            {{"--mechanism", "NAME",
-             "Use only SCRAM-SHA-256 or SCRAM-SHA-512. The default is every mechanism that the user has, or "
+             "Uses only SCRAM-SHA-256 or SCRAM-SHA-512. The default is every mechanism that the user has, or "
              "SCRAM-SHA-512 for a new user."},
             {"--iterations", "N",
-             "Hash the password 4096 to 16384 times. The default is the current number, or 4096."}},
+             "Hashes the password 4096 to 16384 times. The default is the current number, or 4096."}},
            "The command prompts for the password, or reads it from the first line of standard input.\n\n  "
            "dohle user set-password alice < password.txt"},
           {"delete",
            "USER",
-           "Delete the SCRAM passwords of a user.",
+           "Deletes the SCRAM passwords of a user.",
            RunUserDelete,
-           {{"--mechanism", "NAME", "Delete only the password for SCRAM-SHA-256 or SCRAM-SHA-512."}}},
+           {{"--mechanism", "NAME", "Deletes only the password for SCRAM-SHA-256 or SCRAM-SHA-512."}}},
       }};
   for (CommandSpec& command : TokenCommands()) subject.commands.push_back(std::move(command));
   return subject;
