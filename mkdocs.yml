@@ -32,6 +32,7 @@ nav:
       - concepts/operator.md
   - How-to guides:
       - Build applications:
+          - how-to/command-line.md
           - how-to/write-clients.md
           - how-to/integration-tests.md
           - how-to/consumer-protocol.md

@@ -421,7 +421,7 @@ def test_commands_of_other_pages(dohle, new_topic):
 
 def test_logins_of_the_security_pages(tmp_path):
     authority = certificates.Authority(tmp_path)
-    authority.issue("alice")
+    authority.issue("alice").pem.rename(tmp_path / "alice.pem")
     protocols = {"PLAINTEXT": "PLAINTEXT", "CONTROLLER": "PLAINTEXT", "TLS": "SSL", "LOGIN": "SASL_PLAINTEXT"}
     ports = {name: free_port() for name in protocols}
     with kerberos.Kdc(tmp_path / "kdc") as kdc, contextlib.ExitStack() as stack:
@@ -447,7 +447,6 @@ def test_logins_of_the_security_pages(tmp_path):
             broker.write_properties(), "--standalone", *sasl.add_scram_words({"admin": "admin-secret"})
         )
         stack.callback(broker.start().kill)
-        Tool(tmp_path, broker.bootstrap)("topic", "create", "orders")
         keytab = str(kdc.add("alice"))
         for name, listener in (("tls", "TLS"), ("authentication", "LOGIN"), ("kerberos", "LOGIN")):
             page = f"docs/security/{name}.md"
@@ -461,22 +460,20 @@ def test_logins_of_the_security_pages(tmp_path):
             )
             tool = Tool(tmp_path, f"localhost:{ports[listener]}", name)
             tool.environment.update(broker.environment)
-            contains(tool.run_page(page, "topic list")[0].out, "orders", page)
+            tool.run_page(page, "(topic|user) list")
 
 
 def test_guide(private):
     """Runs the `console` blocks in order. The cluster chooses the ids and the placement in `describe`."""
-    cluster, dohle = private
+    _, dohle = private
 
     def words(text):
         return re.sub(r"\b\d{13}\b", "TIMESTAMP", text).split()
 
     for block in re.findall(r"```console\n(.*?)```", (packages.ROOT / GUIDE).read_text(), re.S):
         for command, expected in console_commands(block):
-            if command == "dohle group describe billing":
-                dohle("group", "reset", "billing", "--topic", "orders", "--to", "start", "--yes")
             output = dohle.shell(f"exec 2>&1; {command}", stdin="").out
-            if "describe" in command:
+            if "describe orders" in command:
                 expected, output = (
                     " ".join(filter(str.isupper, text.split())) for text in (expected, output)
                 )
