@@ -114,7 +114,7 @@ def test_completion_depends_on_the_command(tree, shell):
         "dohle-broker storage info --ig": set(),
         "dohle-operator --local directory de": {"delete", "describe"},
         "dohle-operator --local de": set(),
-        "dohle-operator check --b": {"--bootstrap", "--broker-image"},
+        "dohle-operator check --b": {"--bootstrap", "--bootstrap-servers-namespaces", "--broker-image"},
         "dohle -n production hi": {"hibernate"},
         "dohle -b host:port topic de": {"delete", "describe"},
         "dohle topic consume orders --fol": {"--follow"},
