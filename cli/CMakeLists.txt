@@ -21,7 +21,6 @@ foreach(part IN LISTS parts)
 endforeach()
 list(TRANSFORM parts PREPEND cli_)
 
-configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/cli/version.h @ONLY)
 dohle_program(dohle SRCS main.cc posix_terminal.cc subjects.cc DEPS ${parts} env_posix)
 
 # kubectl runs these links for `kubectl dohle` and for its completions, if they are in the PATH.

@@ -1,3 +1,5 @@
+configure_file(version.h.in ${CMAKE_BINARY_DIR}/generated/cli/core/version.h @ONLY)
+
 # The parser, the help texts, and the session through which commands reach the cluster and the user.
 dohle_library(cli_core
   SRCS command_spec.cc completion.cc help.cc parser.cc report.cc session.cc

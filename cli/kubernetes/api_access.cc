@@ -1,6 +1,6 @@
 #include "cli/kubernetes/api_access.h"
 
-#include "cli/version.h"
+#include "cli/core/version.h"
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
