@@ -7882,6 +7882,15 @@ spec:
           type: RuntimeDefault
       serviceAccountName: dohle-operator
       terminationGracePeriodSeconds: 15
+      tolerations:
+      - effect: NoExecute
+        key: node.kubernetes.io/unreachable
+        operator: Exists
+        tolerationSeconds: 15
+      - effect: NoExecute
+        key: node.kubernetes.io/not-ready
+        operator: Exists
+        tolerationSeconds: 15
 ---
 apiVersion: coordination.k8s.io/v1
 kind: Lease

@@ -82,7 +82,11 @@ podSecurityContext: {}
 podLabels: {}
 podAnnotations: {}
 nodeSelector: {}
-tolerations: []
+# Kubernetes would otherwise leave the operator on a lost Node for five minutes, just when the brokers of that
+# Node need it. Keep these two entries if you add your own.
+tolerations:
+  - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 15}
+  - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoExecute, tolerationSeconds: 15}
 # If this is empty, the replicas prefer different nodes.
 affinity: {}
 topologySpreadConstraints: []

@@ -311,6 +311,15 @@ spec:
             requests:
               cpu: 50m
               memory: 32Mi
+      tolerations:
+        - effect: NoExecute
+          key: node.kubernetes.io/unreachable
+          operator: Exists
+          tolerationSeconds: 15
+        - effect: NoExecute
+          key: node.kubernetes.io/not-ready
+          operator: Exists
+          tolerationSeconds: 15
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
