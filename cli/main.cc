@@ -16,6 +16,7 @@
 #include "lib/base/log.h"
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
+#include "lib/env/posix/private_files.h"
 
 namespace dohle::cli {
 namespace {
@@ -66,6 +67,7 @@ Status RunProgram(std::string_view name, const std::vector<std::string>& words, 
 }
 
 int Main(std::string_view path, const std::vector<std::string>& words) {
+  env::CreateFilesPrivately();  // `user token create` writes a password to a file.
   log::LogToStderr();
   log::SetLevel(log::Level::kWarning);
   const std::string_view name = path.substr(path.rfind('/') + 1);

@@ -3,6 +3,7 @@
 #include <cstdio>
 
 #include "lib/env/posix/environment_variable.h"
+#include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/standard_streams.h"
 
 namespace dohle::cli {
@@ -27,6 +28,10 @@ StatusOr<std::string> PosixTerminal::ReadSecret(std::string_view prompt) {
 }
 
 Status PosixTerminal::Confirm(std::string_view question) { return env::Confirm(std::string(question)); }
+
+bool PosixTerminal::InputIsTerminal() { return env::StandardInputIsTerminal(); }
+
+bool PosixTerminal::OutputIsTerminal() { return env::StandardOutputIsTerminal(); }
 
 std::optional<Terminal::Size> PosixTerminal::OutputSize() {
   const std::optional<env::TerminalSize> size = env::StandardOutputTerminal();

@@ -13,6 +13,8 @@ class PosixTerminal : public Terminal {
   StatusOr<std::string> ReadFile(const std::string& path, size_t max_bytes) override;
   StatusOr<std::string> ReadSecret(std::string_view prompt) override;
   Status Confirm(std::string_view question) override;
+  bool InputIsTerminal() override;
+  bool OutputIsTerminal() override;
   std::optional<Size> OutputSize() override;
   std::string Variable(const char* name) override;
 

@@ -6,6 +6,7 @@
 #include "cli/cluster/cluster_state.h"
 #include "cli/configs/admin_calls.h"
 #include "cli/configs/propagation.h"
+#include "cli/configs/setting_review.h"
 #include "cli/configs/settings.h"
 #include "lib/base/java_text.h"
 #include "lib/kafka/messages/api_versions_request.h"
@@ -47,15 +48,17 @@ Status RunConfigList(const Invocation& invocation, Session& session) {
   return completeness;
 }
 
-// Returns the broker of --broker, or the default of all brokers, after warning about a managed cluster.
-StatusOr<ConfigResource> BrokersToChange(const Invocation& invocation, Session& session) {
+// Changes the broker of --broker, or the default of all brokers.
+Status ChangeBrokerSettings(const Invocation& invocation, Session& session,
+                            const std::vector<SettingChange>& changes) {
   ConfigResource resource{ConfigResource::Kind::kBroker, ""};
   if (invocation.Has("--broker")) {
     DOHLE_ASSIGN_OR_RETURN(const NodeId id, OnlineBrokerOf(invocation, session));
     resource.name = ToString(id);
   }
   DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kCluster, ""));
-  return resource;
+  DOHLE_RETURN_IF_ERROR(ReviewSettingChanges(session, resource, changes));
+  return AlterSettingsAndReport(session, resource, changes);
 }
 
 Status RunConfigSet(const Invocation& invocation, Session& session) {
@@ -71,14 +74,12 @@ Status RunConfigSet(const Invocation& invocation, Session& session) {
       return MakeStatus(StatusCode::kInvalidArgument, "Standard input has no value for {}.", name);
     changes.push_back({name, std::move(value)});
   }
-  DOHLE_ASSIGN_OR_RETURN(const ConfigResource resource, BrokersToChange(invocation, session));
-  return AlterSettingsAndReport(session, resource, changes);
+  return ChangeBrokerSettings(invocation, session, changes);
 }
 
 Status RunConfigUnset(const Invocation& invocation, Session& session) {
   DOHLE_ASSIGN_OR_RETURN(const auto changes, ParseSettingChanges({}, invocation.arguments));
-  DOHLE_ASSIGN_OR_RETURN(const ConfigResource resource, BrokersToChange(invocation, session));
-  return AlterSettingsAndReport(session, resource, changes);
+  return ChangeBrokerSettings(invocation, session, changes);
 }
 
 Status RunLogLevelList(const Invocation& invocation, Session& session) {
@@ -166,7 +167,8 @@ std::vector<CommandSpec> BrokerSettingCommands() {
         {"--secret", "KEY",
          "Reads the value of this setting from a prompt or from a line of standard input. Use it for "
          "passwords."}},
-       "Either all settings change or none does.\n\n  dohle cluster config set message.max.bytes=2097152"},
+       "Either all settings change or none does. The command asks first if the change may delete records."
+       "\n\n  dohle cluster config set message.max.bytes=2097152"},
       {"config unset", "KEY...", "Removes dynamic settings of the brokers.", RunConfigUnset, {kOneBroker}},
       {"log-level list",
        "",

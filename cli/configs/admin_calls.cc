@@ -18,9 +18,24 @@ std::string_view AdviceForAdminError(const Status& status) {
       return ". Log in as the token's owner or as one of its renewers";
     case ErrorCode::kLogDirNotFound:
       return ". Use a path that `cluster log-dirs` lists for this broker";
+    case ErrorCode::kUnknownMemberId:
+    case ErrorCode::kRebalanceInProgress:
+    case ErrorCode::kNonEmptyGroup:
+    case ErrorCode::kGroupSubscribedToTopic:
+      return ". Stop its consumers first";
     default:
       return "";
   }
+}
+
+// The client library has no specific codes for these errors, but the exit code must distinguish them.
+StatusCode CodeForAdminError(const Status& status) {
+  using enum kafka::ErrorCode;
+  const auto error = kafka::client::KafkaError(status);
+  if (error == kBrokerIdNotRegistered || error == kLogDirNotFound) return StatusCode::kNotFound;
+  if (error == kTransactionalIdAuthorizationFailed || error == kDelegationTokenOwnerMismatch)
+    return StatusCode::kPermissionDenied;
+  return status.code();
 }
 
 }  // namespace
@@ -30,7 +45,8 @@ Status WithAction(std::string_view action, const Status& status) {
   std::string_view reason = Message(status);
   if (reason.starts_with("Cannot ")) return status;  // An inner step has already named its action.
   if (reason.ends_with('.') || reason.ends_with('!')) reason.remove_suffix(1);
-  return MakeStatus(status.code(), "Cannot {}: {}{}.", action, reason, AdviceForAdminError(status));
+  return MakeStatus(CodeForAdminError(status), "Cannot {}: {}{}.", action, reason,
+                    AdviceForAdminError(status));
 }
 
 Status RetryAction(Session& session, std::string_view action,

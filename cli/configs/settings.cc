@@ -25,14 +25,6 @@ using SettingsByName = std::map<std::string, Setting>;
 constexpr std::string_view kSettingSources[] = {"unknown", "topic",  "broker",  "cluster", "file",
                                                 "default", "logger", "unknown", "group"};
 
-// Returns the source of the values that are set on the resource itself.
-std::string_view OwnSource(const ConfigResource& resource) {
-  if (resource.kind == Kind::kTopic) return "topic";
-  if (resource.kind == Kind::kGroup) return "group";
-  if (resource.kind == Kind::kLogger) return "logger";
-  return resource.name.empty() ? "cluster" : "broker";
-}
-
 std::string ResourceText(const ConfigResource& resource) {
   if (resource.kind == Kind::kLogger) return "the loggers of broker " + resource.name;
   if (resource.kind == Kind::kBroker)
@@ -74,6 +66,13 @@ bool ShowsChange(const SettingsByName& settings, const SettingChange& change) {
 }
 
 }  // namespace
+
+std::string_view OwnSource(const ConfigResource& resource) {
+  if (resource.kind == Kind::kTopic) return "topic";
+  if (resource.kind == Kind::kGroup) return "group";
+  if (resource.kind == Kind::kLogger) return "logger";
+  return resource.name.empty() ? "cluster" : "broker";
+}
 
 StatusOr<std::vector<Setting>> ListSettings(Session& session, const ConfigResource& resource, bool all) {
   std::vector<Setting> settings;

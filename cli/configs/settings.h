@@ -33,6 +33,9 @@ struct SettingChange {
   std::optional<std::string> value;  // An absent value removes the setting, so that its default applies.
 };
 
+// Returns the source of the values that are set on the resource itself.
+std::string_view OwnSource(const ConfigResource& resource);
+
 // Returns the settings, sorted by name. Unless `all` is true, it returns only those set on the resource itself.
 StatusOr<std::vector<Setting>> ListSettings(Session& session, const ConfigResource& resource, bool all);
 

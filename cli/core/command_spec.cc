@@ -79,6 +79,9 @@ StatusOr<absl::Duration> Invocation::Duration(std::string_view flag, absl::Durat
 StatusOr<int64_t> Invocation::TimeMs(std::string_view flag, int64_t now_ms) const {
   const std::string text = Value(flag);
   int64_t ms = ParseJavaLong(text).value_or(-1);
+  // Ten digits would mean early 1970, so that `group reset` would replay everything.
+  if (ms >= 1'000'000'000 && ms < 10'000'000'000)
+    return BadFlagValue(flag, "in milliseconds rather than seconds", text);
   absl::Time time;
   if (text.starts_with('-')) {
     if (const auto ago = ParseDurationWithDays(text.substr(1))) ms = now_ms - absl::ToInt64Milliseconds(*ago);

@@ -24,8 +24,9 @@ struct Flag {
   std::string_view help;   // Complete sentences, which include the default.
 };
 
-// A parsed command line. The accessors take the long name of a flag, such as "--partition", and they treat a
-// flag that the command does not declare as absent. Their errors are usage errors that name the flag.
+// A parsed command line. The accessors take the long name of a flag, such as "--partition", which may also be
+// one that all commands accept. They treat an undeclared flag as absent. Their errors are usage errors that
+// name the flag.
 struct Invocation {
   bool Has(std::string_view flag) const;
   // Returns the flag's last value, or `fallback` if the flag is absent.
@@ -41,7 +42,8 @@ struct Invocation {
   // Returns a non-negative duration such as "30s" or "7d", or `fallback`.
   StatusOr<absl::Duration> Duration(std::string_view flag, absl::Duration fallback) const;
   // Returns the Unix time in milliseconds of a flag that must be present. Its value is a time in the format
-  // of RFC 3339, a number of milliseconds, or a duration before `now_ms`, such as "-15m".
+  // of RFC 3339, a number of milliseconds, or a duration before `now_ms`, such as "-15m". A number of ten
+  // digits is refused, because it probably counts seconds. The result is never negative.
   StatusOr<int64_t> TimeMs(std::string_view flag, int64_t now_ms) const;
 
   std::vector<std::string> arguments;  // The words after the command's name.

@@ -1,7 +1,7 @@
 // A command describes its result once, as a Table or a Report, and the session prints it either for people
 // or as JSON. Names are JSON keys in snake case, such as "log_end_offset", which people see as
 // LOG-END-OFFSET. Control characters are escaped in both forms, because other clients choose names such as
-// group ids. All types are plain values.
+// group ids. The types own their cells, but they borrow the names, which should be literals.
 #pragma once
 
 #include <cstdint>
@@ -35,7 +35,7 @@ struct Cell {
   static Cell Bytes(int64_t bytes);
   static Cell Time(int64_t unix_ms);
 
-  std::string text;
+  std::string text;  // It is not escaped until Render() prints it.
   std::string json;
 };
 
@@ -51,7 +51,7 @@ struct Report {
   std::vector<std::pair<std::string_view, Table>> tables = {};
 };
 
-// These return text that ends with a newline. JSON takes a single line.
+// These return whole lines. JSON takes a single line. For people, a report without fields or rows has none.
 std::string Render(const Table& table, bool json);
 std::string Render(const Report& report, bool json);
 

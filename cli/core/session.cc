@@ -17,10 +17,6 @@ env::Task<void> FunctionTask(std::function<void()> function) {
   co_return;
 }
 
-bool IsTransient(const Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
-}
-
 // Returns the lines of `text` that fit on the screen. If it scrolled, the summary at the top would vanish.
 std::string FitToScreen(std::string_view text, Terminal::Size size) {
   std::string out;
@@ -37,6 +33,10 @@ std::string FitToScreen(std::string_view text, Terminal::Size size) {
 }
 
 }  // namespace
+
+bool IsTransient(const Status& status) {
+  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+}
 
 Session::Session(env::Env& env, Terminal& terminal, Target& target, SessionOptions options)
     : env_(env), terminal_(terminal), target_(target), options_(std::move(options)) {}

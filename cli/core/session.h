@@ -32,6 +32,9 @@ struct SessionOptions {
   std::function<std::string(const Report&)> format = {};
 };
 
+// Returns whether the code is kUnavailable or kDeadlineExceeded.
+bool IsTransient(const Status& status);
+
 class Session {
  public:
   // The references must outlive this object, and the executors of `env` must be running.
@@ -65,22 +68,23 @@ class Session {
     return Wait(client->Call<Response>(std::move(route), std::move(request), versions));
   }
 
-  // Repeats `attempt` with a backoff while it returns kUnavailable or kDeadlineExceeded, until the timeout.
-  // Returns the last status. The attempt must be safe to repeat.
+  // Repeats `attempt` with a backoff while its error is transient, and returns the last status. The attempt must
+  // be safe to repeat. No attempt starts after the timeout, or after Connect() has failed.
   Status Retry(const std::function<Status()>& attempt);
 
-  // Print a command's result to standard output. A command prints one result, unless it watches.
+  // Print a command's result to standard output. A command prints one result, unless it watches. Unlike
+  // Redraw(), these and Done() ignore a closed pipe, so that the command keeps its own exit code.
   Status Print(const Table& table);
   Status Print(const Report& report);
   // Prints the outcome of a change, as `sentence` for people or as `report` in JSON.
   Status Done(std::string_view sentence, const Report& report);
   // Prints the next state of a watch. On a terminal, it replaces the previous state.
   Status Redraw(const Report& report);
-  // Writes a line to standard error.
+  // Writes a line to standard error, with its control characters escaped.
   void Note(std::string_view sentence);
 
   // Shows the `effect` of a destructive command on standard error, and fails unless the user agrees. With
-  // --yes, it succeeds without asking.
+  // --yes, it still shows the effect, but succeeds without asking.
   Status Confirm(const Table& effect, std::string_view question);
   // Call this before a change. If a resource manages the object, it points to that resource, warns that the
   // operator may revert the change, and asks as Confirm() does.

@@ -31,13 +31,15 @@ class Target {
  public:
   virtual ~Target() = default;
 
-  // Loads the addresses and the credentials, but contacts no broker. Call it at most once.
+  // Loads the addresses and the credentials, but contacts no broker. Commands use Session::Open() instead,
+  // because a target need not support a second call.
   virtual StatusOr<Access> Open() = 0;
   // Ends the background work while the executors still run. The target is destroyed after they have stopped.
   virtual void Close() {}
 
   // Returns a sentence that names the resource that manages an object and explains how to edit that
-  // resource. It is empty if no such resource is known. Open() must have succeeded.
+  // resource. It is empty if no such resource is known. If the lookup fails, the sentence may report that
+  // instead. Open() must have succeeded.
   virtual std::string ManagerOf(Managed kind, std::string_view name) = 0;
 };
 

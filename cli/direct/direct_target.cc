@@ -38,6 +38,8 @@ class DirectTarget : public Target {
 
   StatusOr<Access> Open() override {
     if (access_) return *access_;
+    if (invocation_.Has("--as-user"))
+      return absl::InvalidArgumentError("--as-user cannot be combined with --bootstrap-server.");
     DOHLE_ASSIGN_OR_RETURN(server::ConfigMap properties, ClientProperties(invocation_, terminal_));
     DOHLE_ASSIGN_OR_RETURN(auto bootstrap, kafka::client::ParseBootstrapServers(
                                                WithoutListenerNames(properties[kBootstrapKey])));

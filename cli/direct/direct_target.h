@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "broker/server/config/environment.h"
+#include "broker/server/config/properties.h"
 #include "cli/core/command_spec.h"
 #include "cli/core/target.h"
 #include "cli/core/terminal.h"

@@ -86,8 +86,7 @@ StatusOr<OffsetGoal> ParseOffsetGoal(const Invocation& invocation, int64_t now_m
   OffsetGoal goal;
   const std::string to = invocation.Value("--to");
   if (invocation.Has("--to-time")) {
-    DOHLE_ASSIGN_OR_RETURN(const int64_t time_ms, invocation.TimeMs("--to-time", now_ms));
-    goal.value = std::max<int64_t>(time_ms, 0);  // Negative times have special meanings in ListOffsets.
+    DOHLE_ASSIGN_OR_RETURN(goal.value, invocation.TimeMs("--to-time", now_ms));
   } else if (invocation.Has("--shift-by")) {
     goal.kind = OffsetGoal::Kind::kShift;
     DOHLE_ASSIGN_OR_RETURN(goal.value, invocation.Integer("--shift-by", 0, INT64_MIN, INT64_MAX));

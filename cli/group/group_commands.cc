@@ -110,7 +110,7 @@ Status RunGroupDescribe(const Invocation& invocation, Session& session) {
       report =
           GroupReport(*group, LagOf(*group, ranges), invocation.Has("--verbose") || session.options().json);
       problem = ranges.status;
-    } else if (first || !(absl::IsUnavailable(problem) || absl::IsDeadlineExceeded(problem))) {
+    } else if (first || !IsTransient(problem)) {
       return problem;
     }
     if (!watch) {

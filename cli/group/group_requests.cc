@@ -1,6 +1,7 @@
 #include "cli/group/group_requests.h"
 
 #include "absl/strings/ascii.h"
+#include "cli/configs/admin_calls.h"
 #include "lib/kafka/client/group_admin.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/topic_admin.h"
@@ -28,13 +29,7 @@ using kafka::client::Route;
 using kafka::client::StatusFromKafka;
 
 Status GroupFailure(std::string_view action, std::string_view id, const Status& status) {
-  if (status.ok()) return status;
-  using enum kafka::ErrorCode;
-  const auto error = kafka::client::KafkaError(status);
-  const bool active = error == kUnknownMemberId || error == kRebalanceInProgress || error == kNonEmptyGroup ||
-                      error == kGroupSubscribedToTopic;
-  return MakeStatus(status.code(), "Cannot {} the group {}: {}{}", action, id, Message(status),
-                    active ? ". Stop its consumers first." : "");
+  return WithAction(fmt::format("{} the group {}", action, id), status);
 }
 
 Status NoResultForGroup() { return absl::UnavailableError("the coordinator's response omits the group"); }

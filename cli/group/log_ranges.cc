@@ -1,10 +1,9 @@
 #include "cli/group/log_ranges.h"
 
+#include "cli/configs/topic_client.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/log_admin.h"
 #include "lib/kafka/client/topic_admin.h"
-#include "lib/kafka/messages/list_offsets_request.h"
-#include "lib/kafka/messages/list_offsets_response.h"
 
 namespace dohle::cli {
 namespace {
@@ -41,32 +40,6 @@ std::vector<PartitionWithLeader> LeadersOf(Session& session, kafka::client::Clus
   return leaders;
 }
 
-Status SearchByTime(Session& session, const std::vector<PartitionWithLeader>& partitions, int64_t time_ms,
-                    GroupOffsets& found) {
-  std::map<NodeId, kafka::ListOffsetsRequest> requests;
-  for (const PartitionWithLeader& partition : partitions) {
-    auto& topics = requests[partition.leader].topics;
-    if (topics.empty() || topics.back().name.view() != partition.topic)
-      topics.emplace_back().name = partition.topic;
-    topics.back().partitions.push_back({.partition_index = partition.partition, .timestamp = time_ms});
-  }
-  for (auto& [leader, request] : requests) {
-    request.replica_id = -1;
-    DOHLE_ASSIGN_OR_RETURN(const auto response,
-                           session.Call<kafka::ListOffsetsResponse>(kafka::client::Route::Broker(leader),
-                                                                    std::move(request), {1, 9}));
-    for (const auto& topic : response.message.topics) {
-      for (const auto& result : topic.partitions) {
-        const TopicPartition partition{std::string(topic.name), PartitionIndex(result.partition_index)};
-        DOHLE_RETURN_IF_ERROR(
-            OffsetsUnreadable(ToString(partition), kafka::client::StatusFromKafka(result.error_code)));
-        found[partition] = result.offset;
-      }
-    }
-  }
-  return OkStatus();
-}
-
 }  // namespace
 
 LogRanges ReadLogRanges(Session& session, const std::set<std::string>& topics, absl::Duration patience,
@@ -94,28 +67,20 @@ LogRanges ReadLogRanges(Session& session, const std::set<std::string>& topics, a
 }
 
 StatusOr<GroupOffsets> ReadOffsetsAtTime(Session& session, const LogRanges& ranges, int64_t time_ms) {
-  DOHLE_ASSIGN_OR_RETURN(kafka::client::ClusterClient * client, session.Connect());
-  std::set<std::string> topics;
-  for (const auto& [partition, range] : ranges.partitions) topics.insert(partition.topic);
-  const auto wanted = [&ranges](const TopicPartition& partition) {
-    return ranges.partitions.contains(partition);
-  };
   GroupOffsets offsets;
-  const auto attempt = [&]() -> Status {
-    LogRanges failures;
-    const auto leaders = LeadersOf(session, *client, topics, wanted, failures);
-    DOHLE_RETURN_IF_ERROR(failures.status);
-    GroupOffsets found;
-    DOHLE_RETURN_IF_ERROR(SearchByTime(session, leaders, time_ms, found));
-    for (const auto& [partition, range] : ranges.partitions) {
-      if (!found.contains(partition))
-        return OffsetsUnreadable(ToString(partition),
-                                 absl::UnavailableError("no broker reports the partition"));
-      offsets[partition] = found[partition] < 0 ? range.end : found[partition];
-    }
-    return OkStatus();
-  };
-  DOHLE_RETURN_IF_ERROR(session.Retry(attempt));
+  std::map<std::string, std::vector<int32_t>> topics;
+  for (const auto& [partition, range] : ranges.partitions) {
+    offsets[partition] = range.end;
+    topics[partition.topic].push_back(partition.partition.value());
+  }
+  for (const auto& [name, indexes] : topics) {
+    TopicClient topic(session, name);
+    DOHLE_RETURN_IF_ERROR(topic.Open());
+    for (const int32_t index : indexes) DOHLE_RETURN_IF_ERROR(topic.CheckPartition(index));
+    OffsetByPartition found;
+    DOHLE_RETURN_IF_ERROR(topic.FindOffsets(indexes, time_ms, found));
+    for (const auto& [index, offset] : found) offsets[{name, PartitionIndex(index)}] = offset;
+  }
   return offsets;
 }
 

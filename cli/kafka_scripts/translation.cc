@@ -188,6 +188,12 @@ StatusOr<CommandLine> TranslateKafkaScript(std::string_view script, const std::v
   if (form->command == "topic consume") translated.push_back("--format=" + ConsoleConsumerFormat(joined));
   for (const std::string& word : joined) {
     if (TranslateWord(*form, word, translated, arguments)) continue;
+    // A comma splits a password into words, so none of them may be quoted.
+    if (form->command == "user set-password") {
+      return absl::InvalidArgumentError(
+          "Dohle's version of this script supports only iterations and a password without a comma here. Use "
+          "`dohle user set-password`.");
+    }
     // The message omits the value, which may be a password.
     const size_t end = word.find('=', word.starts_with("--property=") ? word.find('=') + 1 : 0);
     return MakeStatus(StatusCode::kInvalidArgument,

@@ -168,8 +168,7 @@ std::vector<CommandSpec> TokenCommands() {
         {"--owner", "PRINCIPAL", "Makes the token act as this principal instead of you."},
         {"--max-lifetime", "DURATION",
          "Allows renewals only for this time. The default is the limit of the brokers."}},
-       "The file contains the property sasl.jaas.config for a Java client. Put it into a directory that "
-       "other users cannot read."},
+       "The file contains the property sasl.jaas.config for a Java client. Only you can read it."},
       {"token renew", "TOKEN", "Extends the validity of a delegation token.", RunTokenRenew},
       {"token expire", "TOKEN", "Removes a delegation token at once.", RunTokenExpire},
   };

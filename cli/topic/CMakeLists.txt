@@ -4,7 +4,7 @@ dohle_library(cli_topic_records PROFILE common
   DEPS cli_core kafka PkgConfig::JANSSON)
 
 dohle_library(cli_topic PROFILE compact
-  SRCS topic_changes.cc topic_client.cc topic_commands.cc topic_consumer.cc topic_producer.cc topic_reports.cc
+  SRCS topic_changes.cc topic_commands.cc topic_consumer.cc topic_producer.cc topic_reports.cc
   DEPS cli_configs cli_core cli_topic_records)
 
 set(DOHLE_PROFILE common)

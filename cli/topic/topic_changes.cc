@@ -6,8 +6,9 @@
 #include <set>
 
 #include "cli/configs/propagation.h"
+#include "cli/configs/setting_review.h"
 #include "cli/configs/settings.h"
-#include "cli/topic/topic_client.h"
+#include "cli/configs/topic_client.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/internal_topics.h"
@@ -113,6 +114,12 @@ Status RunTopicAlter(const Invocation& invocation, Session& session) {
                       name, topic.partition_count());
   }
   DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kTopic, name));
+  DOHLE_RETURN_IF_ERROR(ReviewSettingChanges(session, {.name = name}, changes));
+  if (partitions > topic.partition_count()) {
+    DOHLE_RETURN_IF_ERROR(session.Confirm(
+        {{"topic", "partitions", "new_partitions"}, {{name, topic.partition_count(), partitions}}},
+        "Keys will move to other partitions, and this cannot be undone. Add the partitions?"));
+  }
   // The settings come first, because only they can be reverted if the other step fails.
   if (!changes.empty()) DOHLE_RETURN_IF_ERROR(AlterSettings(session, {.name = name}, changes));
   if (partitions > topic.partition_count()) {
@@ -206,6 +213,7 @@ Status RunTopicTrim(const Invocation& invocation, Session& session) {
   } else if (invocation.Value("--offset") != "end") {
     DOHLE_ASSIGN_OR_RETURN(offset, invocation.Integer("--offset", 0, 0, INT64_MAX));
   }
+  DOHLE_RETURN_IF_ERROR(RefuseInternalTopic(session, "trim", invocation.arguments[0]));
   TopicClient topic(session, invocation.arguments[0]);
   DOHLE_RETURN_IF_ERROR(topic.Open());
   DOHLE_ASSIGN_OR_RETURN(const std::vector<int32_t> selected, topic.Select(invocation));
@@ -213,7 +221,7 @@ Status RunTopicTrim(const Invocation& invocation, Session& session) {
   DOHLE_RETURN_IF_ERROR(topic.FindOffsets(selected, TopicClient::kStart, starts));
   DOHLE_RETURN_IF_ERROR(topic.FindOffsets(selected, TopicClient::kEnd, ends));
   OffsetByPartition targets = ends;
-  if (time_ms) DOHLE_RETURN_IF_ERROR(topic.FindOffsets(selected, std::max<int64_t>(*time_ms, 0), targets));
+  if (time_ms) DOHLE_RETURN_IF_ERROR(topic.FindOffsets(selected, *time_ms, targets));
   Table effect{{"partition", "start_offset", "new_start_offset", "end_offset"}};
   std::vector<int32_t> affected;
   for (auto& [partition, target] : targets) {
@@ -256,6 +264,7 @@ CommandSpec TopicAlterCommand() {
       {{"-p,--partitions", "N", "Raises the number of partitions to N."},
        {"-c,--config", "KEY=VALUE", "Changes a setting. It may be repeated."},
        {"--delete-config", "KEY", "Returns a setting to its default. It may be repeated."}},
+      "The command asks before it adds partitions or makes a change that may delete records. "
       "Partitions cannot be removed again. Adding them sends most keys to another partition, and a consumer "
       "with auto.offset.reset=latest may skip the first records of a new partition.\n\n"
       "  dohle topic alter orders --config retention.ms=3600000"};

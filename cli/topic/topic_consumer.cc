@@ -4,8 +4,8 @@
 #include <set>
 
 #include "absl/strings/numbers.h"
+#include "cli/configs/topic_client.h"
 #include "cli/topic/record_printer.h"
-#include "cli/topic/topic_client.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/running_tasks.h"
 #include "lib/kafka/client/kafka_status.h"
@@ -122,14 +122,23 @@ class TopicConsumer {
   Status Seek(const std::vector<int32_t>& partitions) {
     OffsetByPartition starts, ends;
     DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, TopicClient::kStart, starts));
-    DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, TopicClient::kEnd, ends, options_.read_committed));
+    DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, TopicClient::kEnd, ends));
+    OffsetByPartition high_watermarks = ends;
+    if (options_.read_committed)
+      DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, TopicClient::kEnd, ends, /*read_committed=*/true));
     if (options_.time_ms) {
       starts = ends;
-      DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, std::max<int64_t>(*options_.time_ms, 0), starts));
+      DOHLE_RETURN_IF_ERROR(topic_.FindOffsets(partitions, *options_.time_ms, starts));
     }
     for (const int32_t partition : partitions) {
-      const int64_t end = ends[partition];
-      if (options_.offset > end) return OffsetBeyondEnd(topic_.name(), partition, *options_.offset, end);
+      const int64_t end = ends[partition], log_end = std::max(end, high_watermarks[partition]);
+      if (options_.offset > log_end)
+        return OffsetBeyondEnd(topic_.name(), partition, *options_.offset, log_end);
+      if (end < log_end && !options_.follow) {
+        session_.Note(
+            fmt::format("Omitting the offsets {} to {} of partition {}, because a transaction is open.", end,
+                        log_end - 1, partition));
+      }
       int64_t next = options_.offset.value_or(starts[partition]);
       if (options_.before_end) next = std::max(next, end - *options_.before_end);
       if (options_.follow || next < end)
@@ -306,7 +315,7 @@ Status RunTopicConsume(const Invocation& invocation, Session& session) {
   RecordFormat format = RecordFormat::JsonLines();
   if (!session.options().json) {
     DOHLE_ASSIGN_OR_RETURN(
-        format, RecordFormat::Parse(invocation.Value("--format", "%s\n"), terminal.OutputSize().has_value()));
+        format, RecordFormat::Parse(invocation.Value("--format", "%s\n"), terminal.OutputIsTerminal()));
   } else if (invocation.Has("--format")) {
     return absl::InvalidArgumentError("Pass only one of --format and -o json.");
   }

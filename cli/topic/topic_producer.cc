@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <deque>
 
+#include "cli/configs/topic_client.h"
 #include "cli/topic/input_record.h"
-#include "cli/topic/topic_client.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/messages/init_producer_id_request.h"
 #include "lib/kafka/messages/init_producer_id_response.h"
@@ -251,6 +251,8 @@ Status RunTopicProduce(const Invocation& invocation, Session& session) {
   DOHLE_RETURN_IF_ERROR(topic.CheckPartition(options.fixed.partition.value_or(0)));
   TopicProducer producer(session, topic, options.codec);
   DOHLE_RETURN_IF_ERROR(producer.Start());
+  if (session.terminal().InputIsTerminal())
+    session.Note("Type one record on each line. Press Ctrl-D to finish.");
   const env::Clock& clock = session.env().clock;
   env::MonotonicTime refresh_at = clock.Now() + kMetadataAge;
   std::string buffer(kReadBytes, '\0'), input;

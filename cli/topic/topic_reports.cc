@@ -4,7 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "cli/configs/settings.h"
-#include "cli/topic/topic_client.h"
+#include "cli/configs/topic_client.h"
 #include "lib/kafka/client/topic_admin.h"
 
 namespace dohle::cli {

@@ -30,7 +30,7 @@ StatusOr<std::vector<OpenTransaction>> ReadOpenTransactions(Session& session, co
     }
     any_hanging = any_hanging || !open.back().owner;
   }
-  if (any_hanging) DOHLE_RETURN_IF_ERROR(CheckTransactionsAreVisible(session));
+  if (any_hanging) DOHLE_RETURN_IF_ERROR(CheckTransactionsAreVisible(session, scope.read_acls));
   return open;
 }
 

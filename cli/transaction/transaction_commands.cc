@@ -44,7 +44,8 @@ StatusOr<ProducerScope> ParseProducerScope(const Invocation& invocation) {
   DOHLE_ASSIGN_OR_RETURN(const int64_t broker, invocation.Integer("--broker", kNoNode.value(), 0, INT32_MAX));
   if (!partitions.empty() && invocation.arguments.empty())
     return absl::InvalidArgumentError("--partition needs a topic.");
-  return ProducerScope{invocation.arguments, std::move(partitions), NodeId(static_cast<int32_t>(broker))};
+  return ProducerScope{invocation.arguments, std::move(partitions), NodeId(static_cast<int32_t>(broker)),
+                       !invocation.Has("--skip-acl-check")};
 }
 
 Status RunTransactionList(const Invocation& invocation, Session& session) {
@@ -171,6 +172,9 @@ Status RunTransactionFence(const Invocation& invocation, Session& session) {
 }  // namespace
 
 Subject TransactionCommands() {
+  constexpr Flag kSkipAclCheck{"--skip-acl-check", "",
+                               "Assumes that no ACL hides a transactional id from you. If one does, its live "
+                               "transaction appears to hang."};
   constexpr Flag kPartitions{"-p,--partition", "IDS",
                              "Selects partitions, such as 0,2. The default is all partitions."};
   return {
@@ -195,15 +199,17 @@ Subject TransactionCommands() {
         RunFindHanging,
         {kPartitions,
          {"--older-than", "DURATION",
-          "Lists only transactions whose last record is this old. The default is 15m."}},
+          "Lists only transactions whose last record is this old. The default is 15m."},
+         kSkipAclCheck},
         "Without a topic, the command searches all topics. It needs the permission Read on them, and "
-        "Describe on all transactional ids and on the topic __transaction_state."},
+        "Describe on the cluster, on all transactional ids and on the topic __transaction_state."},
        {"abort",
         "TOPIC",
         "Aborts a hanging transaction in one partition.",
         RunTransactionAbort,
         {{"-p,--partition", "ID", "Selects the partition. This flag is required."},
-         {"--start-offset", "N", "Selects the transaction by its first offset. This flag is required."}},
+         {"--start-offset", "N", "Selects the transaction by its first offset. This flag is required."},
+         kSkipAclCheck},
         "The command refuses a transaction that a coordinator still owns. It needs the permissions of "
         "find-hanging, and Alter on the cluster."},
        {"fence",

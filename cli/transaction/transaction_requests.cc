@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <map>
 
+#include "cli/configs/admin_calls.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/client/security_admin.h"
 #include "lib/kafka/client/serving_brokers.h"
 #include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/internal_topics.h"
@@ -30,14 +32,33 @@ using kafka::client::TopicDescription;
 
 // Returns the status for an error code, whose message starts with "Cannot ACTION OBJECT".
 Status ResultOf(std::string_view action, std::string_view object, int16_t error_code) {
-  const Status status = kafka::client::StatusFromKafka(error_code);
-  if (status.ok()) return status;
-  const kafka::ErrorCode error = kafka::ErrorFromCode(error_code);
-  StatusCode code = status.code();
-  if (error == kafka::ErrorCode::kTransactionalIdAuthorizationFailed) code = StatusCode::kPermissionDenied;
+  const Status status =
+      WithAction(fmt::format("{} {}", action, object), kafka::client::StatusFromKafka(error_code));
   // The metadata has just listed the partition, so one of the two brokers is behind.
-  if (error == kafka::ErrorCode::kUnknownTopicOrPartition) code = StatusCode::kUnavailable;
-  return MakeStatus(code, "Cannot {} {}: {}", action, object, Message(status));
+  return absl::IsNotFound(status) ? absl::UnavailableError(status.message()) : status;
+}
+
+// Returns transactional ids that together match every ACL. Whoever may describe these may describe all ids.
+StatusOr<std::set<std::string>> IdsToProbe(Session& session, bool read_acls) {
+  constexpr char kUnusedId[] = "?permission-probe";  // Only a wildcard covers this id.
+  std::set<std::string> ids = {kUnusedId};
+  if (!read_acls) return ids;
+  DOHLE_ASSIGN_OR_RETURN(ClusterClient * client, session.Connect());
+  const auto acls = session.Wait(kafka::client::SecurityAdmin(*client).DescribeAcls());
+  if (kafka::client::KafkaError(acls.status()) == kafka::ErrorCode::kSecurityDisabled) return ids;
+  if (!acls.ok()) {
+    return MakeStatus(
+        acls.status().code(),
+        "Cannot check whether an ACL hides the owner of the transaction ({}). This needs the permission "
+        "Describe on the cluster. If you may describe all transactional ids, pass --skip-acl-check.",
+        Message(acls.status()));
+  }
+  // Even an ACL that allows another principal hides an id, because it turns off allow.everyone.if.no.acl.found.
+  for (const kafka::Acl& acl : *acls) {
+    if (acl.resource_type == kafka::AclResourceType::kTransactionalId)
+      ids.insert(acl.resource_name + (acl.pattern_type == kafka::AclPatternType::kPrefixed ? kUnusedId : ""));
+  }
+  return ids;
 }
 
 StatusOr<std::vector<TopicDescription>> SelectedTopics(Session& session,
@@ -47,9 +68,7 @@ StatusOr<std::vector<TopicDescription>> SelectedTopics(Session& session,
   std::vector<TopicDescription> topics;
   for (const std::string& name : names) {
     auto topic = session.Wait(TopicAdmin(*client).DescribeTopics({name}))[0];
-    if (!topic.ok())
-      return MakeStatus(topic.status().code(), "Cannot describe the topic {}: {}", name,
-                        Message(topic.status()));
+    DOHLE_RETURN_IF_ERROR(WithAction("describe the topic " + name, topic.status()));
     topics.push_back(*std::move(topic));
   }
   return topics;
@@ -195,15 +214,19 @@ StatusOr<std::vector<TransactionInfo>> ReadTransactions(Session& session,
   return transactions;
 }
 
-Status CheckTransactionsAreVisible(Session& session) {
-  // Only a wildcard covers this id. Any broker checks the permission before it looks for the id.
-  const kafka::DescribeTransactionsRequest probe{{kafka::Text("?permission-probe")}};
+Status CheckTransactionsAreVisible(Session& session, bool read_acls) {
+  DOHLE_ASSIGN_OR_RETURN(const std::set<std::string> ids, IdsToProbe(session, read_acls));
+  // Any broker checks the permission before it looks for an id.
+  kafka::DescribeTransactionsRequest probe;
+  for (const std::string& id : ids) probe.transactional_ids.emplace_back(id);
   DOHLE_ASSIGN_OR_RETURN(const auto response,
                          session.Call<kafka::DescribeTransactionsResponse>(Route::Any(), probe));
   const auto& results = response.message.transaction_states;
   const Status topic = SelectedTopics(session, {std::string(kafka::kTransactionStateTopic)}).status();
-  if (results.empty() ||
-      kafka::ErrorFromCode(results[0].error_code) == kafka::ErrorCode::kTransactionalIdAuthorizationFailed ||
+  const auto is_hidden = [](const auto& result) {
+    return kafka::ErrorFromCode(result.error_code) == kafka::ErrorCode::kTransactionalIdAuthorizationFailed;
+  };
+  if (results.size() != ids.size() || std::ranges::any_of(results, is_hidden) ||
       absl::IsPermissionDenied(topic))
     return absl::PermissionDeniedError(
         "Cannot tell whether a coordinator owns the transaction. This needs the permission Describe on all "

@@ -38,6 +38,7 @@ struct ProducerScope {
   std::vector<std::string> topics;  // If it is empty, all topics that the user may describe are selected.
   std::vector<int32_t> partitions = {};  // If it is empty, all partitions are selected.
   NodeId broker = kNoNode;               // The replica to ask instead of the leader.
+  bool read_acls = true;                 // ReadOpenTransactions() passes it to CheckTransactionsAreVisible().
 };
 
 // Returns the producers, sorted by partition and id.
@@ -48,9 +49,9 @@ StatusOr<std::vector<PartitionProducer>> ReadProducers(Session& session, const P
 StatusOr<std::vector<TransactionInfo>> ReadTransactions(Session& session,
                                                         const std::vector<int64_t>& producer_ids);
 
-// Returns kPermissionDenied unless the user may describe __transaction_state and arbitrary transactional ids. It
-// cannot detect an ACL that denies only particular ids.
-Status CheckTransactionsAreVisible(Session& session);
+// Returns kPermissionDenied unless the user may describe __transaction_state and all transactional ids. Without
+// `read_acls`, it cannot detect an ACL that hides only particular ids.
+Status CheckTransactionsAreVisible(Session& session, bool read_acls);
 
 // Returns kNotFound if the coordinator does not know `id`.
 StatusOr<TransactionInfo> ReadTransaction(Session& session, const std::string& id);

@@ -92,6 +92,15 @@ def test_settings_are_visible_at_once(cluster, dohle):
     equal("1048588", settings(cluster, 2)[key], "the restored value")
 
 
+def test_removing_an_unlimited_retention_needs_consent(cluster, dohle):
+    dohle("cluster", "config", "set", "log.retention.bytes=-1", stdin="")
+    try:
+        dohle("cluster", "config", "unset", "log.retention.bytes", stdin="no\n", code=1)
+        equal("-1", settings(cluster, 1, name="")["log.retention.bytes"], "the retention")
+    finally:
+        dohle("cluster", "config", "unset", "log.retention.bytes", "--yes")
+
+
 def test_log_levels_change_on_one_broker(own):
     cluster, dohle = own
     cluster.overrides = {**acls.AUTHORIZER, "super.users": "User:ANONYMOUS"}
@@ -111,15 +120,18 @@ def test_mistakes_change_nothing(cluster, dohle, new_topic):
     before = cluster.state.partitions(topic), dohle("cluster", "config", "list")
     for command, code, text in [
         ("config set message.max.bytes=big", 2, "message.max.bytes"),
+        ("config set log.retention.ms=86400000", 1, "delete records"),
+        ("config set --broker 1 log.cleanup.policy=compact", 1, "delete records"),
+        ("config set retention.ms=1 message.max.bytes=big", 2, "retention.ms is not a known setting"),
         ("config set --broker 9 a=b", 5, "no broker 9"),
         (f"reassign {topic} -p 0 --replicas 1,9 --throttle 1 -y", 5, "no broker 9"),
         (f"reassign {topic} -p 0,7 --replicas 1 -y", 5, "no partition 7"),
         (f"reassign {topic} --replicas 1 -y", 2, "--partition"),
         (f"reassign {topic} -p 0 --replicas 1 --throttle 1", 1, "NEW-REPLICAS"),
-        (f"move-replicas {topic} /nowhere --broker 1", 1, "log-dirs"),
+        (f"move-replicas {topic} /nowhere --broker 1", 5, "log-dirs"),
         ("elect --unclean -p 0", 2, "needs a topic"),
         ("unregister 1 -y", 1, "online"),
-        ("unregister 9 -y", 1, "BROKER_ID_NOT_REGISTERED"),
+        ("unregister 9 -y", 5, "BROKER_ID_NOT_REGISTERED"),
         ("add-voter 9 localhost:1", 1, "observer"),
         ("remove-voter 9 -y", 5, "not a voter"),
         ("set-feature group.version=9 -y", 1, "INVALID_UPDATE_VERSION"),

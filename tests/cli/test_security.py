@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import pathlib
 import re
 
 import pytest
@@ -76,6 +77,21 @@ def test_kafka_configs_sets_a_password(secured):
         "--add-config 'SCRAM-SHA-256=[iterations=8192,password=a b=]'"
     )
     eventually(lambda: logs_in(port, sasl.SCRAM_256, "carol", "a b="), "the password works")
+
+
+def test_kafka_configs_does_not_quote_a_part_of_a_password(offline):
+    refused = offline.shell(
+        "exec -a kafka-configs.sh dohle --alter --entity-type users --entity-name carol "
+        "--add-config 'SCRAM-SHA-256=[password=a,hidden]'",
+        code=1,
+    )
+    check("comma" in refused.err and "hidden" not in refused.err, refused.err)
+
+
+def test_a_token_file_is_private_from_its_creation(offline, tmp_path):
+    waiting = offline.start("-c", "umask 0; exec dohle user token create login --timeout 5m", program="bash")
+    eventually((tmp_path / "login").exists, "the file exists")
+    contains(pathlib.Path(f"/proc/{waiting.process.pid}/status").read_text(), "Umask:\t0077", "the process")
 
 
 def test_the_guide_grants_and_revokes_access(secured, tmp_path):

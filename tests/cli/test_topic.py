@@ -73,13 +73,14 @@ def test_create_alter_and_delete(cluster, dohle, unique):
         topic,
         "-p",
         3,
+        "--yes",
         "-c",
         "cleanup.policy=compact,delete",
         "--delete-config",
         "retention.ms",
     )
     dohle("topic", "alter", topic, "-p", 2, code=2)
-    dohle("topic", "alter", topic, "-p", 4, "-c", "retention.ms=soon", code=2)
+    dohle("topic", "alter", topic, "-p", 4, "-c", "retention.ms=soon", "--yes", code=2)
     kcat(cluster, topic, "-p", 2, "-k", "key", stdin="a\nb\n")
     described = dohle.json("topic", "describe", topic)
     equal(
@@ -207,7 +208,8 @@ def test_json_preserves_binary_data(cluster, dohle, new_topic, tmp_path):
     dohle.shell(f"dohle topic consume {copy} --count 1 --format %s | cmp - binary")
 
 
-def test_a_terminal_gets_no_control_characters(cluster, dohle, new_topic):
+@pytest.mark.parametrize("term", ["xterm", "dumb"])
+def test_a_terminal_gets_no_control_characters(cluster, dohle, new_topic, term):
     topic = new_topic(1)
     kcat(cluster, topic, stdin="\x1b[2Jé\n")
     screen, terminal = pty.openpty()
@@ -215,7 +217,7 @@ def test_a_terminal_gets_no_control_characters(cluster, dohle, new_topic):
         subprocess.run(
             [DOHLE, "topic", "consume", topic],
             stdout=writer,
-            env={**dohle.environment, "TERM": "xterm"},
+            env={**dohle.environment, "TERM": term},
             check=True,
             timeout=60,
         )
@@ -234,11 +236,52 @@ def test_consume_selects_a_range(dohle, timed_topic):
         "--offset 8 --idle-timeout 1ms": "89",
     }.items():
         equal(lines(expected), dohle("topic", "consume", timed_topic, *flags.split()), flags)
-    for flags, code in {"--offset 11": 1, "--offset x": 2, "--offset 1 --time 1": 2, "-p 1": 5}.items():
+    for flags, code in {
+        "--offset 11": 1,
+        "--offset x": 2,
+        "--time 1800000000": 2,
+        "--offset 1 --time 1": 2,
+        "-p 1": 5,
+    }.items():
         dohle("topic", "consume", timed_topic, *flags.split(), code=code)
 
 
+@pytest.mark.quick
+def test_alter_asks_before_a_change_that_cannot_be_undone(dohle, new_topic):
+    topic = new_topic(1, configs={"retention.ms": "5000000"})
+    before = dohle.json("topic", "describe", topic)
+    for flags, effect in {
+        "-c retention.ms=4999999": "retention.ms 5000000 4999999",
+        "-c retention.bytes=0": "retention.bytes -1 0",
+        "-c cleanup.policy=compact,delete": "cleanup.policy delete compact,delete",
+        "-c unclean.leader.election.enable=TRUE": "false TRUE",
+        "--delete-config retention.ms": "5000000 (inherited)",
+        "-c flush.ms=9 -p 2": f"{topic} 1 2",
+    }.items():
+        shown = dohle.run("topic", "alter", topic, *flags.split(), stdin="no\n", code=1).err
+        contains(" ".join(shown.split()), effect, flags)
+    for part in ("topics", "configs"):
+        equal(before[part], dohle.json("topic", "describe", topic)[part], f"the {part}")
+    for harmless in ("retention.ms=5000001", "retention.ms=-1", "cleanup.policy=delete"):
+        equal("", dohle.run("topic", "alter", topic, "-c", harmless, stdin="").err, harmless)
+    contains(dohle.run("topic", "alter", topic, "--delete-config", "flush.ms").err, "not set", "the warning")
+
+
+def test_produce_tells_only_a_person_that_it_waits(dohle, new_topic):
+    topic = new_topic(1)
+    equal("", dohle.run("topic", "produce", topic, stdin="piped\n").err, "the hint for a pipe")
+    keyboard, terminal = pty.openpty()
+    with open(keyboard, "wb", buffering=0) as person, open(terminal, "rb"):
+        person.write(b"typed\n\x04")
+        contains(
+            dohle.shell(f"dohle topic produce {topic} <{os.ttyname(terminal)}").err, "Ctrl-D", "the hint"
+        )
+    equal("piped\ntyped\n", dohle("topic", "consume", topic), "the records")
+
+
 def test_trim(cluster, dohle, timed_topic):
+    refused = dohle.run("topic", "trim", "__consumer_offsets", "--offset", "end", "--yes", code=1)
+    contains(refused.err, "would lose", "the error")
     dohle("topic", "trim", timed_topic, "--offset", 9, stdin="no\n", code=1)
     dohle("topic", "trim", timed_topic, "--offset", 11, "--yes", code=1)
     for flags, kept in {
@@ -297,6 +340,9 @@ def test_transactions(cluster, dohle, new_topic):
     await_line(writer, "ready")
     equal("first\naborted\nsecond\nopen\n", dohle("topic", "consume", topic), "all records")
     equal("first\nsecond\n", dohle("topic", "consume", topic, "--read-committed"), "the committed records")
+    for offset in (0, int(dohle("topic", "consume", topic, "--format", "%o ").split()[-1]) + 1):
+        result = dohle.run("topic", "consume", topic, "--read-committed", "--offset", offset)
+        contains(result.err, "a transaction is open", "the warning")
     reader = dohle.start("topic", "consume", topic, "--read-committed", "--follow", "--offset", 2)
     writer.send("")
     await_line(reader, "open")
@@ -308,7 +354,7 @@ def test_follow_notices_changes_of_the_topic(cluster, dohle, new_topic):
     reader, writer = dohle.start("topic", "consume", topic, "-f"), dohle.start("topic", "produce", topic)
     writer.send("typed")
     await_line(reader, "typed")
-    dohle("topic", "alter", topic, "--partitions", 2)
+    dohle("topic", "alter", topic, "--partitions", 2, "--yes")
     kcat(cluster, topic, "-p", 1, stdin="added\n")
     await_line(reader, "added")
     dohle.shell(f"dohle topic delete {topic} --yes && dohle topic create {topic}")
@@ -325,6 +371,7 @@ def test_automatic_creation_and_compaction(private):
         "topic",
         "alter",
         "state",
+        "--yes",
         "-c",
         "cleanup.policy=compact",
         "-c",

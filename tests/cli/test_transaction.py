@@ -1,5 +1,6 @@
 """Tests `dohle transaction` with live transactions of librdkafka and with hanging ones."""
 
+import contextlib
 import time
 
 import pytest
@@ -135,11 +136,9 @@ def test_a_late_write_of_a_known_producer_hangs(cluster, dohle, client, new_topi
     client("end", name, True)
 
 
-def test_a_transaction_that_an_acl_hides_is_not_aborted(cluster, dohle, client, new_topic, unique):
-    topic, name = new_topic(1), unique("payments")
-    client("begin", name, topic)
-    denial = acls.acl(acls.TRANSACTIONAL_ID, "*", "ALL", principal="User:other")
-    cluster.state.ask(cluster.nodes[1], "CreateAcls", 3, {"creations": [denial]})
+@contextlib.contextmanager
+def acl_in_force(cluster, entry):
+    cluster.state.ask(cluster.nodes[1], "CreateAcls", 3, {"creations": [entry]})
 
     def await_acls(count):
         eventually(
@@ -152,10 +151,26 @@ def test_a_transaction_that_an_acl_hides_is_not_aborted(cluster, dohle, client, 
 
     try:
         await_acls(1)
-        contains(abort(dohle, topic, code=4).err, "all transactional ids", "the error")
+        yield
     finally:
         cluster.state.ask(cluster.nodes[1], "DeleteAcls", 3, {"filters": [acls.acl_filter()]})
         await_acls(0)
+
+
+@pytest.mark.parametrize(
+    ("resource", "pattern"), [("*", acls.LITERAL), (None, acls.LITERAL), ("pay", acls.PREFIXED)]
+)
+def test_a_transaction_that_an_acl_hides_is_not_aborted(
+    cluster, dohle, client, new_topic, unique, resource, pattern
+):
+    topic, name = new_topic(1), unique("payments")
+    client("begin", name, topic)
+    entry = acls.acl(acls.TRANSACTIONAL_ID, resource or name, "ALL", pattern=pattern, principal="User:other")
+    with acl_in_force(cluster, entry):
+        contains(abort(dohle, topic, code=4).err, "all transactional ids", "the error")
+        search = ("transaction", "find-hanging", topic, "--older-than", "0s")
+        dohle(*search, code=4)
+        dohle(*search, "--skip-acl-check", code=4 if resource == "*" else 0)
     equal(0, cluster.state.last_stable_offset(topic, 0), "the last stable offset")
 
 

@@ -1,4 +1,4 @@
-#include "cli/topic/topic_client.h"
+#include "cli/configs/topic_client.h"
 
 #include <algorithm>
 
@@ -14,9 +14,7 @@ namespace dohle::cli {
 using kafka::client::Route;
 using kafka::client::StatusFromKafka;
 
-bool IsTransientTopicError(const Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsNotFound(status);
-}
+bool IsTransientTopicError(const Status& status) { return IsTransient(status) || absl::IsNotFound(status); }
 
 Status TopicFailure(const Session& session, std::string_view action, std::string_view topic,
                     const Status& status) {

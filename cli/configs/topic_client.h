@@ -1,4 +1,5 @@
-// The requests that several `topic` commands share. All functions block, and only the main thread may call them.
+// The requests for one topic, which several commands share. All functions block, and
+// only the main thread may call them.
 #pragma once
 
 #include <cstdint>
