@@ -72,8 +72,7 @@ Status ClientSecurity::AddSasl() {
     return absl::InvalidArgumentError("security.protocol selects SASL, so sasl.jaas.config must be set.");
   StatusOr<sasl::JaasEntry> entry = sasl::ParseJaasEntry(*text);
   if (!entry.ok()) {
-    return MakeStatus(StatusCode::kInvalidArgument, "sasl.jaas.config is invalid: {}.",
-                      Message(entry.status()));
+    return InvalidArgumentError("sasl.jaas.config is invalid: {}.", Message(entry.status()));
   }
   sasl::JaasFile file;
   file["KafkaServer"].push_back(*std::move(entry));

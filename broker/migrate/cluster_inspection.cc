@@ -41,7 +41,7 @@ Status InspectionError(std::string_view action, const Status& cause) {
     advice = "--bootstrap-server names the listener of a controller. Use the listener of a broker instead.";
   std::string_view message = Message(cause);
   if (message.ends_with('.')) message.remove_suffix(1);
-  return MakeStatus(StatusCode::kUnavailable, "Failed to {}: {}. {}", action, message, advice);
+  return UnavailableError("Failed to {}: {}. {}", action, message, advice);
 }
 
 env::Task<Status> InspectFeatures(client::ClusterClient& cluster, Inventory& inventory) {

@@ -77,8 +77,7 @@ StatusOr<LocalNode> InspectLocalNode(env::Env& env, const server::ConfigSources&
   for (const std::string& log_dir : config.log_dirs) {
     const Status status = FindOldRecords(env.file_system, log_dir, node);
     if (status.ok() || !loaded.ok()) continue;
-    return MakeStatus(
-        StatusCode::kFailedPrecondition,
+    return FailedPreconditionError(
         "Failed to read the log directory {}: {}. Run the check on the node that uses {}, as the "
         "user that owns the directory.",
         log_dir, Message(status), sources.file_name);

@@ -38,10 +38,10 @@ Status RunConfigList(const Invocation& invocation, Session& session) {
   } else {
     DOHLE_ASSIGN_OR_RETURN(const BrokerRegistry registry, ReadBrokerRegistry(session));
     for (const auto& [id, broker] : registry.brokers) {
-      completeness.Update(broker.fenced ? MakeStatus(StatusCode::kUnavailable,
-                                                     "The list is incomplete, because broker {} is offline.",
-                                                     id.value())
-                                        : add(id));
+      completeness.Update(
+          broker.fenced
+              ? UnavailableError("The list is incomplete, because broker {} is offline.", id.value())
+              : add(id));
     }
   }
   DOHLE_RETURN_IF_ERROR(session.Print(table));
@@ -70,8 +70,7 @@ Status RunConfigSet(const Invocation& invocation, Session& session) {
       return absl::InvalidArgumentError(
           "--secret takes only a key, and reads the value from standard input.");
     DOHLE_ASSIGN_OR_RETURN(std::string value, session.terminal().ReadSecret(name + ": "));
-    if (value.empty())
-      return MakeStatus(StatusCode::kInvalidArgument, "Standard input has no value for {}.", name);
+    if (value.empty()) return InvalidArgumentError("Standard input has no value for {}.", name);
     changes.push_back({name, std::move(value)});
   }
   return ChangeBrokerSettings(invocation, session, changes);
@@ -123,8 +122,7 @@ Status RunSetFeature(const Invocation& invocation, Session& session) {
   const int32_t level = ParseJavaInt(*changes[0].value).value_or(-1);
   const std::string advice = fmt::format("See `{} cluster features`", session.options().program);
   if (level < 0 || level > INT16_MAX)
-    return MakeStatus(StatusCode::kInvalidArgument, "'{}' is not the number of a level. {}.",
-                      *changes[0].value, advice);
+    return InvalidArgumentError("'{}' is not the number of a level. {}.", *changes[0].value, advice);
   DOHLE_ASSIGN_OR_RETURN(const auto features,
                          QueryAdmin(session, "list the features", &ClusterAdmin::DescribeFeatures));
   const auto feature = std::ranges::find(features, name, &kafka::client::FeatureDescription::name);

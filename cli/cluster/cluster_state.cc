@@ -31,7 +31,7 @@ StatusOr<BrokerRegistry> ReadBrokerRegistry(Session& session) {
 
 StatusOr<NodeId> ParseNodeArgument(std::string_view text) {
   const int32_t id = ParseJavaInt(text).value_or(-1);
-  if (id < 0) return MakeStatus(StatusCode::kInvalidArgument, "'{}' is not a node id, such as 1.", text);
+  if (id < 0) return InvalidArgumentError("'{}' is not a node id, such as 1.", text);
   return NodeId(id);
 }
 
@@ -46,7 +46,7 @@ StatusOr<NodeId> OnlineBrokerOf(const Invocation& invocation, Session& session) 
                       session.options().program);
   }
   if (registry.brokers.at(id).fenced)
-    return MakeStatus(StatusCode::kUnavailable, "Broker {} is offline. Start it first.", id.value());
+    return UnavailableError("Broker {} is offline. Start it first.", id.value());
   return id;
 }
 

@@ -50,8 +50,7 @@ Status RunHealth(const Invocation&, Session& session) {
     problems.rows.push_back({problem.kind, problem.text});
   Status verdict;
   if (!problems.rows.empty())
-    verdict =
-        MakeStatus(StatusCode::kFailedPrecondition, "The cluster is unhealthy. {}", problems.rows[0][1].text);
+    verdict = FailedPreconditionError("The cluster is unhealthy. {}", problems.rows[0][1].text);
   const std::string_view health = !verdict.ok() ? "unhealthy" : failures.empty() ? "healthy" : "unknown";
   for (const Status& failure : failures) {
     problems.rows.push_back({"check_failed", Message(failure)});

@@ -57,8 +57,7 @@ Status RunLogDirs(const Invocation& invocation, Session& session) {
   for (const auto& [id, broker] : registry.brokers) {
     if (selected != kNoNode && id != selected) continue;
     auto found = broker.fenced
-                     ? MakeStatus(StatusCode::kUnavailable,
-                                  "The list is incomplete, because broker {} is offline.", id.value())
+                     ? UnavailableError("The list is incomplete, because broker {} is offline.", id.value())
                      : ReadBrokerDirectories(session, id);
     completeness.Update(found.status());
     if (!found.ok()) continue;

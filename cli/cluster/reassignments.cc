@@ -103,7 +103,7 @@ StatusOr<std::vector<NodeId>> TargetReplicas(const Invocation& invocation, Sessi
     if (!registry.brokers.contains(id))
       return MakeStatus(StatusCode::kNotFound, "The cluster has no broker {}.", number);
     if (std::ranges::count(replicas, id) > 0)
-      return MakeStatus(StatusCode::kInvalidArgument, "--replicas lists broker {} twice.", number);
+      return InvalidArgumentError("--replicas lists broker {} twice.", number);
     if (registry.brokers.at(id).fenced)
       session.Note(fmt::format("Broker {} is offline, so the reassignment may wait for it.", number));
     replicas.push_back(id);

@@ -77,8 +77,8 @@ StatusOr<int64_t> ParseThrottleRate(std::string_view text) {
   const int shift = text.ends_with("KiB") ? 10 : text.ends_with("MiB") ? 20 : text.ends_with("GiB") ? 30 : 0;
   const int64_t number = ParseJavaLong(text.substr(0, text.size() - (shift == 0 ? 0 : 3))).value_or(0);
   if (number > 0 && number <= (INT64_MAX >> shift)) return number << shift;
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "'{}' is not a positive number of bytes per second, such as 500000 or 50MiB.", text);
+  return InvalidArgumentError("'{}' is not a positive number of bytes per second, such as 500000 or 50MiB.",
+                              text);
 }
 
 Status ApplyThrottle(Session& session, int64_t bytes_per_second, const ReassignmentStates& moves,

@@ -7,7 +7,7 @@ namespace dohle::cli {
 namespace {
 
 Status BadFlagValue(std::string_view flag, std::string_view expected, std::string_view value) {
-  return MakeStatus(StatusCode::kInvalidArgument, "{} must be {}, but it is '{}'.", flag, expected, value);
+  return InvalidArgumentError("{} must be {}, but it is '{}'.", flag, expected, value);
 }
 
 // Abseil knows no days, so they are parsed as hours and multiplied.
@@ -64,7 +64,7 @@ StatusOr<std::vector<std::pair<std::string, std::string>>> Invocation::Pairs(std
     const size_t equals = text.find('=');
     // The message omits the text, which may be a password.
     if (equals == 0 || equals == std::string::npos)
-      return MakeStatus(StatusCode::kInvalidArgument, "Each value of {} must have the form KEY=VALUE.", flag);
+      return InvalidArgumentError("Each value of {} must have the form KEY=VALUE.", flag);
     pairs.emplace_back(text.substr(0, equals), text.substr(equals + 1));
   }
   return pairs;

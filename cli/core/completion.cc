@@ -39,8 +39,7 @@ Status PrintCompletionScript(const Invocation& invocation, Session& session) {
   if (shell == "bash") return session.terminal().Write(kBashCompletion);
   if (shell == "zsh") return session.terminal().Write(kZshCompletion);
   if (shell == "fish") return session.terminal().Write(kFishCompletion);
-  return MakeStatus(StatusCode::kInvalidArgument, "The shell must be bash, zsh or fish, but it is '{}'.",
-                    shell);
+  return InvalidArgumentError("The shell must be bash, zsh or fish, but it is '{}'.", shell);
 }
 
 }  // namespace

@@ -109,8 +109,7 @@ Status ApplyCommonFlags(std::string_view program, CommandLine& line) {
   SessionOptions& options = line.options;
   const std::string output = common.Value("--output", "table");
   if (output != "table" && output != "json")
-    return MakeStatus(StatusCode::kInvalidArgument, "--output must be table or json, but it is '{}'.",
-                      output);
+    return InvalidArgumentError("--output must be table or json, but it is '{}'.", output);
   options.json = output == "json";
   options.yes = common.Has("--yes");
   options.await_broker = common.Has("--timeout");

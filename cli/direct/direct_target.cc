@@ -46,8 +46,7 @@ class DirectTarget : public Target {
     properties.erase(kBootstrapKey);
     if (!properties.empty()) {
       if (const Status loaded = security_.Load(std::move(properties), variables_); !loaded.ok())
-        return MakeStatus(StatusCode::kInvalidArgument, "The client's properties are invalid: {}",
-                          Message(loaded));
+        return InvalidArgumentError("The client's properties are invalid: {}", Message(loaded));
       started_ = true;
       DOHLE_RETURN_IF_ERROR(env::RunAndWait(*env_.executors[0], security_.Start()));
     }
@@ -81,8 +80,8 @@ StatusOr<server::ConfigMap> ClientProperties(const Invocation& invocation, Termi
     const StatusOr<std::string> text = terminal.ReadFile(file, server::kMaxPropertiesBytes);
     StatusOr<server::ConfigMap> parsed = text.ok() ? server::ParseProperties(*text) : text.status();
     if (!parsed.ok()) {
-      return MakeStatus(StatusCode::kInvalidArgument, "Cannot load the client's properties from {}: {}", file,
-                        Message(parsed.status()));
+      return InvalidArgumentError("Cannot load the client's properties from {}: {}", file,
+                                  Message(parsed.status()));
     }
     properties = *std::move(parsed);
   }
@@ -90,10 +89,10 @@ StatusOr<server::ConfigMap> ClientProperties(const Invocation& invocation, Termi
   for (const auto& [key, value] : overrides) {
     // A file may be shared with an application, whereas a flag is evidently meant to have an effect.
     if (!IsConnectionProperty(key)) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "The property {} would have no effect, because dohle only reads bootstrap.servers, "
-                        "security.protocol, ssl.* and sasl.*.",
-                        key);
+      return InvalidArgumentError(
+          "The property {} would have no effect, because dohle only reads bootstrap.servers, "
+          "security.protocol, ssl.* and sasl.*.",
+          key);
     }
     properties[key] = value;
   }

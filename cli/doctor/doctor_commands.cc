@@ -59,8 +59,8 @@ class Examination {
     if (!view_) view_ = view;
     if (view.cluster_id != view_->cluster_id) {
       return Diagnosis{"address",
-                       MakeStatus(StatusCode::kFailedPrecondition, "{} belongs to another cluster than {}",
-                                  ToString(address), ToString(access_.bootstrap.front())),
+                       FailedPreconditionError("{} belongs to another cluster than {}", ToString(address),
+                                               ToString(access_.bootstrap.front())),
                        "All addresses must lead to the same cluster."};
     }
     return Pass(fmt::format("connected {} TLS{}{}", access_.tls ? "with" : "without",
@@ -78,8 +78,8 @@ class Examination {
       if (!is_new) {
         Begin(check, owner->first);
         return Diagnosis{"address",
-                         MakeStatus(StatusCode::kFailedPrecondition, "brokers {} and {} both advertise {}",
-                                    owner->second, id.value(), owner->first),
+                         FailedPreconditionError("brokers {} and {} both advertise {}", owner->second,
+                                                 id.value(), owner->first),
                          "Give each broker its own address in advertised.listeners."};
       }
       std::optional<Diagnosis> diagnosis = CheckAddress(check, address);
@@ -117,8 +117,8 @@ class Examination {
     if (!read && (!write || invocation_.Has("--group"))) return Denied("Read", "topic", name);
     for (const auto& partition : topic.partitions) {
       if (partition.leader_id >= 0) continue;
-      return Unhealthy(MakeStatus(StatusCode::kUnavailable, "partition {} of the topic {} has no leader",
-                                  partition.partition_index, name));
+      return Unhealthy(
+          UnavailableError("partition {} of the topic {} has no leader", partition.partition_index, name));
     }
     return Pass(fmt::format("{} read, {} write, all partitions have a leader", read ? "may" : "may not",
                             write ? "may" : "may not"));

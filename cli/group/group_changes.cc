@@ -17,11 +17,11 @@ constexpr size_t kMaxCsvBytes = 64 << 20;
 // The coordinator has the last word, so a group whose members are unknown passes.
 Status CheckInactive(Session& session, const Group& group) {
   if (group.member_count <= 0) return OkStatus();
-  return MakeStatus(StatusCode::kFailedPrecondition,
-                    "The group {0} is active, and its consumers own its offsets. Stop them, for example by "
-                    "scaling their Deployment to 0, and wait until `{1} group describe {0}` shows the state "
-                    "Empty. A crashed or static member stays until its session times out.",
-                    ShellWord(group.id), session.options().program);
+  return FailedPreconditionError(
+      "The group {0} is active, and its consumers own its offsets. Stop them, for example by "
+      "scaling their Deployment to 0, and wait until `{1} group describe {0}` shows the state "
+      "Empty. A crashed or static member stays until its session times out.",
+      ShellWord(group.id), session.options().program);
 }
 
 // A group that does not exist has no offsets and an empty kind. Storing an offset creates it.
@@ -93,8 +93,7 @@ StatusOr<OffsetGoal> ParseOffsetGoal(const Invocation& invocation, int64_t now_m
   } else if (to == "start" || to == "end") {
     goal.kind = to == "start" ? OffsetGoal::Kind::kStart : OffsetGoal::Kind::kEnd;
   } else if (!absl::SimpleAtoi(to, &goal.value) || goal.value < 0) {
-    return MakeStatus(StatusCode::kInvalidArgument, "--to takes start, end or an offset, but not \"{}\".",
-                      to);
+    return InvalidArgumentError("--to takes start, end or an offset, but not \"{}\".", to);
   }
   return goal;
 }

@@ -192,7 +192,7 @@ Status CheckGroupCoordinators(Session& session, ClusterClient& client) {
   if (!topics[0].ok()) return OkStatus();  // The topic does not exist yet, or the user may not describe it.
   for (const auto& partition : topics[0]->partitions) {
     if (partition.leader == kNoNode)
-      return MakeStatus(StatusCode::kUnavailable, "{}-{} has no leader", topics[0]->name, partition.index);
+      return UnavailableError("{}-{} has no leader", topics[0]->name, partition.index);
   }
   return OkStatus();
 }

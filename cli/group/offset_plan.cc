@@ -36,13 +36,11 @@ StatusOr<std::vector<OffsetChange>> PlanOffsets(const OffsetGoals& goals, const 
                         ToString(partition));
     const LogRange range = found->second;
     if (range.start < 0 || range.end < range.start)
-      return MakeStatus(StatusCode::kUnavailable,
-                        "The offsets of {} are unknown. Try again when it has a leader.",
-                        ToString(partition));
+      return UnavailableError("The offsets of {} are unknown. Try again when it has a leader.",
+                              ToString(partition));
     const int64_t old_offset = CommittedOrNone(committed, partition);
     if (goal.kind == OffsetGoal::Kind::kShift && old_offset < 0)
-      return MakeStatus(
-          StatusCode::kFailedPrecondition,
+      return FailedPreconditionError(
           "The group has no offset to shift in {}. Use --to, or select other partitions with --partition.",
           ToString(partition));
     const int64_t wanted = WantedOffset(goal, old_offset, range);

@@ -51,16 +51,14 @@ StatusOr<GroupOffsets> ParseOffsetsCsv(std::string_view text, std::string_view g
     int64_t offset = 0;
     if (fields.size() != 3 || fields[0].empty() || !absl::SimpleAtoi(fields[1], &index) ||
         !absl::SimpleAtoi(fields[2], &offset) || index < 0 || offset < 0)
-      return MakeStatus(
-          StatusCode::kInvalidArgument,
+      return InvalidArgumentError(
           "Line {} of the file must have the form TOPIC,PARTITION,OFFSET, without negative numbers.", number);
     const TopicPartition partition{fields[0], PartitionIndex(index)};
     if (!foreign && !offsets.emplace(partition, offset).second)
-      return MakeStatus(StatusCode::kInvalidArgument, "Line {} of the file repeats the partition {}.", number,
-                        ToString(partition));
+      return InvalidArgumentError("Line {} of the file repeats the partition {}.", number,
+                                  ToString(partition));
   }
-  if (offsets.empty())
-    return MakeStatus(StatusCode::kInvalidArgument, "The file has no offsets for the group {}.", group);
+  if (offsets.empty()) return InvalidArgumentError("The file has no offsets for the group {}.", group);
   return offsets;
 }
 

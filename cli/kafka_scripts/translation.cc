@@ -196,10 +196,10 @@ StatusOr<CommandLine> TranslateKafkaScript(std::string_view script, const std::v
     }
     // The message omits the value, which may be a password.
     const size_t end = word.find('=', word.starts_with("--property=") ? word.find('=') + 1 : 0);
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "Dohle's version of this script does not support {} here. Use `dohle {}`, whose --help "
-                      "lists its flags.",
-                      word.substr(0, end), form->command);
+    return InvalidArgumentError(
+        "Dohle's version of this script does not support {} here. Use `dohle {}`, whose --help "
+        "lists its flags.",
+        word.substr(0, end), form->command);
   }
   translated.insert(translated.end(), arguments.begin(), arguments.end());
   DOHLE_ASSIGN_OR_RETURN(CommandLine line, ParseCommandLine("dohle", subjects, translated));

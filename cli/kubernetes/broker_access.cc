@@ -46,8 +46,8 @@ StatusOr<ChosenListener> ChooseListener(const k8s::Json& cluster,
   }
   if (best != nullptr)
     return ChosenListener{resources::KafkaListenerName(*best), best->port, best->tls.has_value()};
-  return MakeStatus(
-      StatusCode::kFailedPrecondition, "the Cluster {} has no listener {}", k8s::NameOf(cluster).name,
+  return FailedPreconditionError(
+      "the Cluster {} has no listener {}", k8s::NameOf(cluster).name,
       login ? "with the User's type of authentication. Add one to spec.listeners, or omit --as-user"
             : "for administrators yet. Wait until the Cluster is ready");
 }

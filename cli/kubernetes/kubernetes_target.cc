@@ -67,8 +67,8 @@ class PodTransport final : public env::Transport {
     }
     if (!forward.pod.empty()) co_return co_await ConnectToPod(launcher_, tcp_, executor, forward, timeout);
     DOHLE_CO_RETURN_IF_ERROR(refreshed);
-    co_return MakeStatus(StatusCode::kUnavailable, "no running Pod of the Cluster {} advertises {}",
-                         cluster_.name, ToString(endpoint));
+    co_return UnavailableError("no running Pod of the Cluster {} advertises {}", cluster_.name,
+                               ToString(endpoint));
   }
 
   StatusOr<std::unique_ptr<env::Listener>> Listen(const env::Endpoint&, std::span<env::Executor* const>,
@@ -91,8 +91,7 @@ StatusOr<api::AuthenticationType> LoginOf(const Json& user) {
   const std::string type = k8s::FindString(user, "spec.authentication.type");
   if (type == "TLS") return api::AuthenticationType::kTls;
   if (type == "SCRAM") return api::AuthenticationType::kScram;
-  return MakeStatus(
-      StatusCode::kFailedPrecondition,
+  return FailedPreconditionError(
       "Kubernetes holds no credentials for the User {}, whose type is {}. Choose a User of the type TLS or "
       "SCRAM, or use --bootstrap-server with --command-config",
       k8s::NameOf(user).name, type);
@@ -126,10 +125,10 @@ class KubernetesTarget final : public Target {
     tcp_.emplace(env_.transport, *client_, name_, listener, KubectlCommand(invocation_, name_.ns));
     DOHLE_RETURN_IF_ERROR(env::RunAndWait(executor_, tcp_->RefreshPods(executor_)));
     if (tcp_->pods().empty()) {
-      return MakeStatus(StatusCode::kUnavailable,
-                        "no broker of the Cluster {0} is running with the listener {2}. Run `kubectl dohle "
-                        "status {0} -n {1}` to see why",
-                        name_.name, name_.ns, listener.name);
+      return UnavailableError(
+          "no broker of the Cluster {0} is running with the listener {2}. Run `kubectl dohle "
+          "status {0} -n {1}` to see why",
+          name_.name, name_.ns, listener.name);
     }
     return AddSecurity(security);
   }
@@ -172,8 +171,8 @@ class KubernetesTarget final : public Target {
     SecretData data = k8s::DecodedSecretData(secret);
     for (const std::string& key : keys) {
       if (!data[key].empty()) continue;
-      return MakeStatus(StatusCode::kFailedPrecondition,
-                        "the Secret {} lacks the key {}. Check that the operator is running", name, key);
+      return FailedPreconditionError("the Secret {} lacks the key {}. Check that the operator is running",
+                                     name, key);
     }
     return data;
   }
@@ -182,8 +181,7 @@ class KubernetesTarget final : public Target {
   StatusOr<std::string> ClusterName(const std::string& of_user) {
     const std::string stated = invocation_.Value("--cluster", of_user);
     if (!of_user.empty() && stated != of_user)
-      return MakeStatus(StatusCode::kInvalidArgument, "the User belongs to the Cluster {}, not to {}",
-                        of_user, stated);
+      return InvalidArgumentError("the User belongs to the Cluster {}, not to {}", of_user, stated);
     if (!stated.empty()) return stated;
     DOHLE_ASSIGN_OR_RETURN(const std::vector<Json> clusters, List(k8s::kClusters));
     std::vector<std::string> names;
@@ -193,9 +191,8 @@ class KubernetesTarget final : public Target {
       return MakeStatus(StatusCode::kNotFound,
                         "there is no Cluster in the namespace {}. Use -n to select another namespace",
                         name_.ns);
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "the namespace {} has several Clusters: {}. Select one with --cluster", name_.ns,
-                      fmt::join(names, ", "));
+    return InvalidArgumentError("the namespace {} has several Clusters: {}. Select one with --cluster",
+                                name_.ns, fmt::join(names, ", "));
   }
 
   // The operator's own certificate exists only in its memory, and issuing another would need the authority's key.
@@ -212,9 +209,8 @@ class KubernetesTarget final : public Target {
   StatusOr<ClientSecurity> UserSecurity(const Json& user, api::AuthenticationType login, bool tls) {
     const std::string secret = k8s::FindString(user, "status.secret"), authorities(resources::kCaKey);
     if (secret.empty())
-      return MakeStatus(StatusCode::kFailedPrecondition,
-                        "the User {} has no Secret yet. Its condition Ready gives the reason",
-                        k8s::NameOf(user).name);
+      return FailedPreconditionError("the User {} has no Secret yet. Its condition Ready gives the reason",
+                                     k8s::NameOf(user).name);
     if (login == api::AuthenticationType::kTls) {
       DOHLE_ASSIGN_OR_RETURN(SecretData data, ReadSecret(secret, {authorities, "user.crt", "user.key"}));
       return ClientSecurity{.tls = true,

@@ -82,9 +82,8 @@ StatusOr<std::unique_ptr<env::Process>> LaunchKubectl(env::ProcessLauncher& laun
                                      fmt::format(":{}", forward.port)});
   auto process = launcher.Launch(executor, spec);
   if (process.ok()) return process;
-  return MakeStatus(StatusCode::kFailedPrecondition,
-                    "{}. Put kubectl on your PATH, or connect directly with --bootstrap-server",
-                    Message(process.status()));
+  return FailedPreconditionError("{}. Put kubectl on your PATH, or connect directly with --bootstrap-server",
+                                 Message(process.status()));
 }
 
 }  // namespace

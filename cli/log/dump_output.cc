@@ -44,9 +44,8 @@ void DumpOutput::End(const StatusOr<Fields>& totals) {
 
 Status DumpOutput::Verdict() const {
   if (failed_files_ == 0) return status_;
-  return MakeStatus(StatusCode::kDataLoss,
-                    "The verification failed for {} of {} files. The first problem is {}.", failed_files_,
-                    files_, first_problem_);
+  return DataLossError("The verification failed for {} of {} files. The first problem is {}.", failed_files_,
+                       files_, first_problem_);
 }
 
 void DumpOutput::Print(std::string_view type, Fields fields) {

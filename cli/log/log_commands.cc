@@ -143,10 +143,10 @@ Status DumpPath(env::FileSystem& files, std::string path, DumpOutput& out) {
         .Dump(path);
   }
   if (out.files() > earlier_files) return out.status();
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "There is nothing to dump in {}. Name a .log, .index, .timeindex, .txnindex, .snapshot "
-                    "or .checkpoint file, or a directory with such files.",
-                    path);
+  return InvalidArgumentError(
+      "There is nothing to dump in {}. Name a .log, .index, .timeindex, .txnindex, .snapshot "
+      "or .checkpoint file, or a directory with such files.",
+      path);
 }
 
 Status RunLogDump(const Invocation& invocation, Session& session) {

@@ -36,8 +36,8 @@ Status ParseImportFile(std::string_view file, std::string_view text, std::vector
   }
   if (errors.empty()) return OkStatus();
   const local::YamlError& error = errors.front();
-  return MakeStatus(StatusCode::kInvalidArgument, "{}:{}: {}{}{}", file == "-" ? "standard input" : file,
-                    error.line, error.field, error.field.empty() ? "" : ": ", error.message);
+  return InvalidArgumentError("{}:{}: {}{}{}", file == "-" ? "standard input" : file, error.line, error.field,
+                              error.field.empty() ? "" : ": ", error.message);
 }
 
 env::Task<StatusOr<std::vector<Json>>> ListStrimziResources(k8s::Client* client, std::string ns) {

@@ -53,9 +53,9 @@ StatusOr<std::set<std::string>> Fenced(const PluginCommand& command, std::string
   }
   if (all) return std::set<std::string>();
   if (fenced.contains("*")) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "cannot unfence single brokers while all brokers are fenced. Unfence all of them, and "
-                      "then fence those that should stay stopped");
+    return InvalidArgumentError(
+        "cannot unfence single brokers while all brokers are fenced. Unfence all of them, and "
+        "then fence those that should stay stopped");
   }
   for (const std::string& broker : command.brokers) fenced.erase(broker);
   return fenced;

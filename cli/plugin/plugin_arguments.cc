@@ -24,7 +24,7 @@ StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::
   if (accepts_all && words.size() == 1 && words[0] == "all") return std::vector<std::string>{"*"};
   for (const std::string& word : words) {
     if (IsBrokerId(word)) continue;
-    return MakeStatus(StatusCode::kInvalidArgument, "expected a broker id such as 0 or 1, not \"{}\"", word);
+    return InvalidArgumentError("expected a broker id such as 0 or 1, not \"{}\"", word);
   }
   return words;
 }
@@ -33,8 +33,7 @@ StatusOr<std::vector<std::string>> ParseBrokers(Action action, std::vector<std::
 Status RejectBrokerFlags(Action action, const cli::Invocation& invocation) {
   for (const char* flag : {"--bootstrap-server", "--command-config", "--cluster", "--as-user"}) {
     if (!invocation.Has(flag)) continue;
-    return MakeStatus(StatusCode::kInvalidArgument, "{} applies only to commands that connect to brokers",
-                      flag);
+    return InvalidArgumentError("{} applies only to commands that connect to brokers", flag);
   }
   if (action == Action::kReport || invocation.Value("--output") != "json") return OkStatus();
   return absl::InvalidArgumentError(
@@ -45,8 +44,7 @@ StatusOr<absl::Duration> ParseWindowLength(const std::string& text) {
   absl::Duration length;
   if (absl::ParseDuration(text, &length) && length >= absl::ZeroDuration() && length <= absl::Hours(7 * 24))
     return length;
-  return MakeStatus(StatusCode::kInvalidArgument,
-                    "expected a duration of at most 168h, such as 30m or 2h, not \"{}\"", text);
+  return InvalidArgumentError("expected a duration of at most 168h, such as 30m or 2h, not \"{}\"", text);
 }
 
 }  // namespace
@@ -66,10 +64,10 @@ StatusOr<PluginCommand> ReadPluginCommand(Action action, const cli::Invocation& 
   if (words.empty()) return command;
   command.cluster = words[0];
   if (command.action == Action::kImport && LooksLikeFileName(command.cluster)) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "expected the name of a Kafka resource, but \"{}\" looks like a file name. To read the "
-                      "file, use -f {}",
-                      command.cluster, command.cluster);
+    return InvalidArgumentError(
+        "expected the name of a Kafka resource, but \"{}\" looks like a file name. To read the "
+        "file, use -f {}",
+        command.cluster, command.cluster);
   }
   if (command.action == Action::kApprove) {
     command.plan_id = words[1];

@@ -13,9 +13,8 @@ env::Task<StatusOr<RecoveryPlan>> AwaitRecoveryPlan(k8s::Client* client, k8s::Ob
     const StatusOr<k8s::Json> cluster = co_await GetCluster(client, name);
     if (!cluster.ok()) co_return cluster.status();
     if (k8s::FindBool(*cluster, "spec.paused", false)) {
-      co_return MakeStatus(StatusCode::kFailedPrecondition,
-                           "Nothing was changed, because {} is paused. Set spec.paused to false first.",
-                           ToString(name));
+      co_return FailedPreconditionError(
+          "Nothing was changed, because {} is paused. Set spec.paused to false first.", ToString(name));
     }
     RecoveryPlan plan{k8s::FindString(*cluster, "status.quorumRecovery.plan"),
                       k8s::FindString(*cluster, "status.quorumRecovery.message"),
@@ -26,8 +25,8 @@ env::Task<StatusOr<RecoveryPlan>> AwaitRecoveryPlan(k8s::Client* client, k8s::Ob
           "The operator has not seen a lost majority. `kubectl dohle status` shows what it has seen.";
     if (k8s::FindString(*cluster, "status.quorumRecovery.phase") != "Observing" ||
         second == kMaxWaitSeconds) {
-      co_return MakeStatus(StatusCode::kFailedPrecondition, "There is no recovery to approve for {}. {}",
-                           ToString(name), plan.description);
+      co_return FailedPreconditionError("There is no recovery to approve for {}. {}", ToString(name),
+                                        plan.description);
     }
     co_await env::Sleep(absl::Seconds(1));
   }

@@ -40,8 +40,7 @@ StatusOr<Enum> ParseAclName(std::string_view flag, std::string_view text) {
     if (FoldAclName(AclName(Enum{code})) == FoldAclName(text)) return Enum{code};
     names.push_back(absl::AsciiStrToLower(std::string(AclName(Enum{code}))));
   }
-  return MakeStatus(StatusCode::kInvalidArgument, "{} cannot be '{}'. Use one of {}.", flag, text,
-                    fmt::join(names, ", "));
+  return InvalidArgumentError("{} cannot be '{}'. Use one of {}.", flag, text, fmt::join(names, ", "));
 }
 
 // Returns the values of a flag. An absent flag yields one missing value, which a filter treats as any value.
@@ -133,8 +132,7 @@ std::vector<Flag> AclFlags(AclPurpose purpose) {
 StatusOr<std::vector<AclFilter>> SelectAcls(const Invocation& invocation, AclPurpose purpose) {
   for (const std::string& principal : invocation.Values("--principal")) {
     if (principal.find(':') == std::string::npos)
-      return MakeStatus(StatusCode::kInvalidArgument, "The principal '{0}' has no type. Write 'User:{0}'.",
-                        principal);
+      return InvalidArgumentError("The principal '{0}' has no type. Write 'User:{0}'.", principal);
   }
   const std::string permission_name =
       invocation.Value("--permission", purpose == AclPurpose::kList ? "any" : "allow");

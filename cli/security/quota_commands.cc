@@ -31,7 +31,7 @@ StatusOr<QuotaOwner> SelectedQuotaOwner(const Invocation& invocation, bool requi
     const std::vector<std::string> names = invocation.Values("--" + type);
     const bool is_default = invocation.Has("--default-" + type);
     if (names.size() + is_default > 1)
-      return MakeStatus(StatusCode::kInvalidArgument, "Give either one --{0} or --default-{0}.", type);
+      return InvalidArgumentError("Give either one --{0} or --default-{0}.", type);
     if (is_default) owner[type] = std::nullopt;
     if (!names.empty()) owner[type] = names[0];
   }
@@ -121,7 +121,7 @@ Status RunQuotaSet(const Invocation& invocation, Session& session) {
   for (const auto& [key, text] : changes) {
     const double value = ParseJavaDouble(*text).value_or(0);
     if (!std::isfinite(value) || value <= 0)
-      return MakeStatus(StatusCode::kInvalidArgument, "{} must be a positive number, not '{}'.", key, *text);
+      return InvalidArgumentError("{} must be a positive number, not '{}'.", key, *text);
     values[key] = value;
   }
   DOHLE_RETURN_IF_ERROR(ConfirmManagedQuota(session, owner));

@@ -91,7 +91,7 @@ StatusOr<kafka::CreateDelegationTokenRequest> NewTokenRequest(const Invocation& 
     for (const std::string& principal : invocation.Values(flag)) {
       const size_t colon = principal.find(':');
       if (colon == std::string::npos || colon + 1 == principal.size())
-        return MakeStatus(StatusCode::kInvalidArgument, "{} needs a principal, such as User:alice.", flag);
+        return InvalidArgumentError("{} needs a principal, such as User:alice.", flag);
       if (flag == "--renewer") {
         request.renewers.push_back({principal.substr(0, colon), principal.substr(colon + 1)});
       } else {

@@ -13,15 +13,14 @@ namespace {
 Status ReadJsonBytes(const json_t* object, const std::string& name, std::optional<std::string>& bytes) {
   const json_t* plain = json_object_get(object, name.c_str());
   if (const json_t* encoded = json_object_get(object, (name + "_base64").c_str())) {
-    if (plain != nullptr)
-      return MakeStatus(StatusCode::kInvalidArgument, "it has both {0} and {0}_base64", name);
+    if (plain != nullptr) return InvalidArgumentError("it has both {0} and {0}_base64", name);
     if (!json_is_string(encoded) ||
         !absl::Base64Unescape({json_string_value(encoded), json_string_length(encoded)}, &bytes.emplace()))
-      return MakeStatus(StatusCode::kInvalidArgument, "the field {}_base64 must be a string in Base64", name);
+      return InvalidArgumentError("the field {}_base64 must be a string in Base64", name);
   } else if (json_is_string(plain)) {
     bytes.emplace(json_string_value(plain), json_string_length(plain));
   } else if (plain != nullptr && !json_is_null(plain)) {
-    return MakeStatus(StatusCode::kInvalidArgument, "the field {} must be a string or null", name);
+    return InvalidArgumentError("the field {} must be a string or null", name);
   }
   return OkStatus();
 }
@@ -44,7 +43,7 @@ StatusOr<InputRecord> ParseTextRecord(std::string_view line, std::string_view ke
   if (!key_separator.empty()) {
     const size_t at = line.find(key_separator);
     if (at == std::string_view::npos)
-      return MakeStatus(StatusCode::kInvalidArgument, "it lacks the key separator '{}'", key_separator);
+      return InvalidArgumentError("it lacks the key separator '{}'", key_separator);
     record.key.emplace(line.substr(0, at));
     line.remove_prefix(at + key_separator.size());
   }
@@ -56,8 +55,7 @@ StatusOr<InputRecord> ParseJsonRecord(std::string_view line) {
   json_error_t error;
   const std::unique_ptr<json_t, void (*)(json_t*)> json(
       json_loadb(line.data(), line.size(), JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error), json_decref);
-  if (json == nullptr)
-    return MakeStatus(StatusCode::kInvalidArgument, "it is not a JSON object ({})", error.text);
+  if (json == nullptr) return InvalidArgumentError("it is not a JSON object ({})", error.text);
   InputRecord record;
   DOHLE_RETURN_IF_ERROR(ReadJsonBytes(json.get(), "key", record.key));
   DOHLE_RETURN_IF_ERROR(ReadJsonBytes(json.get(), "value", record.value));

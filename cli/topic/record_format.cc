@@ -56,14 +56,12 @@ StatusOr<RecordFormat> RecordFormat::Parse(std::string_view format, bool for_ter
     Piece& piece = parsed.pieces_.emplace_back();
     const std::string_view literal = format.substr(0, format.find('%'));
     if (std::string error; !absl::CUnescape({literal.data(), literal.size()}, &piece.literal, &error))
-      return MakeStatus(StatusCode::kInvalidArgument, "--format is invalid: {}. Write \\\\ for a backslash.",
-                        error);
+      return InvalidArgumentError("--format is invalid: {}. Write \\\\ for a backslash.", error);
     format.remove_prefix(literal.size());
     if (format.empty()) break;
     if (format.size() < 2 || kPlaceholders.find(format[1]) == std::string_view::npos) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "--format has the unknown placeholder '{}'. --help lists the placeholders.",
-                        format.substr(0, 2));
+      return InvalidArgumentError("--format has the unknown placeholder '{}'. --help lists the placeholders.",
+                                  format.substr(0, 2));
     }
     piece.placeholder = format[1];
     format.remove_prefix(2);

@@ -11,8 +11,7 @@ Status RecordPrinter::Print(const kafka::FetchResponse::PartitionData& data, Unr
   const Status status = PrintBatches(data, range);
   DOHLE_RETURN_IF_ERROR(Flush());
   if (status.ok()) return status;
-  return MakeStatus(
-      StatusCode::kDataLoss,
+  return DataLossError(
       "Cannot decode partition {} of topic {} at offset {}: {}. To read the later records, pass "
       "--partition and a higher --offset.",
       data.partition_index, topic_, range.next, Message(status));

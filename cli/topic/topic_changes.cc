@@ -108,10 +108,10 @@ Status RunTopicAlter(const Invocation& invocation, Session& session) {
   TopicClient topic(session, name);
   DOHLE_RETURN_IF_ERROR(topic.Open());
   if (partitions != 0 && partitions < topic.partition_count()) {
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "Topic {} has {} partitions, and partitions cannot be removed. Copy its records to a "
-                      "new topic instead.",
-                      name, topic.partition_count());
+    return InvalidArgumentError(
+        "Topic {} has {} partitions, and partitions cannot be removed. Copy its records to a "
+        "new topic instead.",
+        name, topic.partition_count());
   }
   DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kTopic, name));
   DOHLE_RETURN_IF_ERROR(ReviewSettingChanges(session, {.name = name}, changes));

@@ -297,8 +297,7 @@ StatusOr<ConsumeOptions> ParseConsumeOptions(const Invocation& invocation, int64
   if (offset == "start") return options;
   int64_t number = 0;
   if (offset != "end" && (!absl::SimpleAtoi(offset, &number) || number == INT64_MIN))
-    return MakeStatus(StatusCode::kInvalidArgument,
-                      "--offset must be start, end or a number, but it is '{}'.", offset);
+    return InvalidArgumentError("--offset must be start, end or a number, but it is '{}'.", offset);
   if (offset == "end" || offset.find('-') != std::string::npos) {
     options.before_end = -number;
   } else {

@@ -209,8 +209,7 @@ StatusOr<InputRecord> RecordOfLine(std::string_view line, const ProduceOptions& 
   if (!options.keep_partitions) {
     record.partition = options.fixed.partition;
   } else if (!record.partition || *record.partition < 0 || *record.partition >= partitions) {
-    return MakeStatus(StatusCode::kInvalidArgument, "the field partition must be between 0 and {}",
-                      partitions - 1);
+    return InvalidArgumentError("the field partition must be between 0 and {}", partitions - 1);
   }
   return record;
 }
@@ -264,9 +263,9 @@ Status RunTopicProduce(const Invocation& invocation, Session& session) {
     const std::string_view arrived =
         size == 0 && !input.empty() ? "\n" : std::string_view(buffer.data(), size);
     if (input.size() > kMaxLineBytes) {
-      return MakeStatus(StatusCode::kInvalidArgument,
-                        "Line {} of the input exceeds {} bytes. Only the lines before it were written.",
-                        written + 1, kMaxLineBytes);
+      return InvalidArgumentError(
+          "Line {} of the input exceeds {} bytes. Only the lines before it were written.", written + 1,
+          kMaxLineBytes);
     }
     input += arrived;
     if (arrived.find('\n') == std::string_view::npos) continue;

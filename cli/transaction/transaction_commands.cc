@@ -117,10 +117,10 @@ StatusOr<PartitionProducer> HangingProducerAt(const std::vector<OpenTransaction>
                   "To abort it in all partitions and fence its producer, run `{} transaction fence {}`.",
                   program, ShellWord(owner->id))
             : "It ends as soon as its partitions have leaders and enough in-sync replicas.";
-    return MakeStatus(StatusCode::kFailedPrecondition,
-                      "The transaction is not hanging: broker {} coordinates it as {} in the state {}. "
-                      "Aborting it in one partition would break its atomicity. {}",
-                      owner->coordinator.value(), owner->id, owner->state, advice);
+    return FailedPreconditionError(
+        "The transaction is not hanging: broker {} coordinates it as {} in the state {}. "
+        "Aborting it in one partition would break its atomicity. {}",
+        owner->coordinator.value(), owner->id, owner->state, advice);
   }
   return MakeStatus(StatusCode::kNotFound,
                     "No open transaction starts at offset {} of the partition. `{} transaction find-hanging` "

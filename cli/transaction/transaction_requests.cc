@@ -88,8 +88,7 @@ StatusOr<std::vector<NodeId>> TransactionCoordinators(Session& session) {
   DOHLE_RETURN_IF_ERROR(topics.status());
   for (const auto& partition : topics->front().partitions) {
     if (partition.leader == kNoNode)
-      return MakeStatus(
-          StatusCode::kUnavailable,
+      return UnavailableError(
           "Cannot list the transactions, because {}-{} has no leader. Start its replicas first.",
           kafka::kTransactionStateTopic, partition.index);
     nodes.push_back(partition.leader);
@@ -151,9 +150,8 @@ StatusOr<std::vector<PartitionProducer>> ReadProducers(Session& session, const P
       if (!scope.partitions.empty() && std::ranges::count(scope.partitions, partition.index) == 0) continue;
       const NodeId broker = scope.broker == kNoNode ? partition.leader : scope.broker;
       if (broker == kNoNode)
-        return MakeStatus(StatusCode::kUnavailable,
-                          "Cannot read the producers of {}-{}, because it has no leader.", topic.name,
-                          partition.index);
+        return UnavailableError("Cannot read the producers of {}-{}, because it has no leader.", topic.name,
+                                partition.index);
       if (std::ranges::count(partition.replicas, broker) == 0)
         return MakeStatus(StatusCode::kNotFound,
                           "Broker {} has no replica of {}-{}. Select its partitions with --partition.",

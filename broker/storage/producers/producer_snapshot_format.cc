@@ -50,18 +50,16 @@ StatusOr<std::string> EncodeProducerSnapshot(const ProducerStates& states) {
 
 Status DecodeProducerSnapshot(std::string_view bytes,
                               absl::FunctionRef<void(ProducerId, const ProducerEntry&)> visit) {
-  if (bytes.size() < kSnapshotHeaderBytes)
-    return MakeStatus(StatusCode::kDataLoss, "the producer snapshot is incomplete");
+  if (bytes.size() < kSnapshotHeaderBytes) return DataLossError("the producer snapshot is incomplete");
   kafka::Reader reader(bytes);
   if (const int16_t version = reader.Int16(); version != kSnapshotVersion)
-    return MakeStatus(StatusCode::kDataLoss, "the producer snapshot has the unsupported version {}", version);
+    return DataLossError("the producer snapshot has the unsupported version {}", version);
   if (reader.Uint32() != Crc32c(bytes.substr(kSnapshotCrcEnd)))
-    return MakeStatus(StatusCode::kDataLoss, "the producer snapshot is corrupt: its CRC does not match");
+    return DataLossError("the producer snapshot is corrupt: its CRC does not match");
   const int32_t count = reader.Int32();
   if (count < 0 || reader.remaining() != static_cast<size_t>(count) * kSnapshotEntryBytes)
-    return MakeStatus(StatusCode::kDataLoss,
-                      "the producer snapshot has {} bytes, which is the wrong size for {} producers",
-                      bytes.size(), count);
+    return DataLossError("the producer snapshot has {} bytes, which is the wrong size for {} producers",
+                         bytes.size(), count);
   for (int32_t i = 0; i < count; ++i) {
     const ProducerId id(reader.Int64());
     ProducerEntry entry;

@@ -16,11 +16,10 @@ Status VisitEntries(const env::File& file, const std::string& path, uint64_t fir
   for (; first < end; first += kEntriesPerRead) {
     const auto bytes = static_cast<size_t>(std::min(kEntriesPerRead, end - first) * kAbortedEntryBytes);
     DOHLE_ASSIGN_OR_RETURN(const size_t read, file.ReadAt(first * kAbortedEntryBytes, buffer, bytes));
-    if (read != bytes) return MakeStatus(StatusCode::kDataLoss, "{} ends within an entry", path);
+    if (read != bytes) return DataLossError("{} ends within an entry", path);
     for (const char* entry = buffer; entry < buffer + bytes; entry += kAbortedEntryBytes) {
       if (const auto version = kafka::LoadBigEndian<int16_t>(entry); version != 0)
-        return MakeStatus(StatusCode::kDataLoss, "{} has an entry with the unsupported version {}", path,
-                          version);
+        return DataLossError("{} has an entry with the unsupported version {}", path, version);
       if (!visit(DecodeAbortedEntry(entry))) return OkStatus();
     }
   }
@@ -46,8 +45,7 @@ StatusOr<Offset> VisitTransactionIndex(const SegmentPlace& place, Offset from, b
   if (file.status().code() == StatusCode::kNotFound) return kNoOffset;
   if (!file.ok()) return file.status();
   DOHLE_ASSIGN_OR_RETURN(const uint64_t size, (*file)->Size());
-  if (size % kAbortedEntryBytes != 0 && !allow_partial)
-    return MakeStatus(StatusCode::kDataLoss, "{} ends within an entry", path);
+  if (size % kAbortedEntryBytes != 0 && !allow_partial) return DataLossError("{} ends within an entry", path);
   const uint64_t count = size / kAbortedEntryBytes;
   if (count == 0) return kNoOffset;
   uint64_t first = 0;
