@@ -27,6 +27,7 @@
 #include "operator/reconcile/restore/adoption.h"
 #include "operator/reconcile/restore/cluster_deletion.h"
 #include "operator/reconcile/restore/restore_record.h"
+#include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/status/cluster_status.h"
 
 namespace dohle::reconcile {
@@ -126,6 +127,8 @@ env::Task<StatusOr<bool>> ClusterReconciler::Prepare(Ref cluster, const LiveObje
         .degraded_reason = "UnlistedVolume"};
     co_return true;
   }
+  // A new quorum must not form while it is unknown whether prepared claims hold an existing cluster.
+  if (IsApiDelay(result) && !ReadClaims(*cluster, *live).quorum) co_return result;
   k8s::Json patch = RestoreRecordPatch(*cluster, *live);
   if (result.ok() && !awaited->has_value() && !patch.is_null())
     result = co_await k8s::Patch(client, k8s::kClusters, cluster->meta.name, std::move(patch));
