@@ -1,4 +1,4 @@
-"""Runs the documented commands of `kubectl dohle` against three secured brokers with only internal listeners."""
+"""Runs the documented commands of `kubectl dohle` on three secured brokers with internal listeners."""
 
 import contextlib
 import pathlib
