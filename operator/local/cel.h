@@ -4,7 +4,7 @@
 //
 // The subset consists of:
 // - literals (decimal integers, strings in single quotes, true, false and lists), self and oldSelf;
-// - field selection, has(), `in` for lists, comparisons, %, and the logical and conditional operators;
+// - field selection, has(), `in`, comparisons, %, and the logical and conditional operators;
 // - the macros all, exists and exists_one;
 // - the functions size, matches (with a literal pattern), startsWith, type and isQuantity.
 //

@@ -6,7 +6,6 @@
 #include <utility>
 #include <vector>
 
-#include "lib/base/log.h"
 #include "lib/base/shell_word.h"
 #include "lib/env/stop_signal.h"
 #include "lib/http/http_server.h"
@@ -93,15 +92,10 @@ env::Task<void> LocalMode::Stop() {
 
 std::vector<std::string> LocalMode::errors() const {
   std::vector<std::string> all;
-  for (const local::ManifestError& error : errors_) all.push_back(ToString(error));
-  if (proxy_ != nullptr) {
-    const std::vector<std::string>& proxy_errors = proxy_->errors();
-    all.insert(all.end(), proxy_errors.begin(), proxy_errors.end());
-  }
-  if (client_configs_ != nullptr) {
-    const std::vector<std::string> hints = client_configs_->hints();
-    all.insert(all.end(), hints.begin(), hints.end());
-  }
+  if (manifests_ == nullptr) return all;  // Start() creates all components together.
+  for (const local::ManifestError& error : manifests_->errors()) all.push_back(ToString(error));
+  all.insert(all.end(), proxy_->errors().begin(), proxy_->errors().end());
+  for (const std::string& hint : client_configs_->hints()) all.push_back(hint);
   return all;
 }
 
