@@ -32,8 +32,6 @@ std::optional<TerminalSize> StandardOutputTerminal() {
   return TerminalSize{size.ws_col, size.ws_row};
 }
 
-bool StandardOutputIsTerminal() { return ::isatty(STDOUT_FILENO) == 1; }
-
 StatusOr<std::string> ReadStream(const std::string& path, size_t max_bytes) {
   const auto close = [](std::FILE* file) {
     if (file != stdin) std::fclose(file);

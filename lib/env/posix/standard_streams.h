@@ -19,9 +19,6 @@ struct TerminalSize {
 // terminal, or if $TERM names a terminal that cannot move the cursor. May be called on any thread.
 std::optional<TerminalSize> StandardOutputTerminal();
 
-// Returns whether standard output is a terminal of any kind. May be called on any thread.
-bool StandardOutputIsTerminal();
-
 // Reads a file or a pipe to its end. The path "-" means standard input. Returns kOutOfRange if there are more
 // than `max_bytes`. The function blocks, so call it on the main thread.
 StatusOr<std::string> ReadStream(const std::string& path, size_t max_bytes);
