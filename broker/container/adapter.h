@@ -19,7 +19,8 @@
 namespace dohle::container {
 
 // packaging/image.py writes these files. The first is a copy of the image's server.properties, which shows
-// whether the user has changed that file. The second lists the image's directories, one on each line.
+// whether the user has changed that file. The second lists the image's directories, one on each line, so
+// that volumes can be recognized without /proc.
 inline constexpr char kImageDefaultsFile[] = "/usr/share/dohle-image/server.properties";
 inline constexpr char kImageDirectoriesFile[] = "/usr/share/dohle-image/directories";
 

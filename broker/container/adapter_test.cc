@@ -11,9 +11,11 @@
 namespace dohle::container {
 namespace {
 
+using ::testing::Contains;
 using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
+using ::testing::Not;
 using ::testing::Pair;
 
 constexpr char kOwnFile[] = "/etc/dohle/server.properties";
@@ -22,6 +24,7 @@ struct Outcome {
   server::ConfigMap values;
   std::string errors;
   std::vector<std::string> scram_users;
+  std::vector<std::string> warnings;
 };
 
 // A container of the image dohle-broker. A path in `files` that ends with a slash is a directory.
@@ -55,7 +58,8 @@ struct FakeContainer {
                                    {read, [&](const std::string& path) { return List(path); }},
                                    mount_info})
                                 .value();
-    Outcome outcome{server::ParseProperties(adapted.sources.file_text).value(), "", adapted.scram_users};
+    Outcome outcome{server::ParseProperties(adapted.sources.file_text).value(), "", adapted.scram_users,
+                    adapted.sources.warnings};
     for (const server::AddedSetting& setting : adapted.sources.settings)
       outcome.values[setting.key] = setting.value;
     for (const std::string& error : adapted.sources.errors) outcome.errors += error + "\n";
@@ -146,6 +150,47 @@ TEST(ContainerAdapter, NeverInventsAPassword) {
   EXPECT_THAT(outcome.scram_users, ElementsAre(R"(SCRAM-SHA-256=[name="a",password="b"])"));
 }
 
+TEST(ContainerAdapter, DoesNotQuoteAPasswordThatStandsForAFileName) {
+  const FakeContainer container{{{"KAFKA_SSL_KEY_CREDENTIALS", "walnut"}}};
+  EXPECT_THAT(container.Start().errors, Not(HasSubstr("walnut")));
+}
+
+TEST(ContainerAdapter, ReportsAuthenticationOnAPlaintextListener) {
+  for (const char* name :
+       {"KAFKA_LISTENER_NAME_A_SSL_CLIENT_AUTH", "KAFKA_LISTENER_NAME_A_PLAIN_SASL_JAAS_CONFIG"}) {
+    const auto start = [&](const char* protocols) {
+      FakeContainer container{{{name, "required"}, {"KAFKA_LISTENERS", "A://:1,B://:2"}}};
+      container.variables["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"] = protocols;
+      container.Mount("/data");
+      return container.Start();
+    };
+    EXPECT_THAT(start("A:PLAINTEXT,B:PLAINTEXT").errors, HasSubstr(name));
+    EXPECT_THAT(start("A:PLAINTEXT,B:SASL_SSL").warnings, Contains(HasSubstr(name)));
+    EXPECT_EQ(start("A:SASL_SSL,B:PLAINTEXT").errors, "");
+    EXPECT_THAT(start("A:SASL_SSL,B:PLAINTEXT").warnings, IsEmpty());
+  }
+}
+
+TEST(ContainerAdapter, AcceptsTheFilesOfProvidersAndOfASchemaRegistry) {
+  FakeContainer pod;
+  pod.files[kOwnFile] = "ssl.key.password=${file:/etc/kafka/kafka.properties:password}";
+  pod.files["/etc/kafka/kafka.properties"] = "password=walnut";
+  EXPECT_EQ(pod.Start().errors, "");
+  FakeContainer container;
+  container.files["/etc/kafka/registry.properties"] = "listeners=http://:1\nkafkastore.bootstrap.servers=a:2";
+  EXPECT_EQ(container.Start().errors, "");
+}
+
+TEST(ContainerAdapter, FindsRecordsInASubdirectoryOfADataVolumeOnly) {
+  FakeContainer container;
+  container.Mount("/backup");
+  container.files["/backup/logs/meta.properties"];
+  EXPECT_THAT(container.Start().warnings, Contains(HasSubstr("not on a volume")));
+  container.Mount("/kafka");
+  container.files["/kafka/logs/meta.properties"];
+  EXPECT_EQ(container.Start().values["log.dirs"], "/kafka/logs");
+}
+
 // The prefixes of variables, and the files, through which users configure Kafka's images.
 constexpr const char* kChannels[] = {"KAFKA_",
                                      "KAFKA_CFG_",
@@ -208,7 +253,7 @@ TEST(ContainerRule, EveryDroppedLetterOfASecurityVariableIsRefused) {
 TEST(ContainerRule, RecordsNeverMissAVolume) {
   for (const std::string volume :
        {"/var/lib/kafka/data", "/var/lib/kafka", "/bitnami", "/bitnami/kafka", "/tmp/kafka-logs",
-        "/tmp/kraft-combined-logs", "/var/lib/dohle/data", "/kafka", "/data"}) {
+        "/tmp/kraft-combined-logs", "/var/lib/dohle/data", "/kafka", "/data", "/kafka-1", "/data2"}) {
     for (const bool has_proc : {true, false}) {
       FakeContainer base;
       base.Mount(volume);

@@ -22,6 +22,11 @@ bool Draft::HasRole(std::string_view role) const {
   return !values.contains("process.roles") || kafka::ListContains(Value("process.roles"), role);
 }
 
+bool Draft::Mentions(std::string_view text) const {
+  return std::ranges::any_of(values,
+                             [&](const auto& entry) { return entry.second.find(text) != std::string::npos; });
+}
+
 std::string Draft::Read(const std::string& path, std::string_view origin) {
   const StatusOr<std::string> text = given.files.read(path);
   if (text.ok()) return text->substr(0, text->find_last_not_of("\r\n") + 1);

@@ -17,10 +17,14 @@ struct Draft {
   std::string Value(std::string_view key) const;
   // Returns whether process.roles includes `role`. By default, a node has both roles.
   bool HasRole(std::string_view role) const;
-  // Returns the content of a file without its final line breaks. If that fails, refuses `origin`.
+  // Returns whether the value of any setting contains `text`.
+  bool Mentions(std::string_view text) const;
+  // Returns the content of a file without its final line breaks. If that fails, refuses `origin` with a message
+  // that quotes `path`, and returns an empty string.
   std::string Read(const std::string& path, std::string_view origin);
 
-  // Overrides the properties file. Refuses to replace a different value that another variable has set.
+  // Overrides the properties file, but not --override. Refuses to replace a different value from an earlier
+  // call of Set() or SetDefault().
   void Set(const std::string& key, const std::string& value, const std::string& origin);
   // Does nothing if the key is already set, or if `value` is empty.
   void SetDefault(const std::string& key, const std::string& value,
@@ -41,7 +45,8 @@ struct Draft {
 
 std::string OriginOfVariable(std::string_view name);
 
-// The steps follow in the order in which they run.
+// The steps follow in the order in which they run. adapter.cc adds the default listeners after the second
+// step, and runs the last two only in an image.
 
 // Loads the file on the command line, or else a file that is mounted where one of Kafka's images reads it.
 Status ChoosePropertiesFile(Draft& draft);
@@ -69,7 +74,7 @@ struct Mount {
   std::string path;
   bool anonymous = false;  // The container engine has created the volume without a name.
 };
-// Parses the format of proc_pid_mountinfo(5). The result omits the root and the kernel's own file systems.
+// Parses the format of proc_pid_mountinfo(5). The result omits /, /proc and /sys, but has mounted files.
 std::vector<Mount> ParseMounts(std::string_view mount_info);
 
 }  // namespace dohle::container

@@ -109,10 +109,11 @@ Status ChoosePropertiesFile(Draft& draft) {
 void CheckUnusedFiles(Draft& draft) {
   const server::ConfigSources& used = draft.result.sources;
   for (const MountedFile& file : FindMountedFiles(draft)) {
-    if (file.text == used.file_text) continue;
+    // A placeholder such as ${file:PATH:KEY} also uses a file.
+    if (file.text == used.file_text || draft.Mentions(":" + file.path + ":")) continue;
     const server::ConfigMap values = server::ParseProperties(file.text).value_or(server::ConfigMap());
     const bool for_broker =
-        !values.contains("bootstrap.servers") &&
+        !values.contains("bootstrap.servers") && !values.contains("kafkastore.bootstrap.servers") &&
         std::ranges::any_of(kBrokerOnlyKeys, [&](std::string_view key) { return values.contains(key); });
     if (!file.conventional && !for_broker) continue;
     for (const auto& [key, value] : values) {

@@ -59,12 +59,13 @@ std::vector<std::string> ListenersWith(const Draft& draft, const char* layer) {
 }
 
 // Refuses `origin` if it asks for `layer`, which is SASL or SSL, and no listener of a broker uses that.
-void RequireListenerWith(Draft& draft, const char* layer, const std::string& origin) {
+void RequireListenerWith(Draft& draft, const char* layer, const std::string& origin,
+                         std::string_view subject = "This") {
   if (!draft.HasRole("broker") || !ListenersWith(draft, layer).empty()) return;
   draft.Refuse(origin,
-               fmt::format("This has no effect, because no listener uses {0}. Give a listener a protocol "
+               fmt::format("{1} has no effect, because no listener uses {0}. Give a listener a protocol "
                            "with {0} in listener.security.protocol.map, or remove this setting.",
-                           layer));
+                           layer, subject));
 }
 
 void AddBitnamiStores(Draft& draft) {
@@ -184,9 +185,25 @@ void AddBitnamiUsers(Draft& draft) {
 
 // Returns whether a placeholder of a config provider, such as ${env:NAME}, reads the variable of `origin`.
 bool IsReadByProvider(const Draft& draft, const std::string& origin) {
-  const std::string end = fmt::format(":{}}}", origin.substr(origin.rfind(' ') + 1));
-  return std::ranges::any_of(draft.values,
-                             [&](const auto& entry) { return absl::StrContains(entry.second, end); });
+  return draft.Mentions(fmt::format(":{}}}", origin.substr(origin.rfind(' ') + 1)));
+}
+
+// A user who lists logins or requires certificates believes that anonymous clients are locked out.
+void CheckProtocolOfSetting(Draft& draft, const std::string& key, const std::string& origin) {
+  const bool authenticates =
+      key.ends_with(".sasl.jaas.config") ||
+      (key.ends_with("ssl.client.auth") && absl::EqualsIgnoreCase(draft.Value(key), "required"));
+  if (!authenticates && key != "sasl.enabled.mechanisms" && !key.ends_with("ssl.keystore.location")) return;
+  const char* layer = key.starts_with("sasl.") || key.ends_with(".jaas.config") ? "SASL" : "SSL";
+  const std::vector<std::string> secured = ListenersWith(draft, layer);
+  if (authenticates && secured.empty()) return RequireListenerWith(draft, layer, origin, key);
+  const auto applies = [&](const std::string& listener) {
+    return !key.starts_with("listener.name.") || key.starts_with(server::SslPrefixOf(listener));
+  };
+  if (std::ranges::none_of(secured, applies))
+    draft.Warn(origin, fmt::format("{} is ignored, because it applies to no listener that uses {}. Check "
+                                   "listener.security.protocol.map.",
+                                   key, layer));
 }
 
 void CheckSecuritySetting(Draft& draft, const std::string& key, const std::string& origin) {
@@ -195,9 +212,10 @@ void CheckSecuritySetting(Draft& draft, const std::string& key, const std::strin
   if (std::ranges::count(kClientKeys, key) > 0) {
     if (draft.uses_image_conventions && value != "PLAINTEXT")
       RequireListenerWith(draft, key.starts_with("sasl.") || value.starts_with("SASL") ? "SASL" : "SSL",
-                          origin);
+                          origin, key);
     return;
   }
+  if (draft.uses_image_conventions) CheckProtocolOfSetting(draft, key, origin);
   if (!IsKnownKey(key)) {
     constexpr size_t kMaxTypingErrors = 2;
     const std::string_view nearest = kafka::NearestKey(kafka::ConfigResource::kBroker, key);

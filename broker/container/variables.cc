@@ -177,6 +177,12 @@ void ApplyRule(Draft& draft, const VariableRule& rule, const std::string& name, 
     case Action::kSecretPath:
       return draft.Set(rule.text, kSecretsDirectory + value, origin);
     case Action::kSecretText:
+      // Users mistake the variable for the password itself, so the message must not quote the path.
+      if (!draft.given.files.read(kSecretsDirectory + value).ok()) {
+        return draft.Refuse(origin, fmt::format("This must be the name of a file in {} that holds the "
+                                                "password, and that the broker's user may read.",
+                                                kSecretsDirectory));
+      }
       return draft.Set(rule.text, draft.Read(kSecretsDirectory + value, origin), origin);
     case Action::kClientAuth: {
       const std::string key = KeyOfVariable(absl::StrReplaceAll(

@@ -15,7 +15,8 @@ namespace {
 constexpr const char* kDataDirectories[] = {
     "/var/lib/kafka/data",    "/bitnami/kafka/data",        "/tmp/kafka-logs", "/tmp/kraft-combined-logs",
     "/tmp/kraft-broker-logs", "/tmp/kraft-controller-logs", "/var/lib/dohle"};
-// Any other volume is meant for records if it is formatted, or if it is empty and its path ends like this.
+// Any other volume is meant for records if it is formatted, or if its path ends like this and it is empty or
+// has a formatted subdirectory. A number may follow the suffix.
 constexpr std::string_view kDataSuffixes[] = {"data", "kafka", "kafka-logs", "combined-logs"};
 
 bool IsWithin(const std::string& path, const std::string& directory) {
@@ -70,10 +71,13 @@ bool IsFormatted(const Files& files, const std::string& path) {
   return entries.ok() && std::ranges::count(*entries, "meta.properties", &env::DirectoryEntry::name) > 0;
 }
 
-bool LooksLikeNewDataVolume(const Files& files, const std::string& path) {
+bool HasNameOfDataVolume(const std::string& path) {
   if (IsWithin(path, "/etc") || IsWithin(path, "/var/log")) return false;
-  if (std::ranges::none_of(kDataSuffixes, [&](std::string_view end) { return path.ends_with(end); }))
-    return false;
+  const std::string unnumbered = path.substr(0, path.find_last_not_of("0123456789-_") + 1);
+  return std::ranges::any_of(kDataSuffixes, [&](std::string_view end) { return unnumbered.ends_with(end); });
+}
+
+bool LooksUnused(const Files& files, const std::string& path) {
   const auto entries = files.list(path);
   if (!entries.ok()) return absl::IsPermissionDenied(entries.status());
   return std::ranges::all_of(*entries, [](const env::DirectoryEntry& entry) {
@@ -93,8 +97,14 @@ std::vector<std::string> IntendedDirectories(const Draft& draft, const std::vect
     if (!volume.empty() && (volume != "/tmp" || IsFormatted(files, path))) intended.push_back(path);
   }
   for (const std::string& path : volumes) {
-    if (std::ranges::count(intended, path) > 0) continue;
-    if (IsFormatted(files, path) || LooksLikeNewDataVolume(files, path)) intended.push_back(path);
+    if (IsFormatted(files, path) || (HasNameOfDataVolume(path) && LooksUnused(files, path))) {
+      intended.push_back(path);
+    } else if (HasNameOfDataVolume(path)) {
+      for (const auto& entry : files.list(path).value_or(std::vector<env::DirectoryEntry>())) {
+        const std::string child = env::JoinPath(path, entry.name);
+        if (IsFormatted(files, child)) intended.push_back(child);
+      }
+    }
   }
   return intended;
 }
@@ -153,6 +163,11 @@ void PlaceData(Draft& draft) {
     // A start script may have formatted one of these directories.
     candidates.insert(candidates.end(), std::begin(kDataDirectories), std::end(kDataDirectories));
     ChooseLogDirectory(draft, candidates);
+    if (const std::string chosen = draft.Value("log.dirs"); VolumeOf(volumes, chosen).empty()) {
+      draft.Warn(chosen,
+                 "The records are not on a volume of yours, so they can be lost with the container. To keep "
+                 "them, mount a volume here, or set KAFKA_LOG_DIRS to a directory on one.");
+    }
   }
   if (intended.empty()) return;
   for (const char* key : {draft.values.contains("log.dirs") ? "log.dirs" : "log.dir", "metadata.log.dir"}) {
