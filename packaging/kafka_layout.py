@@ -80,6 +80,7 @@ def files(broker):
     result = {f"/usr/bin/{name}": link("busybox") for name in names("/usr/bin/busybox", "--list")}
     result |= {"/bin": link("usr/bin"), "/usr/bin/sh": link("bash"), "/usr/sbin": (0o755, 0, None)}
     result["/usr/bin/dohle-broker"] = link("/dohle-broker")
+    result["/usr/bin/cub"] = (0o755, 0, (SOURCES / "cub").read_bytes())
     commands = {
         name.removesuffix(".sh"): link("/usr/bin/dohle")
         for name in names("/usr/bin/dohle", "--list-kafka-scripts")

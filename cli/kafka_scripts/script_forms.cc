@@ -29,6 +29,7 @@ std::vector<ScriptForm> TopicAndClusterForms() {
         {"--replication-factor=", "--replicas"},
         {"--config=", "--config"},
         {"--if-not-exists", "--if-not-exists"}}},
+      {"kafka-topics", "--describe --exclude-internal", "topic describe", "", {}, FormatTopics},
       {"kafka-topics",
        "--describe",
        "topic describe",

@@ -52,12 +52,16 @@ ScriptWords JoinFlagsWithValues(const std::vector<ScriptForm>& forms, const Scri
   ScriptWords joined;
   for (size_t i = 0; i < words.size(); ++i) {
     std::string& word = joined.emplace_back(words[i]);
+    // Kafka's parser also accepts a long flag with one hyphen.
+    if (word.size() > 2 && word[0] == '-' && word[1] != '-' && word[2] != '=') word.insert(0, "-");
     const std::string name = word.substr(0, word.find('='));
     const bool lacks_value = name == word && i + 1 < words.size();
     for (const auto& [synonym, known] : kFlagSynonyms) {
       if (name == synonym) word.replace(0, name.size(), known);
     }
     if (lacks_value && patterns.find(' ' + word + '=') != std::string::npos) word += '=' + words[++i];
+    // Java resolves an empty host name to the loopback address.
+    if (word.starts_with("--bootstrap-server=:")) word.insert(word.find(':'), "127.0.0.1");
   }
   return joined;
 }

@@ -1,5 +1,6 @@
 """Runs the tool under the names of Apache Kafka's scripts."""
 
+import pathlib
 import re
 import socket
 
@@ -66,6 +67,20 @@ def test_health_checks(script, cluster):
         rf"ClusterId: +{CLUSTER_ID}\nLeaderId: +[123]\nLeaderEpoch: +\d+\nHighWatermark: +\d", status
     )
     assert re.search(r'CurrentVoters: +\[(\{"id": \d\}(, )?){3}\]', status)
+
+
+def test_rarer_spellings(script, dohle, cluster, new_topic):
+    topic, port = new_topic(1), cluster.brokers()[0].port
+    assert topic in dohle.shell(f"./kafka-topics -list -bootstrap-server :{port}").out
+    described = script("kafka-topics --describe --exclude-internal")
+    assert topic in described and "__consumer_offsets" not in described
+
+
+def test_cub_counts_the_brokers(dohle, cluster):
+    cub = pathlib.Path(__file__).resolve().parents[2] / "packaging/dohle-kafka/cub"
+    ready = f'PATH="$PWD:$PATH" bash {cub} kafka-ready -b {cluster.bootstrap}'
+    _with_links(dohle).shell(f"{ready} 3 30")
+    assert "of 4 brokers" in dohle.shell(f"{ready} 4 2", code=1).err
 
 
 def test_records_and_groups(script, cluster, new_topic, unique):
