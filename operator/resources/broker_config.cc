@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <vector>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_replace.h"
 #include "operator/api/security_fields.h"
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
@@ -19,55 +21,26 @@ namespace {
 constexpr int32_t kBootstrapPods = 5;
 constexpr int32_t kWantedReplicas = 3;  // Kafka's default for its internal topics.
 
-void AppendEscaped(std::string_view text, bool key, std::string& out) {
-  for (size_t i = 0; i < text.size(); ++i) {
-    const char c = text[i];
-    switch (c) {
-      case '\n':
-        out += "\\n";
-        continue;
-      case '\r':
-        out += "\\r";
-        continue;
-      case '\t':
-        out += "\\t";
-        continue;
-      case '\f':
-        out += "\\f";
-        continue;
-      default:
-        break;
-    }
-    const bool separator = c == '=' || c == ':' || c == '#' || c == '!';
-    // The parser would skip a leading space in a value as part of the separator.
-    const bool blank = c == ' ' && (key || i == 0);
-    if (c == '\\' || blank || (key && separator)) out += '\\';
-    out += c;
-  }
+std::string EscapedProperty(std::string_view text) {
+  return absl::StrReplaceAll(std::string(text),
+                             {{"\\", "\\\\"}, {"\n", "\\n"}, {"\r", "\\r"}, {"\t", "\\t"}, {"\f", "\\f"}});
 }
 
 }  // namespace
 
-std::string KafkaListenerName(const api::Listener& listener) {
-  std::string upper = listener.name;
-  for (char& c : upper) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 32) : c;
-  return upper;
-}
+std::string KafkaListenerName(const api::Listener& listener) { return absl::AsciiStrToUpper(listener.name); }
 
 const api::Listener& InterBrokerListener(const api::ClusterSpec& spec) {
   if (const api::Listener* plaintext = api::FirstPlaintextListener(spec)) return *plaintext;
-  const auto internal = std::find_if(spec.listeners.begin(), spec.listeners.end(), [](const auto& listener) {
-    return listener.type == api::ListenerType::kInternal;
-  });
+  const auto internal = std::ranges::find(spec.listeners, api::ListenerType::kInternal, &api::Listener::type);
   return internal == spec.listeners.end() ? spec.listeners.front() : *internal;
 }
 
 std::string PropertiesLine(std::string_view key, std::string_view value) {
-  std::string line;
-  AppendEscaped(key, true, line);
-  line += '=';
-  AppendEscaped(value, false, line);
-  return line + "\n";
+  const std::string escaped_key = absl::StrReplaceAll(
+      EscapedProperty(key), {{" ", "\\ "}, {"=", "\\="}, {":", "\\:"}, {"#", "\\#"}, {"!", "\\!"}});
+  // The parser would skip a leading space in a value as part of the separator.
+  return fmt::format("{}={}{}\n", escaped_key, value.starts_with(' ') ? "\\" : "", EscapedProperty(value));
 }
 
 std::string LogDirs(const api::ClusterSpec& spec, Role role) {

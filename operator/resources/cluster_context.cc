@@ -59,12 +59,7 @@ Json SelectorLabels(const ClusterContext& subject, std::string_view component) {
 }
 
 std::string SelectorText(const ClusterContext& subject) {
-  std::string text;
-  const Json labels = SelectorLabels(subject);
-  for (const auto& [key, value] : labels.items()) {
-    text += fmt::format("{}{}={}", text.empty() ? "" : ",", key, value.get<std::string>());
-  }
-  return text;
+  return fmt::format("{}={},{}={}", kComponentLabel, kBrokerComponent, kClusterLabel, subject.name());
 }
 
 Json NewClusterObject(const ClusterContext& subject, const k8s::Resource& resource, const std::string& name,

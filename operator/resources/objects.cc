@@ -57,17 +57,8 @@ DesiredObject BuildPodDisruptionBudget(const ClusterContext& subject, Role role)
 }
 
 std::string_view TextOf(Removal removal) {
-  switch (removal) {
-    case Removal::kNone:
-      return "none";
-    case Removal::kDraining:
-      return "draining";
-    case Removal::kStopping:
-      return "stopping";
-    case Removal::kDone:
-      return "done";
-  }
-  return "";
+  constexpr std::string_view kTexts[] = {"none", "draining", "stopping", "done"};
+  return kTexts[static_cast<size_t>(removal)];
 }
 
 // Returns the annotations that record the quorum and the state of `member` on a claim.

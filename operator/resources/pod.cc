@@ -26,6 +26,11 @@ constexpr std::string_view kQuorumRecoveryFile = "quorum-recovery";
 // cleared while the Pod runs, and the kubelet reads it again whenever it restarts the container.
 constexpr std::string_view kInitialControllersAnnotation = "dohle.dev/initial-controllers";
 
+// Returns an environment variable whose value is the Pod's field at `path` (downward API).
+Json FromField(std::string_view name, std::string_view path) {
+  return {{"name", name}, {"valueFrom", {{"fieldRef", {{"fieldPath", path}}}}}};
+}
+
 std::string AnnotationPath(std::string_view annotation) {
   return fmt::format("metadata.annotations['{}']", annotation);
 }
@@ -115,16 +120,13 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
 
 Json Ports(const ClusterContext& subject, const Member& member) {
   Json ports = Json::array();
-  for (const api::Listener& listener : ClientListeners(subject, member)) {
-    ports.push_back({{"name", listener.name}, {"containerPort", listener.port}, {"protocol", "TCP"}});
-  }
-  if (HasInterBrokerPort(subject, member))
-    ports.push_back(
-        {{"name", kInterBrokerPortName}, {"containerPort", api::kReplicationPort}, {"protocol", "TCP"}});
-  if (HasControllerRole(subject, member)) {
-    ports.push_back({{"name", "controller"}, {"containerPort", api::kControllerPort}, {"protocol", "TCP"}});
-  }
-  ports.push_back({{"name", "metrics"}, {"containerPort", api::kMetricsPort}, {"protocol", "TCP"}});
+  const auto add = [&](std::string_view name, int32_t port) {
+    ports.push_back({{"name", name}, {"containerPort", port}, {"protocol", "TCP"}});
+  };
+  for (const api::Listener& listener : ClientListeners(subject, member)) add(listener.name, listener.port);
+  if (HasInterBrokerPort(subject, member)) add(kInterBrokerPortName, api::kReplicationPort);
+  if (HasControllerRole(subject, member)) add("controller", api::kControllerPort);
+  add("metrics", api::kMetricsPort);
   return ports;
 }
 
@@ -200,7 +202,17 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
                     NewClusterObject(subject, k8s::kPods, name, Ownership::kOwned, ComponentOf(id)), ""};
   const std::string advertised =
       member.role() == Role::kBroker ? AdvertisedListeners(subject, id, services, &pod.blocked_by) : "";
-  Json spec = BasePodSpec(subject, name, SubdomainOf(subject.name(), id));
+  // The fields hostname and subdomain give the Pod its DNS name in the headless Service.
+  Json spec = {{"hostname", name},
+               {"subdomain", SubdomainOf(subject.name(), id)},
+               {"serviceAccountName", ServiceAccountName(subject.name())},
+               {"automountServiceAccountToken", false},
+               {"enableServiceLinks", false},
+               {"restartPolicy", "Always"},
+               {"securityContext",
+                {{"runAsNonRoot", true},
+                 {"fsGroupChangePolicy", "OnRootMismatch"},
+                 {"seccompProfile", {{"type", "RuntimeDefault"}}}}}};
   spec["containers"] = Json::array({Container(subject, member, advertised)});
   spec["volumes"] = Volumes(subject, member);
   if (HasRack(subject, member)) spec["initContainers"] = Json::array({RackContainer(subject)});

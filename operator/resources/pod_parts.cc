@@ -18,42 +18,14 @@ constexpr int kStartupPeriodSeconds = 1;
 constexpr int kStartupFailures = 3600;
 constexpr int kAntiAffinityWeight = 100;
 
-Json HttpGet(std::string_view path) { return {{"path", path}, {"port", "metrics"}, {"scheme", "HTTP"}}; }
-
 Json ProbeOf(const api::Probe& probe, std::string_view path) {
-  return {{"httpGet", HttpGet(path)},
+  return {{"httpGet", {{"path", path}, {"port", "metrics"}, {"scheme", "HTTP"}}},
           {"periodSeconds", probe.period_seconds},
           {"timeoutSeconds", probe.timeout_seconds},
           {"failureThreshold", probe.failure_threshold}};
 }
 
-Json DefaultAffinity(const ClusterContext& subject, std::string_view component) {
-  Json term = {{"labelSelector", {{"matchLabels", SelectorLabels(subject, component)}}},
-               {"topologyKey", "kubernetes.io/hostname"}};
-  Json preferred = {{"weight", kAntiAffinityWeight}, {"podAffinityTerm", std::move(term)}};
-  return {{"podAntiAffinity",
-           {{"preferredDuringSchedulingIgnoredDuringExecution", Json::array({std::move(preferred)})}}}};
-}
-
-Json DefaultSpread(const ClusterContext& subject, std::string_view component) {
-  const std::string key = subject.spec.rack_topology_key.value_or("topology.kubernetes.io/zone");
-  return Json::array({{{"maxSkew", 1},
-                       {"topologyKey", key},
-                       {"whenUnsatisfiable", "ScheduleAnyway"},
-                       {"labelSelector", {{"matchLabels", SelectorLabels(subject, component)}}}}});
-}
-
-std::string RevisionOf(const ClusterContext& subject, const Json& spec) {
-  // Users change this annotation to restart all brokers.
-  const std::string requested_roll(subject.meta.Annotation(kRollAnnotation));
-  return Digest(k8s::WriteJson(spec) + ServerProperties(subject) + requested_roll);
-}
-
 }  // namespace
-
-Json FromField(std::string_view name, std::string_view path) {
-  return {{"name", name}, {"valueFrom", {{"fieldRef", {{"fieldPath", path}}}}}};
-}
 
 std::string ImageOf(const ClusterContext& subject) {
   return subject.spec.image.empty() ? subject.options.broker_image : subject.spec.image;
@@ -62,10 +34,9 @@ std::string ImageOf(const ClusterContext& subject) {
 void AddProbes(const api::PodTemplate& pod_template, Json& container) {
   container["livenessProbe"] = ProbeOf(pod_template.liveness, "/healthz");
   container["readinessProbe"] = ProbeOf(pod_template.readiness, "/readyz");
-  container["startupProbe"] = {{"httpGet", HttpGet("/readyz")},
-                               {"periodSeconds", kStartupPeriodSeconds},
-                               {"timeoutSeconds", pod_template.readiness.timeout_seconds},
-                               {"failureThreshold", kStartupFailures}};
+  container["startupProbe"] = container["readinessProbe"];
+  container["startupProbe"]["periodSeconds"] = kStartupPeriodSeconds;
+  container["startupProbe"]["failureThreshold"] = kStartupFailures;
 }
 
 Json ContainerSecurity() {
@@ -74,27 +45,21 @@ Json ContainerSecurity() {
           {"capabilities", {{"drop", Json::array({"ALL"})}}}};
 }
 
-// The fields hostname and subdomain give the Pod its DNS name in the headless Service.
-Json BasePodSpec(const ClusterContext& subject, const std::string& name, const std::string& service) {
-  return {{"hostname", name},
-          {"subdomain", service},
-          {"serviceAccountName", ServiceAccountName(subject.name())},
-          {"automountServiceAccountToken", false},
-          {"enableServiceLinks", false},
-          {"restartPolicy", "Always"},
-          {"securityContext",
-           {{"runAsNonRoot", true},
-            {"fsGroupChangePolicy", "OnRootMismatch"},
-            {"seccompProfile", {{"type", "RuntimeDefault"}}}}}};
-}
-
 void AddScheduling(const ClusterContext& subject, const Member& member, Json& pod) {
   const api::PodTemplate& spec = PodTemplateOf(subject.spec, member.role());
-  const std::string_view component = ComponentOf(member.id);
+  const Json peers = {{"matchLabels", SelectorLabels(subject, ComponentOf(member.id))}};
+  const Json term = {{"labelSelector", peers}, {"topologyKey", "kubernetes.io/hostname"}};
+  Json affinity;
+  affinity["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"][0] = {
+      {"weight", kAntiAffinityWeight}, {"podAffinityTerm", term}};
+  const std::string zone = subject.spec.rack_topology_key.value_or("topology.kubernetes.io/zone");
+  const Json spread = {{"maxSkew", 1},
+                       {"topologyKey", zone},
+                       {"whenUnsatisfiable", "ScheduleAnyway"},
+                       {"labelSelector", peers}};
   pod["terminationGracePeriodSeconds"] = spec.termination_grace_period_seconds;
-  pod["affinity"] = ParsedOr(spec.affinity, DefaultAffinity(subject, component));
-  pod["topologySpreadConstraints"] =
-      ParsedOr(spec.topology_spread_constraints, DefaultSpread(subject, component));
+  pod["affinity"] = ParsedOr(spec.affinity, affinity);
+  pod["topologySpreadConstraints"] = ParsedOr(spec.topology_spread_constraints, Json::array({spread}));
   if (!subject.spec.image_pull_secrets.empty())
     pod["imagePullSecrets"] = ParsedOr(subject.spec.image_pull_secrets, Json::array());
   if (!spec.tolerations.empty()) pod["tolerations"] = ParsedOr(spec.tolerations, Json::array());
@@ -125,7 +90,10 @@ void CompletePod(const ClusterContext& subject, Role role, Json spec, const Json
   AddPairs(PodTemplateOf(subject.spec, role).metadata.annotations, annotations);
   // The digest covers only the metadata, because any other change requires a restart.
   AddDesiredStateDigest(pod);
-  annotations[std::string(kRevisionAnnotation)] = RevisionOf(subject, spec);
+  // Users change this annotation to restart all brokers.
+  const std::string roll(subject.meta.Annotation(kRollAnnotation));
+  annotations[std::string(kRevisionAnnotation)] =
+      Digest(k8s::WriteJson(spec) + ServerProperties(subject) + roll);
   annotations[std::string(kPodSettingsAnnotation)] = k8s::WriteJson(pod_settings);
   // This policy lets the Cluster's status explain why a container exited. It is added after the revision has
   // been computed, so that it does not cause restarts.

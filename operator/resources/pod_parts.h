@@ -10,8 +10,6 @@
 
 namespace dohle::resources {
 
-// Returns an environment variable whose value is the Pod's field at `path` (downward API).
-k8s::Json FromField(std::string_view name, std::string_view path);
 // Returns spec.image, or the operator's default image if that is empty.
 std::string ImageOf(const ClusterContext& subject);
 // Adds the liveness, readiness and startup probes to `container`. They use its port "metrics".
@@ -19,9 +17,6 @@ void AddProbes(const api::PodTemplate& pod_template, k8s::Json& container);
 // Returns the securityContext of a container. It drops all capabilities, forbids privilege escalation, and
 // makes the root file system read-only.
 k8s::Json ContainerSecurity();
-// Returns a Pod spec without containers, volumes and user ids. The Pod gets the host name `name` in the headless
-// Service `service`.
-k8s::Json BasePodSpec(const ClusterContext& subject, const std::string& name, const std::string& service);
 // Adds the affinity, the tolerations and the other scheduling fields to the Pod spec `pod`. By default, a Pod
 // prefers nodes that run no other Pod of the same role, and those Pods are spread over the racks or
 // zones. The function also adds imagePullSecrets and the grace period.

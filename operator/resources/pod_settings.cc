@@ -213,10 +213,7 @@ bool BreaksListener(std::string_view recorded, const Json& wanted) {
   const Json& now = Part(wanted, "listeners");
   if (was.is_array()) {  // A dedicated controller records only the name of one listener.
     for (const Json& listener : was) {
-      const auto same = [&](const Json& other) {
-        return WithoutSecurity(other) == WithoutSecurity(listener);
-      };
-      if (std::none_of(now.begin(), now.end(), same)) return true;
+      if (std::ranges::count(now, WithoutSecurity(listener), WithoutSecurity) == 0) return true;
     }
   }
   const RecordedSecurity old_security = SecurityIn(before), new_security = SecurityIn(wanted);

@@ -4,10 +4,11 @@
 
 #include <algorithm>
 #include <array>
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <string_view>
 
+#include "absl/strings/ascii.h"
+#include "lib/base/parse_number.h"
 #include "lib/base/text_list.h"
 #include "lib/base/uuid.h"
 #include "operator/api/cluster.h"
@@ -18,28 +19,15 @@ namespace {
 
 constexpr int32_t kEndOfControllers = api::kFirstControllerId + api::kMaxControllers;
 
-int Nibble(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  return c >= 'A' && c <= 'F' ? c - 'A' + 10 : -1;
-}
-
 // Returns the bytes of a UUID in RFC 4122 format. Any other text is hashed to 16 bytes.
 std::array<uint8_t, 16> BytesOf(std::string_view uid) {
   std::array<uint8_t, 16> bytes{};
-  size_t nibbles = 0;
-  for (const char c : uid) {
-    if (c == '-') continue;
-    const int nibble = Nibble(c);
-    if (nibble < 0 || nibbles == 32) {
-      nibbles = 0;
-      break;
-    }
-    uint8_t& byte = bytes[nibbles++ / 2];
-    byte = static_cast<uint8_t>(byte << 4 | nibble);
+  std::string digits(uid);
+  std::erase(digits, '-');
+  if (digits.size() == 2 * bytes.size() && std::ranges::all_of(digits, absl::ascii_isxdigit)) {
+    for (size_t i = 0; i < bytes.size(); ++i) bytes[i] = *ParseNumber<uint8_t>(digits.substr(2 * i, 2), 16);
+    return bytes;
   }
-  if (nibbles == 32) return bytes;
-  bytes.fill(0);
   for (size_t i = 0; i < uid.size(); ++i) {
     uint8_t& byte = bytes[i % bytes.size()];
     byte = static_cast<uint8_t>(byte * 31 + static_cast<uint8_t>(uid[i]));
@@ -47,14 +35,10 @@ std::array<uint8_t, 16> BytesOf(std::string_view uid) {
   return bytes;
 }
 
-Uuid IdFrom(std::string_view text) {
-  std::array<uint8_t, 16> bytes = BytesOf(text);
-  std::optional<Uuid> id = Uuid::FromRandom(bytes);
-  if (!id) {  // The id is reserved, or starts with a dash and would look like an option.
-    bytes[0] ^= 0x80;
-    id = Uuid::FromRandom(bytes);
-  }
-  return id.value_or(Uuid(1, 1000));
+Uuid IdFrom(std::array<uint8_t, 16> bytes, Uuid fallback) {
+  // An id is refused if it is reserved, or if it starts with a dash and would look like an option.
+  if (!Uuid::FromRandom(bytes)) bytes[0] ^= 0x80;
+  return Uuid::FromRandom(bytes).value_or(fallback);
 }
 
 // Hashes `text` with the seed `start`. A directory id consists of two such hashes with different seeds,
@@ -79,7 +63,7 @@ int32_t DefaultVoterCount(int32_t brokers) {
 
 Quorum NewQuorum(const std::string& cluster_uid, int32_t voters, int32_t first) {
   Quorum quorum;
-  quorum.cluster_id = ToString(IdFrom(cluster_uid));
+  quorum.cluster_id = ToString(IdFrom(BytesOf(cluster_uid), Uuid(1, 1000)));
   for (int32_t id = first; id < first + voters; ++id) quorum.initial_voters.push_back(id);
   quorum.dedicated = quorum.dedicated_recorded = first >= api::kFirstControllerId;
   return quorum;
@@ -90,23 +74,15 @@ std::string InitialVoterDirectoryId(const std::string& cluster_id, int32_t id) {
   std::array<uint8_t, 16> bytes{};
   const std::array<uint64_t, 2> halves = {Hash(text, 0xcbf29ce484222325), Hash(text, 0x9ae16a3b2f90404f)};
   for (size_t i = 0; i < bytes.size(); ++i) bytes[i] = static_cast<uint8_t>(halves[i / 8] >> (8 * (i % 8)));
-  std::optional<Uuid> directory = Uuid::FromRandom(bytes);
-  if (!directory) {
-    bytes[0] ^= 0x80;
-    directory = Uuid::FromRandom(bytes);
-  }
-  return ToString(directory.value_or(Uuid(1, static_cast<uint64_t>(id) + 1000)));
+  return ToString(IdFrom(bytes, Uuid(1, static_cast<uint64_t>(id) + 1000)));
 }
 
 std::vector<int32_t> ParseIds(std::string_view text) {
   std::vector<int32_t> ids;
   for (const std::string_view part : NonEmptyParts(text)) {
-    const std::string_view one = Trimmed(part);
-    int32_t id = -1;
-    const auto [end, error] = std::from_chars(one.data(), one.data() + one.size(), id);
-    const bool whole = error == std::errc() && end == one.data() + one.size();
+    const int32_t id = ParseNumber<int32_t>(Trimmed(part)).value_or(-1);
     const bool controller = id >= api::kFirstControllerId && id < kEndOfControllers;
-    if (whole && ((id >= 0 && id < api::kMaxBrokers) || controller)) ids.push_back(id);
+    if ((id >= 0 && id < api::kMaxBrokers) || controller) ids.push_back(id);
   }
   return ids;
 }

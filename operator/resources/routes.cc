@@ -17,15 +17,12 @@ DesiredObject BuildRoute(const ClusterContext& subject, const k8s::Resource& res
                          const api::Listener& listener, const std::string& service, int32_t gateway_port) {
   const api::GatewayAccess& gateway = *listener.external.gateway;
   Json body = NewClusterObject(subject, resource, service);
-  Json parent = {{"group", resource.group},
-                 {"kind", "Gateway"},
-                 {"name", gateway.name},
-                 {"namespace", gateway.ns.empty() ? subject.ns() : gateway.ns},
-                 {"port", gateway_port}};
-  Json backend = {{"name", service}, {"port", listener.port}};
-  Json rule = {{"backendRefs", Json::array({std::move(backend)})}};
-  body["spec"] = {{"parentRefs", Json::array({std::move(parent)})},
-                  {"rules", Json::array({std::move(rule)})}};
+  body["spec"]["parentRefs"][0] = {{"group", resource.group},
+                                   {"kind", "Gateway"},
+                                   {"name", gateway.name},
+                                   {"namespace", gateway.ns.empty() ? subject.ns() : gateway.ns},
+                                   {"port", gateway_port}};
+  body["spec"]["rules"][0]["backendRefs"][0] = {{"name", service}, {"port", listener.port}};
   AddDesiredStateDigest(&body);
   return {resource, std::move(body), ""};
 }

@@ -36,12 +36,10 @@ Json Port(const Listener& listener) {
 DesiredObject Service(const ClusterContext& subject, const std::string& name, Json spec,
                       std::string_view component = kBrokerComponent, const api::Metadata& own = {}) {
   Json body = NewClusterObject(subject, k8s::kServices, name, Ownership::kOwned, component);
-  AddPairs(own.labels, body["metadata"]["labels"]);
-  AddPairs(subject.spec.service_metadata.labels, body["metadata"]["labels"]);
-  Json annotations = Json::object();
-  AddPairs(own.annotations, annotations);
-  AddPairs(subject.spec.service_metadata.annotations, annotations);
-  if (!annotations.empty()) body["metadata"]["annotations"] = std::move(annotations);
+  for (const api::Metadata* metadata : {&own, &subject.spec.service_metadata}) {
+    AddPairs(metadata->labels, body["metadata"]["labels"]);
+    if (!metadata->annotations.empty()) AddPairs(metadata->annotations, body["metadata"]["annotations"]);
+  }
   body["spec"] = std::move(spec);
   AddDesiredStateDigest(&body);
   return {k8s::kServices, std::move(body), ""};
