@@ -12,7 +12,7 @@ set(DOHLE_PROFILE common)
 
 # Pure logic that plans the placement of replicas from a Topology (reconcile/kafka/topology.h).
 dohle_library(reconcile_balancing
-  SRCS balance_plan.cc balance_summary.cc balance_history.cc balance_wave.cc copy_permits.cc destination.cc disks.cc fair_shares.cc hard_goals.cc leader_search.cc
+  SRCS balance_plan.cc balance_summary.cc balance_history.cc balance_wave.cc copy_permits.cc disks.cc fair_shares.cc hard_goals.cc leader_search.cc
        leader_spread.cc leadership.cc load_bands.cc load_goals.cc placement.cc replication_throttle.cc traffic_goal.cc traffic_history.cc
   DEPS base absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::function_ref)
 

@@ -125,10 +125,8 @@ void ResumePendingMoves(const Topology& topology, const BalanceGoals& goals, Pla
 
 BalanceMove MoveOf(const Topology& topology, const Placement& placement, uint32_t p) {
   const PartitionInfo& info = topology.partitions[p];
-  BalanceMove move;
-  move.partition = p;
+  BalanceMove move{.partition = p, .from = ReplicasExcept(info.replicas, info.removing)};
   move.reason = placement.partition(p).reason;
-  move.from = ReplicasExcept(info.replicas, info.removing);
   for (const BrokerIndex b : placement.partition(p).assignment) {
     const NodeId id = placement.brokers()[b].id;
     move.to.push_back(id);
@@ -163,8 +161,7 @@ void FillPlan(const Topology& topology, const Placement& placement, BalancePlan&
   const auto order = [](const BalanceMove& move) {
     return std::tuple(move.cancels ? 0 : SameSet(move.from, move.to) ? 2 : 1, move.reason, move.bytes);
   };
-  std::stable_sort(plan.moves.begin(), plan.moves.end(),
-                   [&](const BalanceMove& a, const BalanceMove& b) { return order(a) < order(b); });
+  std::ranges::stable_sort(plan.moves, {}, order);
 }
 
 bool HasDuplicate(const Replicas& replicas) {

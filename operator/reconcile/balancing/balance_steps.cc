@@ -108,24 +108,16 @@ class Steps {
     const std::string object = fmt::format("Broker/{}", fmt::join(ids, ","));
     ReassignPartitions moves = MovesOf(plan, wave, /*drains=*/true);
     if (!moves.moves.empty()) {
-      std::string reason = fmt::format("the operator moves {} of {} to the remaining brokers",
-                                       moves.moves.size(), CountText(left, "replica"));
-      PlannedStep& step = Add("MoveReplicas", std::move(reason), std::move(moves));
-      step.description.object = object;
-      step.background = false;
-      return;
+      const std::string reason = fmt::format("the operator moves {} of {} to the remaining brokers",
+                                             moves.moves.size(), CountText(left, "replica"));
+      return steps_.push_back({{"MoveReplicas", object, reason}, KafkaAction(std::move(moves))});
     }
-    PlannedStep& wait = Add(
-        "MoveReplicas",
-        fmt::format("{} must still move to the remaining brokers", CountText(left, "replica")), std::nullopt);
-    wait.description.object = object;
-    wait.background = false;
-    if (const BalanceBlock* block = DrainBlock(plan)) {
-      wait.description.blocked_by = block->message;
-      return;
-    }
-    wait.description.blocked_by = wave.waiting > 0 ? wave.wait_reason : "the replicas are being copied";
-    wait.waiting = wave.waiting == 0 || wave.in_progress > 0 || wave.held;
+    const std::string reason = CountText(left, "replica") + " must still move to the remaining brokers";
+    if (const BalanceBlock* block = DrainBlock(plan))
+      return steps_.push_back({.description = {"MoveReplicas", object, reason, block->message}});
+    const std::string blocker = wave.waiting > 0 ? wave.wait_reason : "the replicas are being copied";
+    steps_.push_back({.description = {"MoveReplicas", object, reason, blocker},
+                      .waiting = wave.waiting == 0 || wave.in_progress > 0 || wave.held});
   }
 
   // Drains `broker` before its volumes are replaced, or explains why it cannot stop yet.
@@ -241,13 +233,11 @@ Approved DeferUntilWindow(const Topology& topology, BalanceGoals goals, Approved
 
 int64_t WantedThrottle(const api::Balance& spec, const ThrottleState& throttle) {
   if (spec.throttle == api::kNoThrottle || throttle.set_externally) return 0;
-  ThrottleGoals goals;
-  goals.bytes_per_second = Quantity(spec.throttle);  // It is 0 for kAutoThrottle.
-  goals.broker_bytes_per_second = Quantity(spec.network_bytes_per_second);
-  goals.busiest_bytes_per_second = throttle.busiest_broker;
-  goals.copied_bytes_per_second = throttle.copied_produce_rate;
-  goals.set_bytes_per_second = throttle.operator_rate;
-  return ThrottleRate(goals);
+  return ThrottleRate({.bytes_per_second = Quantity(spec.throttle),  // It is 0 for kAutoThrottle.
+                       .broker_bytes_per_second = Quantity(spec.network_bytes_per_second),
+                       .busiest_bytes_per_second = throttle.busiest_broker,
+                       .copied_bytes_per_second = throttle.copied_produce_rate,
+                       .set_bytes_per_second = throttle.operator_rate});
 }
 
 // Postpones a wave that copies data until the throttle is set. The moves of empty partitions wait too.
@@ -277,7 +267,7 @@ AlterConfigs PlanThrottle(const api::Balance& spec, const Topology& topology, co
   std::set<std::string> other_copied_topics = RefilledTopics(topology);
   other_copied_topics.insert(throttle.requested_topics.begin(), throttle.requested_topics.end());
   const bool copies =
-      rate > 0 && (HasCopiesInProgress(topology) || wave.copied > 0 || !other_copied_topics.empty());
+      rate > 0 && (!CopiedTopics(topology).empty() || wave.copied > 0 || !other_copied_topics.empty());
   const bool in_place = throttle.operator_rate > 0 && topology.throttled_topics.has_value();
   for (const std::string& topic : throttle.requested_topics) {
     if (rate == 0 || (in_place && topology.throttled_topics->contains(topic)))
@@ -339,9 +329,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   }
   const BalancePlan& plan = approval.plan;
   DOHLE_CHECK(spec.mode != api::BalanceMode::kDisabled || !MovesForLoad(plan));
-  MoveLimits limits;
-  limits.partitions = spec.max_moves_in_flight;
-  BalanceWave wave = NextWave(topology, plan, limits);
+  BalanceWave wave = NextWave(topology, plan, {.partitions = spec.max_moves_in_flight});
 
   Steps steps(cluster);
   steps.Throttle(PlanThrottle(spec, topology, throttle, plan, wave, &planned));

@@ -16,22 +16,15 @@ namespace dohle::reconcile {
 namespace {
 
 std::string_view PurposeOf(MoveReason reason) {
-  switch (reason) {
-    case MoveReason::kReplicationFactor:
-      return "change replication factors";
-    case MoveReason::kRacks:
-      return "spread replicas over racks";
-    case MoveReason::kDrain:
-      return "drain brokers";
-    case MoveReason::kDiskSpace:
-      return "free disk space";
-    case MoveReason::kTraffic:
-      return "even out client traffic";
-    case MoveReason::kLeaders:
-      return "spread leaders";
-    case MoveReason::kNone:
-    case MoveReason::kLoad:
-      break;
+  constexpr std::pair<MoveReason, std::string_view> kPurposes[] = {
+      {MoveReason::kReplicationFactor, "change replication factors"},
+      {MoveReason::kRacks, "spread replicas over racks"},
+      {MoveReason::kDrain, "drain brokers"},
+      {MoveReason::kDiskSpace, "free disk space"},
+      {MoveReason::kTraffic, "even out client traffic"},
+      {MoveReason::kLeaders, "spread leaders"}};
+  for (const auto& [known, purpose] : kPurposes) {
+    if (known == reason) return purpose;
   }
   return "even out replicas";
 }

@@ -102,16 +102,13 @@ class Wave {
     for (const NodeId id : added) {
       receiving_[id] += counts;
       // Reserve the full size, although the part that was already copied is then counted twice.
-      UseDisk(id, sign * static_cast<double>(partition.bytes));
+      const auto room = free_space_index_.find(id);
+      if (room == free_space_index_.end()) continue;
+      free_space_[room->second].for_required_moves -= sign * static_cast<double>(partition.bytes);
+      free_space_[room->second].for_optional_moves -= sign * static_cast<double>(partition.bytes);
     }
   }
 
-  void UseDisk(NodeId id, double bytes) {
-    const auto room = free_space_index_.find(id);
-    if (room == free_space_index_.end()) return;
-    free_space_[room->second].for_required_moves -= bytes;
-    free_space_[room->second].for_optional_moves -= bytes;
-  }
   bool HasRoom(NodeId id, int64_t bytes, MoveReason reason) const {
     const auto room = free_space_index_.find(id);
     if (room == free_space_index_.end() || bytes <= 0) return true;

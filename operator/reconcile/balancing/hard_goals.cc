@@ -3,17 +3,21 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cmath>
 #include <map>
 #include <tuple>
 #include <utility>
 
 #include "lib/base/check.h"
-#include "operator/reconcile/balancing/destination.h"
 #include "operator/reconcile/balancing/load_bands.h"
 #include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
 namespace {
+
+// The limit for the usage of a destination disk. kBelowLimit stops at kDiskLimit. kAllowNearlyFull prefers
+// disks below that limit, but may fill a disk until only MinFreeBytes() bytes remain.
+enum class DiskPolicy : uint8_t { kBelowLimit, kAllowNearlyFull };
 
 class HardGoals {
  public:
@@ -54,7 +58,67 @@ class HardGoals {
   // A broker that has not registered yet may add a rack, which would change the best placement.
   bool AllRacksKnown() const { return placement_.first_unregistered() == kNoNode; }
   int RacksToKeep(uint32_t p, size_t replicas) const {
-    return std::min(placement_.DistinctRacks(At(p).assignment), WantedRacks(placement_, replicas));
+    return std::min(placement_.DistinctRacks(At(p).assignment), WantedRacks(replicas));
+  }
+
+  // Returns by how much an additional follower of `p` would push broker `to` outside its load bands.
+  double AddedImbalance(uint32_t p, BrokerIndex to) const {
+    const Loads amounts = placement_.LoadOf(p, 1);
+    double violations = 0;
+    for (const Load load : {Load::kReplicas, Load::kBytes, Load::kBytesWritten}) {
+      const double current_load = Broker(to).load[Of(load)];
+      const LoadBand& band = bands_.BandOf(load, to);
+      violations += band.Excess(current_load + amounts[Of(load)]) - band.Excess(current_load);
+    }
+    return violations;
+  }
+
+  // Returns the number of racks over which a partition with `replicas` replicas should be spread.
+  int WantedRacks(size_t replicas) const { return std::min(static_cast<int>(replicas), placement_.racks()); }
+
+  // Returns the best broker for the replica at position `position` of partition `p`, or nullopt if no broker
+  // qualifies. A position one past the end asks for an additional replica.
+  //
+  // The broker must be usable, running and not cordoned. It must have enough disk space and leave the partition
+  // in at least `min_racks` racks. Among such brokers, the criteria in order of priority are rack diversity,
+  // staying below kDiskLimit, already holding the data, leading the fewest partitions of the topic (only for a
+  // partition with one replica), and the effect on the load. A broker that is already in the assignment is
+  // never returned.
+  std::optional<BrokerIndex> FindBroker(uint32_t p, size_t position, int min_racks,
+                                        DiskPolicy disk = DiskPolicy::kBelowLimit) const {
+    const PlacedPartition& partition = placement_.partition(p);
+    DOHLE_CHECK(position <= partition.assignment.size());
+    BrokerList assignment = partition.assignment;
+    if (position == assignment.size()) assignment.push_back(0);
+    const int wanted = WantedRacks(assignment.size());
+    // The only replica of a partition is also its leader. It goes where the topic has the fewest leaders,
+    // because spreading the leaders later would copy it again.
+    const Placement::TopicCount* counts =
+        assignment.size() == 1 ? placement_.CountsOf(partition.topic) : nullptr;
+    // The ranking criteria in order of priority. Smaller is better.
+    using PlacementCost = std::tuple<int, int, int, int, double, double>;
+    std::optional<BrokerIndex> best;
+    PlacementCost best_cost;
+    for (const BrokerIndex b : placement_.usable()) {
+      if (Broker(b).down || Broker(b).cordoned || Contains(partition.assignment, b)) continue;
+      const bool held = placement_.Holds(p, b);
+      const bool spare = placement_.Fits(b, partition.bytes);
+      if (!spare && (disk == DiskPolicy::kBelowLimit || !placement_.FitsWithMinFree(b, partition.bytes)))
+        continue;
+      assignment[position] = b;
+      const int racks = placement_.DistinctRacks(assignment);
+      if (racks < min_racks) continue;
+      // Round the values, so that the order of floating-point additions cannot change the choice.
+      const double violations = std::round(AddedImbalance(p, b) * 1e6);
+      const double busy = std::round(bands_.Utilization(placement_, partition.topic, b) * 1e6);
+      const int leaders = counts == nullptr ? 0 : counts[b].leaders;
+      const PlacementCost cost = {
+          std::max(0, wanted - racks), spare ? 0 : 1, held ? 0 : 1, leaders, violations, busy};
+      if (best && cost >= best_cost) continue;
+      best = b;
+      best_cost = cost;
+    }
+    return best;
   }
 
   void SatisfyReplicationFactor(uint32_t p) {
@@ -70,8 +134,7 @@ class HardGoals {
       return;
     }
     while (At(p).assignment.size() < wanted) {
-      const auto to =
-          FindBroker(placement_, bands_, p, At(p).assignment.size(), 0, DiskPolicy::kAllowNearlyFull);
+      const auto to = FindBroker(p, At(p).assignment.size(), 0, DiskPolicy::kAllowNearlyFull);
       if (!to) return unplaced_[MoveReason::kReplicationFactor].push_back(p);
       BrokerList assignment = At(p).assignment;
       assignment.push_back(*to);
@@ -85,27 +148,25 @@ class HardGoals {
     const BrokerList& assignment = At(p).assignment;
     DOHLE_CHECK(assignment.size() > 1);
     const PartitionInfo& partition = topology_.partitions[p];
-    size_t dropped = 0;
+    BrokerList kept;
     std::tuple<bool, bool, bool, int, bool, double> best_rank_to_drop;
     for (size_t i = 0; i < assignment.size(); ++i) {
       const PlacedBroker& broker = Broker(assignment[i]);
       BrokerList rest = assignment;
       rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(i));
-      const std::tuple dispensable(
-          !Has(partition.in_sync, broker.id) || broker.down, broker.id != partition.leader, !broker.usable,
-          std::min(placement_.DistinctRacks(rest), WantedRacks(placement_, rest.size())), i != 0,
-          bands_.Utilization(placement_, At(p).topic, assignment[i]));
+      const std::tuple dispensable(!Has(partition.in_sync, broker.id) || broker.down,
+                                   broker.id != partition.leader, !broker.usable,
+                                   std::min(placement_.DistinctRacks(rest), WantedRacks(rest.size())), i != 0,
+                                   bands_.Utilization(placement_, At(p).topic, assignment[i]));
       if (i != 0 && dispensable <= best_rank_to_drop) continue;
       best_rank_to_drop = dispensable;
-      dropped = i;
+      kept = rest;
     }
-    BrokerList rest = assignment;
-    rest.erase(rest.begin() + static_cast<std::ptrdiff_t>(dropped));
     const auto in_sync = [&](BrokerIndex b) {
       return Has(partition.in_sync, Broker(b).id) && !Broker(b).down;
     };
-    DOHLE_CHECK(std::ranges::any_of(rest, in_sync) || std::ranges::none_of(assignment, in_sync));
-    placement_.SetAssignment(p, rest, MoveReason::kReplicationFactor);
+    DOHLE_CHECK(std::ranges::any_of(kept, in_sync) || std::ranges::none_of(assignment, in_sync));
+    placement_.SetAssignment(p, kept, MoveReason::kReplicationFactor);
   }
 
   // Drains either the brokers that are down, as far as possible, or the running ones, completely or not at
@@ -114,13 +175,11 @@ class HardGoals {
     const auto is_drain_source = [&](BrokerIndex b) { return Broker(b).drained && Broker(b).down == down; };
     std::vector<uint32_t> held;
     for (uint32_t p = 0; p < placement_.partitions().size(); ++p) {
-      const BrokerList& assignment = At(p).assignment;
-      if (std::any_of(assignment.begin(), assignment.end(), is_drain_source)) held.push_back(p);
+      if (std::ranges::any_of(At(p).assignment, is_drain_source)) held.push_back(p);
     }
     if (held.empty()) return;
     // Place large partitions first, while there is still room for them.
-    std::stable_sort(held.begin(), held.end(),
-                     [&](uint32_t a, uint32_t b) { return At(a).bytes > At(b).bytes; });
+    std::ranges::stable_sort(held, std::greater(), [&](uint32_t p) { return At(p).bytes; });
     std::optional<Placement> untouched;
     if (!down && !goals_.temporary_drain) untouched = placement_;
     bool refused = false;
@@ -153,7 +212,7 @@ class HardGoals {
       return true;
     }
     const int min_racks = goals_.temporary_drain ? 0 : RacksToKeep(p, replicas);
-    const auto to = FindBroker(placement_, bands_, p, position, min_racks, DiskPolicy::kAllowNearlyFull);
+    const auto to = FindBroker(p, position, min_racks, DiskPolicy::kAllowNearlyFull);
     if (!to) {
       unplaced_[MoveReason::kDrain].push_back(p);
       return false;
@@ -168,14 +227,12 @@ class HardGoals {
     for (;;) {
       const BrokerList& assignment = At(p).assignment;
       const int racks = placement_.DistinctRacks(assignment);
-      if (racks >= WantedRacks(placement_, assignment.size())) return;
+      if (racks >= WantedRacks(assignment.size())) return;
       bool moved = false;
       for (size_t position = assignment.size(); position-- > 0 && !moved;) {
-        const auto same_rack = [&](BrokerIndex b) {
-          return Broker(b).rack == Broker(assignment[position]).rack;
-        };
-        if (std::count_if(assignment.begin(), assignment.end(), same_rack) < 2) continue;
-        const auto to = FindBroker(placement_, bands_, p, position, racks + 1);
+        const auto rack_of = [&](BrokerIndex b) { return Broker(b).rack; };
+        if (std::ranges::count(assignment, rack_of(assignment[position]), rack_of) < 2) continue;
+        const auto to = FindBroker(p, position, racks + 1);
         if (!to) continue;
         placement_.Move(p, position, *to, MoveReason::kRacks);
         DOHLE_CHECK(placement_.DistinctRacks(At(p).assignment) > racks);
@@ -192,14 +249,12 @@ class HardGoals {
       const bool leads = topology_.partitions[p].leader != kNoNode;
       if (leads && At(p).bytes > 0 && Contains(At(p).assignment, b)) held.push_back(p);
     }
-    std::stable_sort(held.begin(), held.end(),
-                     [&](uint32_t x, uint32_t y) { return At(x).bytes > At(y).bytes; });
+    std::ranges::stable_sort(held, std::greater(), [&](uint32_t p) { return At(p).bytes; });
     for (const uint32_t p : held) {
       if (placement_.Fits(b, 0)) return;
       const BrokerList& assignment = At(p).assignment;
-      const auto position =
-          static_cast<size_t>(std::find(assignment.begin(), assignment.end(), b) - assignment.begin());
-      const auto to = FindBroker(placement_, bands_, p, position, RacksToKeep(p, assignment.size()));
+      const auto position = static_cast<size_t>(std::ranges::find(assignment, b) - assignment.begin());
+      const auto to = FindBroker(p, position, RacksToKeep(p, assignment.size()));
       if (to) placement_.Move(p, position, *to, MoveReason::kDiskSpace);
     }
     if (placement_.Fits(b, 0)) return;

@@ -54,9 +54,8 @@ class LeaderSearch {
   }
 
   std::vector<LeaderTransfer> Run() {
-    const bool possible = std::none_of(placement_.usable().begin(), placement_.usable().end(),
-                                       [&](BrokerIndex b) { return Overloaded(b); });
-    if (possible) Search(0);
+    const auto overloaded = [&](BrokerIndex b) { return std::ranges::max(deviation_[b]) > goal_.deviation; };
+    if (std::ranges::none_of(placement_.usable(), overloaded)) Search(0);
     DOHLE_CHECK(transfers_.empty());
     return best_.value_or(std::vector<LeaderTransfer>());
   }
@@ -96,10 +95,6 @@ class LeaderSearch {
     if (item.leaders != nullptr) (*item.leaders)[broker] += sign;
     const PlacedPartition& partition = placement_.partition(item.partition);
     if (!Contains(partition.assignment, broker)) incoming_bytes_[broker] += sign * partition.bytes;
-  }
-
-  bool Overloaded(BrokerIndex b) const {
-    return std::max(deviation_[b][0], deviation_[b][1]) > goal_.deviation;
   }
 
   bool HasRoom(const Item& item, BrokerIndex b) const {

@@ -64,8 +64,7 @@ double Leadership::WorstDeviation() const {
 bool Leadership::KeepsTraffic(absl::Span<const LeaderTransfer> transfers) const {
   absl::InlinedVector<std::pair<BrokerIndex, ScaledTraffic>, 4> changes;
   const auto add = [&](BrokerIndex broker, const ScaledTraffic& traffic, double sign) {
-    auto change =
-        std::find_if(changes.begin(), changes.end(), [&](const auto& c) { return c.first == broker; });
+    auto change = std::ranges::find_if(changes, [&](const auto& c) { return c.first == broker; });
     if (change == changes.end()) change = changes.insert(changes.end(), {broker, ScaledTraffic{}});
     for (size_t i = 0; i < traffic.size(); ++i) change->second[i] += sign * traffic[i];
   };
@@ -85,9 +84,9 @@ bool Leadership::KeepsTraffic(absl::Span<const LeaderTransfer> transfers) const 
 
 bool Leadership::IsSpread(uint32_t topic) const {
   const Placement::TopicCount* counts = placement_.CountsOf(topic);
-  return counts == nullptr ||
-         std::all_of(placement_.usable().begin(), placement_.usable().end(),
-                     [&](BrokerIndex b) { return ranges_[topic].Excess(counts[b].leaders) == 0; });
+  return counts == nullptr || std::ranges::all_of(placement_.usable(), [&](BrokerIndex b) {
+           return ranges_[topic].Excess(counts[b].leaders) == 0;
+         });
 }
 
 int Leadership::SpreadGain(const LeaderTransfer& transfer) const {
@@ -132,7 +131,7 @@ std::optional<size_t> Leadership::PositionFor(const LeaderTransfer& transfer, Co
     if ((moved_before && !may_move_again) || placement_.DistinctRacks(assignment) < racks) continue;
     // Redirecting a copy that is only planned costs nothing, so such a replica is given up first.
     const std::tuple rank(!placement_.Holds(p, from), !moved_before,
-                          bands_.DepartureGain(placement_, p, from));
+                          bands_.ReplicaGain(placement_, p, from, /*less=*/1));
     if (best && rank <= best_rank) continue;
     best = position;
     best_rank = rank;

@@ -113,14 +113,6 @@ double LoadBands::ReplicaGain(const Placement& placement, uint32_t p, BrokerInde
   return gain;
 }
 
-double LoadBands::DepartureGain(const Placement& placement, uint32_t p, BrokerIndex from) const {
-  return ReplicaGain(placement, p, from, 1);
-}
-
-double LoadBands::ArrivalGain(const Placement& placement, uint32_t p, BrokerIndex to) const {
-  return ReplicaGain(placement, p, to, -1);
-}
-
 double LoadBands::LeaderGain(const Placement& placement, BrokerIndex from, BrokerIndex to) const {
   return OneGain(Load::kLeaders, placement, 1, from) + OneGain(Load::kLeaders, placement, -1, to);
 }

@@ -47,11 +47,9 @@ class LoadBands {
   // Returns whether the number of partitions that a usable broker leads is outside its band.
   bool LeadersOutsideBands(const Placement& placement) const;
 
-  // These return by how much the imbalance falls when a follower of `p` leaves `from` or arrives at `to`. A
-  // negative gain is a loss. The gain of a move is the sum of both. They are separate because the planner
-  // tries many destinations for each source.
-  double DepartureGain(const Placement& placement, uint32_t p, BrokerIndex from) const;
-  double ArrivalGain(const Placement& placement, uint32_t p, BrokerIndex to) const;
+  // Returns by how much the imbalance falls when a follower of `p` leaves `broker` (`less` is 1) or arrives
+  // there (`less` is -1). A negative gain is a loss. The gain of a move is the sum of both.
+  double ReplicaGain(const Placement& placement, uint32_t p, BrokerIndex broker, double less) const;
   // Returns the same for the number of leaders, when one leadership goes from `from` to `to`.
   double LeaderGain(const Placement& placement, BrokerIndex from, BrokerIndex to) const;
   // Like LeaderGain, but it also rewards getting closer to the mean within the bands.
@@ -67,8 +65,6 @@ class LoadBands {
     const double now = placement.brokers()[broker].load[static_cast<size_t>(load)];
     return band.Excess(now) - band.Excess(now - amount);
   }
-  // `less` is 1 if the broker loses the replica and -1 if it gains it.
-  double ReplicaGain(const Placement& placement, uint32_t p, BrokerIndex broker, double less) const;
   void MeasureTopics(const Placement& placement, double tolerance);
 
   FairShares shares_;

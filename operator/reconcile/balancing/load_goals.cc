@@ -1,6 +1,7 @@
 #include "operator/reconcile/balancing/load_goals.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -64,25 +65,17 @@ class ReplicaMoves {
 
   // Builds an index of the partitions on each broker. Later moves are only reflected in the next round.
   void ListPartitions() {
-    const size_t brokers = placement_.brokers().size();
-    begins_.assign(brokers + 1, 0);
-    for (const PlacedPartition& partition : placement_.partitions()) {
-      for (const BrokerIndex b : partition.assignment) ++begins_[b + 1];
-    }
-    for (size_t b = 0; b < brokers; ++b) begins_[b + 1] += begins_[b];
-    listed_.resize(begins_[brokers]);
-    std::vector<uint32_t> next(begins_.begin(), begins_.end() - 1);
+    for (std::vector<uint32_t>& partitions : listed_) partitions.clear();
+    listed_.resize(placement_.brokers().size());
     for (uint32_t p = 0; p < placement_.partitions().size(); ++p) {
-      for (const BrokerIndex b : placement_.partition(p).assignment) listed_[next[b]++] = p;
+      for (const BrokerIndex b : placement_.partition(p).assignment) listed_[b].push_back(p);
     }
   }
 
   // Returns the usable brokers, starting with the one that is furthest above its share.
   std::vector<BrokerIndex> BrokersByLoad(Load load) const {
     std::vector<BrokerIndex> brokers = placement_.usable();
-    std::stable_sort(brokers.begin(), brokers.end(), [&](BrokerIndex a, BrokerIndex b) {
-      return LoadAboveShare(a, load) > LoadAboveShare(b, load);
-    });
+    std::ranges::stable_sort(brokers, std::greater(), [&](BrokerIndex b) { return LoadAboveShare(b, load); });
     return brokers;
   }
 
@@ -100,8 +93,7 @@ class ReplicaMoves {
   // Returns the movable partitions on a broker, starting with those that shed the most load per copied byte.
   const std::vector<Candidate>& CandidatesOn(BrokerIndex b, Load load) {
     candidates_.clear();
-    for (size_t i = begins_[b]; i < begins_[b + 1]; ++i) {
-      const uint32_t p = listed_[i];
+    for (const uint32_t p : listed_[b]) {
       const PlacedPartition& partition = placement_.partition(p);
       if (partition.mobility == Mobility::kPinned) continue;
       const size_t position = PositionOf(p, b);
@@ -152,10 +144,8 @@ class ReplicaMoves {
     const auto is_underloaded = [&](BrokerIndex b) { return LoadAt(b, load) < bands_.BandOf(load, b).lower; };
     std::vector<BrokerIndex> idle;
     const auto find_idle = [&] {
-      idle.clear();
-      for (const BrokerIndex b : placement_.usable()) {
-        if (is_underloaded(b)) idle.push_back(b);
-      }
+      idle = placement_.usable();
+      std::erase_if(idle, std::not_fn(is_underloaded));
       return !idle.empty();
     };
     if (!find_idle()) return;
@@ -192,29 +182,6 @@ class ReplicaMoves {
     }
   }
 
-  // A replica that may move, with the terms of its profit that do not depend on the destination.
-  struct MoveSource {
-    uint32_t partition;
-    BrokerIndex from;
-    double departure_gain;
-    double copy_cost;
-    bool held;  // True if `from` already holds the data. A copy that is only planned is free to redirect.
-  };
-  MoveSource MakeMoveSource(uint32_t p, BrokerIndex from) const {
-    return {p, from, bands_.DepartureGain(placement_, p, from),
-            kGainPerCost * placement_.partition(p).bytes / bands_.Scale(Load::kBytes),
-            placement_.Holds(p, from)};
-  }
-
-  // Returns the gain of moving the replica to `to`, minus the cost of copying it. The result may be negative.
-  double NetGain(const MoveSource& source, BrokerIndex to, bool held) const {
-    const int copies = (held ? 0 : 1) - (source.held ? 0 : 1);
-    const double gain = source.departure_gain + bands_.ArrivalGain(placement_, source.partition, to);
-    if (!leaders_) return gain - copies * source.copy_cost;
-    if (gain < -1e-12) return -1;
-    return bands_.LeaderGain(placement_, source.from, to) - copies * source.copy_cost;
-  }
-
   // Moves a replica to the most profitable broker that `allowed` accepts. Returns true if it moved.
   template <typename Allowed>
   bool MoveToBest(uint32_t p, size_t position, const Allowed& allowed,
@@ -225,15 +192,22 @@ class ReplicaMoves {
         Contains(partition.arrived, partition.assignment[position]))
       return false;
     const int racks = placement_.DistinctRacks(partition.assignment);
-    const MoveSource source = MakeMoveSource(p, partition.assignment[position]);
+    const BrokerIndex from = partition.assignment[position];
+    const double departure_gain = bands_.ReplicaGain(placement_, p, from, /*less=*/1);
+    const double copy_cost = kGainPerCost * partition.bytes / bands_.Scale(Load::kBytes);
+    // A copy that is only planned is free to redirect.
+    const int saved_copies = placement_.Holds(p, from) ? 0 : 1;
     std::optional<BrokerIndex> best;
     double maximum = 0;
     for (const BrokerIndex to : among != nullptr ? *among : placement_.usable()) {
       if (!allowed(to) || Contains(partition.assignment, to)) continue;
       const bool held = placement_.Holds(p, to);
       if (!held && partition.mobility == Mobility::kReturnOnly) continue;
-      if (!placement_.FitsFrom(source.from, to, partition.bytes)) continue;
-      const double net_gain = NetGain(source, to, held);
+      if (!placement_.FitsFrom(from, to, partition.bytes)) continue;
+      double gain = departure_gain + bands_.ReplicaGain(placement_, p, to, /*less=*/-1);
+      if (leaders_ && gain < -1e-12) continue;
+      if (leaders_) gain = bands_.LeaderGain(placement_, from, to);
+      const double net_gain = gain - ((held ? 0 : 1) - saved_copies) * copy_cost;
       if (net_gain < kMinGain || (best && net_gain <= maximum)) continue;
       const double value =
           net_gain - kUtilizationWeight * bands_.Utilization(placement_, partition.topic, to);
@@ -261,7 +235,7 @@ class ReplicaMoves {
   Placement& placement_;
   bool leaders_ = false;
   double mean_bytes_ = 0;
-  std::vector<uint32_t> begins_, listed_;
+  std::vector<std::vector<uint32_t>> listed_;  // Indexed by broker.
   std::vector<Candidate> candidates_;
 };
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <set>
 
 #include "lib/base/check.h"
 #include "operator/reconcile/balancing/disks.h"
@@ -50,7 +51,7 @@ BrokerIndex Placement::AddBroker(NodeId id) {
 
 void Placement::AddBrokers(const Topology& topology, const BalanceGoals& goals) {
   absl::flat_hash_map<std::string, uint16_t> rack_of;
-  std::vector<bool> usable_racks;
+  std::set<uint16_t> usable_racks;
   for (const BrokerInfo& info : topology.brokers) {
     const BrokerIndex index = AddBroker(info.id);
     PlacedBroker& broker = brokers_[index];
@@ -59,25 +60,22 @@ void Placement::AddBrokers(const Topology& topology, const BalanceGoals& goals) 
     broker.drained = Has(goals.drained, info.id);
     broker.usable = (goals.brokers.empty() || Has(goals.brokers, info.id)) && !broker.drained;
     broker.rack = rack_of.try_emplace(info.rack, static_cast<uint16_t>(rack_of.size())).first->second;
-    usable_racks.resize(rack_of.size());
     if (!broker.usable) continue;
     usable_.push_back(index);
-    usable_racks[broker.rack] = true;
+    usable_racks.insert(broker.rack);
   }
-  racks_ = static_cast<int>(std::count(usable_racks.begin(), usable_racks.end(), true));
-  const auto unknown = std::find_if(goals.brokers.begin(), goals.brokers.end(),
-                                    [&](NodeId id) { return !index_.contains(id); });
+  racks_ = static_cast<int>(usable_racks.size());
+  const auto unknown = std::ranges::find_if(goals.brokers, [&](NodeId id) { return !index_.contains(id); });
   if (unknown != goals.brokers.end()) first_unregistered_ = *unknown;
   // The rack of an unregistered broker is unknown, so each one gets a rack of its own.
   auto next_rack = static_cast<uint16_t>(rack_of.size());
-  const auto lost = [&](NodeId id) {
-    if (index_.contains(id)) return;
-    PlacedBroker& broker = brokers_[AddBroker(id)];
-    broker.rack = next_rack++;
-    broker.drained = Has(goals.drained, id);
-  };
   for (const PartitionInfo& info : topology.partitions) {
-    for (const NodeId id : info.replicas) lost(id);
+    for (const NodeId id : info.replicas) {
+      if (index_.contains(id)) continue;
+      PlacedBroker& broker = brokers_[AddBroker(id)];
+      broker.rack = next_rack++;
+      broker.drained = Has(goals.drained, id);
+    }
   }
 }
 
@@ -163,17 +161,13 @@ void Placement::Count(uint32_t p, int sign) {
   }
 }
 
-void Placement::RecordReason(uint32_t p, MoveReason reason) {
-  if (partitions_[p].reason == MoveReason::kNone) partitions_[p].reason = reason;
-}
-
 void Placement::SetAssignment(uint32_t p, const BrokerList& assignment, MoveReason reason) {
   DOHLE_CHECK(!assignment.empty());
   Count(p, -1);
   partitions_[p].assignment = assignment;
   Count(p, 1);
   ++changes_;
-  RecordReason(p, reason);
+  if (partitions_[p].reason == MoveReason::kNone) partitions_[p].reason = reason;
 }
 
 void Placement::Move(uint32_t p, size_t position, BrokerIndex to, MoveReason reason) {

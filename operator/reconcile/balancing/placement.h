@@ -132,7 +132,6 @@ class Placement {
   void AddPartitions(const Topology& topology, const BalanceGoals& goals);
   void MeasureDisks(const Topology& topology);
   void Count(uint32_t p, int sign);
-  void RecordReason(uint32_t p, MoveReason reason);
   // Returns the disk usage, as a fraction, after `bytes` are added.
   double DiskUsageAfter(BrokerIndex broker, double bytes) const {
     const PlacedBroker& b = brokers_[broker];

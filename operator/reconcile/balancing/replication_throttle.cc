@@ -109,11 +109,6 @@ int64_t ThrottleOf(const std::map<std::string, std::string>& configs) {
   return 0;
 }
 
-bool HasCopiesInProgress(const Topology& topology) {
-  return std::any_of(topology.partitions.begin(), topology.partitions.end(),
-                     [](const PartitionInfo& partition) { return !partition.adding.empty(); });
-}
-
 std::set<std::string> CopiedTopics(const Topology& topology) {
   std::set<std::string> copied;
   for (const PartitionInfo& partition : topology.partitions) {

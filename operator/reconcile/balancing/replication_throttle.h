@@ -55,9 +55,7 @@ std::map<std::string, std::string> ThrottleConfigs(int64_t bytes_per_second);
 // number still counts as a throttle, and the result is then 1.
 int64_t ThrottleOf(const std::map<std::string, std::string>& configs);
 
-// HasCopiesInProgress() returns true if any reassignment is adding replicas, no matter who started it.
-// CopiedTopics() returns the affected topics.
-bool HasCopiesInProgress(const Topology& topology);
+// Returns the topics to which a reassignment is adding replicas, no matter who started it.
 std::set<std::string> CopiedTopics(const Topology& topology);
 
 // Returns the topics whose replicas are being copied again after the loss of a disk. This is assumed when an
