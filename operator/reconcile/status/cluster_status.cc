@@ -18,7 +18,6 @@
 #include "operator/reconcile/status/fault_tolerance.h"
 #include "operator/reconcile/status/platform_conditions.h"
 #include "operator/reconcile/status/progress.h"
-#include "operator/reconcile/status/security_status.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/options.h"
@@ -190,24 +189,23 @@ api::ClusterPhase PhaseOf(const ClusterObservation& s, const ConditionValue& rea
   return kPending;
 }
 
+// Returns the fields that brokers and controllers have in common.
+template <typename NodeStatus>
+NodeStatus NodeStatusOf(const ClusterObservation& s, const PodState& pod) {
+  const std::string version = s.versions.contains(pod.id) ? s.versions.at(pod.id) : "";
+  return {.id = pod.id.value(), .pod = pod.name, .node = pod.node, .version = version, .ready = pod.ready};
+}
+
 std::vector<api::BrokerStatus> BrokersOf(const ClusterObservation& s, const ClusterSummary* summary) {
   std::vector<api::BrokerStatus> brokers;
   for (const PodState& pod : s.brokers()) {
     if (pod.name.empty()) continue;
-    api::BrokerStatus broker;
-    broker.id = pod.id.value();
-    broker.pod = pod.name;
-    broker.node = pod.node;
-    broker.ready = pod.ready;
-    if (const auto reported = s.versions.find(pod.id); reported != s.versions.end())
-      broker.version = reported->second;
-    if (summary != nullptr && summary->brokers.contains(pod.id)) {
-      const BrokerSummary& figures = summary->brokers.at(pod.id);
-      broker.leaders = api::Observed(figures.leaders);
-      broker.replicas = api::Observed(figures.replicas);
-      broker.bytes = figures.bytes;
-    }
-    brokers.push_back(std::move(broker));
+    api::BrokerStatus& broker = brokers.emplace_back(NodeStatusOf<api::BrokerStatus>(s, pod));
+    if (summary == nullptr || !summary->brokers.contains(pod.id)) continue;
+    const BrokerSummary& figures = summary->brokers.at(pod.id);
+    broker.leaders = api::Observed(figures.leaders);
+    broker.replicas = api::Observed(figures.replicas);
+    broker.bytes = figures.bytes;
   }
   return brokers;
 }
@@ -216,13 +214,7 @@ std::vector<api::ControllerStatus> ControllersOf(const ClusterObservation& s) {
   std::vector<api::ControllerStatus> controllers;
   for (const PodState& pod : s.controllers()) {
     if (pod.name.empty()) continue;
-    api::ControllerStatus& controller = controllers.emplace_back();
-    controller.id = pod.id.value();
-    controller.pod = pod.name;
-    controller.node = pod.node;
-    controller.ready = pod.ready;
-    if (const auto reported = s.versions.find(pod.id); reported != s.versions.end())
-      controller.version = reported->second;
+    api::ControllerStatus& controller = controllers.emplace_back(NodeStatusOf<api::ControllerStatus>(s, pod));
     if (!s.observe_status.ok()) continue;
     controller.votes = api::Observed(IsVoter(s.topology, pod.id));
     controller.active = api::Observed(s.topology.quorum.leader == pod.id);
@@ -249,9 +241,8 @@ std::string OutageMessage(const api::ClusterStatus& status) {
 }
 
 int64_t CountDue(const std::vector<PlannedStep>& steps) {
-  return std::count_if(steps.begin(), steps.end(), [](const PlannedStep& step) {
-    return !step.long_wait && !(step.background && step.blocked());
-  });
+  return std::ranges::count_if(
+      steps, [](const PlannedStep& step) { return !step.long_wait && !(step.background && step.blocked()); });
 }
 
 bool IsStarting(const api::ClusterStatus& status) {
@@ -278,14 +269,11 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.phase =
       PhaseOf(s, ready, progressing, degraded, diagnosis.catches_up || !diagnosis.problems.empty());
   status.conditions = s.cluster->status.conditions;
-  const auto set = [&](std::string type, const ConditionValue& condition_value) {
-    api::Condition condition;
-    condition.type = std::move(type);
-    condition.status = !condition_value.status ? api::kUnknown : *condition_value.status ? "True" : "False";
-    condition.reason = condition_value.reason;
-    condition.message = condition_value.message;
-    condition.observed_generation = s.cluster->meta.generation;
-    api::SetCondition(status.conditions, std::move(condition), now_ms);
+  const auto set = [&](const char* type, const ConditionValue& value) {
+    const std::string text(!value.status ? api::kUnknown : *value.status ? "True" : "False");
+    api::SetCondition(status.conditions,
+                      {type, text, std::string(value.reason), value.message, s.cluster->meta.generation},
+                      now_ms);
   };
   set("Ready", ready);
   set("Progressing", progressing);
@@ -320,8 +308,7 @@ api::ClusterStatus StatusOf(const ClusterObservation& s, int64_t now_ms) {
   status.effective = EffectiveSettings(*s.cluster);
   SetConfigWarnings(*s.cluster, now_ms, &status.conditions);
   SetMaintenanceStatus(*s.cluster, s.plan.deferred, now_ms, &status);
-  SetSecurityStatus(s, now_ms, &status);
-  SetPlatformConditions(s, now_ms, &status.conditions);
+  SetPlatformStatus(s, now_ms, &status);
   for (const PlannedStep& step : s.plan.steps) {
     if (status.plan.size() == api::kMaxPlanSteps) break;
     status.plan.push_back(step.description);

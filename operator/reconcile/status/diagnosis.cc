@@ -25,10 +25,9 @@ constexpr int64_t kRecentKillMs = 600'000;
 
 // Returns true if the operator is in the middle of a change that may take replicas out of sync.
 bool IsChangeInProgress(const ClusterObservation& s) {
-  return !s.cluster->spec.paused &&
-         std::any_of(s.plan.steps.begin(), s.plan.steps.end(), [](const PlannedStep& step) {
-           return !step.long_wait && !step.background && (!step.blocked() || step.waiting);
-         });
+  return !s.cluster->spec.paused && std::ranges::any_of(s.plan.steps, [](const PlannedStep& step) {
+    return !step.long_wait && !step.background && (!step.blocked() || step.waiting);
+  });
 }
 
 // Returns true if all lagging replicas are on recently started brokers, which are expected to catch up.
@@ -39,11 +38,11 @@ bool OnlyRestartedBrokersLag(const ClusterObservation& s, int64_t now_ms) {
     if (!pod.name.empty() && now_ms - pod.started_ms < kMaxCatchUpMs) recently_started.insert(pod.id);
   }
   const auto follows = [&](const PartitionInfo& partition) {
-    return std::all_of(partition.replicas.begin(), partition.replicas.end(), [&](NodeId id) {
+    return std::ranges::all_of(partition.replicas, [&](NodeId id) {
       return Has(partition.in_sync, id) || Has(partition.adding, id) || recently_started.contains(id);
     });
   };
-  return std::all_of(s.topology.partitions.begin(), s.topology.partitions.end(), follows);
+  return std::ranges::all_of(s.topology.partitions, follows);
 }
 
 // Returns true if repeating the request that ended with `failure` may well succeed.
@@ -91,13 +90,14 @@ class ProblemFinder {
   void AddAll() {
     const CertificateReport& certificates = s_.certificates;
     const bool retriable = IsRetriable(s_.step_failure);
+    const ClusterProblem failed_step{kReasonStepFailed, std::string(Message(s_.step_failure)), retriable};
     const NodeProblem* failure = s_.plan.node_problems.empty() ? nullptr : &MostSevere(s_.plan.node_problems);
     const bool hung = failure != nullptr && failure->reason == "BrokerHung";
 
     // These are causes that the user has to remove.
     if (!s_.cluster->errors.empty()) Add({kReasonInvalid, api::ToString(s_.cluster->errors)});
     AddRootCauseSteps();
-    if (!retriable) AddStepFailure();
+    if (!s_.step_failure.ok() && !retriable) Add(failed_step);
     if (!certificates.ready && !certificates.unusable_secrets.empty())
       Add({certificates.reason, certificates.message, certificates.transient});
     if (failure != nullptr && !hung) Add({failure->reason, failure->message});
@@ -109,7 +109,7 @@ class ProblemFinder {
 
     // These often follow from the causes above. Without a quorum, most steps fail or are blocked too.
     AddMissingQuorum();
-    if (retriable) AddStepFailure();
+    if (retriable) Add(failed_step);
     AddMemoryKills(/*recovered=*/true);
     if (!s_.plan.roll_halted.empty())
       Add({kReasonRollHalted,
@@ -170,11 +170,6 @@ class ProblemFinder {
       if (step != s_.plan.steps.end())
         Add({named ? step->degraded_reason : kReasonBlocked, BlockedText(*step), transient});
     }
-  }
-
-  void AddStepFailure() {
-    if (s_.step_failure.ok()) return;
-    Add({kReasonStepFailed, std::string(Message(s_.step_failure)), IsRetriable(s_.step_failure)});
   }
 
   void AddDownNodes() {

@@ -7,7 +7,9 @@
 #include <utility>
 
 #include "operator/api/encode.h"
+#include "operator/api/security_fields.h"
 #include "operator/reconcile/networking/gateway_routes.h"
+#include "operator/reconcile/state/internal_tls.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -28,27 +30,59 @@ std::vector<std::string> FieldsThatNeedKubernetes(const api::ClusterSpec& spec) 
   return fields;
 }
 
+std::string WaitingSettingsText(const api::ClusterSpec& spec, const InternalTlsPlan& plan) {
+  std::string text = spec.authorization ? " Until then, spec.authorization is not in effect." : "";
+  const api::ClusterSpec in_force = SpecInForce(spec, plan.state, plan.settings.stage);
+  for (size_t i = 0; i < spec.listeners.size(); ++i) {
+    if (api::IsPlaintext(spec.listeners[i]) || !api::IsPlaintext(in_force.listeners[i])) continue;
+    text +=
+        fmt::format(" Listener {} still serves plaintext without authentication.", spec.listeners[i].name);
+  }
+  return text;
+}
+
 }  // namespace
 
-void SetPlatformConditions(const ClusterObservation& observation, int64_t now_ms,
-                           std::vector<api::Condition>* conditions) {
+void SetPlatformStatus(const ClusterObservation& observation, int64_t now_ms, api::ClusterStatus* status) {
   const ClusterResource& cluster = *observation.cluster;
-  // An invalid spec is decoded only in part, so the conditions keep their previous values.
-  if (!cluster.errors.empty()) return;
   const auto set = [&](std::string_view type, bool is_true, std::string_view reason, std::string message) {
-    api::SetCondition(*conditions,
+    api::SetCondition(status->conditions,
                       {std::string(type), is_true ? "True" : "False", std::string(reason), std::move(message),
                        cluster.meta.generation},
                       now_ms);
   };
+  const CertificateReport& report = observation.certificates;
+  status->certificates = report.entries;
+  if (report.used) {
+    set(kCertificatesReadyCondition, report.ready, report.reason, report.message);
+  } else {
+    api::RemoveCondition(status->conditions, kCertificatesReadyCondition);
+  }
+  const InternalTlsPlan& tls = observation.membership.internal_tls;
+  status->internal_tls = tls.state.lowest ? tls.state.lowest : cluster.status.internal_tls;
+  // An invalid spec is decoded only in part, so the other conditions keep their previous values.
+  if (!cluster.errors.empty()) return;
+
+  const api::InternalTlsStage stage = tls.settings.stage;
+  if (!tls.state.lowest) status->internal_tls = stage;
+  if (tls.state.lowest && (tls.state.lowest != stage || tls.state.highest != stage)) {
+    set(kSecurityPendingCondition, true, "SwitchInProgress",
+        fmt::format(
+            "Internal TLS is being {}. The nodes restart into the stage {}, and the last stage is {}.{}",
+            tls.state.wanted ? "enabled" : "disabled", api::Name(stage),
+            tls.state.wanted ? "Required" : "Disabled", WaitingSettingsText(cluster.spec, tls)));
+  } else {
+    api::RemoveCondition(status->conditions, kSecurityPendingCondition);
+  }
+
   if (const auto& routes = observation.routes_condition) {
     set(kRoutesReadyCondition, routes->ready, routes->reason, routes->message);
   } else {
-    api::RemoveCondition(*conditions, kRoutesReadyCondition);
+    api::RemoveCondition(status->conditions, kRoutesReadyCondition);
   }
   const std::vector<std::string> fields = FieldsThatNeedKubernetes(cluster.spec);
   if (!observation.local_mode || fields.empty())
-    return api::RemoveCondition(*conditions, kIgnoredFieldsCondition);
+    return api::RemoveCondition(status->conditions, kIgnoredFieldsCondition);
   set(kIgnoredFieldsCondition, true, "IgnoredInLocalMode",
       fmt::format("Local mode runs the brokers as plain processes and serves every listener on localhost, so "
                   "it ignores these fields: {}.",

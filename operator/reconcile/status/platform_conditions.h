@@ -1,12 +1,11 @@
-// The conditions of a Cluster that describe what its platform provides. Each condition exists only while
-// there is something to report.
+// The conditions of a Cluster that describe its certificates, its internal TLS and what its platform provides.
+// Each condition exists only while there is something to report.
 #pragma once
 
 #include <cstdint>
 #include <string_view>
-#include <vector>
 
-#include "operator/api/condition.h"
+#include "operator/api/cluster.h"
 #include "operator/reconcile/status/cluster_observation.h"
 
 namespace dohle::reconcile {
@@ -15,9 +14,8 @@ namespace dohle::reconcile {
 // mode accepts but ignores. It affects neither the phase nor the other conditions.
 inline constexpr std::string_view kIgnoredFieldsCondition = "FieldsIgnored";
 
-// Adds, updates or removes kIgnoredFieldsCondition and kRoutesReadyCondition in `conditions`. `now_ms` is the
-// wall-clock time. The function is pure.
-void SetPlatformConditions(const ClusterObservation& observation, int64_t now_ms,
-                           std::vector<api::Condition>* conditions);
+// Sets status.internalTls and status.certificates. Adds, updates or removes their conditions,
+// kIgnoredFieldsCondition and kRoutesReadyCondition. `now_ms` is the wall-clock time. The function is pure.
+void SetPlatformStatus(const ClusterObservation& observation, int64_t now_ms, api::ClusterStatus* status);
 
 }  // namespace dohle::reconcile

@@ -36,16 +36,11 @@ std::string EstimateText(int64_t ms) {
   return fmt::format("{:.1f} h", static_cast<double>(seconds) / 3600);
 }
 
-int64_t ReplicasOnAll(const Topology& topology, const std::vector<int32_t>& brokers) {
-  int64_t replicas = 0;
-  for (const int32_t id : brokers) replicas += ReplicasOn(topology, NodeId(id));
-  return replicas;
-}
-
 std::optional<Operation> RemovalOperation(const ClusterObservation& s) {
   if (!s.membership.leaving.empty()) {
     const std::string brokers = NamedNodes("broker", s.membership.leaving);
-    const int64_t replicas = ReplicasOnAll(s.topology, s.membership.leaving);
+    int64_t replicas = 0;
+    for (const int32_t id : s.membership.leaving) replicas += ReplicasOn(s.topology, NodeId(id));
     if (replicas == 0) return Operation{"DrainingBrokers", "Stopping and unregistering " + brokers};
     return Operation{"DrainingBrokers", "Draining " + brokers, replicas, "replica", s.plan.moves.bytes};
   }
