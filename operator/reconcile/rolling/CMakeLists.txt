@@ -1,6 +1,6 @@
 # Chooses the nodes to restart next in a rolling restart, and monitors the health of the cluster.
 dohle_library(reconcile_rolling
-  SRCS proven_revision.cc requested_restarts.cc roll_health.cc roll_monitor.cc roll_plan.cc roll_steps.cc
+  SRCS proven_revision.cc roll_health.cc roll_monitor.cc roll_plan.cc roll_steps.cc
        template_trial.cc wave.cc
   DEPS reconcile_membership)
 

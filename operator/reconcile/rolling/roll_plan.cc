@@ -4,11 +4,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
-#include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "lib/base/check.h"
+#include "lib/base/parse_number.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/common/rough_duration.h"
 #include "operator/reconcile/kafka/topology_queries.h"
@@ -30,22 +29,22 @@ bool IsUnderReplicated(const PartitionInfo& partition) {
 class RollPlanner {
  public:
   RollPlanner(const std::vector<RollNode>& nodes, const Topology* topology, const RollLimits& limits,
-              int64_t now_ms)
+              int64_t now_ms, RollPlan& plan)
       : nodes_(nodes),
         controllers_(!nodes.empty() && resources::IsDedicated(nodes.front().id.value())),
         topology_(topology),
         limits_(limits),
-        now_ms_(now_ms) {}
+        now_ms_(now_ms),
+        plan_(plan) {}
 
-  RollPlan Plan(const std::string& hold, const std::string& pause) {
+  void Plan(const std::string& hold, const std::string& pause) {
     if (std::ranges::none_of(nodes_, &RollNode::restart)) {
       if (!controllers_ && WaitReason().empty()) PlanPreferredElections(/*all=*/false);
-      return std::move(plan_);
+      return;
     }
     if (!controllers_ && nodes_.size() == 1 && !nodes_.front().keep && !nodes_.front().changing &&
         !nodes_.front().deleting) {
-      SetWave({nodes_.front().id}, false, "this is the only broker");
-      return std::move(plan_);
+      return SetWave({nodes_.front().id}, false, "this is the only broker");
     }
     SelectDownNodes();
     plan_.wait_reason = WaitReason();
@@ -53,14 +52,11 @@ class RollPlanner {
     if (!plan_.wave.empty()) {
       if (controllers_) plan_.wait_reason = "the controllers that are not ready restart first";
       if (plan_.wait_reason.empty()) plan_.wait_reason = "the brokers that serve no clients restart first";
-      return std::move(plan_);
+      return;
     }
     if (plan_.halted.empty()) plan_.halted = hold;
     if (plan_.wait_reason.empty()) plan_.wait_reason = hold.empty() ? pause : hold;
-    if (!plan_.wait_reason.empty()) {
-      SelectUnreadyNode();
-      return std::move(plan_);
-    }
+    if (!plan_.wait_reason.empty()) return SelectUnreadyNode();
     DOHLE_CHECK(topology_ != nullptr && std::ranges::all_of(nodes_, &RollNode::ready));
     if (controllers_) {
       SelectController();
@@ -68,7 +64,6 @@ class RollPlanner {
       SelectBrokers();
     }
     DOHLE_CHECK(!plan_.wait_reason.empty() && (plan_.wave.empty() || plan_.needs_permit));
-    return std::move(plan_);
   }
 
  private:
@@ -253,14 +248,15 @@ class RollPlanner {
   const Topology* const topology_;
   const RollLimits& limits_;
   const int64_t now_ms_;
-  RollPlan plan_;
+  RollPlan& plan_;
 };
 
 }  // namespace
 
 RollPlan PlanRoll(const std::vector<RollNode>& nodes, const Topology* topology, const RollLimits& limits,
                   int64_t now_ms, const std::string& hold, const std::string& pause) {
-  RollPlan plan = RollPlanner(nodes, topology, limits, now_ms).Plan(hold, pause);
+  RollPlan plan;
+  RollPlanner(nodes, topology, limits, now_ms, plan).Plan(hold, pause);
   for (const NodeId id : plan.wave) {
     const auto node = std::ranges::find(nodes, id, &RollNode::id);
     DOHLE_CHECK(node != nodes.end() && node->restart);
@@ -280,13 +276,10 @@ int64_t CountUnderReplicated(const Topology& topology) {
 
 int32_t MaxUnavailable(const std::string& text, int32_t brokers) {
   constexpr int64_t kDefaultPercent = 33;
-  int32_t number = -1;
-  const char* end = text.data() + text.size();
-  const auto [at, error] = std::from_chars(text.data(), end, number);
-  const bool valid = error == std::errc() && number >= 0;
-  int64_t width = (brokers * kDefaultPercent + 99) / 100;
-  if (valid && at == end) width = number;
-  if (valid && at + 1 == end && *at == '%') width = (int64_t{brokers} * number + 99) / 100;
+  const bool percent = text.ends_with('%');
+  const int64_t number = ParseNumber<int32_t>(text.substr(0, text.size() - (percent ? 1 : 0))).value_or(-1);
+  int64_t width = percent ? (brokers * number + 99) / 100 : number;
+  if (number < 0) width = (brokers * kDefaultPercent + 99) / 100;
   return static_cast<int32_t>(std::clamp<int64_t>(width, 1, std::max(1, brokers)));
 }
 

@@ -70,9 +70,8 @@ class Conflicts {
     for (size_t word = 0; word < words_; ++word) {
       if ((rows_[broker * words_ + word] & down_[word]) != 0) return false;
     }
-    for (const uint32_t slot : counters_by_broker_[broker]) {
-      if (spare_replicas_[slot] == 0) return false;
-    }
+    const auto exhausted = [&](uint32_t slot) { return spare_replicas_[slot] == 0; };
+    if (std::ranges::any_of(counters_by_broker_[broker], exhausted)) return false;
     for (const uint32_t slot : counters_by_broker_[broker]) {
       --spare_replicas_[slot];
       touched_.push_back(slot);
@@ -102,10 +101,8 @@ class Conflicts {
     }
     spare_voters_ = caught_up > majority ? caught_up - majority : 0;
     if (spare_voters_ > 0 || quorum.voters.empty()) return;
-    if (!behind.empty()) {
-      voters_refusal_ = behind;
-      return;
-    }
+    voters_refusal_ = behind;
+    if (!behind.empty()) return;
     // A quorum of one or two voters cannot spare any, so the restart has to make it briefly unavailable.
     spare_voters_ = 1;
     for (size_t i = 0; i < voter_.size(); ++i) {
@@ -127,11 +124,10 @@ class Conflicts {
     if (static_cast<int64_t>(members.size()) <= spare) return;
     if (spare <= 0) {
       for (const size_t member : members) {
-        if (alone_[member].empty()) {
-          alone_[member] =
-              fmt::format("partition {} has {} and min.insync.replicas is {}", NameOf(topology, partition),
-                          CountText(partition.in_sync.size(), "in-sync replica"), min_isr);
-        }
+        if (!alone_[member].empty()) continue;
+        alone_[member] =
+            fmt::format("partition {} has {} and min.insync.replicas is {}", NameOf(topology, partition),
+                        CountText(partition.in_sync.size(), "in-sync replica"), min_isr);
       }
     } else if (spare == 1) {
       for (const size_t a : members) {
@@ -193,8 +189,7 @@ Waves Refine(Conflicts& conflicts, Waves waves, size_t width) {
     if (round % 2 == 0) {
       std::reverse(reordered.begin(), reordered.end());
     } else {
-      std::stable_sort(reordered.begin(), reordered.end(),
-                       [](const auto& a, const auto& b) { return a.size() > b.size(); });
+      std::ranges::stable_sort(reordered, std::greater(), std::ranges::size);
     }
     Waves filled = Fill(conflicts, Flatten(reordered), width);
     if (filled.size() <= waves.size()) waves = std::move(filled);
@@ -215,22 +210,10 @@ std::vector<size_t> OrderByRack(const std::vector<std::string>& racks) {
 }
 
 std::vector<size_t> OrderByDegree(const Conflicts& conflicts) {
-  std::vector<size_t> degrees, order(conflicts.size());
-  for (size_t i = 0; i < order.size(); ++i) {
-    order[i] = i;
-    degrees.push_back(conflicts.degree(i));
-  }
-  std::stable_sort(order.begin(), order.end(), [&](size_t a, size_t b) { return degrees[a] > degrees[b]; });
+  std::vector<size_t> order(conflicts.size());
+  for (size_t i = 0; i < order.size(); ++i) order[i] = i;
+  std::ranges::stable_sort(order, std::greater(), [&](size_t broker) { return conflicts.degree(broker); });
   return order;
-}
-
-std::vector<std::string> RacksOf(const Topology& topology, const std::vector<NodeId>& candidates) {
-  std::vector<std::string> racks;
-  for (const NodeId id : candidates) {
-    const BrokerInfo* broker = FindBroker(topology, id);
-    racks.push_back(broker == nullptr ? "" : broker->rack);
-  }
-  return racks;
 }
 
 std::string ReasonOf(const Conflicts& conflicts, const std::vector<size_t>& wave,
@@ -238,8 +221,7 @@ std::string ReasonOf(const Conflicts& conflicts, const std::vector<size_t>& wave
   if (wave.size() == 1 && !conflicts.alone(wave.front()).empty())
     return "the broker restarts alone, because " + conflicts.alone(wave.front());
   const std::string& rack = racks[wave.front()];
-  const bool one_rack =
-      std::all_of(wave.begin(), wave.end(), [&](size_t broker) { return racks[broker] == rack; });
+  const bool one_rack = std::ranges::all_of(wave, [&](size_t broker) { return racks[broker] == rack; });
   const std::string where = one_rack && !rack.empty() ? fmt::format(" in rack {}", rack) : "";
   if (wave.size() == width) return fmt::format("the batch{} is as large as maxUnavailable allows", where);
   return fmt::format("the batch{} is as large as the partitions and the quorum can tolerate", where);
@@ -248,12 +230,9 @@ std::string ReasonOf(const Conflicts& conflicts, const std::vector<size_t>& wave
 // Moves the largest wave to the front and fills it up with brokers from later waves. Places `last` in the
 // final wave.
 Waves OrderWaves(Conflicts& conflicts, Waves waves, size_t width, std::optional<size_t> last) {
-  const auto has_last = [&](const auto& wave) {
-    return last && std::find(wave.begin(), wave.end(), *last) != wave.end();
-  };
+  const auto has_last = [&](const auto& wave) { return last && std::ranges::count(wave, *last) > 0; };
   auto end = waves.end();
-  if (const auto wave_with_last = std::find_if(waves.begin(), waves.end(), has_last);
-      wave_with_last != waves.end()) {
+  if (const auto wave_with_last = std::ranges::find_if(waves, has_last); wave_with_last != waves.end()) {
     std::erase(*wave_with_last, *last);
     std::swap(*wave_with_last, waves.back());
     end = std::prev(end);
@@ -307,7 +286,11 @@ Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, s
   DOHLE_CHECK(width >= 1);
   Wave result;
   Conflicts conflicts(topology, candidates);
-  const std::vector<std::string> racks = RacksOf(topology, candidates);
+  std::vector<std::string> racks;
+  for (const NodeId id : candidates) {
+    const BrokerInfo* broker = FindBroker(topology, id);
+    racks.push_back(broker == nullptr ? "" : broker->rack);
+  }
   std::vector<size_t> by_rack = OrderByRack(racks), by_degree = OrderByDegree(conflicts);
   if (!conflicts.voters_refusal().empty()) {
     result.reason = conflicts.voters_refusal();
@@ -327,8 +310,7 @@ Wave NextWave(const Topology& topology, const std::vector<NodeId>& candidates, s
   best = OrderWaves(conflicts, std::move(best), width, last_index);
   const std::vector<size_t>& wave = best.front();
   for (const size_t broker : wave) result.brokers.push_back(candidates[broker]);
-  std::sort(result.brokers.begin(), result.brokers.end(),
-            [&](NodeId a, NodeId b) { return a == last || b == last ? b == last && a != last : a < b; });
+  std::ranges::sort(result.brokers, {}, [&](NodeId id) { return std::pair(id == last, id); });
   result.reason = ReasonOf(conflicts, wave, racks, width);
   result.waves_after = best.size() - 1;
   DOHLE_CHECK(!result.brokers.empty() && result.brokers.size() <= width);
