@@ -15,11 +15,9 @@ namespace {
 using Action = Election::Action;
 
 Election::ObservedLease ObserveLease(const k8s::Json& lease) {
-  Election::ObservedLease seen;
-  seen.holder = k8s::FindString(lease, "spec.holderIdentity");
-  seen.version = k8s::FindString(lease, "metadata.resourceVersion");
-  seen.lease = absl::Seconds(k8s::FindInt(lease, "spec.leaseDurationSeconds", 0));
-  return seen;
+  return {.holder = k8s::FindString(lease, "spec.holderIdentity"),
+          .version = k8s::FindString(lease, "metadata.resourceVersion"),
+          .lease = absl::Seconds(k8s::FindInt(lease, "spec.leaseDurationSeconds", 0))};
 }
 
 }  // namespace
@@ -77,12 +75,8 @@ env::Task<Status> LeaderElection::Write(Action action, k8s::Json object) {
   const env::MonotonicTime began = clock_.Now();
   const std::string now = k8s::FormatMicroTime(clock_.WallTimeMs());
   k8s::Json& spec = object["spec"];
-  if (action != Action::kRenew) {
-    spec["acquireTime"] = now;
-    if (action == Action::kTake) {
-      spec["leaseTransitions"] = k8s::FindInt(object, "spec.leaseTransitions", 0) + 1;
-    }
-  }
+  if (action != Action::kRenew) spec["acquireTime"] = now;
+  if (action == Action::kTake) spec["leaseTransitions"] = k8s::FindInt(spec, "leaseTransitions", 0) + 1;
   spec["holderIdentity"] = election_.identity();
   spec["leaseDurationSeconds"] = absl::ToInt64Seconds(election_.limits().lease);
   spec["renewTime"] = now;

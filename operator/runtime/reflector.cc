@@ -39,8 +39,7 @@ env::Task<void> Reflector::Run(env::StopSignal& stop) {
     if (stop.stopped()) break;
     if (scope_.may_be_missing && absl::IsNotFound(status)) {
       OnKindMissing();
-      const bool stopped = co_await stop.SleepFor(kMissingKindPoll);
-      if (stopped) break;
+      co_await stop.SleepFor(kMissingKindPoll);
       continue;
     }
     kind_missing_ = false;
@@ -54,8 +53,7 @@ env::Task<void> Reflector::Run(env::StopSignal& stop) {
     if (made_progress && status.ok()) continue;
     absl::Duration delay = kWatchBackoff.JitteredDelay(failures++, random_.Next());
     if (const auto retry_after = k8s::RetryAfter(status)) delay = std::max(delay, *retry_after);
-    const bool stopped = co_await stop.SleepFor(delay);
-    if (stopped) break;
+    co_await stop.SleepFor(delay);
   }
 }
 
@@ -86,20 +84,15 @@ env::Task<Status> Reflector::List() {
 }
 
 env::Task<Status> Reflector::FollowWatch() {
-  k8s::WatchOptions options;
-  options.ns = scope_.ns;
-  options.selector = scope_.selector;
-  options.resource_version = resource_version_;
+  const k8s::WatchOptions options{scope_.ns, scope_.selector, resource_version_};
   DOHLE_CO_ASSIGN_OR_RETURN(watch_, co_await client_.StartWatch(scope_.resource, options));
   // Interrupt() may have been called while the watch was being opened.
   if (interrupted_) watch_->Close();
   Status ended = OkStatus();
   while (ended.ok()) {
     StatusOr<k8s::WatchEvent> event = co_await watch_->Next(kWatchIdleTimeout);
-    if (!event.ok()) {
-      ended = event.status();
-      break;
-    }
+    ended = event.status();
+    if (!ended.ok()) break;
     const k8s::Json& object = *event->object;
     if (std::string version = k8s::FindString(object, "metadata.resourceVersion"); !version.empty()) {
       resource_version_ = std::move(version);

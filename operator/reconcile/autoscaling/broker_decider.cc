@@ -92,15 +92,6 @@ void EvaluateTarget(const Target& kind, double target, const BrokerObservation& 
     requirements.in = Requirement{kind.reason, demand.in, note};
 }
 
-Requirements ComputeRequirements(const BrokerLimits& limits, const BrokerObservation& observed,
-                                 BrokerScalingState& state) {
-  Requirements requirements;
-  EvaluateTarget(kBytes, limits.bytes_per_second, observed, &state.bytes, requirements);
-  EvaluateTarget(kCpu, limits.cpu_share, observed, &state.cpu, requirements);
-  EvaluateTarget(kDisk, limits.disk_share, observed, nullptr, requirements);
-  return requirements;
-}
-
 int32_t Ceiling(double brokers) { return RoundedUp(brokers, static_cast<double>(api::kMaxBrokers)); }
 
 // A load within the tolerance above the target does not require more brokers.
@@ -181,14 +172,6 @@ BrokerDecision ScaleIn(const BrokerLimits& limits, const BrokerObservation& obse
                               CountText(wanted, "broker"), Seconds(limits.scale_in_window_ms)));
 }
 
-void DetectBrokerCountChange(const BrokerObservation& observed, BrokerScalingState& state) {
-  if (state.brokers != 0 && state.brokers != observed.brokers) {
-    state.scaled_ms = observed.time_ms;
-    state.scaled_out = observed.brokers > state.brokers;
-  }
-  state.brokers = observed.brokers;
-}
-
 BrokerDecision DecideSize(const BrokerLimits& limits, const BrokerObservation& observed,
                           BrokerScalingState& state) {
   // The configured bounds apply without stabilization or cooldown. Only safety can delay them.
@@ -206,7 +189,10 @@ BrokerDecision DecideSize(const BrokerLimits& limits, const BrokerObservation& o
     return Decision(false, observed.brokers, reason::kBusy,
                     fmt::format("{} No broker is removed yet, because {}.", note, observed.scale_in_blocker));
   }
-  const Requirements requirements = ComputeRequirements(limits, observed, state);
+  Requirements requirements;
+  EvaluateTarget(kBytes, limits.bytes_per_second, observed, &state.bytes, requirements);
+  EvaluateTarget(kCpu, limits.cpu_share, observed, &state.cpu, requirements);
+  EvaluateTarget(kDisk, limits.disk_share, observed, nullptr, requirements);
   if (!requirements.out)
     return Decision(false, observed.brokers, reason::kNoData, "The load has not been measured yet.");
   const int64_t keep_ms = std::max(limits.scale_out_window_ms, limits.scale_in_window_ms);
@@ -226,25 +212,25 @@ std::optional<double> DiskShare(const BrokerReading& reading) {
 }
 
 BrokerLimits LimitsOf(const api::ClusterAutoscaling& autoscaling) {
-  BrokerLimits limits;
-  limits.min_brokers = autoscaling.min_brokers;
-  limits.max_brokers = autoscaling.max_brokers;
-  if (autoscaling.target_bytes_per_second) {
-    limits.bytes_per_second =
-        static_cast<double>(api::ParseQuantity(*autoscaling.target_bytes_per_second).value_or(0));
-  }
-  limits.cpu_share = autoscaling.target_cpu_percent.value_or(0) / 100.0;
-  limits.disk_share = autoscaling.target_disk_percent.value_or(0) / 100.0;
-  limits.scale_out_window_ms = int64_t{1000} * autoscaling.out_stabilization_seconds;
-  limits.scale_in_window_ms = int64_t{1000} * autoscaling.in_stabilization_seconds;
-  limits.cooldown_ms = int64_t{1000} * autoscaling.cooldown_seconds;
-  limits.dry_run = autoscaling.dry_run;
-  return limits;
+  const int64_t bytes = api::ParseQuantity(autoscaling.target_bytes_per_second.value_or("0")).value_or(0);
+  return {.min_brokers = autoscaling.min_brokers,
+          .max_brokers = autoscaling.max_brokers,
+          .bytes_per_second = static_cast<double>(bytes),
+          .cpu_share = autoscaling.target_cpu_percent.value_or(0) / 100.0,
+          .disk_share = autoscaling.target_disk_percent.value_or(0) / 100.0,
+          .scale_out_window_ms = int64_t{1000} * autoscaling.out_stabilization_seconds,
+          .scale_in_window_ms = int64_t{1000} * autoscaling.in_stabilization_seconds,
+          .cooldown_ms = int64_t{1000} * autoscaling.cooldown_seconds,
+          .dry_run = autoscaling.dry_run};
 }
 
 BrokerDecision DecideBrokers(const BrokerLimits& limits, const BrokerObservation& observed,
                              BrokerScalingState& state) {
-  DetectBrokerCountChange(observed, state);
+  if (state.brokers != 0 && state.brokers != observed.brokers) {
+    state.scaled_ms = observed.time_ms;
+    state.scaled_out = observed.brokers > state.brokers;
+  }
+  state.brokers = observed.brokers;
   BrokerDecision decision = DecideSize(limits, observed, state);
   DOHLE_CHECK(decision.scale == (decision.wanted != observed.brokers));
   if (decision.scale && limits.min_brokers <= limits.max_brokers) {

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cmath>
 #include <utility>
 
 #include "lib/base/byte_size_text.h"
@@ -137,12 +136,6 @@ std::optional<PartitionDecision> DecideForGroup(const PartitionLimits& limits,
                                        produced * 1000 / took_ms)};
 }
 
-double WorstSeconds(const GroupLag& group) {
-  double worst = 0;
-  for (const auto& partition : group.partitions) worst = std::max(worst, partition.seconds);
-  return worst;
-}
-
 PartitionScalingState::Group StartLagWindow(const GroupLag& group, int64_t now_ms) {
   PartitionScalingState::Group window;
   window.since_ms = now_ms;
@@ -161,7 +154,8 @@ void UpdateLagState(const PartitionLimits& limits, const PartitionObservation& o
   bool any_ended = false;
   std::optional<PartitionDecision> found;
   for (const GroupLag& group : *observed.groups) {
-    if (WorstSeconds(group) <= limits.lag_seconds) continue;
+    const auto lags = [&](const GroupLag::Partition& one) { return one.seconds > limits.lag_seconds; };
+    if (std::ranges::none_of(group.partitions, lags)) continue;
     const auto known = state.groups.find(group.group);
     if (known == state.groups.end()) {
       still_behind[group.group] = StartLagWindow(group, observed.time_ms);
@@ -196,50 +190,33 @@ std::optional<PartitionDecision> DecideByLag(const PartitionObservation& observe
 PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObservation& observed,
                               PartitionDecision decision) {
   DOHLE_CHECK(decision.grow);
-  const auto blocked_decision = [&](std::string_view cause, std::string note) {
+  const auto blocked = [&](std::string_view cause, std::string_view obstacle) {
     decision.grow = false;
-    decision.reason = std::string(cause);
-    decision.note += " " + std::move(note);
+    decision.reason = cause;
+    decision.note += fmt::format(" The load needs {} partitions, but {}", decision.wanted, obstacle);
     return decision;
   };
   if (observed.compacted == true) {
-    return blocked_decision(
-        partition_reason::kCompacted,
-        fmt::format(
-            "The load needs {} partitions, but a compacted topic never grows automatically, because the "
-            "old value of a key would stay in its old partition. Raise spec.partitions if the consumers "
-            "tolerate that.",
-            decision.wanted));
+    return blocked(partition_reason::kCompacted,
+                   "a compacted topic never grows automatically, because the old value of a key would stay "
+                   "in its old partition. Raise spec.partitions if the consumers tolerate that.");
   }
   if (!observed.compacted.has_value()) {
-    return blocked_decision(
-        partition_reason::kUnknownPolicy,
-        fmt::format(
-            "The load needs {} partitions, but the topic's cleanup.policy could not be read. Check that "
-            "the operator may describe the topic's configuration.",
-            decision.wanted));
+    return blocked(partition_reason::kUnknownPolicy,
+                   "the topic's cleanup.policy could not be read. Check that the operator may describe the "
+                   "topic's configuration.");
   }
   if (!IsSafeToGrow(limits, observed)) {
-    return blocked_decision(
-        partition_reason::kKeyOrder,
-        fmt::format(
-            "The load needs {} partitions, but keyOrder is Strict, and the topic has records with keys or "
-            "its brokers have not ruled that out. Set keyOrder to Relaxed if no consumer relies on the order "
-            "of keys.",
-            decision.wanted));
+    return blocked(partition_reason::kKeyOrder,
+                   "keyOrder is Strict, and the topic has records with keys or its brokers have not ruled "
+                   "that out. Set keyOrder to Relaxed if no consumer relies on the order of keys.");
   }
-  const bool full = observed.max_partitions_that_fit < limits.max_partitions;
   const int32_t max_partitions = std::min(limits.max_partitions, observed.max_partitions_that_fit);
   if (observed.partitions >= max_partitions) {
-    if (full) {
-      return blocked_decision(
-          partition_reason::kClusterFull,
-          fmt::format("The load needs {} partitions, but a broker may hold at most {} replicas. Add brokers.",
-                      decision.wanted, kMaxReplicasPerBroker));
-    }
-    return blocked_decision(partition_reason::kMaxPartitions,
-                            fmt::format("The load needs {} partitions, but maxPartitions is {}.",
-                                        decision.wanted, limits.max_partitions));
+    if (max_partitions == limits.max_partitions)
+      return blocked(partition_reason::kMaxPartitions, fmt::format("maxPartitions is {}.", max_partitions));
+    return blocked(partition_reason::kClusterFull,
+                   fmt::format("a broker may hold at most {} replicas. Add brokers.", kMaxReplicasPerBroker));
   }
   decision.wanted = std::min(decision.wanted, max_partitions);
   return decision;
@@ -295,15 +272,11 @@ PartitionDecision KeepBlockedDecision(const PartitionObservation& observed, Part
 }  // namespace
 
 PartitionLimits LimitsOf(const api::TopicAutoscaling& autoscaling) {
-  PartitionLimits limits;
-  limits.max_partitions = autoscaling.max_partitions;
-  if (autoscaling.target_bytes_per_second) {
-    limits.bytes_per_second =
-        static_cast<double>(api::ParseQuantity(*autoscaling.target_bytes_per_second).value_or(0));
-  }
-  limits.lag_seconds = autoscaling.target_lag_seconds.value_or(0);
-  limits.key_order = autoscaling.key_order;
-  return limits;
+  const int64_t bytes = api::ParseQuantity(autoscaling.target_bytes_per_second.value_or("0")).value_or(0);
+  return {.max_partitions = autoscaling.max_partitions,
+          .bytes_per_second = static_cast<double>(bytes),
+          .lag_seconds = static_cast<double>(autoscaling.target_lag_seconds.value_or(0)),
+          .key_order = autoscaling.key_order};
 }
 
 bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed) {

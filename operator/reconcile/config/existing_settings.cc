@@ -148,8 +148,7 @@ void UpdateBrokerSettings(const ClusterResource& cluster, const ExistingNodes& n
   if (nodes.brokers.empty()) return;
   (*settings)["brokers"] =
       std::max<int64_t>(k8s::FindInt(*settings, "brokers", 0), std::ssize(nodes.brokers));
-  const Json* volumes = k8s::Find(*settings, "storage.volumes");
-  if (volumes == nullptr || !volumes->is_array()) return;
+  if (k8s::FindList(*settings, "storage.volumes").empty()) return;
   for (Json& volume : (*settings)["storage"]["volumes"]) {
     const auto existing = nodes.broker_volumes.find(k8s::FindString(volume, "name"));
     if (existing != nodes.broker_volumes.end()) UpdateVolumeSettings(cluster, existing->second, &volume);

@@ -32,26 +32,6 @@ bool HasValue(const ConfigValues& values, const std::string& key, const std::str
   return it != values.end() && Canonical(it->second) == Canonical(value);
 }
 
-ConfigValues ReadRemembered(const std::string& text) {
-  ConfigValues values;
-  const Json json = k8s::ReadJson(text);
-  if (!json.is_object()) return values;
-  for (const auto& [key, value] : json.items()) {
-    if (value.is_string()) values[key] = value.get<std::string>();
-  }
-  return values;
-}
-
-std::string Text(const std::vector<AlterConfigs::Change>& changes) {
-  std::string text;
-  for (const AlterConfigs::Change& change : changes) {
-    if (!text.empty()) text += ", ";
-    text += change.value ? fmt::format("{}={}", change.key, *change.value)
-                         : fmt::format("{} back to its default", change.key);
-  }
-  return text;
-}
-
 // Returns the values of log.retention.hours and log.retention.minutes with which `pod` starts its broker.
 Json StaticRetentionOf(const Json& pod) {
   const Json* annotations = k8s::Find(pod, "metadata.annotations");
@@ -74,7 +54,13 @@ bool StaticRetentionIsOutdated(const LiveObjects& live, const std::vector<Desire
 }
 
 PlannedStep Set(const ClusterResource& cluster, std::vector<AlterConfigs::Change> changes) {
-  const std::string reason = fmt::format("the configuration changes without a restart: {}", Text(changes));
+  std::string text;
+  for (const AlterConfigs::Change& change : changes) {
+    if (!text.empty()) text += ", ";
+    text += change.value ? fmt::format("{}={}", change.key, *change.value)
+                         : fmt::format("{} back to its default", change.key);
+  }
+  const std::string reason = fmt::format("the configuration changes without a restart: {}", text);
   return {{"AlterConfig", ObjectText(cluster), reason}, KafkaAction(AlterConfigs{std::move(changes)})};
 }
 
@@ -113,7 +99,13 @@ ObjectKey SettingsRecordOf(const ClusterResource& cluster) {
 ConfigValues RememberedLiveConfig(const ClusterResource& cluster, const LiveObjects& live) {
   const OwnedObject* map = FindLive(live, k8s::kConfigMaps, SettingsRecordOf(cluster).name);
   if (map == nullptr) return {};
-  return ReadRemembered(std::string(map->meta.Annotation(resources::kLiveConfigAnnotation)));
+  ConfigValues values;
+  const Json json = k8s::ReadJson(map->meta.Annotation(resources::kLiveConfigAnnotation));
+  if (!json.is_object()) return values;
+  for (const auto& [key, value] : json.items()) {
+    if (value.is_string()) values[key] = value.get<std::string>();
+  }
+  return values;
 }
 
 std::vector<PlannedStep> ApplyLiveConfig(const ClusterResource& cluster, const LiveObjects& live,

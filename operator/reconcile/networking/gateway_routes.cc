@@ -37,9 +37,8 @@ std::optional<RoutesCondition> RouteProblem(const ObservedRoutes& observed, cons
     return RoutesCondition{false, "RoutePending", fmt::format("TCPRoute {} does not exist yet.", name.name),
                            true};
   const OwnedObject& route = *found->second;
-  const Json* parents = k8s::Find(*route.body, "spec.parentRefs");
-  const Json parent =
-      parents != nullptr && parents->is_array() && !parents->empty() ? parents->front() : Json();
+  const Json& parents = k8s::FindList(*route.body, "spec.parentRefs");
+  const Json parent = parents.empty() ? Json() : parents.front();
   const std::string gateway =
       fmt::format("Gateway {}/{}", k8s::FindString(parent, "namespace"), k8s::FindString(parent, "name"));
   const std::string advice = fmt::format(

@@ -84,8 +84,7 @@ env::Task<void> BrokerScaler::Run(env::StopSignal* stop) {
       }
       if (stop->stopped()) co_return;
     }
-    const bool stopped = co_await stop->SleepFor(kBrokerEvaluationInterval);
-    if (stopped) break;
+    co_await stop->SleepFor(kBrokerEvaluationInterval);
   }
 }
 
@@ -225,12 +224,11 @@ env::Task<void> BrokerScaler::Scale(Ref resource, Cluster* cluster, BrokerDecisi
     dependencies_.events.Warning(k8s::kClusters, resource->meta, "ScalingFailed", "Scale", decision->note);
     co_return;
   }
-  const bool out = decision->wanted > before;
-  dependencies_.events.Normal(
-      k8s::kClusters, resource->meta, out ? "ScaledOut" : "ScaledIn", "Scale",
-      fmt::format("Scaled from {} to {} brokers. {}", before, decision->wanted, decision->note));
-  log::Info("operator", "Cluster {}: Scaled from {} to {} brokers. {}", ToString(name), before,
-            decision->wanted, decision->note);
+  const std::string note =
+      fmt::format("Scaled from {} to {} brokers. {}", before, decision->wanted, decision->note);
+  const char* reason = decision->wanted > before ? "ScaledOut" : "ScaledIn";
+  dependencies_.events.Normal(k8s::kClusters, resource->meta, reason, "Scale", note);
+  log::Info("operator", "Cluster {}: {}", ToString(name), note);
 }
 
 // Writes status.autoscaling, or removes it if `status` is nullopt.

@@ -34,12 +34,6 @@ bool IsBehind(const GroupLag& group, double seconds) {
                      [seconds](const auto& partition) { return partition.seconds > seconds; });
 }
 
-int64_t ReplicasOf(const StringMap<ObservedTopic>& topics) {
-  int64_t replicas = 0;
-  for (const auto& [name, topic] : topics) replicas += int64_t{topic.partitions} * topic.replicas;
-  return replicas;
-}
-
 int32_t MaxPartitionsThatFit(const kafka::client::TopicDescription& topic, int64_t brokers,
                              int64_t replicas) {
   if (brokers == 0 || topic.partitions.empty()) return INT32_MAX;
@@ -84,24 +78,19 @@ env::Task<void> PartitionScaler::Run(TopicController* topics, env::StopSignal* s
       }
       if (group.reconciler->client() == nullptr) continue;
       if (!clusters_[key].window.Advance(sample, dependencies_.executor.clock().Now())) continue;
-      EvaluationInput input{scaled->second, group.reconciler->client(),
-                            ReplicasOf(group.reconciler->topics())};
+      EvaluationInput input{scaled->second, group.reconciler->client()};
+      for (const auto& [name, topic] : group.reconciler->topics())
+        input.replicas += int64_t{topic.partitions} * topic.replicas;
       clusters_[key].busy = true;
       // Each cluster has its own task, so that an unresponsive one does not delay the others.
-      env::Spawn(dependencies_.executor, EvaluateAndNotify(key, std::move(input), topics, stop));
+      env::Spawn(dependencies_.executor, Evaluate(key, std::move(input), topics, stop));
     }
     co_await stop->SleepFor(scaled_.empty() ? kPartitionSampleInterval : kNewSampleCheckInterval);
   }
 }
 
-env::Task<void> PartitionScaler::EvaluateAndNotify(std::string key, EvaluationInput input,
-                                                   TopicController* topics, env::StopSignal* stop) {
-  const bool changed = co_await Evaluate(key, std::move(input));
-  clusters_[key].busy = false;
-  if (changed && !stop->stopped()) topics->ScalingChanged(key);
-}
-
-env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input) {
+env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input, TopicController* topics,
+                                          env::StopSignal* stop) {
   kafka::client::Admin* const admin = &input.client->admin;
   Names names;
   for (const TopicRef& resource : input.resources)
@@ -139,7 +128,8 @@ env::Task<bool> PartitionScaler::Evaluate(std::string key, EvaluationInput input
     known.report = PartitionReport(LimitsOf(*names.at(topic.name)), observed, known.state,
                                    known.scaling.decision, known.report);
   }
-  co_return changed;
+  cluster.busy = false;
+  if (changed && !stop->stopped()) topics->ScalingChanged(key);
 }
 
 absl::Duration PartitionScaler::SampleInterval(const std::string& key) const {

@@ -75,10 +75,9 @@ class PartitionScaler {
     int64_t replicas = 0;  // The number of replicas of all topics.
   };
   void FindAutoscaledTopics(const TopicController& topics);
-  env::Task<void> EvaluateAndNotify(std::string key, EvaluationInput input, TopicController* topics,
-                                    env::StopSignal* stop);
-  // Evaluates the topics of one cluster. Returns true if the reconciler must be notified.
-  env::Task<bool> Evaluate(std::string key, EvaluationInput input);
+  // Evaluates the topics of one cluster, and notifies `topics` of new decisions.
+  env::Task<void> Evaluate(std::string key, EvaluationInput input, TopicController* topics,
+                           env::StopSignal* stop);
   GroupsByTopic NewLag(const std::string& key, Cluster& cluster, const Names& names) const;
   env::Task<void> CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics, const Names* names);
   bool Decide(Topic& topic, const api::TopicAutoscaling& autoscaling, const PartitionObservation& observed);

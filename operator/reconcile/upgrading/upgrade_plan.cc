@@ -53,8 +53,7 @@ std::string VersionName(const api::UpgradeStatus& status) {
 void Record(const Features& features, api::UpgradeStatus* status) {
   api::ImageRecord record{status->image, status->version, {}};
   auto& images = status->images;
-  const auto known = std::find_if(images.begin(), images.end(),
-                                  [&](const auto& image) { return image.image == record.image; });
+  const auto known = std::ranges::find(images, record.image, &api::ImageRecord::image);
   if (known != images.end()) {
     if (features.empty() && known->version == record.version) record.levels = known->levels;
     images.erase(known);
@@ -62,14 +61,6 @@ void Record(const Features& features, api::UpgradeStatus* status) {
   for (const auto& [name, info] : features) record.levels.emplace_back(name, fmt::format("{}", info.max));
   images.push_back(std::move(record));
   if (images.size() > api::kMaxImageRecords) images.erase(images.begin());
-}
-
-FeatureLevels LevelsToRaise(const Features& features) {
-  FeatureLevels levels;
-  for (const auto& [name, level] : LevelsOfNewClusters(features)) {
-    if (features.at(name).level < level) levels[name] = level;
-  }
-  return levels;
 }
 
 std::string PlanId(const api::UpgradeStatus& status, const FeatureLevels& levels) {
@@ -145,7 +136,9 @@ UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& bef
   status.version = common->version;
   Record(input.features, &status);
   if (input.features.empty() || status.finalized_version == VersionName(status)) return plan;
-  plan.raise = LevelsToRaise(input.features);
+  for (const auto& [name, level] : LevelsOfNewClusters(input.features)) {
+    if (input.features.at(name).level < level) plan.raise[name] = level;
+  }
   if (plan.raise.empty()) {
     status.finalized_version = VersionName(status);
     return plan;
@@ -167,8 +160,7 @@ UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& bef
 }
 
 std::string ImageIncompatibility(const std::string& image, const api::UpgradeStatus& status) {
-  const auto known = std::find_if(status.images.begin(), status.images.end(),
-                                  [&](const auto& record) { return record.image == image; });
+  const auto known = std::ranges::find(status.images, image, &api::ImageRecord::image);
   if (known == status.images.end() || known->levels.empty()) return "";
   for (const auto& [feature, text] : status.levels) {
     const int16_t level = LevelIn(status.levels, feature), max_level = LevelIn(known->levels, feature);
