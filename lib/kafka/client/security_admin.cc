@@ -197,8 +197,8 @@ env::Task<std::vector<Status>> SecurityAdmin::AlterUserQuotas(std::vector<UserQu
 }
 
 env::Task<StatusOr<std::map<std::string, ScramIterations>>> SecurityAdmin::DescribeScramUsers() {
+  // An empty list selects all users. So does null, but Apache Kafka then fails to send a refusal.
   DescribeUserScramCredentialsRequest request;
-  request.users.reset();
   auto response =
       co_await client_.Call<DescribeUserScramCredentialsResponse>(Route::Any(), std::move(request));
   if (!response.ok()) co_return response.status();
