@@ -53,7 +53,12 @@ class DumpedDirectory {
       content_ = LogContent::kTopic;
     }
     const std::string checkpoint = env::JoinPath(path, storage::kLeaderEpochFile);
-    const auto epochs = storage::ReadOptionalFile(files, checkpoint, storage::ParseEpochCheckpoint);
+    // Apache Kafka leaves this file empty until a follower receives its first record.
+    const auto parse = [](std::string_view text) -> StatusOr<std::vector<storage::EpochStart>> {
+      if (text.empty()) return std::vector<storage::EpochStart>();
+      return storage::ParseEpochCheckpoint(text);
+    };
+    const auto epochs = storage::ReadOptionalFile(files, checkpoint, +parse);
     if (epochs.ok()) {
       for (const storage::EpochStart& entry : *epochs) epochs_.Assign(entry.epoch, entry.start_offset);
     } else {
