@@ -26,6 +26,12 @@ def pytest_itemcollected(item):
         item.own_markers = [marker for marker in item.own_markers if marker.name != "quick"]
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_collection_modifyitems(items):
+    """Runs the cases with Apache Kafka last, so that a module starts each kind of cluster only once."""
+    items.sort(key=lambda item: item.nodeid.startswith("cli/") and APACHE in item.name)
+
+
 @pytest.fixture(scope="session")
 def shared_cluster(tmp_path_factory):
     """Returns a function that returns the shared cluster of a kind, and starts it if necessary."""

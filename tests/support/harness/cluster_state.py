@@ -1,9 +1,13 @@
 """Queries a cluster through the Kafka protocol for its leaders, in-sync replicas and offsets."""
 
 import collections
+import time
 
 from . import wire
 from .process import PATIENCE, Failure
+
+# Brokers close a connection that has been idle for ten minutes.
+_MAX_IDLE_S = 60
 
 Partition = collections.namedtuple("Partition", "leader epoch replicas isr offline")
 Quorum = collections.namedtuple("Quorum", "leader epoch high_watermark voters observers")
@@ -20,6 +24,7 @@ class ClusterState:
     def __init__(self, cluster):
         self._cluster = cluster
         self._connections = {}
+        self._used_at = {}
 
     def ask(self, node, api, version, body):
         """Sends a request and returns the response.
@@ -29,6 +34,9 @@ class ClusterState:
         if ClusterState._protocol is None:
             ClusterState._protocol = wire.Protocol()
         protocol = ClusterState._protocol
+        if node in self._connections and time.monotonic() - self._used_at[node] > _MAX_IDLE_S:
+            self._drop(node)
+        self._used_at[node] = time.monotonic()
         try:
             connection = self._connections.get(node) or wire.Connection(
                 node.port, timeout_s=10 * PATIENCE, host=node.host, tls=self._tls()
