@@ -35,7 +35,7 @@ struct FakeContainer {
   }
 
   StatusOr<std::vector<env::DirectoryEntry>> List(const std::string& path) const {
-    const std::string prefix = path == "/" ? path : path + "/";
+    const std::string prefix = path.ends_with('/') ? path : path + "/";
     std::vector<env::DirectoryEntry> entries;
     for (const auto& [name, text] : files) {
       if (!name.starts_with(prefix) || name == prefix) continue;
@@ -136,6 +136,14 @@ TEST(ContainerAdapter, NamesWhatItCannotHonour) {
   FakeContainer container{.unreadable = "/mnt/shared/config/server.properties"};
   container.files[container.unreadable] = "";
   EXPECT_THAT(container.Start().errors, HasSubstr(container.unreadable));
+}
+
+TEST(ContainerAdapter, RefusesUnreadBrokerSettingsAmongTheSecrets) {
+  FakeContainer container;
+  container.files["/etc/kafka/secrets/client.properties"] = "security.protocol=SSL";
+  EXPECT_EQ(container.Start().errors, "");
+  container.files["/etc/kafka/secrets/broker.properties"] = "ssl.client.auth=required";
+  EXPECT_THAT(container.Start().errors, HasSubstr("/etc/kafka/secrets/broker.properties"));
 }
 
 TEST(ContainerAdapter, NeverInventsAPassword) {

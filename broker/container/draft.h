@@ -10,6 +10,8 @@
 
 namespace dohle::container {
 
+inline constexpr char kSecretsDirectory[] = "/etc/kafka/secrets/";
+
 // An `origin` is the place that messages name, such as "environment variable KAFKA_NODE_ID".
 struct Draft {
   // Returns the value of a variable or a setting, or an empty string if it is not set.

@@ -69,6 +69,9 @@ std::vector<MountedFile> FindMountedFiles(Draft& draft) {
     add(mount.path, false);
     add(mount.path + "/server.properties", false);
   }
+  if (const auto secrets = draft.given.files.list(kSecretsDirectory); secrets.ok()) {
+    for (const env::DirectoryEntry& entry : *secrets) add(kSecretsDirectory + entry.name, false);
+  }
   return found;
 }
 

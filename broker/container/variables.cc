@@ -32,7 +32,6 @@ struct VariableRule {
   const char* text = "";
 };
 
-constexpr char kSecretsDirectory[] = "/etc/kafka/secrets/";
 constexpr char kNoCommands[] =
     "The broker does not run commands. Set the result in the variable without _COMMAND.";
 
