@@ -42,6 +42,7 @@
 #include "broker/server/node/progress_monitor.h"
 #include "broker/server/node/registration.h"
 #include "broker/server/node/suspected_brokers.h"
+#include "broker/startup/archive_plane.h"
 #include "broker/startup/component_options.h"
 #include "broker/startup/control_plane.h"
 #include "broker/startup/data_plane.h"
@@ -159,6 +160,9 @@ struct Broker::Parts {
   std::unique_ptr<metadata::MetadataLog> metadata_log;
   std::unique_ptr<ControlPlane> control;
   std::unique_ptr<DataPlane> data;
+  object_store::Variables variables;
+  std::shared_ptr<object_store::ObjectStore> store;
+  std::unique_ptr<ArchivePlane> archive_plane;  // It is null without object storage.
   std::unique_ptr<GroupPlane> group_plane;
   std::unique_ptr<TransactionPlane> transactions;
   std::unique_ptr<TransactionParticipant> participant;
@@ -187,6 +191,12 @@ void Broker::SetInitialUsers(std::vector<std::string> scram_users) {
   parts_->initial_users = std::move(scram_users);
 }
 
+void Broker::SetEnvironment(object_store::Variables variables) { parts_->variables = std::move(variables); }
+
+void Broker::SetObjectStore(std::shared_ptr<object_store::ObjectStore> store) {
+  parts_->store = std::move(store);
+}
+
 Status Broker::Parts::ListenForAdmin() {
   if (config().metrics_port < 0) return OkStatus();
   http::HttpLimits limits;
@@ -204,6 +214,9 @@ Status Broker::Parts::ListenForAdmin() {
 }
 
 Status Broker::Parts::OpenStorage() {
+  if (store == nullptr && !config().dohle_object_storage_url.empty()) {
+    DOHLE_ASSIGN_OR_RETURN(store, OpenObjectStore(env, config(), std::move(variables)));
+  }
   DOHLE_RETURN_IF_ERROR(RepairMetaProperties(env, StorageDirectories(config()), config().node_id));
   DOHLE_RETURN_IF_ERROR(FormatNewDirectories(env, live_config.startup_config(), host_name, initial_users));
   // Check the metadata directory first, because opening a log directory removes its clean shutdown marker.
@@ -252,6 +265,13 @@ void Broker::Parts::MakeComponents() {
       DataPlane::Components{live_config, metadata_log->cache(), *logs, control->isr_updates,
                             control->broker_epoch, suspected_brokers, server_metrics, progress},
       incarnation_id, rules.replication);
+  if (store != nullptr) {
+    archive_plane = std::make_unique<ArchivePlane>(
+        security.controller_env(),
+        ArchivePlane::Components{live_config, *metadata_log, data->partitions(),
+                                 data->replicas().directories(), *store, registry},
+        cluster_id, rules.archive);
+  }
 
   const metadata::MetadataCache& cache = metadata_log->cache();
   group_plane = std::make_unique<GroupPlane>(
@@ -283,8 +303,8 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddParticipantApis(table, group_plane->marker_writer, participant->verifier, group_plane->groups,
                              partitions);
   server::AddFetchApi(table, {config(), partitions, cache, *fetch_sessions, data->replicas().leader_quota(),
-                              server_metrics, topic_metrics, waiting, env.clock});
-  server::AddLogOffsetApis(table, partitions, record_workers, env.clock);
+                              server_metrics, topic_metrics, waiting, env.clock, live_config});
+  server::AddLogOffsetApis(table, partitions, record_workers, env.clock, live_config);
   server::AddLogDirApis(table, data->replicas(), live_config, cache);
   server::AddProducerApis(table, control->producer_ids, transactions->coordinator(), partitions);
   server::AddTransactionApis(table, transactions->coordinator(), group_plane->groups, cache);
@@ -303,7 +323,9 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddDelegationTokenApis(
       table, forwarder, {control->controller, cache, record_workers, config().delegation_token_secret_key});
   server::AddAclApis(table, control->controller, record_workers);
-  server::AddControllerApis(table, control->controller, control->failures, cache);
+  server::CatalogService catalog;
+  if (archive_plane != nullptr) catalog = std::bind_front(&ArchivePlane::ServeCatalog, archive_plane.get());
+  server::AddControllerApis(table, control->controller, control->failures, cache, catalog);
   server::AddQuorumApis(table, *metadata_log);
   return table;
 }
@@ -329,6 +351,7 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
     metadata_log->AddQuorumListener(&control->pings);
   }
   metadata_log->AddQuorumListener(&control->channel);
+  if (archive_plane != nullptr) archive_plane->Subscribe();
   // Serve the controller listeners now, because electing a leader requires Vote requests.
   controller_listeners.Serve(apis, request_metrics);
   co_return co_await metadata_log->Start();
@@ -366,6 +389,7 @@ env::Task<Status> Broker::Parts::Register() {
   options.node_id = config().node_id;
   options.cluster_id = cluster_id;
   options.rack = config().rack;
+  options.object_storage = !config().dohle_object_storage_url.empty();
   options.endpoints = broker_listeners.AdvertisedEndpoints();
   options.previous_broker_epoch = logs->previous_broker_epoch();
   options.incarnation_id = incarnation_id;
@@ -402,11 +426,22 @@ std::vector<const server::KafkaServer*> Broker::Parts::Servers() const {
 
 void Broker::Parts::ServeMetrics() {
   if (admin == nullptr) return;
-  metrics_source = std::make_unique<server::BrokerMetricsSource>(
-      security.inter_broker_env(), server::BrokerMetricsSource::Components{
-                                       live_config, *metadata_log, control->controller, data->partitions(),
-                                       group_plane->groups, *fetch_sessions, waiting, Servers(),
-                                       [this] { return data->CheckLogs(); }, &transactions->coordinator()});
+  server::BrokerMetricsSource::Components components{live_config,
+                                                     *metadata_log,
+                                                     control->controller,
+                                                     data->partitions(),
+                                                     group_plane->groups,
+                                                     *fetch_sessions,
+                                                     waiting,
+                                                     Servers(),
+                                                     [this] { return data->CheckLogs(); },
+                                                     &transactions->coordinator()};
+  if (const archive::Tiering* tiering = archive_plane == nullptr ? nullptr : archive_plane->tiering()) {
+    components.write_archive = std::bind_front(&archive::Tiering::WriteMetrics, tiering);
+    components.include_archive = std::bind_front(&archive::Tiering::IncludeArchive, tiering);
+  }
+  metrics_source =
+      std::make_unique<server::BrokerMetricsSource>(security.inter_broker_env(), std::move(components));
   admin->Ready([this] { return metrics_source->Scrape(registry); }, [this] { return progress.Check(); });
 }
 
@@ -435,6 +470,7 @@ env::Task<Status> Broker::Parts::Start() {
     co_await security.tls().ApplyStoredSettings();
     if (stopping) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas, &metadata_log->cache()));
+    if (archive_plane != nullptr) archive_plane->Start();
     status = co_await Register();
     if (!status.ok()) co_return status;
     data->maintenance().Start(*env.executors.front());
@@ -512,6 +548,7 @@ env::Task<void> Broker::Parts::Stop() {
   const bool keeps_serving = registration != nullptr && HasOtherBrokers() && !metadata_log->Describe().failed;
   if (keeps_serving) co_await registration->Stop();
   if (participant != nullptr) co_await participant->coordinators.Stop();
+  if (archive_plane != nullptr) co_await archive_plane->Stop();
   co_await broker_listeners.Stop();
   if (registration != nullptr) co_await registration->Stop();
   if (data != nullptr) co_await data->maintenance().Stop();
@@ -526,6 +563,7 @@ env::Task<void> Broker::Parts::Stop() {
     if (!closed.ok()) log::Error("broker", "Failed to close the metadata log: {}", Message(closed));
   }
   co_await controller_listeners.Stop();
+  if (archive_plane != nullptr) co_await archive_plane->Join();
   if (control != nullptr) co_await control->pings.Stop();
   if (data != nullptr) co_await data->fetchers().Stop();
   Status closed = co_await CloseLogs();

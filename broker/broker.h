@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -15,6 +16,10 @@
 #include "lib/base/status.h"
 #include "lib/env/env.h"
 #include "lib/env/task.h"
+
+namespace dohle::object_store {
+class ObjectStore;
+}
 
 namespace dohle {
 
@@ -38,6 +43,13 @@ class Broker {
 
   // Sets the SCRAM users with which Start() formats new storage (format/scram_users.h). Call it before Start().
   void SetInitialUsers(std::vector<std::string> scram_users);
+
+  // Sets the environment variables in which the object store looks for credentials. Call it before Start().
+  void SetEnvironment(std::map<std::string, std::string, std::less<>> variables);
+
+  // Makes the node use `store` instead of opening dohle.object.storage.url, which must nevertheless be set. The
+  // node stops the store when it stops itself. Simulations call it before Start().
+  void SetObjectStore(std::shared_ptr<object_store::ObjectStore> store);
 
   // Starts the node, and returns once it serves requests. If it returns an error, the caller must still call
   // Stop(). Unless the node is only a controller, it waits for the metadata quorum without a time limit. Must

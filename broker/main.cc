@@ -22,6 +22,7 @@
 #include "broker/storage_command.h"
 #include "broker/version.h"
 #include "lib/base/log.h"
+#include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
 #include "lib/env/posix/standard_streams.h"
@@ -157,6 +158,7 @@ int Serve(env::PosixEnv& posix, server::LoadedConfig config, const container::Ad
     terminate();
   });
   broker.SetInitialUsers(adapted.scram_users);
+  broker.SetEnvironment(env::EnvironmentVariables());
   broker.SetPingExecutor(*for_pings.env().executors.front());
   Status started;
   env::Spawn(*posix.env().executors.front(),

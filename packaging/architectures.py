@@ -10,6 +10,9 @@ import tempfile
 
 import sysroot
 
+# The broker loads this library on demand, so its ELF header does not list it.
+LIBCURL = "libcurl.so.4"
+
 
 @dataclasses.dataclass(frozen=True)
 class Architecture:
@@ -44,13 +47,17 @@ class Architecture:
         """Maps the paths from which `binary` loads its libraries and its loader to files on this machine."""
         if "INTERP" not in sysroot.output("readelf", "--program-headers", binary):
             return {}  # The program is linked statically.
-        ldd = [*self.emulator, "-E", "LD_TRACE_LOADED_OBJECTS=1"] if self.foreign else ["ldd"]
+        preload = LIBCURL if LIBCURL.encode() in pathlib.Path(binary).read_bytes() else ""
+        variables = ["LD_TRACE_LOADED_OBJECTS=1", f"LD_PRELOAD={preload}"]
+        ldd = [*self.emulator, "-E", ",".join(variables)] if self.foreign else ["env", variables[1], "ldd"]
         found = {}
         for line in sysroot.output(*ldd, binary).splitlines():
             if "not found" in line:
                 raise SystemExit(f"Cannot package {binary}, because a library is missing: {line.strip()}")
             if match := re.search(r"(?:=> )?(/\S+) \(0x", line):
                 found[match[1]] = (self.root / match[1].lstrip("/")).resolve()
+        if preload and not any(path.endswith(preload) for path in found):
+            raise SystemExit(f"Cannot package {binary}, because a library is missing: {preload}")
         return found
 
     def packages(self, libraries):

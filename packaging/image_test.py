@@ -96,6 +96,13 @@ class Image(unittest.TestCase):
                 "usr/share/doc/dohle/licenses/libssl3", {name.removesuffix("t64") for name in tar.getnames()}
             )
 
+    def test_only_the_broker_has_libcurl_and_loads_it_on_demand(self):
+        with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
+            names = {os.path.basename(name) for name in tar.getnames()}
+        self.assertEqual({"libcurl.so.4", "libnghttp2.so.14"} <= names, program.name == "dohle-broker")
+        self.assertIn("ca-certificates.crt", names)
+        self.assertNotIn(b"libcurl", subprocess.check_output(["ldd", binary]))
+
     def test_lists_openssl_and_the_distribution_for_scanners(self):
         with tarfile.open(fileobj=io.BytesIO(self.layer)) as tar:
             (name,) = (name for name in tar.getnames() if name.startswith("var/lib/dpkg/status.d/libssl3"))

@@ -199,6 +199,18 @@ TEST(ContainerAdapter, FindsRecordsInASubdirectoryOfADataVolumeOnly) {
   EXPECT_EQ(container.Start().values["log.dirs"], "/kafka/logs");
 }
 
+TEST(ContainerAdapter, TieredRecordsStayOnAVolume) {
+  FakeContainer container;
+  container.variables["KAFKA_DOHLE_OBJECT_STORAGE_URL"] = "file:///archive/shop";
+  container.variables["KAFKA_DOHLE_OBJECT_STORAGE_CA_FILE"] = "/ca.pem";
+  EXPECT_EQ(container.Start().errors, "");
+  container.Mount("/var/lib/kafka/data");
+  EXPECT_THAT(container.Start().errors, HasSubstr("tiered records"));
+  container.Mount("/archive");
+  EXPECT_EQ(container.Start().errors, "");
+  EXPECT_EQ(container.Start().values["dohle.object.storage.ca.file"], "/ca.pem");
+}
+
 // The prefixes of variables, and the files, through which users configure Kafka's images.
 constexpr const char* kChannels[] = {"KAFKA_",
                                      "KAFKA_CFG_",

@@ -7,6 +7,7 @@
 #include "absl/strings/str_replace.h"
 #include "broker/container/draft.h"
 #include "broker/server/config/properties.h"
+#include "lib/object_store/url.h"
 
 namespace dohle::container {
 namespace {
@@ -126,6 +127,20 @@ void ChooseLogDirectory(Draft& draft, const std::vector<std::string>& candidates
   draft.SetDefault("log.dirs", formatted.empty() ? candidates.front() : formatted.front());
 }
 
+// Tiering must not move records from a volume into the container's own file system.
+void CheckStoreVolume(Draft& draft, const std::vector<std::string>& volumes) {
+  const auto url = object_store::ParseUrl(draft.Value("dohle.object.storage.url"));
+  if (!url.ok() || url->scheme != object_store::Scheme::kFile || !VolumeOf(volumes, url->bucket).empty())
+    return;
+  const auto is_on_volume = [&](const std::string& path) { return !VolumeOf(volumes, path).empty(); };
+  const char* key = draft.values.contains("log.dirs") ? "log.dirs" : "log.dir";
+  if (std::ranges::none_of(kafka::SplitList(draft.Value(key)), is_on_volume)) return;
+  draft.Refuse(
+      url->bucket,
+      "dohle.object.storage.url names this directory, which is not on a volume, so the tiered records "
+      "would be lost with the container. Mount a volume here that all nodes share.");
+}
+
 }  // namespace
 
 std::vector<Mount> ParseMounts(std::string_view mount_info) {
@@ -169,6 +184,7 @@ void PlaceData(Draft& draft) {
                  "them, mount a volume here, or set KAFKA_LOG_DIRS to a directory on one.");
     }
   }
+  CheckStoreVolume(draft, volumes);
   if (intended.empty()) return;
   for (const char* key : {draft.values.contains("log.dirs") ? "log.dirs" : "log.dir", "metadata.log.dir"}) {
     for (const std::string& path : kafka::SplitList(draft.Value(key))) {

@@ -7,6 +7,7 @@
 
 #include "broker/controller/request_limits.h"
 #include "broker/controller/restart_permits.h"
+#include "broker/controller/tiered_topics.h"
 #include "broker/controller/user_registry_rules.h"
 #include "broker/metadata/user_registry_record.h"
 #include "lib/base/parse_number.h"
@@ -94,6 +95,7 @@ ApiError Validate(const DecisionContext& context, const ConfigResource& resource
     all[std::string(record.name.view())] = std::string(record.value->view());
   }
   DOHLE_RETURN_IF_API_ERROR(context.validator.Validate(resource, all, existing));
+  DOHLE_RETURN_IF_API_ERROR(CheckTiering(context, resource, all));
   return newly_created ? ApiError() : CheckExists(context.image, resource);
 }
 
@@ -166,6 +168,13 @@ void Respond(const Resource& resource, const ApiError& error, Response* response
   result.resource_type = resource.resource_type;
   result.resource_name = resource.resource_name;
   SetError(error, &result);
+}
+
+// Returns whether the cluster itself stores the setting, so that a client which replaces all settings of a
+// resource cannot be expected to repeat it.
+bool SurvivesReplacement(const DecisionContext& context, std::string_view name) {
+  if (name == kRemoteStorageProperty) return context.config.dohle_object_storage_tier_by_default;
+  return name == kRestartPermit || name == "dohle.object.storage.archive.id";
 }
 
 // Bounds the work that one request causes. It also charges resources that turn out to be invalid or
@@ -257,6 +266,7 @@ ApiError AlterResource(const DecisionContext& context, const ConfigResource& res
     if (const auto found = existing.find(operation.name); found != existing.end()) current = found->second;
     std::optional<std::string> value = current;
     DOHLE_RETURN_IF_API_ERROR(NewValue(resource, operation, &value));
+    if (!value && StaysTiered(context, resource, operation.name)) continue;
     // A broker's setting is written even if it is unchanged, so that the broker reloads files such as key
     // stores (KAFKA-14136).
     if (value != current || resource.type == ConfigResourceType::kBroker) {
@@ -309,8 +319,7 @@ Decision<kafka::AlterConfigsResponse> AlterConfigs(const DecisionContext& contex
             changes.push_back(ConfigChange(named, name, value));
         }
         for (const auto& [name, value] : existing) {
-          // A restart permit is not a user's setting, so replacing all settings does not delete it.
-          if (!wanted.contains(name) && name != kRestartPermit)
+          if (!wanted.contains(name) && !SurvivesReplacement(context, name))
             changes.push_back(ConfigChange(named, name, std::nullopt));
         }
         DOHLE_RETURN_IF_API_ERROR(Validate(context, named, changes, /*newly_created=*/false));

@@ -8,6 +8,7 @@
 #include "broker/controller/placement.h"
 #include "broker/controller/replica_lists.h"
 #include "broker/controller/request_limits.h"
+#include "broker/controller/tiered_topics.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/topic_name.h"
 
@@ -123,6 +124,9 @@ class TopicCreation {
       AddResult(kClusterMetadataTopic, error, &results);
     }
     DOHLE_CHECK(results.size() == request_.topics.size() || !duplicates.empty());
+    // The default must not make a request too large. TierExistingTopics() covers the topics of such a request.
+    if (decision.records.size() + default_tiering_.size() <= kMaxRecordsPerRequest)
+      AppendAll(std::move(default_tiering_), &decision.records);
     if (request_.validate_only) decision.records.clear();
     return decision;
   }
@@ -184,6 +188,9 @@ class TopicCreation {
     records->push_back({std::move(record), 0});
     AppendAll(std::move(config_records), records);
     AppendPartitions(context_, result->topic_id, PartitionIndex(0), partitions, records);
+    metadata::ConfigMap configs;
+    for (const auto& config : topic.configs) configs[std::string(config.name.view())] = config.value->view();
+    AppendDefaultTiering(context_, topic.name.view(), configs, &default_tiering_);
     return ApiError();
   }
 
@@ -278,6 +285,7 @@ class TopicCreation {
 
   const DecisionContext& context_;
   const kafka::CreateTopicsRequest& request_;
+  RecordList default_tiering_;
 };
 
 // ---- CreatePartitions

@@ -7,6 +7,7 @@
 #include "broker/controller/heartbeats.h"
 #include "broker/controller/registrations.h"
 #include "broker/controller/replica_lists.h"
+#include "broker/controller/tiered_topics.h"
 #include "broker/controller/unclean_recovery.h"
 #include "lib/env/limited_log.h"
 
@@ -66,6 +67,12 @@ Decision<PeriodicResult> PeriodicTasks::DecideNext(const DecisionContext& contex
     if (!removals.more) last_token_sweep_ms_ = now_ms;
     decision.records = std::move(removals.records);
     if (!decision.records.empty()) return decision;
+  }
+  decision.records = TierExistingTopics(context);
+  if (!decision.records.empty()) {
+    log::Info("controller", "Tiering {} topic(s), because dohle.object.storage.tier.by.default is true.",
+              decision.records.size());
+    return decision;
   }
   LogWaitingPartitions(context);
   // A session that begins during the wait cannot expire before a full session timeout has passed.

@@ -1,6 +1,7 @@
 // PeriodicTasks decides what the active controller does on a timer. It fences brokers whose sessions have
 // expired, keeps this controller's registration up to date, and elects preferred leaders and leaders for
-// leaderless partitions. It also removes expired delegation tokens. This class is not thread-safe.
+// leaderless partitions. It also removes expired delegation tokens, and tiers topics by default.
+// This class is not thread-safe.
 #pragma once
 
 #include "broker/controller/broker_sessions.h"

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "broker/metadata/format.h"
 #include "broker/migrate/setting_checks.h"
 #include "broker/server/config/internal_topics.h"
@@ -66,29 +68,41 @@ void CheckGroups(const Inventory& inventory, const Commands& commands, Findings&
   }
 }
 
+Finding TieredTopicFinding(const Inventory& inventory, const Commands& commands, const std::string& topic) {
+  const auto has_store = [](const auto& broker) { return HasObjectStorage(broker.second.file); };
+  if (!inventory.brokers.empty() && std::ranges::all_of(inventory.brokers, has_store)) {
+    return {Severity::kNote,
+            fmt::format(
+                "The topic {} uses Dohle's tiered storage, which Apache Kafka cannot read. Run the "
+                "command only before a return to Apache Kafka. It copies all records to the brokers' disks.",
+                topic),
+            {commands.Tool("dohle topic recall", {}, topic)}};
+  }
+  return {
+      Severity::kProblem,
+      fmt::format("The topic {} uses tiered storage, and Dohle cannot read what Apache Kafka has tiered. The "
+                  "command turns it off, and DELETES the records that are only in the remote storage. Copy "
+                  "those records first if you need them.",
+                  topic),
+      {commands.Tool(
+          "dohle topic alter",
+          {"--config", "remote.storage.enable=false", "--config", "remote.log.delete.on.disable=true"},
+          topic)}};
+}
+
 void CheckTopics(const Inventory& inventory, const Commands& commands, Findings& findings) {
   constexpr auto kTopic = server::ConfigResource::kTopic;
   for (const auto& [topic, settings] : inventory.topics) {
     for (const auto& [key, value] : settings) {
       if (key == "remote.storage.enable" && server::UsesRemoteStorage({{key, value}})) {
-        findings.push_back(
-            {Severity::kProblem,
-             fmt::format("The topic {} uses tiered storage, which Dohle does not support. The command turns "
-                         "it off, and DELETES the records that are only in the remote storage. Copy those "
-                         "records first if you need them.",
-                         topic),
-             {commands.Tool(
-                 "dohle topic alter",
-                 {"--config", "remote.storage.enable=false", "--config", "remote.log.delete.on.disable=true"},
-                 topic)}});
+        findings.push_back(TieredTopicFinding(inventory, commands, topic));
       } else if (const auto error = server::StoredSettingError(kTopic, key, value)) {
         findings.push_back({Severity::kProblem,
                             fmt::format("Dohle cannot use a setting of the topic {}: {}. The command resets "
                                         "the setting to the brokers' default.",
                                         topic, *error),
                             {commands.Tool("dohle topic alter", {"--delete-config", key}, topic)}});
-      } else if (const auto reason = server::IgnoredStoredSettingReason(kTopic, key);
-                 reason && !key.starts_with("remote.")) {
+      } else if (const auto reason = server::IgnoredStoredSettingReason(kTopic, key)) {
         findings.push_back({Severity::kNote, fmt::format("In the topic {}, {}", topic, *reason)});
       }
     }

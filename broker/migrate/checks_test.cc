@@ -133,6 +133,14 @@ TEST_F(ChecksTest, ADynamicListenerMustAlsoBeInTheFile) {
   EXPECT_THAT(Remedies(), IsEmpty());
 }
 
+TEST_F(ChecksTest, TopicThatDohleHasTieredIsNoProblem) {
+  Node(1).file["remote.log.storage.system.enable"] = "true";
+  for (auto& [id, node] : inventory_.brokers) node.file["dohle.object.storage.url"] = "s3://acme";
+  inventory_.topics = {{"cold", {{"remote.storage.enable", "true"}}}};
+  for (const Finding& finding : CheckInventory(inventory_, {}))
+    EXPECT_EQ(finding.severity, Finding::Severity::kNote) << finding.text;
+}
+
 TEST_F(ChecksTest, TopicsLeaveTieredStorageBeforeTheBrokers) {
   Node(1).file["remote.log.storage.system.enable"] = "true";
   inventory_.topics = {{"cold", {{"remote.storage.enable", "TRUE"}}},

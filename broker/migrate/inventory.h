@@ -16,6 +16,12 @@ namespace dohle::migrate {
 // Maps keys to values. A value is nullopt if the broker hides it, as it does for passwords and unknown keys.
 using Settings = std::map<std::string, std::optional<std::string>, std::less<>>;
 
+// Returns whether the static settings of a node name Dohle's object store. Apache Kafka never reveals that value.
+inline bool HasObjectStorage(const Settings& file) {
+  const auto url = file.find("dohle.object.storage.url");
+  return url != file.end() && !url->second.value_or("").empty();
+}
+
 struct NodeSettings {
   Settings file;     // The static settings.
   Settings dynamic;  // The settings that are stored in the metadata for this node alone.

@@ -20,6 +20,7 @@ namespace {
 
 constexpr std::string_view kAuthorizerKey = "authorizer.class.name";
 constexpr std::string_view kEngineKey = "ssl.engine.factory.class";
+constexpr std::string_view kTieringKey = "remote.log.storage.system.enable";
 
 // Returns whether Dohle refuses this setting because it enables a plugin or a missing feature.
 bool IsUnsupported(const std::string& name, const std::string& value) {
@@ -35,7 +36,7 @@ bool IsUnsupported(const std::string& name, const std::string& value) {
   if (key == nullptr) return false;
   const bool names_class =
       name == kAuthorizerKey || name == "replica.selector.class" || name == "group.consumer.assignors";
-  return (key->treatment == server::Treatment::kRefused || names_class) &&
+  return (key->treatment == server::Treatment::kRefused || names_class || name == kTieringKey) &&
          !server::CheckBrokerConfig({{name, value}}).errors.empty();
 }
 
@@ -50,7 +51,9 @@ std::string_view ConsequenceOf(std::string_view name) {
       {"client.quota.callback.class", "Only the standard quotas will be enforced."},
       {"replica.selector.class", "Consumers will read from the leaders."},
       {"group.consumer.assignors", "Consumers will only be able to choose uniform or range."},
-      {"remote.log.storage.system.enable", "Turn off tiered storage for all topics first."},
+      {kTieringKey,
+       "Its own tiered storage uses no plugins and another format. Turn off tiered storage for all topics "
+       "first."},
       {"transaction.two.phase.commit.enable", "Complete all prepared transactions first."}};
   for (const auto& [part, consequence] : kConsequences) {
     if (name.find(part) != std::string_view::npos) return consequence;
@@ -146,7 +149,7 @@ class SettingChecker {
     server::ConfigMap others;
     bool has_unsupported = false;
     for (const auto& [name, value] : file) {
-      if (value && IsUnsupported(name, *value)) {
+      if (value && IsUnsupported(name, *value) && !(name == kTieringKey && HasObjectStorage(file))) {
         unsupported_[{name, *value}].push_back(id);
         has_unsupported = true;
         continue;

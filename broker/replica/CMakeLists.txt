@@ -10,6 +10,7 @@ dohle_library(broker_replica
        partition/partition.cc partition/partition_registry.cc partition/rejected_producers.cc
        partition/replica_follower.cc partition/replica_role.cc partition/verification_guards.cc
        repair/log_scrubber.cc repair/log_verification.cc repair/peer_reader.cc repair/replica_repairer.cc
+       tiered/local_copies.cc tiered/starting_state.cc tiered/tiered_log.cc
   DEPS broker_metadata broker_storage kafka_client env)
 
 dohle_test(broker_replica_test
@@ -27,4 +28,5 @@ dohle_test(broker_replica_test
        partition/replica_role_test.cc partition/uncommitted_appends_test.cc
        partition/verification_guards_test.cc
        repair/replica_repairer_test.cc
+       tiered/starting_state_test.cc tiered/tiered_log_test.cc
   DEPS broker_replica env_posix env_sim)

@@ -60,6 +60,11 @@ bool LogDirectories::IsSpaceLow() const {
       reserves_, [this](const auto& entry) { return entry.second.low() && !IsOffline(entry.first); });
 }
 
+bool LogDirectories::IsFilling() const {
+  return std::ranges::any_of(
+      reserves_, [this](const auto& entry) { return entry.second.filling() && !IsOffline(entry.first); });
+}
+
 env::Task<StatusOr<DirectoryId>> LogDirectories::Find(std::string path) {
   env::LaneGuard in_lane = co_await lane_.Enter();
   co_return logs_.FindOnline(path);

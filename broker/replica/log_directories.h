@@ -74,6 +74,10 @@ class LogDirectories : public StorageListener {
   // Returns true if an online directory refuses new records for lack of space, or will do so soon. It is
   // thread-safe.
   bool IsSpaceLow() const;
+  // Returns true if an online directory is so full that tiered logs should drop segments. It is thread-safe.
+  bool IsFilling() const;
+  // Returns the estimate of the free space in the directory of a partition. It is thread-safe.
+  const storage::DiskReserve& reserve(const DirectoryId& directory) const { return reserves_.at(directory); }
   // Implements StorageListener.
   Status ClaimSpace(const DirectoryId& directory, storage::SpaceUse use, uint64_t bytes) override;
 

@@ -1,8 +1,11 @@
 #include "broker/replica/log_maintenance.h"
 
+#include "broker/replica/tiered/local_copies.h"
 #include "broker/storage/flush_schedule.h"
+#include "broker/storage/local_retention.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"
+#include "lib/env/time_slice.h"
 
 namespace dohle::replica {
 namespace {
@@ -10,6 +13,64 @@ namespace {
 constexpr int64_t kCheckpointWhileFlushingMs = 5000;
 constexpr size_t kFewFlushes = 16;
 constexpr int kMaxFlushChecks = 10;
+
+struct UploadedSegment {
+  Partition* partition;
+  Offset end_offset;
+  uint64_t bytes;
+  int64_t arrival_ms;  // The time at which the last record arrived.
+};
+
+env::Task<void> ListUploadedSegments(Partition& partition, std::vector<UploadedSegment>& uploaded) {
+  LocalLog& local = partition.local_log();
+  env::LaneGuard in_lane = co_await local.EnterLane();
+  if (!local.usable()) co_return;
+  storage::Log& log = local.log();
+  const storage::SegmentList& segments = log.segments();
+  const size_t kept = segments.IndexOf(storage::DroppableEnd(log, local.LastStableOffset()));
+  int64_t arrival_ms = 0;
+  for (size_t i = segments.IndexOf(log.local_start_offset()); i < kept; ++i) {
+    const Offset end = segments.at(i + 1).base_offset();
+    if (const auto arrival = log.history().arrivals.Of(end.value() - 1))
+      arrival_ms = std::max(arrival_ms, arrival->time_ms);
+    uploaded.push_back({&partition, end, segments.at(i).size(), arrival_ms});
+  }
+}
+
+// Drops the oldest uploaded segments of each filling volume, and uploaded segments that are damaged.
+env::Task<void> DropUrgentCopies(const LogDirectories& directories, const PartitionRegistry& partitions,
+                                 int64_t now_ms) {
+  const bool filling = directories.IsFilling();
+  const auto tiered = partitions.Filter([filling](const Partition& partition) {
+    return (filling || partition.local_log().damaged()) && partition.config()->remote_storage_enable;
+  });
+  std::map<DirectoryId, std::vector<UploadedSegment>> by_directory;
+  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
+  for (const auto& partition : tiered) {
+    if (slice.IsOver()) co_await slice.Pause();
+    std::vector<UploadedSegment>& uploaded = by_directory[partition->directory_id()];
+    co_await ListUploadedSegments(*partition, uploaded);
+  }
+  std::map<TopicPartition, Offset> ends;
+  for (auto& [directory, uploaded] : by_directory) {
+    int64_t droppable = 0;
+    for (const UploadedSegment& segment : uploaded) droppable += static_cast<int64_t>(segment.bytes);
+    int64_t wanted = directories.reserve(directory).BytesToDrop(droppable);
+    std::ranges::stable_sort(uploaded, {}, &UploadedSegment::arrival_ms);
+    for (auto segment = uploaded.begin(); wanted > 0; ++segment) {
+      ends[segment->partition->name()] = segment->end_offset;
+      wanted -= static_cast<int64_t>(segment->bytes);
+    }
+  }
+  for (const auto& partition : tiered) {
+    const std::optional<Offset> end = storage::OffsetOf(ends, partition->name());
+    if (!end && !partition->local_log().damaged()) continue;
+    const Status dropped = co_await DropLocalCopies(*partition, end.value_or(Offset(0)), now_ms);
+    if (!dropped.ok() && !absl::IsFailedPrecondition(dropped))
+      log::LimitedError("replica", "Cannot drop the uploaded segments of {}: {}", ToString(partition->name()),
+                        Message(dropped));
+  }
+}
 
 }  // namespace
 
@@ -22,12 +83,18 @@ env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& p
   // This runs on an I/O thread, because it reads timestamps from files that may not be cached.
   auto maintain = [&]() -> Status {
     const bool all_deleted = log.local_start_offset() == log.log_end_offset();
-    Status rolled = log.MaybeRoll(now_ms, /*force=*/space_is_low && all_deleted);
+    // The follower of a tiered topic deletes only by its log start offset, which never affects an active
+    // segment.
+    Status rolled = log.MaybeRoll(now_ms, /*force=*/(space_is_low || log.tiered()) && all_deleted);
     if (env::IsDeviceFailure(rolled)) return rolled;
     // The timestamps of damaged records are unknown, and the followers would adopt the new log start offset.
     const Offset limit = std::min(local.high_watermark(), local.damage().FirstRepairableOffset());
     // On a full disk, a roll fails until retention has deleted old segments.
-    Status retained = log.ApplyRetention(now_ms, limit).status();
+    Status retained = log.ApplyRetention(now_ms, limit, partition.role().leads()).status();
+    if (retained.ok() && log.tiered()) {
+      DOHLE_ASSIGN_OR_RETURN(const bool active_expired, DropLocalCopiesInLane(local, Offset(0), now_ms));
+      if (active_expired) rolled = log.Roll(now_ms);
+    }
     return retained.ok() ? rolled : retained;
   };
   const Offset old_start = log.local_start_offset();
@@ -69,6 +136,11 @@ env::Task<void> LogMaintenance::ApplyRetention() {
     env::LaneGuard in_lane = co_await directories_.EnterLane();
     for (std::string& path : *deleted) directories_.RemoveLater(std::move(path), due_ms);
   }
+}
+
+env::Task<void> LogMaintenance::ManageSpace() {
+  co_await directories_.MeasureSpace();
+  co_await DropUrgentCopies(directories_, partitions_, env_.clock.WallTimeMs());
 }
 
 env::Task<void> LogMaintenance::ExpireProducers() {

@@ -32,6 +32,8 @@ class LogMaintenance {
   // Rolls old segments, applies retention and expires producers, for one partition after the other. The
   // deleted files are scheduled for removal after file.delete.delay.ms.
   env::Task<void> ApplyRetention();
+  // Measures the free space, and drops the uploaded segments that cannot wait for ApplyRetention().
+  env::Task<void> ManageSpace();
   // Forgets the producers that have been idle for producer.id.expiration.ms.
   env::Task<void> ExpireProducers();
   // If the logs remember more than `limit` producers together, reduces them to four fifths of it. The logs with

@@ -38,7 +38,7 @@ void MaintenanceScheduler::Start(env::Executor& executor) {
   };
   start([&logs] { return logs.ApplyRetention(); }, unless_urgent(initial_delay),
         unless_urgent(absl::Milliseconds(settings_.log_retention_check_interval_ms)));
-  every(absl::Seconds(1), [this] { return replicas_.directories().MeasureSpace(); });
+  every(absl::Seconds(1), [&logs] { return logs.ManageSpace(); });
   every(absl::Seconds(1), [&logs] { return logs.LimitProducers(kMaxProducersPerBroker); });
   after(initial_delay, absl::Milliseconds(settings_.log_flush_offset_checkpoint_interval_ms),
         [this] { return WriteAllCheckpoints(replicas_.directories()); });

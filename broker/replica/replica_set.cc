@@ -89,6 +89,13 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   co_await leaderless_.Update(*update.after, changed);
   co_await ApplyBrokerChanges(update);
   if (!first) co_await ApplyConfigChanges(update);
+  if (all && own_registration_.begun()) {
+    // The settings are now known to be current, and tiering may have ended while this broker was down.
+    for (const auto& partition : partitions_.All()) {
+      const std::shared_ptr<const storage::LogConfig> config = partition->config();
+      co_await partition->SetConfig(config);
+    }
+  }
   mover_.set_image(update.after);
 }
 
@@ -314,7 +321,7 @@ env::Task<void> ReplicaSet::ApplyConfigChanges(const MetadataUpdate& update) {
     for (const auto& partition : partitions_.All()) {
       auto& config = configs[partition->name().topic];
       if (config == nullptr) config = ConfigOf(*update.after, partition->name().topic);
-      co_await partition->SetConfig(config);
+      co_await partition->SetConfig(config, own_registration_.begun());
     }
     co_return;
   }
@@ -324,7 +331,8 @@ env::Task<void> ReplicaSet::ApplyConfigChanges(const MetadataUpdate& update) {
     if (topic == nullptr || update.changes.created_topics.contains(topic->id)) continue;
     const auto config = ConfigOf(*update.after, resource.name);
     for (PartitionIndex index(0); index < PartitionIndex(topic->partition_count()); ++index) {
-      if (auto partition = partitions_.Find(topic->id, index)) co_await partition->SetConfig(config);
+      if (auto partition = partitions_.Find(topic->id, index))
+        co_await partition->SetConfig(config, own_registration_.begun());
     }
   }
 }

@@ -1,9 +1,15 @@
 # Creates the components of a node from its configuration.
 dohle_library(broker_startup PROFILE broker_compact
   SRCS component_options.cc control_plane.cc data_plane.cc listeners.cc node_authorization.cc node_security.cc
-       group_plane.cc recovery_file.cc transaction_participant.cc transaction_plane.cc
-  DEPS broker_format broker_server)
+       group_plane.cc recovery_file.cc transaction_participant.cc transaction_plane.cc archive_plane.cc
+  DEPS broker_archive_journal broker_archive_reader broker_archive_tiering broker_format broker_server
+       object_store_open)
 
 dohle_test(broker_startup_test
   SRCS component_options_test.cc
   DEPS broker_startup)
+
+# This is the lowest directory that may combine the handlers with the archive.
+dohle_test(broker_remote_fetch_test
+  SRCS remote_fetch_test.cc
+  DEPS broker_archive_reader broker_handlers env_sim object_store_sim)

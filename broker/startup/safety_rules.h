@@ -3,6 +3,7 @@
 // bug (tests/sim/sim_rules_test.cc).
 #pragma once
 
+#include "broker/archive/catalog/rules.h"
 #include "broker/controller/rules.h"
 #include "broker/coordinator/state/group_config.h"
 #include "broker/coordinator/state/transaction_rules.h"
@@ -17,6 +18,7 @@ struct SafetyRules {
   replica::ReplicationRules replication;
   coordinator::TransactionRules transactions;
   coordinator::ConsumerGroupRules consumer_groups;
+  archive::ArchiveRules archive;
 };
 
 }  // namespace dohle

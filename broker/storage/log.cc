@@ -7,6 +7,9 @@
 #include "broker/storage/producers/producer_replay.h"
 #include "broker/storage/retention.h"
 #include "broker/storage/segment/leader_epoch_scan.h"
+#include "broker/storage/tiered/archived_range.h"
+#include "broker/storage/tiered/remote_prefix.h"
+#include "broker/storage/tiered/tier_state.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"
@@ -27,12 +30,19 @@ Log::Log(LogState state, const LogOpenOptions& options)
   DOHLE_CHECK(segments_.active().base_offset() <= log_end_offset());
   DOHLE_CHECK(producers_.end_offset() == log_end_offset());
   DOHLE_CHECK(epochs().entries().empty() || epochs().entries().back().start_offset <= log_end_offset());
+  if (has_remote_prefix()) tier().remote_timestamp_ms = state.remote_timestamp_ms;
 }
+
+Log::~Log() = default;
 
 StatusOr<std::unique_ptr<Log>> Log::Open(const LogOpenOptions& options) {
   DOHLE_ASSIGN_OR_RETURN(LogState state, LoadLog(options));
+  const bool prefix_outdated = state.remote_prefix_outdated;
   std::unique_ptr<Log> log(new Log(std::move(state), options));
   log->RestoreKeysAndHistory(options);
+  // A full disk must not keep the log offline. The manifest describes the remote records too.
+  const Status updated = prefix_outdated ? log->UpdateStoredPrefix() : OkStatus();
+  if (env::IsDeviceFailure(updated)) return updated;
   return log;
 }
 
@@ -190,8 +200,10 @@ Status Log::RollIfNeeded(const ParsedBatches& batches, int64_t now_ms) {
   int64_t max_timestamp = -1;
   for (const BatchHeader& header : batches.headers)
     max_timestamp = std::max(max_timestamp, header.max_timestamp);
+  const int32_t max_bytes =
+      std::min(config_->segment_bytes, config_->uploads() ? config_->tiered_segment_bytes : INT32_MAX);
   const Segment::RollLimits limits{SegmentMs(*config_, partition(), active.base_offset()),
-                                   static_cast<uint64_t>(config_->segment_bytes),
+                                   static_cast<uint64_t>(max_bytes),
                                    static_cast<uint64_t>(config_->segment_index_bytes)};
   DOHLE_ASSIGN_OR_RETURN(const bool roll,
                          active.ShouldRoll(limits, batches.bytes.size(), batches.headers.back().last_offset(),
@@ -240,13 +252,13 @@ Status Log::RollAt(Offset base_offset, int64_t now_ms, bool dropping) {
   DOHLE_RETURN_IF_ERROR(segments_.Create(base_offset, now_ms));
   DOHLE_CHECK(segments_.active().base_offset() == base_offset);
   active.CloseFiles();
+  if (tier_ != nullptr && tier_->listener != nullptr) tier_->listener->SegmentClosed();
   return OkStatus();
 }
 
-void Log::AttachRemote(std::shared_ptr<RemoteLog> remote, Offset start) {
-  DOHLE_CHECK(remote != nullptr);
-  remote_ = std::move(remote);
-  offsets_.SetStarts(start, local_start_offset());
+void Log::set_config(std::shared_ptr<const LogConfig> config) {
+  config_ = std::move(config);
+  if (tier_ != nullptr && !config_->remote_storage_enable) tier_->archived_end.reset();
 }
 
 StatusOr<ReadResult> Log::Read(const ReadOptions& options) {
@@ -255,7 +267,7 @@ StatusOr<ReadResult> Log::Read(const ReadOptions& options) {
     return MakeStatus(StatusCode::kOutOfRange, "offset {} of {} is outside the range [{}, {}]",
                       options.offset.value(), ToString(partition()), first.value(), log_end_offset().value());
   if (options.offset < local_start_offset()) {
-    const RemoteReadPlan plan{remote_, options, local_start_offset()};
+    const RemoteReadPlan plan{remote_, options, local_start_offset(), epochs().entries()};
     return ReadResult{.remote = std::make_shared<RemoteReadPlan>(plan)};
   }
   return ReadBatches(segments_, offsets_, epochs(), options);
@@ -357,11 +369,15 @@ Status Log::TruncateTo(Offset offset) {
     epochs_.Truncate(std::nullopt, offset);
     return OkStatus();
   }
-  if (offset < segments_.at(0).base_offset()) return TruncateFullyAndStartAt(offset);
+  if (offset < segments_.at(0).base_offset())
+    return TruncateFullyAndStartAt(std::min(offset, log_start_offset()));
   log::Info("storage", "Truncating {} from offset {} to offset {}.", ToString(partition()),
             log_end_offset().value(), offset.value());
   DOHLE_RETURN_IF_ERROR(BeginTruncation(segments_.IndexOf(offset) + 1));
   DOHLE_CHECK(segments_.active().base_offset() <= offset);
+  // Otherwise, a power failure could bring the deleted segments back behind the shortened one.
+  if (const Status synced = truncation_unfinished_ ? directory_->Sync() : OkStatus(); !synced.ok())
+    return AbortTruncation(synced);
   const StatusOr<Offset> kept_to = segments_.active().RemoveBatchesFrom(offset);
   if (!kept_to.ok()) return AbortTruncation(kept_to.status());
   truncation_unfinished_ = true;
@@ -391,6 +407,7 @@ Status Log::AbortTruncation(const Status& cause) {
 
 Status Log::FinishTruncation() {
   if (!truncation_unfinished_) return OkStatus();
+  if (archived_end() > log_end_offset()) tier_->archived_end = log_end_offset();
   keys_.Truncate(log_end_offset());
   history_.arrivals.Trim(log_start_offset().value(), log_end_offset().value());
   Segment& active = segments_.active();
@@ -406,23 +423,37 @@ Status Log::FinishTruncation() {
   return OkStatus();
 }
 
-Status Log::TruncateFullyAndStartAt(Offset offset) {
+Status Log::TruncateFullyAndStartAt(Offset offset) { return RestartAfter({offset, offset}); }
+
+Status Log::RestartAfter(const RemotePrefix& prefix) {
   if (!directory_->exists()) DOHLE_RETURN_IF_ERROR(CreateFiles());
   log::Info("storage", "Removing all records of {} and starting an empty log at offset {}.",
-            ToString(partition()), offset.value());
+            ToString(partition()), prefix.end_offset.value());
   DOHLE_RETURN_IF_ERROR(BeginTruncation(0));
+  directory_->MarkFirstSegment(prefix.start_offset);
+  Status stored = snapshots_.RemoveAll();
+  // The prefix is durable before its segment exists, because that segment alone would suggest a higher log
+  // start offset.
+  if (stored.ok() && !prefix.empty()) stored = StorePrefix(prefix);
+  if (stored.ok()) stored = snapshots_.LoadLatest(prefix.start_offset, prefix.end_offset, producers_);
+  if (!stored.ok()) producers_.Clear();
+  const Offset offset = stored.ok() ? prefix.end_offset : prefix.start_offset;
   // The segment is added in memory first, so that the log has an active segment even if the disk is too full
   // to create its files.
   segments_.Begin(offset, last_flush_ms_);
   segments_.ClearUndecided(Offset(0), Offset(INT64_MAX));
-  directory_->MarkFirstSegment(offset);
-  producers_.Clear();
   producers_.set_end_offset(offset);
   offsets_ = LogOffsets(offset);
+  offsets_.SetStarts(prefix.start_offset, offset);
   keys_ = {};
+  keys_.Add(prefix.start_offset, offset, std::nullopt);
   history_ = {kafka::ArrivalTimes(offset.value()), {}};
-  epochs_.Replace({});
-  DOHLE_RETURN_IF_ERROR(snapshots_.RemoveAll());
+  epochs_.Replace(JoinEpochs(prefix.epochs, offset, {}));
+  if (tier_ != nullptr) {
+    tier_->archived_end.reset();
+    if (!has_remote_prefix()) stored.Update(UpdateStoredPrefix());
+  }
+  DOHLE_RETURN_IF_ERROR(stored);
   truncation_unfinished_ = false;
   DOHLE_RETURN_IF_ERROR(CreateFiles());
   DOHLE_RETURN_IF_ERROR(directory_->Sync());
@@ -436,18 +467,27 @@ Status Log::AdvanceLogStartOffset(Offset offset) {
                       "the log start offset {} of {} is beyond the log end offset {}", offset.value(),
                       ToString(partition()), log_end_offset().value());
   if (offset <= log_start_offset()) return OkStatus();
+  const bool ends_prefix = has_remote_prefix() && offset >= local_start_offset();
   offsets_.SetStarts(offset, std::max(offset, local_start_offset()));
   history_.arrivals.Trim(offset.value(), log_end_offset().value());
   segments_.ClearUndecided(Offset(0), offset + 1);
   epochs_.Truncate(offset, std::nullopt);
   producers_.OnHighWatermark(offset);
+  // The next start removes a description that is left over.
+  if (ends_prefix) UpdateStoredPrefix().IgnoreError();
   return OkStatus();
 }
 
-StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark) {
+StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark, bool leads) {
   ExpireProducers(now_ms);
+  // The deletion of a local segment also deletes all remote records. If the local segments alone exceed
+  // retention.bytes, that is always correct.
+  LogConfig limits = *config_;
+  if (tiered() && !leads) limits.cleanup_delete = false;
+  if (has_remote_prefix() && tier().remote_timestamp_ms >= now_ms - limits.retention_ms)
+    limits.retention_ms = -1;
   DOHLE_ASSIGN_OR_RETURN(const RetentionPlan plan,
-                         PlanRetention(segments_, offsets_, *config_, now_ms, high_watermark));
+                         PlanRetention(segments_, offsets_, limits, now_ms, high_watermark));
   if (plan.segments == 0) return 0;
   DOHLE_CHECK(plan.segments <= segments_.size());
   size_t removed = 0;
@@ -466,8 +506,8 @@ StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark) {
   }
   if (removed == 0) return done;
   const Offset first = segments_.at(0).base_offset();
-  DOHLE_RETURN_IF_ERROR(snapshots_.RemoveBelow(first));
   DOHLE_RETURN_IF_ERROR(AdvanceLogStartOffset(first));
+  DOHLE_RETURN_IF_ERROR(snapshots_.RemoveBelow(first));
   offsets_.OnFlush(first, 0);  // The deleted records no longer need a flush.
   if (!done.ok()) return done;
   return static_cast<int>(removed);
@@ -499,6 +539,118 @@ Status Log::RenameDirectory(const std::string& directory) {
 Status Log::RenameDurably(const std::string& directory) {
   DOHLE_RETURN_IF_ERROR(RenameDirectory(directory));
   return file_system().SyncDirectory(env::ParentPath(directory));
+}
+
+TierState& Log::tier() {
+  if (tier_ == nullptr) tier_ = std::make_unique<TierState>();
+  return *tier_;
+}
+
+bool Log::archive_is_known() const { return tier_ != nullptr && tier_->archived_end.has_value(); }
+
+Offset Log::archived_end() const { return archive_is_known() ? *tier_->archived_end : kNoOffset; }
+
+void Log::RecordArchived(const ArchivedRange& archived) {
+  if (!config_->remote_storage_enable) return;
+  TierState& state = tier();
+  state.archived_end = kNoOffset;
+  if (archived.start_offset >= archived.end_offset || archived.start_offset > local_start_offset()) return;
+  // The first epochs are unknown only if several files were lost.
+  const EpochStart first = epochs().entries().empty() ? EpochStart{LeaderEpoch(INT32_MAX), log_end_offset()}
+                                                      : epochs().entries().front();
+  const std::vector<EpochStart> lost = EpochsBetween(archived.epochs, log_start_offset(), first.start_offset);
+  if (!lost.empty() && lost.back().epoch <= first.epoch && first.start_offset <= archived.end_offset)
+    epochs_.Replace(JoinEpochs(lost, first.start_offset, epochs()));
+  state.archived_end = AgreedEnd(archived, epochs().entries(), log_start_offset(), log_end_offset());
+  state.archived_timestamp_ms = archived.max_timestamp_ms;
+  if (archived_end() >= local_start_offset())
+    state.remote_timestamp_ms = std::min(state.remote_timestamp_ms, archived.max_timestamp_ms);
+}
+
+StatusOr<RemotePrefix> Log::PrefixBelow(Offset offset) {
+  RemotePrefix prefix{log_start_offset(), offset};
+  if (prefix.empty()) return prefix;
+  DOHLE_RETURN_IF_ERROR(FinishTruncation());
+  if (offset <= archived_end()) prefix.max_timestamp_ms = tier().archived_timestamp_ms;
+  if (offset == local_start_offset()) prefix.max_timestamp_ms = tier().remote_timestamp_ms;
+  prefix.epochs = EpochsBetween(epochs().entries(), log_start_offset(), offset);
+  DOHLE_ASSIGN_OR_RETURN(prefix.producer_snapshot, ProducerSnapshotAt(segments_, offset, snapshots_));
+  return prefix;
+}
+
+Status Log::StorePrefix(const RemotePrefix& prefix) {
+  TierState& state = tier();
+  directory_->MarkFirstSegment(prefix.start_offset);
+  DOHLE_RETURN_IF_ERROR(
+      file_system().Open(directory_->PathOf(kTieredMarkerFile), env::OpenMode::kCreate).status());
+  DOHLE_RETURN_IF_ERROR(
+      file_system().WriteFileAtomically(directory_->PathOf(kRemotePrefixFile), EncodeRemotePrefix(prefix)));
+  state.remote_timestamp_ms = prefix.max_timestamp_ms;
+  return snapshots_.Store(prefix.end_offset, prefix.producer_snapshot);
+}
+
+Status Log::UpdateStoredPrefix() {
+  DOHLE_ASSIGN_OR_RETURN(const RemotePrefix prefix, PrefixBelow(local_start_offset()));
+  if (!prefix.empty()) return StorePrefix(prefix);
+  directory_->MarkFirstSegment(segments_.at(0).base_offset());
+  DOHLE_RETURN_IF_ERROR(file_system().Remove(directory_->PathOf(kRemotePrefixFile)));
+  return file_system().Remove(directory_->PathOf(kTieredMarkerFile));
+}
+
+Status Log::DropSegmentsBelow(Offset offset) {
+  const Offset end = segments_.at(segments_.IndexOf(offset)).base_offset();
+  if (end <= local_start_offset()) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(const RemotePrefix prefix, PrefixBelow(end));
+  // A crash can make each of these segments the first one, which needs a durable snapshot.
+  for (size_t i = 1; i <= segments_.IndexOf(end); ++i) {
+    const SegmentPlace& place = segments_.at(i).place();
+    DOHLE_ASSIGN_OR_RETURN(const std::string snapshot,
+                           ProducerSnapshotAt(segments_, place.base_offset, snapshots_));
+    DOHLE_RETURN_IF_ERROR(snapshots_.Store(place.base_offset, snapshot));
+    if (snapshot.empty() || place.base_offset < recovery_point()) continue;
+    DOHLE_ASSIGN_OR_RETURN(const auto file,
+                           file_system().Open(place.Path(kSnapshotSuffix), env::OpenMode::kReadWrite));
+    DOHLE_RETURN_IF_ERROR(file->Sync());
+  }
+  DOHLE_RETURN_IF_ERROR(StorePrefix(prefix));
+  log::Info("storage", "Dropping the local segments of {} below offset {}, which are in the object store.",
+            ToString(partition()), end.value());
+  while (segments_.at(0).base_offset() < end) {
+    DOHLE_RETURN_IF_ERROR(segments_.Delete(0));
+    const Offset first = segments_.at(0).base_offset();
+    offsets_.SetStarts(log_start_offset(), std::max(first, local_start_offset()));
+    segments_.ClearUndecided(Offset(0), first + 1);
+  }
+  // The recovery point must not pass unsynced segments that a power failure could bring back.
+  if (recovery_point() < end) DOHLE_RETURN_IF_ERROR(directory_->Sync());
+  offsets_.OnFlush(end, 0);
+  return snapshots_.RemoveBelow(end);
+}
+
+Status Log::Prepend(const Segment& copy, std::string_view producer_snapshot, int64_t now_ms) {
+  const Offset base = copy.base_offset();
+  DOHLE_CHECK(has_remote_prefix() && base < local_start_offset() && !copy.has_unsynced_files());
+  DOHLE_RETURN_IF_ERROR(CreateFiles());
+  DOHLE_RETURN_IF_ERROR(snapshots_.Store(base, producer_snapshot));
+  // The log file comes last, because a start removes indexes that have no log file.
+  const SegmentPlace place = directory_->PlaceOf(base);
+  for (const std::string_view suffix :
+       {kTransactionIndexSuffix, kIndexSuffix, kTimeIndexSuffix, kLogSuffix}) {
+    if (suffix != kTransactionIndexSuffix || copy.maybe_has_transaction_index())
+      DOHLE_RETURN_IF_ERROR(file_system().Rename(copy.place().Path(suffix), place.Path(suffix)));
+  }
+  Status opened = directory_->Sync();
+  if (opened.ok()) opened = segments_.Open(base, copy.maybe_has_transaction_index(), now_ms);
+  if (!opened.ok()) {
+    place.RemoveFiles();
+    return opened;
+  }
+  offsets_.SetStarts(log_start_offset(), std::max(base, log_start_offset()));
+  segments_.recent().Clear();
+  segments_.at(0).set_first_batch_crc(copy.Inventory().first_batch_crc);
+  // Without the digest, the next start verifies the index against the batches.
+  (void)segments_.at(0).LoadTransactionIndexDigest();
+  return UpdateStoredPrefix();
 }
 
 Status Log::InstallCleaned(const CleanedSegment& cleaned, int64_t now_ms) {
@@ -539,8 +691,7 @@ Status Log::RebuildEpochs() {
     if (entry.start_offset == log_end_offset() && entry.epoch > scanned.latest())
       scanned.Assign(entry.epoch, entry.start_offset);
   }
-  scanned.TruncateFromStart(local_start_offset());
-  epochs_.Replace(std::move(scanned));
+  epochs_.Replace(JoinEpochs(epochs().entries(), local_start_offset(), scanned));
   epochs_.TrySave();
   return OkStatus();
 }
@@ -554,8 +705,16 @@ Status Log::CopyMetadataFrom(const Log& source) {
   keys_ = source.keys_;
   history_ = source.history_;
   remote_ = source.remote_;
-  offsets_.SetStarts(source.log_start_offset(), source.local_start_offset());
+  // The copy keeps the segments that the source has dropped since, because its own segments may end at other
+  // offsets.
+  const Offset start = source.log_start_offset();
+  offsets_.SetStarts(start,
+                     std::max(start, std::min(segments_.at(0).base_offset(), source.local_start_offset())));
   epochs_.CopyFrom(source.epochs_);
+  if (source.tier_ != nullptr) {
+    tier() = *source.tier_;
+    DOHLE_RETURN_IF_ERROR(UpdateStoredPrefix());
+  }
   DOHLE_RETURN_IF_ERROR(snapshots_.Take(source.producers_));
   directory_->MarkChanged();
   return OkStatus();

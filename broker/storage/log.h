@@ -38,6 +38,10 @@
 
 namespace dohle::storage {
 
+struct ArchivedRange;
+struct RemotePrefix;
+struct TierState;
+
 class Log {
  public:
   Log(const Log&) = delete;
@@ -56,7 +60,7 @@ class Log {
   // kDataLoss if a foreign directory of the same name exists. It must run on an I/O thread.
   Status CreateFiles();
   // Destroying a log without Close() has the same effect on its files as a crash of the process.
-  ~Log() = default;
+  ~Log();
 
   // Returns the problems that Open() noticed, or null if there were none.
   const LoadFindings* load_findings() const { return findings_ == LoadFindings() ? nullptr : &findings_; }
@@ -108,18 +112,14 @@ class Log {
   // Returns the first offset that clients can read. Use it for everything that a client or another broker sees.
   Offset log_start_offset() const { return offsets_.start(); }
   // Returns the first offset that the local files provide. Use it for everything that reads or describes the files.
-  // It equals the log start offset unless a remote log is attached.
+  // It is the log start offset or the base offset of the first segment, whichever is higher.
   Offset local_start_offset() const { return offsets_.local_start(); }
-  // Makes `remote` provide the records from `start` up to the local start offset, which `start` must not exceed.
-  // `start` becomes the log start offset. The files and checkpoints of a log describe only its local part, so the
-  // caller stores that offset, and attaches the remote log again after Open() and TruncateFullyAndStartAt().
-  void AttachRemote(std::shared_ptr<RemoteLog> remote, Offset start);
   Offset log_end_offset() const { return offsets_.end(); }
   // Returns the offset below which all records are known to be on the disk.
   Offset recovery_point() const { return offsets_.recovery_point(); }
-  // Returns true if the local start offset is above the base offset of the first segment. It can then not be
-  // derived from the files, and must be stored in the checkpoint.
-  bool needs_log_start_checkpoint() const { return local_start_offset() > segments_.at(0).base_offset(); }
+  // Returns true if the log start offset differs from the base offset of the first segment. It can then not
+  // be derived from the files, and must be stored in the checkpoint.
+  bool needs_log_start_checkpoint() const { return log_start_offset() != segments_.at(0).base_offset(); }
   uint64_t size_bytes() const { return segments_.bytes(); }
   uint64_t unflushed_bytes() const { return offsets_.unflushed_bytes(); }
   size_t segment_count() const { return segments_.size(); }
@@ -128,7 +128,7 @@ class Log {
   env::FileSystem& file_system() const { return directory_->file_system(); }
   const LogConfig& config() const { return *config_; }
   const std::shared_ptr<const LogConfig>& shared_config() const { return config_; }
-  void set_config(std::shared_ptr<const LogConfig> config) { config_ = std::move(config); }
+  void set_config(std::shared_ptr<const LogConfig> config);
 
   // The log updates the keys and the arrival times with every append and truncation. Callers add the results of
   // scans for keys and the offsets that clients look up.
@@ -179,7 +179,8 @@ class Log {
   //
   // The batch that contains `offset` is removed as a whole. The log then ends at that batch's base offset, or
   // at the log start offset if that is higher. If `offset` is at or beyond the log end, only the leader
-  // epochs that start there and have no records are removed.
+  // epochs that start there and have no records are removed. If it is among the remote records, the log
+  // becomes empty at its log start offset.
   //
   // The recovery point may decrease. The caller must write its checkpoint before appending again.
   //
@@ -198,7 +199,10 @@ class Log {
   // Deletes old segments according to retention.ms, retention.bytes and the log start offset, and forgets
   // expired producers. It never deletes records at or above `high_watermark`. Returns the number of deleted
   // segments. Some segments may have been deleted even if it fails.
-  StatusOr<int> ApplyRetention(int64_t now_ms, Offset high_watermark);
+  //
+  // A tiered log applies the two settings only if it `leads`, and only if they also cover all its remote
+  // records.
+  StatusOr<int> ApplyRetention(int64_t now_ms, Offset high_watermark, bool leads = true);
   // Rolls the active segment if segment.ms has elapsed or if `force` is true. An empty segment is never
   // rolled.
   Status MaybeRoll(int64_t now_ms, bool force = false);
@@ -220,6 +224,40 @@ class Log {
   Status RenameDirectory(const std::string& directory);
   // Does the same as RenameDirectory(), and syncs the rename so that it survives a power failure.
   Status RenameDurably(const std::string& directory);
+
+  // The next group of methods serves tiered topics (KIP-405), with the types in tiered/. Those that return a
+  // status block.
+  //
+  // Returns true if the oldest records are only in the object store.
+  bool has_remote_prefix() const { return log_start_offset() < local_start_offset(); }
+  // Returns true if the log must be treated as tiered. The settings alone can be out of date after a start.
+  bool tiered() const { return config_->remote_storage_enable || has_remote_prefix(); }
+  // Makes `remote` provide the records below the local start offset. Until then, RemoteReadPlan::source is
+  // null.
+  void AttachRemote(std::shared_ptr<RemoteLog> remote) { remote_ = std::move(remote); }
+  const std::shared_ptr<RemoteLog>& remote() const { return remote_; }
+  // Returns the state that only tiered logs need, and creates it if necessary.
+  TierState& tier();
+  // Records what the catalog has of this partition. It does nothing unless the topic is tiered.
+  void RecordArchived(const ArchivedRange& archived);
+  // Returns true if RecordArchived() has been called since the log was opened and the topic became tiered.
+  bool archive_is_known() const;
+  // Returns the offset below which the archive has the same records as this log, or kNoOffset if it is
+  // unknown or empty.
+  Offset archived_end() const;
+  // Describes the records below `offset`, which is the local start offset or the base offset of a later
+  // segment.
+  StatusOr<RemotePrefix> PrefixBelow(Offset offset);
+  // Deletes the closed segments that end at or below `offset`, and keeps the log start offset. The caller has
+  // verified that they are archived. Some segments may have been deleted even if it fails.
+  Status DropSegmentsBelow(Offset offset);
+  // Does the same as TruncateFullyAndStartAt(), but the log then consists of the remote records of `prefix`.
+  // If the prefix cannot be stored, the log becomes empty at the start offset of `prefix`.
+  Status RestartAfter(const RemotePrefix& prefix);
+  // Durably makes the sealed and synced `copy` the first segment by renaming its files. It must hold the last
+  // remote records, and `producer_snapshot` is the state at its base offset. A failed call may have installed
+  // it too.
+  Status Prepend(const Segment& copy, std::string_view producer_snapshot, int64_t now_ms);
 
   // The remaining methods serve the background work on a log, which is compaction (LogCleaner), verification
   // (SegmentVerifier), repair (SegmentRepair) and moves (FutureLog). Those that return a status block.
@@ -271,6 +309,10 @@ class Log {
   Status PrepareSegmentsForFlush(FlushBy by, FlushPlan& plan);
   Status Execute(const StatusOr<FlushPlan>& plan, int64_t now_ms);
   void RemoveStraySnapshots();
+  // Durably writes the files that describe `prefix`, which must not be empty.
+  Status StorePrefix(const RemotePrefix& prefix);
+  // Makes those files describe the current remote records, or removes the description if there are none.
+  Status UpdateStoredPrefix();
 
   const std::unique_ptr<PartitionDirectory> directory_;
   SegmentList segments_;
@@ -278,7 +320,8 @@ class Log {
   ProducerSnapshotFiles snapshots_;
   ProducerStates producers_;
   LogOffsets offsets_;
-  std::shared_ptr<RemoteLog> remote_;  // It is not null if the two start offsets differ.
+  std::shared_ptr<RemoteLog> remote_;
+  std::unique_ptr<TierState> tier_;  // It is null until tier() is called.
   LoadFindings findings_;
   KeyTracker keys_;
   kafka::PartitionHistory history_;

@@ -4,12 +4,14 @@
 
 namespace dohle::storage {
 
-Status CheckLogIsLocal(const LogConfig& config) {
-  if (!config.remote_storage_enable) return OkStatus();
-  return MakeStatus(StatusCode::kUnimplemented,
-                    "the topic has remote.storage.enable=true, and Dohle cannot read the records in Apache "
-                    "Kafka's remote storage. Start Apache Kafka on this node again, and follow the advice of "
-                    "`dohle-broker migrate check`");
+Status CheckLogCanBeServed(const LogConfig& config) {
+  if (!config.remote_storage_enable || config.has_object_storage) return OkStatus();
+  return MakeStatus(
+      StatusCode::kUnimplemented,
+      "the topic has remote.storage.enable=true, but this broker has no dohle.object.storage.url. "
+      "If Dohle has tiered the topic, restore that setting. Dohle cannot read the records in Apache "
+      "Kafka's remote storage. In that case, start Apache Kafka on this node again, and follow the "
+      "advice of `dohle-broker migrate check`");
 }
 
 int CompressionLevel(const LogConfig& config, kafka::Codec codec) {

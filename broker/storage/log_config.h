@@ -13,18 +13,29 @@ namespace dohle::storage {
 using kafka::CompressionPolicy;
 using kafka::TimestampType;
 
-// lib/kafka/settings/keys_topic.inc declares and documents the inherited fields. Only Apache Kafka can have set
-// `remote_storage_enable`. The local segments may then be only the newest part of the log (KIP-405).
+// lib/kafka/settings/keys_topic.inc declares and documents the inherited fields.
 struct LogConfig : kafka::TopicSettings {
-  // This is a broker setting, which applies to all topics.
+  // Returns true if the topic is tiered and its closed segments are being uploaded.
+  bool uploads() const {
+    return remote_storage_enable && !remote_log_copy_disable && !dohle_remote_log_recall;
+  }
+  // Returns true if a new follower should not copy the local records that its leader has uploaded.
+  bool skips_uploaded() const {
+    return remote_storage_enable && followers_skip_uploaded && !dohle_remote_log_recall;
+  }
+
+  // These are broker settings, which apply to all topics.
   int64_t producer_id_expiration_ms = kafka::DefaultBrokerSettings().producer_id_expiration_ms;
+  int32_t tiered_segment_bytes = INT32_MAX;  // dohle.object.storage.segment.bytes
+  bool has_object_storage = false;           // True if dohle.object.storage.url is set.
+  bool followers_skip_uploaded = false;      // follower.fetch.last.tiered.offset.enable
 
   friend bool operator==(const LogConfig&, const LogConfig&) = default;
 };
 
 // Returns kUnimplemented, with advice for the administrator, if a log with `config` must be neither opened nor
-// created, because consumers would miss the records in the remote storage.
-Status CheckLogIsLocal(const LogConfig& config);
+// created, because its topic is tiered and this broker has no object storage.
+Status CheckLogCanBeServed(const LogConfig& config);
 
 // Returns the level at which a topic compresses batches with `codec`.
 int CompressionLevel(const LogConfig& config, kafka::Codec codec);

@@ -8,6 +8,7 @@
 #include "broker/storage/producers/producer_replay.h"
 #include "broker/storage/segment/leader_epoch_scan.h"
 #include "broker/storage/segment_recovery.h"
+#include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -33,7 +34,8 @@ class LogLoader {
  private:
   Status OpenSegments(const PartitionListing& listing);
   StatusOr<bool> EndsAt(Offset offset);
-  Status ConfirmLogStart(const PartitionListing& listing);
+  StatusOr<Offset> FindDroppedEnd(const PartitionListing& listing);
+  Status ConfirmLogStart(const PartitionListing& listing, bool has_dropped);
   bool MayHaveBeenCompactedSinceManifest(const PartitionListing& listing) const;
   Status RestoreMissingSegments(const PartitionListing& listing);
   Status FindLostRecords(const PartitionListing& listing);
@@ -62,7 +64,7 @@ class LogLoader {
   StatusOr<Offset> ReadLogEnd();
   StatusOr<Offset> FindLogEnd(ProducerSnapshotFiles& snapshots);
 
-  LogOpenOptions options_;
+  LogOpenOptions options_;  // OpenSegments() replaces its log start offset with the local start offset.
   const PartitionCheckpoint* const manifest_ = options_.manifest;
   std::unique_ptr<PartitionDirectory> directory_ =
       std::make_unique<PartitionDirectory>(*options_.file_system, options_.partition, options_.directory);
@@ -71,6 +73,8 @@ class LogLoader {
   RecoverySetAside set_aside_{*directory_};
   EpochCollector unsynced_epochs_;
   LoadFindings findings_;
+  RemotePrefix stored_prefix_;          // It is empty if its file is missing or damaged.
+  std::optional<Offset> remote_start_;  // The log start offset, if the log has remote records.
   uint64_t scanned_bytes_ = 0;
   // The first transaction marker that the recovery has found in the part of the log that was not synced.
   std::optional<Offset> first_unsynced_marker_;
@@ -88,11 +92,11 @@ StatusOr<LogState> LogLoader::Load() {
   if (!options_.clean_shutdown) DOHLE_RETURN_IF_ERROR(RecoverTail());
   DOHLE_ASSIGN_OR_RETURN(const Offset end, FindLogEnd(snapshots));
   if (options_.has_checkpoints && end < options_.recovery_point) findings_.lost_flushed_records = true;
-  directory_->MarkFirstSegment(segments_.at(0).base_offset());
+  directory_->MarkFirstSegment(remote_start_.value_or(segments_.at(0).base_offset()));
   if (listing.has_damage_checkpoint) DOHLE_RETURN_IF_ERROR(LoadDamageCheckpoint());
-  const LogOffsets offsets(std::max(options_.log_start_offset, segments_.at(0).base_offset()), end,
-                           options_.clean_shutdown ? end : std::min(options_.recovery_point, end),
-                           scanned_bytes_);
+  LogOffsets offsets(std::max(options_.log_start_offset, segments_.at(0).base_offset()), end,
+                     options_.clean_shutdown ? end : std::min(options_.recovery_point, end), scanned_bytes_);
+  if (remote_start_) offsets.SetStarts(*remote_start_, offsets.local_start());
 
   DOHLE_RETURN_IF_ERROR(LoadEpochs(offsets, epochs_read));
   if (!options_.clean_shutdown) {
@@ -101,7 +105,7 @@ StatusOr<LogState> LogLoader::Load() {
     directory_->MarkCreated();
     if (!epochs_.cache().entries().empty()) epochs_.AssumeUnsynced();
   }
-  epochs_.Truncate(offsets.local_start(), end);
+  epochs_.Truncate(offsets.start(), end);
 
   // A snapshot beyond the log end shows that records were lost, even if the log ends at a batch boundary.
   if (snapshots.latest() > end) truncated_ = true;
@@ -110,22 +114,31 @@ StatusOr<LogState> LogLoader::Load() {
   // The removal of files that describe lost records must be durable. Otherwise, a power failure could restore
   // them after the log has reused those offsets.
   if (truncated_) DOHLE_RETURN_IF_ERROR(directory_->Sync());
+  const int64_t remote_timestamp_ms =
+      stored_prefix_.end_offset >= offsets.local_start() ? stored_prefix_.max_timestamp_ms : INT64_MAX;
+  const bool prefix_outdated =
+      remote_start_ ? stored_prefix_.end_offset != offsets.local_start() : listing.has_remote_prefix_file;
   return LogState{std::move(directory_), std::move(segments_), std::move(epochs_),
                   std::move(snapshots),  std::move(producers), offsets,
-                  std::move(findings_)};
+                  std::move(findings_),  remote_timestamp_ms,  prefix_outdated};
 }
 
 Status LogLoader::OpenSegments(const PartitionListing& listing) {
   const std::set<Offset> with_transactions = listing.OffsetsOf(kTransactionIndexSuffix);
   for (const Offset base : listing.OffsetsOf(kLogSuffix))
     DOHLE_RETURN_IF_ERROR(segments_.Open(base, with_transactions.contains(base), options_.now_ms));
+  DOHLE_ASSIGN_OR_RETURN(const Offset dropped_end, FindDroppedEnd(listing));
   if (options_.has_checkpoints) {
     directory_->EnableFirstSegmentMarker(listing.first_segment_marker);
     // The clean shutdown file may be left over from an earlier shutdown, or the log may be damaged.
     if (options_.clean_shutdown) {
       DOHLE_ASSIGN_OR_RETURN(options_.clean_shutdown, EndsAt(options_.recovery_point));
     }
-    DOHLE_RETURN_IF_ERROR(ConfirmLogStart(listing));
+    DOHLE_RETURN_IF_ERROR(ConfirmLogStart(listing, dropped_end > Offset(0)));
+  }
+  if (options_.log_start_offset < dropped_end)
+    remote_start_ = std::exchange(options_.log_start_offset, dropped_end);
+  if (options_.has_checkpoints) {
     if (!segments_.empty()) DOHLE_RETURN_IF_ERROR(RestoreMissingSegments(listing));
     DOHLE_RETURN_IF_ERROR(FindLostRecords(listing));
   }
@@ -147,11 +160,44 @@ StatusOr<bool> LogLoader::EndsAt(Offset offset) {
          (segments_.active().size() == 0 || offset > segments_.active().base_offset());
 }
 
+// Returns the offset below which the segments were dropped after their upload, or 0 if none was. The files
+// decide that, because the settings of the topic may be out of date.
+StatusOr<Offset> LogLoader::FindDroppedEnd(const PartitionListing& listing) {
+  if (listing.has_remote_prefix_file) {
+    auto read =
+        ReadOptionalFile(*options_.file_system, directory_->PathOf(kRemotePrefixFile), ParseRemotePrefix);
+    if (!read.ok() && !IndicatesDamage(read.status())) return read.status();
+    if (!read.ok()) log::Warning("storage", "Ignoring a corrupt file: {}", Message(read.status()));
+    stored_prefix_ = std::move(read).value_or(RemotePrefix());
+  }
+  Offset end = stored_prefix_.end_offset;
+  if (!segments_.empty()) {
+    const Offset first = segments_.at(0).base_offset();
+    if (manifest_ != nullptr && !manifest_->inventory.segments.empty()) {
+      const Offset listed = manifest_->inventory.segments[0].base_offset;
+      if (manifest_->log_start_offset.value_or(listed) < listed) end = std::max(end, listed);
+    } else if (end == Offset(0) && options_.config->remote_storage_enable &&
+               options_.recovery_point > Offset(0)) {
+      // Apache Kafka writes neither file. Unlike a loss, its local retention leaves no indexes behind.
+      const std::set<Offset> indexes = listing.OffsetsOf(kIndexSuffix);
+      if (indexes.empty() || *indexes.begin() >= first) end = first;
+    }
+    // A crash may have interrupted a drop or a recall.
+    end = std::min(end, first);
+  }
+  // The marker shows whether the remote records have been deleted since.
+  return end > listing.first_segment_marker ? end : Offset(0);
+}
+
 // Replaces the checkpointed log start offset with one that a second file confirms.
-Status LogLoader::ConfirmLogStart(const PartitionListing& listing) {
+Status LogLoader::ConfirmLogStart(const PartitionListing& listing, bool has_dropped) {
   LogStartEvidence evidence{.checkpoint = options_.log_start_offset, .marker = listing.first_segment_marker};
   evidence.first_segment = segments_.empty() ? evidence.marker : segments_.at(0).base_offset();
-  const Offset stored = std::max(evidence.checkpoint, evidence.first_segment);
+  if (has_dropped) evidence.remote_prefix = stored_prefix_.start_offset;
+  const bool may_be_tiered =
+      has_dropped || listing.has_remote_prefix_file || options_.config->remote_storage_enable;
+  const Offset stored =
+      has_dropped ? evidence.checkpoint : std::max(evidence.checkpoint, evidence.first_segment);
   if (manifest_ != nullptr) {
     const std::vector<SegmentInventory>& listed = manifest_->inventory.segments;
     evidence.manifest =
@@ -160,7 +206,8 @@ Status LogLoader::ConfirmLogStart(const PartitionListing& listing) {
   if (!epochs_.cache().entries().empty()) {
     evidence.first_epoch = epochs_.cache().entries().front().start_offset;
   } else if (const std::set<Offset> indexes = listing.OffsetsOf(kIndexSuffix);
-             stored > Offset(0) && (indexes.empty() || *indexes.begin() >= evidence.first_segment)) {
+             !may_be_tiered && stored > Offset(0) &&
+             (indexes.empty() || *indexes.begin() >= evidence.first_segment)) {
     // A log without records has no epochs.
     DOHLE_ASSIGN_OR_RETURN(const bool has_no_records, EndsAt(stored));
     if (has_no_records) evidence.first_epoch = stored;
@@ -189,6 +236,7 @@ Status LogLoader::RestoreMissingSegments(const PartitionListing& listing) {
       if (segment.bytes > 0) bases.insert(segment.base_offset);
     }
   }
+  if (remote_start_) bases.insert(options_.log_start_offset);
   // The log start offset may be in the middle of a batch, whereas the marker is the base offset of a segment.
   if (options_.log_start_offset < *bases.begin()) {
     const Offset marked = std::min(options_.log_start_offset, listing.first_segment_marker);
@@ -401,12 +449,19 @@ StatusOr<Offset> LogLoader::FindLogEnd(ProducerSnapshotFiles& snapshots) {
 // The epochs of the synced batches come from the checkpoint if it is correct, and the others from the batches.
 Status LogLoader::LoadEpochs(const LogOffsets& offsets, const Status& checkpoint_read) {
   LeaderEpochCache epochs = epochs_.cache();
+  // No batch can confirm the epochs of the remote records, so the file with a checksum takes precedence.
+  std::vector<EpochStart> remote;
+  if (remote_start_) {
+    remote = stored_prefix_.end_offset >= offsets.local_start() ? stored_prefix_.epochs : epochs.entries();
+    epochs = JoinEpochs(remote, offsets.local_start(), epochs);
+  }
   bool correct = checkpoint_read.ok();
   if (options_.has_checkpoints) {
     // Only the checkpoint knows the epochs of lost batches.
     Offset end = offsets.recovery_point();
     for (const Damage& lost : findings_.missing) end = std::clamp(lost.end_offset, end, offsets.end());
-    epochs.TruncateFromStart(offsets.local_start());
+    if (remote_start_) end = std::max(end, offsets.local_start());
+    epochs.TruncateFromStart(offsets.start());
     epochs.TruncateFromEnd(end);
     correct = manifest_ != nullptr && !manifest_->inventory.segments.empty() &&
               end == manifest_->recovery_point && epochs.CrcBelow(end) == manifest_->inventory.epochs_crc;
@@ -428,6 +483,7 @@ Status LogLoader::LoadEpochs(const LogOffsets& offsets, const Status& checkpoint
                    "Rebuilding the leader epochs from the batches, because {} is missing or corrupt.",
                    directory_->PathOf(kLeaderEpochFile));
     DOHLE_ASSIGN_OR_RETURN(epochs, ScanLeaderEpochs(segments_));
+    if (remote_start_) epochs = JoinEpochs(remote, offsets.local_start(), epochs);
   }
   if (correct && epochs.entries() == epochs_.cache().entries()) return OkStatus();
   epochs_.Replace(std::move(epochs));
@@ -474,7 +530,13 @@ StatusOr<ProducerStates> LogLoader::LoadProducers(const LogOffsets& offsets,
     unconfirmed.push_back(i);
     unconfirmed_bytes += bytes;
   }
-  if (manifest_ != nullptr) snapshots.set_digest(manifest_->inventory.latest_snapshot);
+  // A recall may have replaced the first snapshot since the manifest was written, and no replay can rebuild
+  // it.
+  if (manifest_ != nullptr &&
+      !(remote_start_ && manifest_->inventory.latest_snapshot.offset == offsets.local_start()))
+    snapshots.set_digest(manifest_->inventory.latest_snapshot);
+  if (remote_start_ && stored_prefix_.end_offset == offsets.local_start())
+    DOHLE_RETURN_IF_ERROR(snapshots.Store(offsets.local_start(), stored_prefix_.producer_snapshot));
   // After a power failure, a snapshot may have survived although the transaction index lacks the entries of
   // earlier markers. Without that snapshot, the replay rebuilds them.
   if (first_unsynced_marker_) DOHLE_RETURN_IF_ERROR(snapshots.RemoveAbove(*first_unsynced_marker_));

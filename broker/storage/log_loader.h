@@ -52,6 +52,9 @@ struct LogState {
   ProducerStates producers;
   LogOffsets offsets{Offset(0)};
   LoadFindings findings;
+  int64_t remote_timestamp_ms = INT64_MAX;  // See RemotePrefix::max_timestamp_ms.
+  // True if the file `dohle-remote-prefix` must be rewritten or removed.
+  bool remote_prefix_outdated = false;
 };
 
 // Loads the files in `options.directory`. The result has at least one segment. See Log::Open() for the

@@ -29,8 +29,8 @@ struct PartitionCheckpoint {
   TopicPartition partition;
   DirectoryId directory_id;  // The manifest does not store it.
   Offset recovery_point;
-  // The local start offset, because the loader would report the records between a lower offset and the first
-  // segment as lost. It is set if Log::needs_log_start_checkpoint() is true.
+  // It is set if Log::needs_log_start_checkpoint() is true. If it is below the first segment of the
+  // inventory, the records in between are remote.
   std::optional<Offset> log_start_offset;
   std::optional<Offset> high_watermark;
   std::optional<Offset> cleaned_to;  // The offset below which the log is compacted.

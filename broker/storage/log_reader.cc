@@ -150,16 +150,6 @@ Status CollectAborted(const SegmentList& segments, size_t index, Offset upper_bo
 
 }  // namespace
 
-env::Task<StatusOr<ReadResult>> RemoteReadPlan::Execute() const {
-  ReadOptions bounded = options;
-  bounded.upper_bound = std::min(options.upper_bound, local_start);
-  if (bounded.offset >= bounded.upper_bound) co_return ReadResult();
-  StatusOr<ReadResult> result = co_await source->Read(bounded);
-  if (!result.ok()) co_return Status(StatusCode::kUnavailable, result.status().message());
-  if (local_start < options.upper_bound) result->has_more = true;
-  co_return result;
-}
-
 StatusOr<ReadResult> ReadBatches(SegmentList& segments, const LogOffsets& offsets,
                                  const LeaderEpochCache& epochs, const ReadOptions& options) {
   DOHLE_CHECK(offsets.local_start() <= options.offset && options.offset <= offsets.end());

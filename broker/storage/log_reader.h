@@ -53,26 +53,16 @@ struct ReadResult {
   std::shared_ptr<const RemoteReadPlan> remote;
 };
 
-// Provides the committed records of one partition that precede its local files (KIP-405).
-class RemoteLog {
- public:
-  virtual ~RemoteLog() = default;
-  // Reads like ReadBatches(), but only sets the records, the two flags and the aborted transactions. The records
-  // should be in the page cache, because an event loop sends them. The offset is below the upper bound. Calls come
-  // from any executor and may overlap, so the method must suspend instead of blocking, and needs its own deadline.
-  virtual env::Task<StatusOr<ReadResult>> Read(ReadOptions options) = 0;
-};
+class RemoteLog;
 
 // Describes a read below the local start offset. Like a FlushPlan, it is made in the lane and executed without it,
 // so that producers never wait for the remote log. It stays valid if the log changes or is destroyed.
 struct RemoteReadPlan {
-  // Reads the records. Every failure becomes kUnavailable, so that a client retries, and no caller takes it for
-  // deleted records or for damage to the local disk. The plan must outlive the task.
-  env::Task<StatusOr<ReadResult>> Execute() const;
-
-  std::shared_ptr<RemoteLog> source;
+  std::shared_ptr<RemoteLog>
+      source;  // It executes the plan (see remote_log.h), and is null if none is attached.
   ReadOptions options;
   Offset local_start;
+  std::vector<EpochStart> epochs;  // The leader epochs of the replica, with which the records must agree.
 };
 
 // Locates the batches that `options` selects. The requested offset must be in [local start offset, log end

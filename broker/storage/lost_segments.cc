@@ -9,6 +9,12 @@
 namespace dohle::storage {
 
 Offset ConfirmedLogStart(const LogStartEvidence& evidence) {
+  if (evidence.remote_prefix) {
+    std::array sources = {evidence.checkpoint, evidence.manifest, evidence.first_epoch, evidence.marker,
+                          *evidence.remote_prefix};
+    std::ranges::sort(sources);
+    return sources[sources.size() - 2];
+  }
   // The checkpoint has an entry only if that is above the first segment, so the two form one statement.
   std::array votes = {std::max(evidence.checkpoint, evidence.first_segment), evidence.manifest,
                       evidence.first_epoch};

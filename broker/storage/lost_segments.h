@@ -17,11 +17,15 @@ struct LogStartEvidence {
   Offset manifest{0};       // The log start offset in the manifest.
   Offset first_epoch{0};    // The first offset in leader-epoch-checkpoint.
   Offset marker{0};         // See PartitionDirectory::MarkFirstSegment().
+  // The start offset in dohle-remote-prefix. It is absent unless the log has dropped uploaded segments.
+  std::optional<Offset> remote_prefix;
 };
 
 // Returns the highest log start offset that two of these sources support: the checkpoint together with the first
 // segment, the manifest, and the first epoch. The marker confirms only the first segment. No single damaged or
 // missing file can raise the result. The function is pure.
+//
+// If segments were dropped, the first segment proves nothing, and any two of the other sources must agree.
 Offset ConfirmedLogStart(const LogStartEvidence& evidence);
 
 // Returns the offset after the batches of `segment` that precede its first invalid header. It does not use the

@@ -4,6 +4,7 @@
 #include "broker/storage/files/damage.h"
 #include "broker/storage/lost_segments.h"
 #include "broker/storage/old_messages.h"
+#include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -14,6 +15,7 @@ StatusOr<PartitionListing> ListFiles(const PartitionDirectory& directory) {
   PartitionListing listing;
   for (const env::DirectoryEntry& entry : entries) {
     listing.has_damage_checkpoint |= entry.name == kDamageCheckpointFile;
+    listing.has_remote_prefix_file |= entry.name == kRemotePrefixFile || entry.name == kTieredMarkerFile;
     if (entry.name.starts_with(kFirstSegmentMarkerPrefix)) {
       const Offset marked(
           ParseNumber<int64_t>(entry.name.substr(kFirstSegmentMarkerPrefix.size())).value_or(0));

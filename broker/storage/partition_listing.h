@@ -29,6 +29,7 @@ struct PartitionListing {
   // True if the directory contains the file `dohle-damage-checkpoint`. That file lists the ranges of the log
   // that are known to be damaged, so that a restarted broker checks them again (see damage.h).
   bool has_damage_checkpoint = false;
+  bool has_remote_prefix_file = false;  // True if one of the files in tiered/remote_prefix.h exists.
 };
 
 // Removes the *.deleted and *.cleaned files of `directory`, installs its *.swap files, and lists the result.

@@ -61,7 +61,7 @@ RetentionHeadroom MeasureRetentionHeadroom(const SegmentList& segments, Offset l
   RetentionHeadroom headroom;
   if (!config.cleanup_delete) return headroom;
   if (config.retention_ms >= 0) headroom.limit_seconds = static_cast<double>(config.retention_ms) / 1000;
-  if (log_start >= log_end) return headroom;
+  if (log_start >= log_end || log_start < segments.at(0).base_offset()) return headroom;
   size_t index = segments.IndexOf(log_start);
   while (!segments.is_active(index) && segments.at(index).size() == 0) ++index;
   Segment& oldest = segments.at(index);

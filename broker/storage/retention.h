@@ -30,7 +30,7 @@ StatusOr<RetentionPlan> PlanRetention(const SegmentList& segments, const LogOffs
 
 // Retention deletes whole segments, so the headroom describes the oldest segment that has readable records. A
 // field is empty if its limit does not apply to the log. All fields but `limit_seconds` are also empty if the
-// log has no records.
+// log has no records, or if its oldest records are remote.
 struct RetentionHeadroom {
   std::optional<double> limit_seconds;  // The value of retention.ms, in seconds.
   // The Unix time in seconds after which retention.ms allows the deletion of the oldest segment. It is empty

@@ -1,16 +1,17 @@
 set(DOHLE_PROFILE broker)
 
 dohle_library(sim_workload PROFILE broker_compact
-  SRCS admin.cc checkers.cc client.cc cluster.cc consumer.cc control.cc faults.cc group_member.cc
+  SRCS admin.cc archive.cc checkers.cc client.cc cluster.cc consumer.cc control.cc faults.cc group_member.cc
     hostile_client.cc hostile_requests.cc producer.cc quorum.cc reassigner.cc replicas.cc scenario.cc
     request_duplicator.cc voters.cc
-  DEPS broker kafka_client env_sim)
+  DEPS broker broker_archive_journal kafka_client env_sim object_store_sim)
 add_subdirectory(groups)
 add_subdirectory(transactions)
 add_subdirectory(damage)
+add_subdirectory(tiering)
 
-dohle_test(sim_test SRCS sim_test.cc DEPS sim_groups sim_transactions LABELS sim TIMEOUT 3600)
-dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_groups sim_transactions LABELS sim long TIMEOUT 3600)
+dohle_test(sim_test SRCS sim_test.cc DEPS sim_groups sim_tiering LABELS sim TIMEOUT 3600)
+dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_groups sim_tiering LABELS sim long TIMEOUT 3600)
 # The simulations allocate heavily, and they take about 25% longer with the C library's allocator, which suits
 # the broker better. Sanitizer and fuzzing builds have their own allocator.
 if(NOT DOHLE_SANITIZE AND NOT DOHLE_FUZZ)

@@ -44,21 +44,22 @@ void CompareTopic(const std::string& name, const TopicModel& expected,
   }
 }
 
-env::Task<StatusOr<std::string>> DescribeRetention(Client* client, std::string topic) {
+}  // namespace
+
+env::Task<StatusOr<std::string>> DescribeSetting(Client* client, std::string topic, std::string key) {
   kafka::DescribeConfigsRequest request;
   auto& resource = request.resources.emplace_back();
   resource.resource_type = kTopicResource;
   resource.resource_name = kafka::Text::Copy(topic);
-  resource.configuration_keys->push_back(kRetention);
+  resource.configuration_keys->push_back(kafka::Text::Copy(key));
   auto response =
       co_await client->Call<kafka::DescribeConfigsResponse>(RequestTarget::Any(), std::move(request), 4);
   if (!response.ok()) co_return response.status();
   const auto& result = response->message.results.at(0);
   if (result.error_code != 0) co_return ToStatus(result.error_code);
+  if (result.configs.empty()) co_return std::string();
   co_return std::string(result.configs.at(0).value->view());
 }
-
-}  // namespace
 
 env::Task<StatusOr<Uuid>> CreateTopic(Client* client, NewTopic topic) {
   kafka::CreateTopicsRequest request;
@@ -67,6 +68,10 @@ env::Task<StatusOr<Uuid>> CreateTopic(Client* client, NewTopic topic) {
   creatable.name = kafka::Text::Copy(topic.name);
   creatable.num_partitions = topic.partitions;
   creatable.replication_factor = topic.replication_factor;
+  if (!topic.replicas.empty()) {
+    creatable.num_partitions = -1;
+    creatable.assignments.emplace_back().broker_ids = topic.replicas;
+  }
   for (const auto& [name, value] : topic.configs) {
     auto& config = creatable.configs.emplace_back();
     config.name = kafka::Text::Copy(name);
@@ -87,6 +92,38 @@ env::Task<bool> DeleteTopic(Client* client, std::string name) {
   auto response =
       co_await client->Call<kafka::DeleteTopicsResponse>(RequestTarget::Any(), std::move(request), 6);
   co_return response.ok() && response->message.responses.at(0).error_code == 0;
+}
+
+env::Task<bool> AlterTopic(Client* client, std::string name, std::map<std::string, std::string> configs) {
+  kafka::IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = kTopicResource;
+  resource.resource_name = kafka::Text::Copy(name);
+  for (const auto& [key, value] : configs) {
+    auto& config = resource.configs.emplace_back();
+    config.name = kafka::Text::Copy(key);
+    config.value = kafka::Text::Copy(value);
+  }
+  auto response = co_await client->Call<kafka::IncrementalAlterConfigsResponse>(RequestTarget::Any(),
+                                                                                std::move(request), 1);
+  co_return response.ok() && response->message.responses.at(0).error_code == 0;
+}
+
+env::Task<Status> CheckFullIsr(Client* client) {
+  kafka::MetadataRequest request;
+  request.topics.reset();
+  auto response =
+      co_await client->Call<kafka::MetadataResponse>(RequestTarget::Any(), std::move(request), 12);
+  if (!response.ok()) co_return response.status();
+  for (const auto& topic : response->message.topics) {
+    for (const auto& partition : topic.partitions) {
+      if (partition.leader_id >= 0 && partition.isr_nodes.size() == partition.replica_nodes.size()) continue;
+      co_return UnavailableError("{}-{} is led by {}, {} of {} replicas are in sync", topic.name->view(),
+                                 partition.partition_index, partition.leader_id, partition.isr_nodes.size(),
+                                 partition.replica_nodes.size());
+    }
+  }
+  co_return OkStatus();
 }
 
 Admin::Admin(env::Env& env, std::vector<env::Endpoint> brokers, Control& control, ClusterModel& model)
@@ -145,16 +182,9 @@ env::Task<void> Admin::Alter(std::string name) {
   TopicModel& model = model_[name];
   const std::string retention_ms = fmt::format("{}", next_retention_ms_++);
   model.retention_ms.insert(retention_ms);
-  kafka::IncrementalAlterConfigsRequest request;
-  auto& resource = request.resources.emplace_back();
-  resource.resource_type = kTopicResource;
-  resource.resource_name = kafka::Text::Copy(name);
-  auto& config = resource.configs.emplace_back();
-  config.name = kRetention;
-  config.value = kafka::Text::Copy(retention_ms);
-  auto response = co_await client_.Call<kafka::IncrementalAlterConfigsResponse>(RequestTarget::Any(),
-                                                                                std::move(request), 1);
-  if (!response.ok() || response->message.responses.at(0).error_code != 0) co_return;
+  const std::map<std::string, std::string> configs{{std::string(kRetention), retention_ms}};
+  const bool altered = co_await AlterTopic(&client_, name, configs);
+  if (!altered) co_return;
   // The previously acknowledged value is now obsolete. Unacknowledged values stay, because their requests may
   // still arrive late.
   model.retention_ms.erase(std::exchange(model.acknowledged_retention_ms, retention_ms));
@@ -176,7 +206,7 @@ env::Task<StatusOr<std::vector<std::string>>> CompareWithModel(Client* client, c
   if (!differences.empty()) co_return differences;
   for (const auto& [name, expected] : *model) {
     if (expected.state != TopicModel::State::kPresent || expected.retention_ms.empty()) continue;
-    auto retention_ms = co_await DescribeRetention(client, name);
+    auto retention_ms = co_await DescribeSetting(client, name, std::string(kRetention));
     if (!retention_ms.ok()) co_return retention_ms.status();
     if (!expected.retention_ms.contains(*retention_ms)) {
       differences.push_back(fmt::format("topic {}: retention.ms is {}, but the acknowledged value was {}",

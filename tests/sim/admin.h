@@ -31,12 +31,19 @@ struct NewTopic {
   int32_t partitions = 1;
   int16_t replication_factor = -1;  // -1 selects the cluster's default.
   std::map<std::string, std::string> configs;
+  std::vector<int32_t> replicas;  // Unless it is empty, the topic has one partition on these brokers.
 };
 // Creates a topic and returns its id. Returns kAlreadyExists if the name is taken. After any other error, the
 // topic may or may not have been created.
 env::Task<StatusOr<Uuid>> CreateTopic(Client* client, NewTopic topic);
 // Deletes a topic. If it returns false, the topic may or may not have been deleted.
 env::Task<bool> DeleteTopic(Client* client, std::string name);
+// Returns the value of a topic's setting, or an empty string if the broker does not list it.
+env::Task<StatusOr<std::string>> DescribeSetting(Client* client, std::string topic, std::string key);
+// Changes settings of a topic. If it returns false, they may have been changed, or may be changed later.
+env::Task<bool> AlterTopic(Client* client, std::string name, std::map<std::string, std::string> configs);
+// Returns an error that describes the first partition without a leader or with an incomplete ISR, if there is one.
+env::Task<Status> CheckFullIsr(Client* client);
 
 class Admin {
  public:

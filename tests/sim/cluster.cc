@@ -10,6 +10,7 @@
 #include "broker/metadata/format.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "lib/env/sim/run_in_world.h"
 
 namespace dohle::sim {
 namespace {
@@ -32,6 +33,7 @@ env::Task<void> StartBroker(Broker* broker, std::shared_ptr<std::optional<Status
 }  // namespace
 
 Cluster::Cluster(env::SimWorld& world, ClusterOptions options) : world_(world), options_(options) {
+  if (options.object_storage) bucket_ = std::make_unique<object_store::SimBucket>(world);
   for (int i = 0; i < options.nodes; ++i) {
     Member member;
     // The second node has a single event loop, which is the default on two cores.
@@ -132,6 +134,7 @@ server::LoadedConfig Cluster::ReadConfig(size_t i) const {
   properties["log.segment.delete.delay.ms"] = "1000";
   if (options_.flush_every_message) properties["log.flush.interval.messages"] = "1";
   if (options_.without_pings.contains(i)) properties["broker.session.timeout.ms"] = "9000";
+  if (bucket_) properties["dohle.object.storage.url"] = "s3://simulated/archive";
   if (size() > 1) AddQuorum(i, &properties);
   for (const auto& [name, value] : options_.properties) properties[name] = value;
   StatusOr<server::LoadedConfig> config = server::LoadBrokerConfig(std::move(properties));
@@ -171,6 +174,7 @@ void Cluster::Start(size_t i) {
   member.broker = std::make_unique<Broker>(
       env, Config(i), member.node->name(), [failed = member.failed](const Status&) { *failed = true; },
       options_.rules);
+  if (bucket_) member.broker->SetObjectStore(bucket_->NewClient(host(i)));
   member.start_at.reset();
   member.started.reset();
   member.outcome = std::make_shared<std::optional<Status>>();
@@ -243,6 +247,19 @@ bool Cluster::RunUntil(const std::function<bool()>& done, absl::Duration limit) 
     Supervise();
   }
   return done();
+}
+
+Status Cluster::Retry(env::Executor& executor, const std::function<env::Task<Status>()>& attempt,
+                      absl::Duration limit) {
+  constexpr int kMaxAttempts = 150;
+  const env::MonotonicTime end = world_.now() + limit;
+  for (;;) {
+    const env::Outcome<Status> result = env::Begin(executor, attempt());
+    // Every request has a timeout, so an attempt always ends.
+    DOHLE_CHECK(RunUntil([&result] { return result->has_value(); }, absl::Hours(1)));
+    if ((*result)->ok() || world_.now() >= end) return **result;
+    RunUntil([] { return false; }, limit / kMaxAttempts);
+  }
 }
 
 }  // namespace dohle::sim

@@ -12,6 +12,7 @@
 
 #include "broker/broker.h"
 #include "lib/env/sim/sim_world.h"
+#include "lib/object_store/sim/sim_bucket.h"
 
 namespace dohle::sim {
 
@@ -32,6 +33,7 @@ struct ClusterOptions {
   bool long_idle_intervals = false;  // Lengthens the replica fetch wait and the metadata idle interval.
   int64_t roll_ms = 5000;
   int64_t snapshot_bytes = 4000;  // The amount of metadata records between two snapshots.
+  bool object_storage = false;    // Gives the nodes a shared bucket.
   SafetyRules rules;
   std::set<size_t>
       without_pings;  // The nodes that set broker.session.timeout.ms, and so act like Apache Kafka.
@@ -49,6 +51,8 @@ class Cluster {
   const ClusterOptions& options() const { return options_; }
   size_t size() const { return nodes_.size(); }
   size_t controllers() const;
+  // Returns null if the cluster has no object storage.
+  object_store::SimBucket* bucket() { return bucket_.get(); }
   bool is_controller(size_t i) const { return i < controllers(); }
   env::SimNode& node(size_t i) { return *nodes_[i].node; }
   std::string host(size_t i) const { return nodes_[i].node->name(); }
@@ -58,6 +62,7 @@ class Cluster {
   bool running(size_t i) const { return nodes_[i].broker != nullptr; }
   size_t running_count() const;
   bool serving(size_t i) const { return nodes_[i].started && nodes_[i].started->ok(); }
+  bool stopping(size_t i) const { return nodes_[i].stop.has_value(); }
   // Returns whether node `i` may restart with an empty disk. The cluster must have more than two nodes. A
   // voter of a static quorum is excluded, because the quorum knows only its id and could not detect the loss.
   bool replaceable(size_t i) const { return size() > 2 && (options_.dynamic_quorum || !is_controller(i)); }
@@ -78,6 +83,9 @@ class Cluster {
   // Advances the simulation and supervises the nodes until `done` returns true. Returns false if that does
   // not happen within `limit`.
   bool RunUntil(const std::function<bool()>& done, absl::Duration limit);
+  // Runs `attempt` on `executor` until it succeeds or `limit` has passed, and returns its last result.
+  Status Retry(env::Executor& executor, const std::function<env::Task<Status>()>& attempt,
+               absl::Duration limit);
   // Sets a function that runs after every call of Supervise().
   void SetWatch(std::function<void()> watch) { watch_ = std::move(watch); }
   // Returns the longest time that a clean shutdown has taken.
@@ -111,6 +119,7 @@ class Cluster {
 
   env::SimWorld& world_;
   const ClusterOptions options_;
+  std::unique_ptr<object_store::SimBucket> bucket_;
   std::vector<Member> nodes_;
   std::function<void()> watch_;
   absl::Duration longest_stop_;

@@ -23,15 +23,18 @@ constexpr int16_t kOffsetCommitVersion = 9;
 constexpr int32_t kPollMs = 400;
 constexpr int32_t kQuietPollMs = 700;
 
-Status Decode(std::string_view bytes, int64_t from, MonotonicTime now, std::vector<ReadRecord>* records) {
+Status Decode(std::string_view bytes, int64_t from, MonotonicTime now, Fetched* fetched) {
+  fetched->next_offset = from;
   kafka::BatchCursor cursor(bytes);
   while (const auto batch = cursor.Next()) {
     DOHLE_RETURN_IF_ERROR(kafka::CheckCrc(*batch));
+    fetched->gap |= batch->base_offset().value() > fetched->next_offset;
+    fetched->next_offset = batch->next_offset().value();
     DOHLE_ASSIGN_OR_RETURN(kafka::RecordReader reader, kafka::RecordReader::Open(*batch, 1 << 20));
     kafka::Record record;
     while (reader.Next(&record)) {
       if (record.offset.value() < from) continue;
-      records->push_back({record.offset.value(), std::string(record.value.value_or("")), now});
+      fetched->records.push_back({record.offset.value(), std::string(record.value.value_or("")), now});
     }
     DOHLE_RETURN_IF_ERROR(reader.status());
   }
@@ -70,7 +73,7 @@ env::Task<StatusOr<Fetched>> FetchFrom(Client* client, TopicPartition partition,
   fetched.high_watermark = data.high_watermark;
   fetched.log_start_offset = data.log_start_offset;
   const std::string_view bytes = data.records ? data.records->contiguous() : std::string_view();
-  Status decoded = Decode(bytes, offset, asked_at, &fetched.records);
+  Status decoded = Decode(bytes, offset, asked_at, &fetched);
   if (!decoded.ok()) co_return MakeStatus(StatusCode::kDataLoss, "{}", Message(decoded));
   co_return fetched;
 }

@@ -28,6 +28,8 @@ struct Fetched {
   int16_t error = 0;
   int64_t high_watermark = 0;
   int64_t log_start_offset = 0;
+  int64_t next_offset = 0;  // The end of the last batch, which may be empty, or else the requested offset.
+  bool gap = false;         // True if the batches skip an offset.
   std::vector<ReadRecord> records;  // The records at or after the requested offset.
 };
 // Fetches one partition from `offset` with Fetch version 12, and waits up to `wait_ms` for records. Returns

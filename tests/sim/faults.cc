@@ -6,6 +6,9 @@
 #include <span>
 #include <utility>
 
+#include "lib/base/log.h"
+#include "tests/sim/archive.h"
+
 namespace dohle::sim {
 namespace {
 
@@ -312,20 +315,49 @@ void Faults::RunFor(absl::Duration duration) {
   if (cluster_.AnyDiskCondemned()) history_.MarkDiskCorrupting(world_.now() + kLiesAreOver);
 }
 
+void Faults::Note(std::string_view what) {
+  log::Debug("sim", "{:.3f} s: {}", absl::ToDoubleSeconds(world_.now().since_origin()), what);
+  log_ += fmt::format("{:9.3f} s  {}\n", static_cast<double>(world_.now().nanoseconds()) * 1e-9, what);
+}
+
+void Faults::SetStoreFaults(bool enabled) {
+  if (cluster_.bucket() == nullptr) return;
+  object_store::SimBucketFaults& faults = cluster_.bucket()->faults();
+  faults = {};
+  faults.decide = [this](object_store::SimOperation operation, const std::string& key) {
+    constexpr std::array kVerbs{"Create", "Get", "List", "Delete"};
+    log::Debug("sim", "{:.3f} s: {} {}", absl::ToDoubleSeconds(world_.now().since_origin()),
+               kVerbs.at(static_cast<size_t>(operation)), key);
+    return std::nullopt;
+  };
+  // The controller reads one byte of each chunk to see that it exists.
+  faults.on_get = [this](const std::string& key, uint64_t max_bytes) {
+    if (key.starts_with("chunks/") && max_bytes > 1) ++chunk_reads_;
+  };
+  const int change = ++store_changes_;
+  Note("the store " + (enabled ? DrawStoreFault(cluster_, world_.random()) : "is healthy"));
+  if (!enabled) return;
+  world_.After(absl::Milliseconds(world_.random().Between(500, control_.quiet ? 120'000 : 10'000)),
+               [this, change] {
+                 if (change == store_changes_) SetStoreFaults(true);
+               });
+}
+
 void Faults::Run() {
   Draw();
+  SetStoreFaults(true);
   const env::MonotonicTime began = world_.now();
   while (!plan_.empty()) {
     const auto next = plan_.begin();
     while (world_.now() - began < next->first) {
       RunFor(std::min(control_.quiet ? kQuietTick : kTick, next->first - (world_.now() - began)));
     }
-    log_ += fmt::format("{:9.3f} s  {}\n", static_cast<double>(world_.now().nanoseconds()) * 1e-9,
-                        next->second.first);
+    Note(next->second.first);
     const Action action = std::move(next->second.second);
     plan_.erase(next);
     action();
   }
+  SetStoreFaults(false);
   for (size_t i = 0; i < cluster_.size(); ++i) StartAgain(i);
 }
 

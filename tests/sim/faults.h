@@ -52,6 +52,12 @@ class Faults {
   void Run();
   // Crashes every node that may shut down uncleanly, and starts all nodes that are down.
   void CrashAndRestart();
+  // Starts or ends the random faults of the cluster's bucket, if it has one. Run() does both itself.
+  void SetStoreFaults(bool enabled);
+  // Returns how often the brokers have requested a part of a chunk from the bucket.
+  int64_t chunk_reads() const { return chunk_reads_; }
+  // Adds a line with the current time to log().
+  void Note(std::string_view what);
   // Returns the faults that were injected, one per line.
   const std::string& log() const { return log_; }
 
@@ -86,6 +92,8 @@ class Faults {
   std::multimap<absl::Duration, std::pair<std::string, Action>> plan_;
   RequestDuplicator duplicator_;
   std::string log_;
+  int store_changes_ = 0;  // Identifies the only scheduled change of the store's faults that is still valid.
+  int64_t chunk_reads_ = 0;
 };
 
 }  // namespace dohle::sim

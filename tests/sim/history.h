@@ -32,6 +32,7 @@ struct SentBatch {
   // The time at which the acknowledged request was sent. The time of the response would be misleading,
   // because a response that is in flight can arrive after a power cut.
   MonotonicTime acknowledged_at;
+  int64_t created_ms = 0;  // The timestamps of the records are at least this.
 };
 
 // Returns the value of record `index` of `batch`. The value is unique and identifies the producer.

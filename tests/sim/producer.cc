@@ -103,6 +103,7 @@ void Producer::NewBatch() {
   batch.idempotent = options_.idempotent;
   batch.partition = options_.partition;
   batch.first = next_number_;
+  batch.created_ms = client_.wall_ms();
   batch.count = static_cast<int32_t>(1 + env_.random.Below(3));
   next_number_ += batch.count;
   const int32_t count = batch.count;

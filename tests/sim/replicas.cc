@@ -4,12 +4,33 @@
 
 #include <algorithm>
 
+#include "lib/base/parse_number.h"
 #include "lib/kafka/record_batch.h"
 
 namespace dohle::sim {
+namespace {
+
+std::optional<int64_t> FirstSegment(const std::vector<env::DirectoryEntry>& entries) {
+  for (const env::DirectoryEntry& entry : entries) {
+    if (entry.name.ends_with(".log")) return ParseNumber<int64_t>(entry.name.substr(0, entry.name.find('.')));
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+std::map<size_t, int64_t> LocalStarts(Cluster& cluster, const TopicPartition& partition) {
+  std::map<size_t, int64_t> starts;
+  for (size_t i = 0; i < cluster.size(); ++i) {
+    if (!cluster.running(i)) continue;
+    const auto entries = cluster.node(i).env().file_system.List("/data/" + ToString(partition));
+    if (const auto start = entries.ok() ? FirstSegment(*entries) : std::nullopt) starts[i] = *start;
+  }
+  return starts;
+}
 
 int64_t ReplicaLog::end_offset() const {
-  if (batches.empty()) return 0;
+  if (batches.empty()) return start_offset;
   return kafka::RecordBatchView(batches.rbegin()->second).next_offset().value();
 }
 
@@ -23,10 +44,12 @@ std::vector<ReplicaLog> ReadReplicas(Cluster& cluster, const TopicPartition& par
     if (!entries.ok()) continue;
     ReplicaLog replica;
     replica.host = cluster.host(i);
+    replica.start_offset = FirstSegment(*entries).value_or(0);
     for (const env::DirectoryEntry& entry : *entries) {
       if (!entry.name.ends_with(".log")) continue;
       const auto bytes = file_system.ReadFileToString(env::JoinPath(directory, entry.name));
       if (!bytes.ok()) continue;
+      replica.segments[FirstSegment({entry}).value_or(0)] = bytes->size();
       kafka::BatchCursor cursor(*bytes);
       while (const auto batch = cursor.Next())
         replica.batches[batch->base_offset().value()] = std::string(batch->bytes());
@@ -60,8 +83,8 @@ std::string Difference(const std::vector<ReplicaLog>& replicas, int64_t high_wat
   const ReplicaLog& one = replicas.front();
   for (const ReplicaLog& other : replicas) {
     // Retention may have given the replicas different log start offsets.
-    const int64_t from = std::max(one.batches.empty() ? 0 : one.batches.begin()->first,
-                                  other.batches.empty() ? 0 : other.batches.begin()->first);
+    const int64_t from = std::max(one.batches.empty() ? one.start_offset : one.batches.begin()->first,
+                                  other.batches.empty() ? other.start_offset : other.batches.begin()->first);
     auto a = one.batches.lower_bound(from);
     auto b = other.batches.lower_bound(from);
     for (;; ++a, ++b) {

@@ -15,9 +15,14 @@ namespace dohle::sim {
 struct ReplicaLog {
   std::string host;
   std::map<int64_t, std::string> batches;
+  int64_t start_offset = 0;            // The base offset of the first segment, which may be empty.
+  std::map<int64_t, size_t> segments;  // The size of each segment, by base offset.
 
   int64_t end_offset() const;
 };
+
+// Returns the base offset of the first segment for each running node that has a replica of `partition`.
+std::map<size_t, int64_t> LocalStarts(Cluster& cluster, const TopicPartition& partition);
 
 // Returns the log of `partition` from each running node that has a replica of it.
 std::vector<ReplicaLog> ReadReplicas(Cluster& cluster, const TopicPartition& partition);

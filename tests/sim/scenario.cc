@@ -9,11 +9,10 @@
 
 #include "lib/kafka/messages/describe_quorum_request.h"
 #include "lib/kafka/messages/describe_quorum_response.h"
-#include "lib/kafka/messages/metadata_request.h"
-#include "lib/kafka/messages/metadata_response.h"
 #include "lib/kafka/messages/produce_response.h"
 #include "lib/kafka/record_batch.h"
 #include "tests/sim/admin.h"
+#include "tests/sim/archive.h"
 #include "tests/sim/checkers.h"
 #include "tests/sim/cluster.h"
 #include "tests/sim/consumer.h"
@@ -40,20 +39,6 @@ constexpr int kProbe = 1000;  // The producer number of the records that probe f
 constexpr std::array<const char*, 3> kTopics{"orders", "plain", "pairs"};
 
 const TopicPartition kMetadataPartition{"__cluster_metadata", PartitionIndex(0)};
-
-// Describes the first partition that has no leader or an incomplete ISR. Returns an empty string if there is
-// none.
-std::string LackingReplica(const kafka::MetadataResponse& metadata) {
-  for (const auto& topic : metadata.topics) {
-    for (const auto& partition : topic.partitions) {
-      if (partition.leader_id >= 0 && partition.isr_nodes.size() == partition.replica_nodes.size()) continue;
-      return fmt::format("{}-{} is led by {}, {} of {} replicas are in sync", topic.name->view(),
-                         partition.partition_index, partition.leader_id, partition.isr_nodes.size(),
-                         partition.replica_nodes.size());
-    }
-  }
-  return "";
-}
 
 class Run {
  public:
@@ -256,7 +241,9 @@ env::Task<void> Run::ReadAll(TopicPartition partition) {
         next = record.offset + 1;
         log.records.push_back(std::move(record));
       }
-      if (next >= log.high_watermark || fetched->records.empty()) break;
+      // A response can be empty while the broker downloads remote records.
+      if (next >= log.high_watermark || (fetched->records.empty() && cluster_.bucket() == nullptr)) break;
+      step_ = fmt::format("reading {} at {}", ToString(partition), next);
       continue;
     }
     step_ = fmt::format("reading {} at {}: {}", ToString(partition), next,
@@ -320,14 +307,9 @@ env::Task<void> Run::AwaitVoters() {
 // Waits until every replica of every partition is in sync again.
 env::Task<void> Run::AwaitFullIsr() {
   for (;;) {
-    kafka::MetadataRequest request;
-    request.topics.reset();
-    auto response =
-        co_await looker_->Call<kafka::MetadataResponse>(RequestTarget::Any(), std::move(request), 12);
-    const std::string lacking =
-        response.ok() ? LackingReplica(response->message) : std::string(Message(response.status()));
-    if (lacking.empty()) co_return;
-    step_ = fmt::format("waiting for full ISRs: {}", lacking);
+    const Status full = co_await CheckFullIsr(looker_.get());
+    if (full.ok()) co_return;
+    step_ = fmt::format("waiting for full ISRs: {}", Message(full));
     co_await env::Sleep(absl::Milliseconds(200));
   }
 }
@@ -407,6 +389,7 @@ uint64_t Fingerprint(uint64_t hash, std::string_view text) {
 RunResult Run::Result(const Faults& faults) {
   RunResult result;
   result.violations = Check(history_);
+  result.tiering.chunk_reads = faults.chunk_reads();
   result.faults = faults.log();
   result.trace = world_.trace();
   result.simulated = world_.now() - env::MonotonicTime();
@@ -457,6 +440,8 @@ RunResult Run::Execute() {
     history_.Violation(fmt::format("the cluster did not recover after the faults ended: {}", step_));
   CompareReplicas();
   CompareMetadata();
+  if (const Status clean = AwaitCleanBucket(cluster_, *looker_); !clean.ok())
+    history_.Violation(fmt::format("the bucket is not clean: {}", Message(clean)));
   if (cluster_.longest_stop() > kStoppedWithin) {
     history_.Violation(
         fmt::format("a clean shutdown of a broker took {}", absl::FormatDuration(cluster_.longest_stop())));

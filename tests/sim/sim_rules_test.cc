@@ -1,5 +1,5 @@
 // Checks that the simulation can detect bugs. Each test disables one safety rule of replication, of the
-// quorum, of transactions or of consumer groups, and the simulation must then find a violation.
+// quorum, of transactions, of consumer groups or of the archive, and the simulation must then find a violation.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -13,6 +13,7 @@
 #include "lib/base/testing/test_sanitized.h"
 #include "tests/sim/groups/scenario.h"
 #include "tests/sim/scenario.h"
+#include "tests/sim/tiering/scenario.h"
 #include "tests/sim/transactions/scenario.h"
 #include "tests/support/processor_time.h"
 
@@ -107,6 +108,21 @@ INSTANTIATE_TEST_SUITE_P(Groups, MutationTest,
                                          GroupRule("ExpireRevocations", {.expire_revocations = false}),
                                          GroupRule("NoticeTopicChanges", {.notice_topic_changes = false})),
                          NameOf);
+
+DisabledRule ArchiveRule(const char* name, archive::ArchiveRules rules) {
+  return {name, 3, {.archive = rules}, &RunTieringSeed};
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Tiering, MutationTest,
+    testing::Values(ArchiveRule("DropOnlyCommitted", {.drop_only_committed = false}),
+                    ArchiveRule("UploadOnlyStable", {.upload_only_stable = false}),
+                    ArchiveRule("TruncateDiverged", {.truncate_diverged = false}),
+                    ArchiveRule("VerifyDownloads", {.verify_downloads = false}),
+                    ArchiveRule("ReadBackDoubtfulCommit", {.read_back_doubtful_commit = false}),
+                    ArchiveRule("RefuseCollectedChunks", {.refuse_collected_chunks = false}),
+                    ArchiveRule("CollectOrphans", {.collect_orphans = false})),
+    NameOf);
 
 // The simulation has not detected the absence of these rules yet, so the search runs only on request.
 class UndetectedMutationTest : public MutationTest {};

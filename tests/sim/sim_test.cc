@@ -3,7 +3,7 @@
 //  - DOHLE_SIM_SEEDS=n runs n seeds for each cluster size.
 //  - DOHLE_SIM_SECONDS=s runs as many seeds as fit into s seconds.
 //  - DOHLE_SIM_HOURS=h runs seeds until they have covered h simulated hours.
-//  - DOHLE_SIM_WORKLOAD=w runs only one workload: replication, transactions or groups.
+//  - DOHLE_SIM_WORKLOAD=w runs only one workload: replication, transactions, groups or tiering.
 //  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
 //  - DOHLE_SIM_NODES=n runs only clusters of n nodes.
 //  - DOHLE_SIM_JOBS=n runs n seeds in parallel, in separate processes.
@@ -34,6 +34,7 @@
 #include "lib/base/log.h"
 #include "tests/sim/groups/scenario.h"
 #include "tests/sim/scenario.h"
+#include "tests/sim/tiering/scenario.h"
 #include "tests/sim/transactions/scenario.h"
 #include "tests/support/processor_time.h"
 #include "tests/support/test_scale.h"
@@ -52,7 +53,8 @@ constexpr SimulatedWorkload kReplication{"replication", &RunSeed, ""};
 constexpr SimulatedWorkload kTransactions{"transactions", &RunTransactionSeed,
                                           "DOHLE_SIM_WORKLOAD=transactions "};
 constexpr SimulatedWorkload kGroups{"groups", &RunGroupSeed, "DOHLE_SIM_WORKLOAD=groups "};
-constexpr std::array kWorkloads{kReplication, kTransactions, kGroups};
+constexpr SimulatedWorkload kTiering{"tiering", &RunTieringSeed, "DOHLE_SIM_WORKLOAD=tiering "};
+constexpr std::array kWorkloads{kReplication, kTransactions, kGroups, kTiering};
 
 // Returns the name of the only workload to run, or an empty string if all of them run.
 std::string_view SelectedWorkload() {
@@ -111,7 +113,7 @@ class SimTest : public testing::TestWithParam<Size> {
     if (NumberFromEnvironment("DOHLE_SIM_NODES").value_or(every) != static_cast<uint64_t>(GetParam().nodes))
       GTEST_SKIP();
     ASSERT_TRUE(std::ranges::any_of(kWorkloads, &IsSelected))
-        << "DOHLE_SIM_WORKLOAD must be replication, transactions or groups.";
+        << "DOHLE_SIM_WORKLOAD must be replication, transactions, groups or tiering.";
     if (!IsSelected(*GetParam().workload)) GTEST_SKIP();
   }
 };
@@ -157,6 +159,7 @@ struct Share {
   uint64_t runs = 0;
   double simulated_s = 0;
   double core_s = 0;
+  TieringCounts tiering;
   std::string failure;  // The report of the first failed seed, after which the process stops.
 };
 
@@ -171,6 +174,7 @@ Share RunShare(const Extent& extent, const Size& size, uint64_t first, uint64_t 
     const uint64_t seed = extent.first + i;
     const RunResult result = RunOne(seed, size);
     ++share.runs;
+    share.tiering.Add(result.tiering);
     share.simulated_s += absl::ToDoubleSeconds(result.simulated);
     if (NumberFromEnvironment("DOHLE_SEED"))
       fmt::print("{}{}\ntrace {:016x}\n", result.faults, result.summary, result.trace);
@@ -195,6 +199,7 @@ class OtherShare {
     output_ = ::fdopen(ends[process_ == 0 ? 1 : 0], process_ == 0 ? "w" : "r");
     if (process_ > 0) return;
     const Share share = run();
+    std::fwrite(&share.tiering, sizeof(share.tiering), 1, output_);
     fmt::print(output_, "{} {} {} {}", share.runs, share.simulated_s, share.core_s, share.failure);
     std::fclose(output_);
     ::_exit(0);
@@ -202,6 +207,7 @@ class OtherShare {
   // Waits for the child process and returns its results.
   Share Take() {
     Share share;
+    const size_t counts = std::fread(&share.tiering, sizeof(share.tiering), 1, output_);
     const int read = std::fscanf(output_, "%lu %lf %lf", &share.runs, &share.simulated_s, &share.core_s);
     std::fgetc(output_);
     for (int c = std::fgetc(output_); c != EOF; c = std::fgetc(output_))
@@ -209,7 +215,8 @@ class OtherShare {
     std::fclose(output_);
     int status = 0;
     ::waitpid(process_, &status, 0);
-    if (read != 3 || status != 0) share.failure += "A worker process crashed. See the output above.";
+    if (counts != 1 || read != 3 || status != 0)
+      share.failure += "A worker process crashed. See the output above.";
     return share;
   }
 
@@ -228,6 +235,7 @@ void Search(const Extent& extent, const Size& size, uint64_t jobs) {
   Share all;
   for (const Share& share : shares) {
     all.runs += share.runs;
+    all.tiering.Add(share.tiering);
     all.simulated_s += share.simulated_s;
     all.core_s += share.core_s;
     if (!share.failure.empty()) ADD_FAILURE() << share.failure;
@@ -237,10 +245,17 @@ void Search(const Extent& extent, const Size& size, uint64_t jobs) {
       "core-second\n",
       size.nodes, all.runs, extent.first, all.simulated_s, seconds, all.simulated_s / seconds,
       all.simulated_s / all.core_s);
+  if (size.workload != &kTiering) return;
+  fmt::print(
+      "{:.1f} simulated hours in {:.0f} core-seconds: {} reads of chunks, {} remote records, {} bootstraps, "
+      "{} recalls\n",
+      all.simulated_s / 3600, all.core_s, all.tiering.chunk_reads, all.tiering.remote_records,
+      all.tiering.bootstraps, all.tiering.recalls);
 }
 
 TEST_P(SimTest, GuaranteesHoldUnderFaults) {
   const Extent extent = ExtentOf(GetParam());
+  if (extent.seeds == 0) GTEST_SKIP();
   // Ordinary test runs share the machine with other tests, so only a search with a time limit uses all cores.
   const uint64_t jobs =
       extent.end || extent.simulated_s ? std::max(1U, std::thread::hardware_concurrency()) : 1;
@@ -256,6 +271,26 @@ TEST_P(SimTest, ASeedIsARun) {
     const uint64_t trace = RunOne(seed, size).trace;
     EXPECT_EQ(RunOne(seed, size).trace, trace) << "seed " << seed;
     EXPECT_TRUE(traces.insert(trace).second) << "Two seeds produced the same trace.";
+  }
+}
+
+TEST(TieringTest, RunsUseTheObjectStore) {
+  if (NumberFromEnvironment("DOHLE_SEED") || NumberFromEnvironment("DOHLE_SIM_NODES")) GTEST_SKIP();
+  if (!IsSelected(kTiering)) GTEST_SKIP();
+  SetUpLog();
+  const Size size{.nodes = 4, .workload = &kTiering};
+  const auto run = [&size](uint64_t seed) {
+    const RunResult result = RunOne(seed, size, QuietPeriods::kNever);
+    EXPECT_TRUE(result.violations.empty()) << Describe(seed, size.nodes, result);
+    return result.tiering;
+  };
+  EXPECT_GT(run(kTieredTransactionsSeed).chunk_reads, 0);
+  EXPECT_GT(run(kTieredReplicationSeed).chunk_reads, 0);
+  TieringCounts all;
+  for (uint64_t seed = 1; all.remote_records == 0 || all.bootstraps == 0 || all.recalls == 0; ++seed) {
+    ASSERT_LE(seed, 20u) << all.remote_records << " remote records, " << all.bootstraps << " bootstraps, "
+                         << all.recalls << " recalls";
+    all.Add(run(seed));
   }
 }
 
@@ -311,6 +346,10 @@ INSTANTIATE_TEST_SUITE_P(Transactions, SimTest,
                          NameOfSize);
 INSTANTIATE_TEST_SUITE_P(Groups, SimTest,
                          testing::Values(Size{1, 2, 20, 0.4, &kGroups}, Size{3, 2, 20, 0.6, &kGroups}),
+                         NameOfSize);
+INSTANTIATE_TEST_SUITE_P(Tiering, SimTest,
+                         testing::Values(Size{1, 1, 12, 0.3, &kTiering}, Size{3, 0, 12, 0.55, &kTiering},
+                                         Size{4, 0, 6, 0.15, &kTiering}),
                          NameOfSize);
 
 }  // namespace

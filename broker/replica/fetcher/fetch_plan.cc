@@ -13,10 +13,14 @@ using kafka::FetchResponse;
 constexpr int64_t kFirstDelayMs = 10;
 // The maximum wait of a fetch while logs are being truncated, so that those partitions can rejoin it soon.
 constexpr int32_t kWaitWhileTruncatingMs = 10;
+// An empty follower of a tiered topic discards its first response if that shows committed records, so it
+// requests little.
+constexpr int32_t kFirstTieredFetchBytes = 16 << 10;
 
 bool IsSamePosition(const FetchPosition& a, const FetchPosition& b) {
   return a.leader_epoch == b.leader_epoch && a.fetch_offset == b.fetch_offset &&
-         a.last_fetched_epoch == b.last_fetched_epoch && a.log_start_offset == b.log_start_offset;
+         a.last_fetched_epoch == b.last_fetched_epoch && a.log_start_offset == b.log_start_offset &&
+         a.may_skip == b.may_skip;
 }
 
 template <typename Topic>
@@ -168,7 +172,8 @@ void FetchPlan::AddToRequest(const TopicIdPartition& key, Entry& entry, FetchReq
   partition.fetch_offset = entry.position.fetch_offset.value();
   partition.last_fetched_epoch = entry.position.last_fetched_epoch.value();
   partition.log_start_offset = entry.position.log_start_offset.value();
-  partition.partition_max_bytes = options_.replica_fetch_max_bytes;
+  partition.partition_max_bytes = std::min(options_.replica_fetch_max_bytes,
+                                           entry.position.may_skip ? kFirstTieredFetchBytes : INT32_MAX);
 }
 
 std::optional<int64_t> FetchPlan::next_due_ms() const {
@@ -238,6 +243,11 @@ FetchAction FetchPlan::HandlePartitionResponse(const TopicId& topic_id,
     case ErrorCode::kOffsetOutOfRange:
       action.kind = Kind::kFindOffsets;
       action.out_of_range = ++entry.out_of_range;
+      ++entry.attempts;
+      SetState(key, entry, kHeld);
+      return action;
+    case ErrorCode::kOffsetMovedToTieredStorage:
+      action.kind = Kind::kFindStart;
       ++entry.attempts;
       SetState(key, entry, kHeld);
       return action;

@@ -60,6 +60,8 @@ struct FetchAction {
     // The offset is out of range, so request the leader's log start and end offsets. The partition is now
     // held.
     kFindOffsets,
+    // The leader no longer has the records locally, so request its starting state. The partition is now held.
+    kFindStart,
     // The leader epoch is fenced. The partition is not fetched again in this epoch.
     kFailed,
   };
@@ -120,6 +122,8 @@ class FetchPlan {
   void DelayUntil(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t until_ms);
   // Makes all delayed partitions ready, because the quota that delayed them has changed.
   void EndDelays() { WakeDelayed(INT64_MAX); }
+  // Holds a ready partition whose log should be reset although the leader has reported no error.
+  void Hold(const TopicIdPartition& key) { SetState(key, entries_.at(key), kHeld); }
   // Stops fetching the partition for the rest of this leader epoch.
   void Fail(const TopicIdPartition& key, LeaderEpoch leader_epoch);
 

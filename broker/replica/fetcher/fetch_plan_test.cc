@@ -222,7 +222,7 @@ TEST_F(FetchPlanTest, HandlesEachPartitionError) {
            Case{ErrorCode::kInconsistentTopicId, Kind::kNothing, "-7:0 ", "7:0@100 "},
            Case{ErrorCode::kCorruptMessage, Kind::kNothing, "-7:0 ", "7:0@100 "},
            Case{ErrorCode::kKafkaStorageError, Kind::kNothing, "-7:0 ", "7:0@100 "},
-           Case{ErrorCode::kOffsetMovedToTieredStorage, Kind::kNothing, "-7:0 ", "7:0@100 "},
+           Case{ErrorCode::kOffsetMovedToTieredStorage, Kind::kFindStart, "-7:0 ", ""},
        }) {
     SCOPED_TRACE(static_cast<int>(c.error));
     plan_ = FetchPlan(Options());

@@ -12,7 +12,12 @@ constexpr int64_t kThrottledResponsesPerSecond = 20;
 
 bool SameTail(const FetchPosition& a, const FetchPosition& b) {
   return a.fetch_offset == b.fetch_offset && a.last_fetched_epoch == b.last_fetched_epoch &&
-         a.log_start_offset == b.log_start_offset;
+         a.log_start_offset == b.log_start_offset && a.may_skip == b.may_skip;
+}
+
+bool IsEmptyAndBehind(const FetchPosition& position, const kafka::FetchResponse::PartitionData& data) {
+  return position.log_start_offset == position.fetch_offset &&
+         position.fetch_offset < Offset(data.high_watermark);
 }
 
 }  // namespace
@@ -52,12 +57,22 @@ env::Task<void> FollowedPartitions::HandleResponse(const kafka::FetchResponse& r
     for (const auto& data : topic.partitions) {
       if (stopped_) co_return;
       const TopicIdPartition key{topic.topic_id, PartitionIndex(data.partition_index)};
-      const FetchAction action = plan_.HandlePartitionResponse(topic.topic_id, data, NowMs());
+      FetchAction action = plan_.HandlePartitionResponse(topic.topic_id, data, NowMs());
+      if (action.kind == FetchAction::Kind::kAppend && IsEmptyAndBehind(*plan_.Position(key), data)) {
+        // The position in the plan may be older than the settings of the topic.
+        const FetchPosition position = co_await partitions_.at(key)->follower().Position();
+        if (position.may_skip) {
+          plan_.Hold(key);
+          action.kind = FetchAction::Kind::kFindStart;
+        }
+      }
       if (action.kind == FetchAction::Kind::kAppend) {
         co_await Append(key, action.leader_epoch, data);
       } else if (action.kind == FetchAction::Kind::kTruncate ||
                  action.kind == FetchAction::Kind::kFindOffsets) {
         truncations.push_back({partitions_.at(key), *plan_.Position(key), action});
+      } else if (action.kind == FetchAction::Kind::kFindStart) {
+        pending_starts_.push_back({partitions_.at(key), *plan_.Position(key), action});
       } else if (action.error != kafka::ErrorCode::kNone) {
         LogLeaderError(key, action);
       }
@@ -127,13 +142,16 @@ env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> trun
                                              Status list_offsets) {
   std::vector<const PendingTruncation*> finished;
   for (const PendingTruncation& pending : truncations) {
-    if (pending.needs_offsets() &&
-        (pending.log_end_offset == kNoOffset || pending.log_start_offset == kNoOffset)) {
+    const bool starts = pending.action.kind == FetchAction::Kind::kFindStart;
+    if (starts ? !pending.starting_state.ok()
+               : pending.needs_offsets() &&
+                     (pending.log_end_offset == kNoOffset || pending.log_start_offset == kNoOffset)) {
+      const Status cause = starts && list_offsets.ok() ? pending.starting_state.status() : list_offsets;
       if (!stopped_) {
-        log::LimitedWarning(
-            "replica", "The ListOffsets request for {} to leader {} failed and will be retried: {}",
-            ToString(pending.partition->name()), leader_.value(),
-            list_offsets.ok() ? "the response has no offset for the partition" : Message(list_offsets));
+        log::LimitedWarning("replica",
+                            "The ListOffsets request for {} to leader {} failed and will be retried: {}",
+                            ToString(pending.partition->name()), leader_.value(),
+                            cause.ok() ? "the response has no offset for the partition" : Message(cause));
       }
       plan_.Delay(KeyOf(*pending.partition), pending.action.leader_epoch, NowMs());
       continue;
@@ -141,6 +159,11 @@ env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> trun
     const Status truncated = co_await TruncateLog(pending);
     if (truncated.ok()) {
       finished.push_back(&pending);
+      if (starts) late_copies_[pending.partition->name()] = pending.partition;
+    } else if (absl::IsOutOfRange(truncated) && !starts) {
+      PendingTruncation& start = pending_starts_.emplace_back(pending);
+      start.action.kind = FetchAction::Kind::kFindStart;
+      start.diverged = true;
     } else {
       ReportFailure(*pending.partition, pending.action.leader_epoch, "truncation", truncated);
     }

@@ -107,6 +107,9 @@ class FollowedPartitions {
     return std::exchange(late_copies_, {});
   }
   bool has_late_copies() const { return !late_copies_.empty(); }
+  // Returns the logs that HandleResponse() and Truncate() have found to need a starting state. They are not
+  // fetched until the caller has removed them from this list and passed them to Truncate().
+  std::vector<PendingTruncation>& pending_starts() { return pending_starts_; }
   // Makes HandleResponse() ignore all further partitions.
   void Stop() { stopped_ = true; }
 
@@ -131,6 +134,7 @@ class FollowedPartitions {
   absl::flat_hash_map<TopicIdPartition, std::shared_ptr<Partition>>
       partitions_;  // It has the keys of `plan_`.
   std::map<TopicPartition, std::shared_ptr<Partition>> late_copies_;
+  std::vector<PendingTruncation> pending_starts_;
   int64_t bytes_ = 0;
   bool stopped_ = false;
 };

@@ -1,7 +1,9 @@
 #include "broker/replica/fetcher/log_truncation.h"
 
 #include "absl/container/flat_hash_map.h"
+#include "broker/replica/tiered/starting_state.h"
 #include "broker/storage/segment/batch_header.h"
+#include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/log.h"
 
 namespace dohle::replica {
@@ -12,6 +14,16 @@ namespace {
 // discards its log after this many errors.
 constexpr int kMaxOutOfRangeAttempts = 3;
 
+void AddBoundToRequest(const PendingTruncation& pending, LogBound bound, kafka::ListOffsetsRequest& request) {
+  const TopicPartition& name = pending.partition->name();
+  if (request.topics.empty() || request.topics.back().name != name.topic)
+    request.topics.emplace_back().name = std::string_view(name.topic);
+  auto& partition = request.topics.back().partitions.emplace_back();
+  partition.partition_index = name.partition.value();
+  partition.current_leader_epoch = pending.action.leader_epoch.value();
+  partition.timestamp = static_cast<int64_t>(bound);
+}
+
 }  // namespace
 
 kafka::ListOffsetsRequest MakeBoundsRequest(NodeId self, const std::vector<PendingTruncation>& truncations,
@@ -19,14 +31,7 @@ kafka::ListOffsetsRequest MakeBoundsRequest(NodeId self, const std::vector<Pendi
   kafka::ListOffsetsRequest request;
   request.replica_id = self.value();
   for (const PendingTruncation& pending : truncations) {
-    if (!pending.needs_offsets()) continue;
-    const TopicPartition& name = pending.partition->name();
-    if (request.topics.empty() || request.topics.back().name != name.topic)
-      request.topics.emplace_back().name = std::string_view(name.topic);
-    auto& partition = request.topics.back().partitions.emplace_back();
-    partition.partition_index = name.partition.value();
-    partition.current_leader_epoch = pending.action.leader_epoch.value();
-    partition.timestamp = static_cast<int64_t>(bound);
+    if (pending.needs_offsets()) AddBoundToRequest(pending, bound, request);
   }
   return request;
 }
@@ -48,10 +53,46 @@ void ApplyBoundsResponse(const kafka::ListOffsetsResponse& response, LogBound bo
   }
 }
 
+kafka::ListOffsetsRequest MakeStartRequest(NodeId self, std::span<const PendingTruncation> starts) {
+  kafka::ListOffsetsRequest request;
+  request.replica_id = self.value();
+  request.history_format = kafka::Text(kStartingStateFormat);
+  for (const PendingTruncation& start : starts)
+    AddBoundToRequest(start, start.partition->config()->skips_uploaded() ? LogBound::kEnd : LogBound::kStart,
+                      request);
+  return request;
+}
+
+void ApplyStartResponse(const kafka::ListOffsetsResponse& response, std::span<PendingTruncation> starts) {
+  for (PendingTruncation& start : starts) {
+    const TopicPartition& name = start.partition->name();
+    start.starting_state = MakeStatus(StatusCode::kAborted, "the leader has not sent a starting state");
+    for (const auto& topic : response.topics) {
+      for (const auto& result : topic.partitions) {
+        if (result.partition_index != name.partition.value() || topic.name.view() != name.topic) continue;
+        const auto error = static_cast<kafka::ErrorCode>(result.error_code);
+        if (error == kafka::ErrorCode::kOffsetNotAvailable) {
+          start.starting_state = UnavailableError("the leader is uploading its newest records");
+        } else if (error != kafka::ErrorCode::kNone) {
+          start.starting_state = Refusal(error);
+        } else if (result.history) {
+          start.starting_state = std::string(result.history->view());
+        }
+      }
+    }
+  }
+}
+
 env::Task<Status> TruncateLog(const PendingTruncation& pending) {
   ReplicaFollower& follower = pending.partition->follower();
   const LeaderEpoch epoch = pending.action.leader_epoch;
   DOHLE_CHECK(epoch == pending.before.leader_epoch);
+  if (pending.action.kind == FetchAction::Kind::kFindStart) {
+    const StatusOr<storage::RemotePrefix> prefix =
+        storage::ParseRemotePrefix(pending.starting_state.value_or(""));
+    if (!prefix.ok()) co_return prefix.status();
+    co_return co_await follower.StartAfter(epoch, *prefix, pending.diverged);
+  }
   if (!pending.needs_offsets())
     co_return co_await follower.TruncateToDiverging(epoch, pending.action.diverging_epoch);
   DOHLE_CHECK(pending.log_start_offset != kNoOffset && pending.log_end_offset != kNoOffset);

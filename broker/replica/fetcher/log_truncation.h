@@ -17,6 +17,10 @@ struct PendingTruncation {
   // The leader's offsets, or -1 while they are unknown. They are needed only if needs_offsets() is true.
   Offset log_start_offset{-1};
   Offset log_end_offset{-1};
+  // The leader's response if the action is kFindStart. It is kUnavailable as long as the request must be
+  // repeated.
+  StatusOr<std::string> starting_state = UnavailableError("the leader has not responded yet");
+  bool diverged = false;  // See ReplicaFollower::StartAfter().
 
   bool needs_offsets() const { return action.kind == FetchAction::Kind::kFindOffsets; }
 };
@@ -32,8 +36,13 @@ kafka::ListOffsetsRequest MakeBoundsRequest(NodeId self, const std::vector<Pendi
 void ApplyBoundsResponse(const kafka::ListOffsetsResponse& response, LogBound bound,
                          std::vector<PendingTruncation>& truncations);
 
+// These two functions do the same for the starting states of tiered logs (see tiered/starting_state.h).
+kafka::ListOffsetsRequest MakeStartRequest(NodeId self, std::span<const PendingTruncation> starts);
+void ApplyStartResponse(const kafka::ListOffsetsResponse& response, std::span<PendingTruncation> starts);
+
 // Performs the truncation, and returns the errors of ReplicaFollower. `pending` must outlive the task. If
-// needs_offsets() is false, the log is truncated to the point at which it diverges from the leader's log.
+// the action is kTruncate, the log is truncated to the point at which it diverges from the leader's log. If
+// it is kFindStart, the log adopts the starting state.
 //
 // If needs_offsets() is true, both of the leader's offsets must be known. A log that ends after the leader's
 // log is truncated to the leader's log end offset. A log that ends before the leader's log start offset is

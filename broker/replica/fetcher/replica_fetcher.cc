@@ -4,6 +4,7 @@
 
 #include "lib/base/log.h"
 #include "lib/env/run_on.h"
+#include "lib/env/sleep.h"
 
 namespace dohle::replica {
 namespace {
@@ -16,6 +17,10 @@ constexpr int64_t kAbortIntervalMs = 200;
 // A host that has lost power does not reject connections. The timeout is short, so that a new attempt reaches
 // the leader soon after it has returned at the same address.
 constexpr absl::Duration kConnectTimeout = absl::Seconds(2);
+
+// The producer snapshot in a starting state can exceed 1 MiB, and the size of a response is limited.
+constexpr size_t kMaxStartsPerRequest = 32;
+constexpr absl::Duration kStartPollInterval = absl::Milliseconds(100);
 
 constexpr int16_t k35Iv0 = 9, k35Iv1 = 10, k37Iv4 = 19, k39Iv0 = 21, k40Iv3 = 25, k41Iv1 = 27, k42Iv1 = 29;
 
@@ -66,6 +71,7 @@ env::Task<void> ReplicaFetcher::Stop() {
     stopped_ = true;
     partitions_.Stop();
     leader_.Close();
+    if (start_client_) start_client_->Close();
     Wake();
   });
   co_await std::move(stop);
@@ -184,6 +190,7 @@ env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
   if (session != SessionResult::kOk) co_return;
   connect_failures_ = 0;
   co_await partitions_.HandleResponse(response, pending_truncations_);
+  MaybeRunStarts();
   if (!stopped_ && partitions_.has_late_copies() && !std::exchange(copying_times_, true))
     env::Spawn(executor_, CopyArrivalTimes(shared_from_this()));
   if (stopped_ || pending_truncations_.empty() || std::exchange(truncating_, true)) co_return;
@@ -284,9 +291,45 @@ env::Task<void> ReplicaFetcher::RunTruncations([[maybe_unused]] std::shared_ptr<
     Status listed = co_await ListOffsets(truncations, LogBound::kEnd);
     if (listed.ok()) listed = co_await ListOffsets(truncations, LogBound::kStart);
     co_await partitions_.Truncate(std::move(truncations), std::move(listed));
+    MaybeRunStarts();
     Wake();
   }
   truncating_ = false;
+}
+
+void ReplicaFetcher::MaybeRunStarts() {
+  if (stopped_ || start_client_ || partitions_.pending_starts().empty()) return;
+  start_client_.emplace(context_.transport, executor_, ClientOptions());
+  env::Spawn(executor_, RunStarts(shared_from_this()));
+}
+
+env::Task<void> ReplicaFetcher::RunStarts([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
+  const env::RunningTasks::Hold hold = running_.Take();
+  std::vector<PendingTruncation>& waiting = partitions_.pending_starts();
+  while (!waiting.empty() && !stopped_) {
+    std::vector<PendingTruncation> starts = std::exchange(waiting, {});
+    start_client_->SetEndpoint(options_.endpoint_of(id_.first));
+    const int16_t version = ReplicaListOffsetsVersion(options_.metadata_version());
+    const kafka::VersionRange only_version{version, version};
+    Status listed;
+    for (size_t i = 0; i < starts.size() && listed.ok(); i += kMaxStartsPerRequest) {
+      const auto part = std::span(starts).subspan(i, std::min(kMaxStartsPerRequest, starts.size() - i));
+      kafka::ListOffsetsRequest request = MakeStartRequest(options_.node_id, part);
+      const auto reply =
+          co_await start_client_->Call<kafka::ListOffsetsResponse>(std::move(request), only_version);
+      listed = reply.status();
+      if (reply.ok()) ApplyStartResponse(reply->message, part);
+    }
+    std::vector<PendingTruncation> decided;
+    for (PendingTruncation& start : starts) {
+      const bool waits = listed.ok() && absl::IsUnavailable(start.starting_state.status());
+      (waits ? waiting : decided).push_back(std::move(start));
+    }
+    co_await partitions_.Truncate(std::move(decided), std::move(listed));
+    Wake();
+    if (!waiting.empty() && !stopped_) co_await env::Sleep(kStartPollInterval);
+  }
+  start_client_.reset();
 }
 
 env::Task<Status> ReplicaFetcher::ListOffsets(std::vector<PendingTruncation>& truncations, LogBound bound) {

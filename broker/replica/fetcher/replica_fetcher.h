@@ -40,9 +40,12 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   // These coroutines run independently of each other. `self` keeps this object alive while they run.
   env::Task<void> RunFetches(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> RunTruncations(std::shared_ptr<ReplicaFetcher> self);
+  env::Task<void> RunStarts(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> CopyArrivalTimes(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> OpenConnection(std::shared_ptr<ReplicaFetcher> self);
 
+  // Spawns RunStarts() if a tiered log needs its starting state, unless it is running.
+  void MaybeRunStarts();
   // Makes the fetch loop return from WaitForChange().
   void Wake();
   // Waits until Wake() is called, or until the monotonic time `until_ms` if that is set.
@@ -65,6 +68,9 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   std::vector<Change> changes_;                         // The changes that have not been applied yet.
   std::vector<PendingTruncation> pending_truncations_;  // The truncations that have not been started yet.
   kafka::client::NodeClient leader_{context_.transport, executor_, ClientOptions()};
+  // It exists while RunStarts() runs. The leader reads files for those requests, which must not delay the
+  // fetches.
+  std::optional<kafka::client::NodeClient> start_client_;
   int connect_failures_ = 0;
   int64_t connect_at_ms_ = 0;
   int64_t last_abort_ms_ = INT64_MIN / 2;

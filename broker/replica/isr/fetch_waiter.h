@@ -54,6 +54,8 @@ class FetchWaiter : public FetchListener {
   void Wake() override { woken_->Set(true); }
   bool finished() const override { return woken(); }
   bool woken() const { return woken_->settled(); }
+  // Returns the signal behind Wake(), for components that do not know listeners.
+  const std::shared_ptr<env::OneShot<bool>>& signal() const { return woken_; }
 
   // Waits until the waiter is woken or `timeout` has elapsed. It may be called only once.
   env::Task<void> WaitFor(absl::Duration timeout) { co_await woken_->WaitFor(timeout); }

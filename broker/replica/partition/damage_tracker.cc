@@ -99,6 +99,14 @@ ReadDecision DamageTracker::DecideRead(Offset offset, bool has_peers, bool from_
   return decision;
 }
 
+Offset DamageTracker::FirstDamagedOffset(Offset from) const {
+  Offset first(INT64_MAX);
+  for (const Entry& entry : entries_) {
+    if (entry.damage.end_offset > from) first = std::min(first, std::max(entry.damage.first_offset, from));
+  }
+  return first;
+}
+
 bool DamageTracker::ExpectsRepair() const {
   if (entries_.empty()) return !unexplained_failure_;
   return std::ranges::any_of(entries_,

@@ -114,6 +114,9 @@ class DamageTracker {
   bool HasRepairableDamage() const;
   // Returns the lowest offset of such damage, or INT64_MAX if there is none.
   Offset FirstRepairableOffset() const;
+  // Returns the lowest damaged offset from `from` on, even if its repair was abandoned, or INT64_MAX if there
+  // is none.
+  Offset FirstDamagedOffset(Offset from) const;
 
   // Removes and returns the oldest verification request. Returns nothing if there is none, or if the pause
   // after the previous verification has not ended. The caller verifies the range, passes any damage to Add(),

@@ -35,7 +35,7 @@ Offset LocalLog::LastStableOffset() const {
 storage::PartitionCheckpoint LocalLog::Checkpoint() const {
   DOHLE_CHECK(usable() && high_watermark_ <= log_->log_end_offset());
   std::optional<Offset> log_start_offset;
-  if (log_->needs_log_start_checkpoint()) log_start_offset = log_->local_start_offset();
+  if (log_->needs_log_start_checkpoint()) log_start_offset = log_->log_start_offset();
   return {name_,       directory_id(), log_->recovery_point(), log_start_offset, high_watermark_,
           cleaned_to_, TopicId(),      log_->Inventory(),      compacting_};
 }

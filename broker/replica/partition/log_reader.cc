@@ -1,5 +1,8 @@
 #include "broker/replica/partition/log_reader.h"
 
+#include "broker/storage/local_retention.h"
+#include "broker/storage/remote_log.h"
+
 namespace dohle::replica {
 namespace {
 
@@ -16,6 +19,12 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
   // All clients retry after this error, and they also find the new leader if there is one.
   const auto retry_later = [] { return Refusal(kafka::ErrorCode::kNotLeaderOrFollower); };
   if (damage.damaged() && read.offset >= log.local_start_offset()) {
+    // The store serves damaged records that were uploaded, as soon as their segment has been dropped.
+    if (log.config().uploads() && !from_debugging_replica &&
+        damage.FirstDamagedOffset(read.offset) == read.offset &&
+        (log.archive_is_known() ? read.offset < storage::DroppableEnd(log, local.LastStableOffset())
+                                : !fetch.follower))
+      return retry_later();
     const ReadDecision decision =
         damage.DecideRead(read.offset, waits_for_repair, fetch.follower.has_value());
     if (decision.action == ReadDecision::Action::kRetry) return retry_later();
@@ -124,11 +133,17 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   return true;
 }
 
-env::Task<void> ReadRemote(FetchedPartition& fetched) {
-  const auto plan = std::move(fetched.remote_read);
-  StatusOr<storage::ReadResult> result = co_await plan->Execute();
+bool ReadRemote(FetchedPartition& fetched, uint64_t max_bytes,
+                const std::shared_ptr<env::OneShot<bool>>& ready) {
+  storage::RemoteReadPlan plan = *fetched.remote_read;
+  plan.options.max_bytes = std::min(plan.options.max_bytes, max_bytes);
+  StatusOr<std::optional<storage::ReadResult>> result =
+      plan.source != nullptr ? plan.source->TryRead(plan, ready) : storage::NoRemoteLogError();
+  if (result.ok() && !result->has_value()) return false;
+  fetched.remote_read = nullptr;
   fetched.status = result.status();
-  if (result.ok()) TakeReadResult(*result, fetched);
+  if (result.ok()) TakeReadResult(**result, fetched);
+  return true;
 }
 
 void LoadIntoPageCache(const env::FileSlice& slice) {

@@ -42,7 +42,7 @@ struct FetchedPartition {
   // An error is a refusal unless the records could not be read. The leader and its epoch are set in any case.
   Status status;
   env::FileSlice records;
-  // The read that ReadForFetch() has left to ReadRemote(). It is null in the result of Partition::Fetch().
+  // This is set instead of `records` below the local start offset, until ReadRemote() has completed the read.
   std::shared_ptr<const storage::RemoteReadPlan> remote_read;
   bool has_more = false;  // True if more readable records follow `records`.
   bool at_end = false;    // True if nothing is readable at or after the fetch offset.
@@ -70,8 +70,11 @@ Status CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEp
 bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& options, bool may_block,
                   FetchedPartition& fetched);
 
-// Executes `fetched.remote_read`, and stores the records or the error. It must be called outside the lane.
-env::Task<void> ReadRemote(FetchedPartition& fetched);
+// Tries to execute `fetched.remote_read` with a further limit of `max_bytes`, and stores the records or the error.
+// Returns false if the records must be downloaded first. See storage::RemoteLog::TryRead() for `ready`. The function
+// never waits, and must be called outside the lane.
+bool ReadRemote(FetchedPartition& fetched, uint64_t max_bytes,
+                const std::shared_ptr<env::OneShot<bool>>& ready);
 
 // Reads `slice` into the page cache, so that sendfile does not block an event loop (architecture, decision
 // 5). It must run on an I/O thread. Read errors are ignored, because the sender will encounter them too.

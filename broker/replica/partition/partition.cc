@@ -46,11 +46,19 @@ env::Task<StatusOr<LeadershipChange>> Partition::SetLeadership(Leadership leader
   co_return change;
 }
 
-env::Task<void> Partition::SetConfig(std::shared_ptr<const storage::LogConfig> config) {
+env::Task<void> Partition::SetConfig(std::shared_ptr<const storage::LogConfig> config, bool is_current) {
   config_.store(config);
   Notifications notifications;
   env::LaneGuard in_lane = co_await local_.EnterLane();
   if (local_.has_log()) local_.log().set_config(std::move(config));
+  if (is_current && local_.usable() && local_.log().has_remote_prefix() &&
+      !local_.log().config().remote_storage_enable) {
+    const Offset start = local_.log().local_start_offset();
+    log::Info("replica", "{} is no longer tiered, so it now starts at offset {}.", ToString(name()),
+              start.value());
+    co_await OnIoThread(local_.pool(), [&] { local_.log().AdvanceLogStartOffset(start).IgnoreError(); });
+    local_.MarkChanged();
+  }
   // A lower min.insync.replicas may allow the high watermark to advance.
   if (LeaderState* leader = role_.leader_state()) leader->UpdateHighWatermark(notifications);
   LeaveAndNotify(in_lane, std::move(notifications));
@@ -350,7 +358,6 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
       fetched.records.length == 0 || (!fetched.has_more && options.offset >= local_.log().recovery_point());
   LeaveAndNotify(in_lane, std::move(notifications));
   Send(std::move(proposal));
-  if (fetched.remote_read != nullptr) co_await ReadRemote(fetched);
   if (!fresh && !fetched.records.file->SeemsCached(fetched.records.position, fetched.records.length))
     co_await OnIoThread(local_.pool(), [&fetched] { LoadIntoPageCache(fetched.records); });
   co_return fetched;
@@ -432,7 +439,7 @@ env::Task<PartitionSummary> Partition::Summarize() {
   summary.producer_ids = log.producer_count();
   summary.oldest_transaction_timestamp_ms = log.producers().oldest_transaction_timestamp_ms();
   if (summary.leader) {
-    summary.retention = storage::MeasureRetentionHeadroom(log.segments(), log.local_start_offset(),
+    summary.retention = storage::MeasureRetentionHeadroom(log.segments(), log.log_start_offset(),
                                                           log.log_end_offset(), log.config());
   }
   if (const storage::FutureLog* future = future_replica_.future()) {
@@ -454,7 +461,7 @@ env::Task<std::vector<storage::PartitionCheckpoint>> Partition::Checkpoints() {
   DOHLE_CHECK(future.directory_id != checkpoints.front().directory_id);
   future.recovery_point = future_replica_.future()->progress().recovery_point;
   future.inventory = {};
-  future.log_start_offset = local_.log().local_start_offset();
+  future.log_start_offset = local_.log().log_start_offset();
   if (future.cleaned_to) future.cleaned_to = std::min(*future.cleaned_to, future.recovery_point);
   checkpoints.push_back(std::move(future));
   co_return checkpoints;

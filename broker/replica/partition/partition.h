@@ -115,6 +115,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   FutureReplica& future_replica() { return future_replica_; }
   const FutureReplica& future_replica() const { return future_replica_; }
   ReplicaFollower& follower() { return follower_; }
+  const ReplicaRole& role() const { return role_; }  // It must be used in the lane.
 
   const TopicPartition& name() const { return local_.name(); }
   TopicId topic_id() const { return topic_id_; }
@@ -132,7 +133,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // starts its epoch in the log. An update that is older than the current state, by leader epoch and then by
   // partition epoch, is ignored.
   env::Task<StatusOr<LeadershipChange>> SetLeadership(Leadership leadership);
-  env::Task<void> SetConfig(std::shared_ptr<const storage::LogConfig> config);
+  // `is_current` is false while a starting broker may still be replaying old metadata. If it is true and the
+  // topic is not tiered, the replica gives up its remote records by raising its log start offset (KIP-950).
+  env::Task<void> SetConfig(std::shared_ptr<const storage::LogConfig> config, bool is_current = true);
 
   // Appends validated batches on the leader, and assigns their offsets in place. It returns when the records
   // are as durable on this broker as flush.messages requires. It does not wait for the followers (see
@@ -184,7 +187,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
   // Reads records for a consumer or a follower. If `listener` is not null and the fetch succeeds, the
   // listener is notified of everything that becomes readable afterwards. Below the local start offset, a
-  // consumer reads the remote log while the lane is free, and a follower gets OFFSET_MOVED_TO_TIERED_STORAGE.
+  // consumer gets only a plan for ReadRemote(), and a follower gets OFFSET_MOVED_TO_TIERED_STORAGE.
   env::Task<FetchedPartition> Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener);
   // Unregisters `listener`, because its fetch session no longer contains this partition.
   env::Task<void> RemoveListener(std::shared_ptr<FetchListener> listener);

@@ -2,20 +2,24 @@
 #include <gtest/gtest.h>
 
 #include "broker/replica/testing/test_lead.h"
+#include "broker/storage/remote_log.h"
 #include "broker/storage/testing/test_directory.h"
-#include "lib/env/sleep.h"
+#include "broker/storage/tiered/remote_prefix.h"
 
 namespace dohle::replica {
 namespace {
 
-// Serves the records of another log after one simulated second.
+// Serves the records of another log.
 struct FakeRemoteLog : storage::RemoteLog {
-  env::Task<StatusOr<storage::ReadResult>> Read(storage::ReadOptions options) override {
-    reads.push_back(options);
-    co_await env::Sleep(absl::Seconds(1));
-    if (!failure.ok()) co_return failure;
-    options.may_block = true;
-    co_return log->Read(options);
+  StatusOr<std::optional<storage::ReadResult>> TryRead(const storage::RemoteReadPlan& plan,
+                                                       const std::shared_ptr<env::OneShot<bool>>&) override {
+    reads.push_back(plan.options);
+    DOHLE_RETURN_IF_ERROR(failure);
+    return log->Read({plan.options.offset, plan.options.max_bytes, plan.local_start}).value();
+  }
+  env::Task<storage::TimestampSearch::Result> Search(const storage::RemoteReadPlan&,
+                                                     storage::RemoteSearch) override {
+    co_return std::nullopt;
   }
 
   std::unique_ptr<storage::Log> log;
@@ -29,8 +33,8 @@ class RemoteReadTest : public LeadTest {
     remote_->log = LoadLog(9).log;
     EXPECT_TRUE(remote_->log->Append(remote_batch_, storage::AppendOrigin::kClient, LeaderEpoch(0), 0).ok());
     std::unique_ptr<storage::Log> log = LoadLog(1).log;
-    EXPECT_TRUE(log->TruncateFullyAndStartAt(Offset(10)).ok());
-    log->AttachRemote(remote_, Offset(0));
+    EXPECT_TRUE(log->RestartAfter({Offset(0), Offset(10)}).ok());
+    log->AttachRemote(remote_);
     partition_ = PartitionOf(1, std::move(log), Offset(0));
     Lead(*partition_, {1});
     EXPECT_TRUE(Run(Produce(partition_, 3)).ok());
@@ -46,36 +50,24 @@ class RemoteReadTest : public LeadTest {
   std::shared_ptr<Partition> partition_;
 };
 
-TEST_F(RemoteReadTest, ConsumerReadsBothParts) {
-  const FetchedPartition old = Run(Consume(9));
-  ASSERT_TRUE(old.status.ok()) << old.status;
+TEST_F(RemoteReadTest, ConsumerGetsAPlanThatOutlivesTheLog) {
+  EXPECT_GT(Run(Consume(10)).records.length, 0u);
+  FetchedPartition old = Run(Consume(9));
+  ASSERT_NE(old.remote_read, nullptr) << old.status;
+  EXPECT_TRUE(remote_->reads.empty());
+  EXPECT_EQ(old.remote_read->epochs, log().epochs().entries());
+  Run(partition_->Release()).reset();
+  ASSERT_TRUE(ReadRemote(old, UINT64_MAX, nullptr));
   EXPECT_EQ(storage::testing::ReadSlice(old.records), remote_batch_);
-  EXPECT_TRUE(old.has_more);
   EXPECT_EQ(old.log_start_offset, Offset(0));
   EXPECT_EQ(old.high_watermark, Offset(13));
-  EXPECT_GT(Run(Consume(10)).records.length, 0u);
-  ASSERT_EQ(remote_->reads.size(), 1u);
-  EXPECT_EQ(remote_->reads[0].upper_bound, Offset(10));
 }
 
-TEST_F(RemoteReadTest, NeitherAppendsNorTheDeletionWaitForARemoteRead) {
-  const auto fetched = Begin(Consume(0));
-  Settle();
-  ASSERT_EQ(remote_->reads.size(), 1u);
-  EXPECT_TRUE(Run(Produce(partition_, 1)).ok());
-  Run(partition_->Release()).reset();
-  EXPECT_FALSE(fetched->has_value());
-  world_.RunFor(absl::Seconds(2));
-  ASSERT_TRUE(fetched->has_value());
-  EXPECT_EQ(storage::testing::ReadSlice((*fetched)->records), remote_batch_);
-}
-
-TEST_F(RemoteReadTest, FailureIsRetriableAndLeavesTheLocalLogAlone) {
-  for (const Status& failure : {absl::OutOfRangeError("missing"), absl::DataLossError("corrupt"),
-                                env::MarkDeviceFailure(absl::DataLossError("failed"))}) {
-    remote_->failure = failure;
-    EXPECT_TRUE(absl::IsUnavailable(Run(Consume(0)).status)) << failure;
-  }
+TEST_F(RemoteReadTest, FailureLeavesTheLocalLogAlone) {
+  remote_->failure = absl::UnavailableError("corrupt");
+  FetchedPartition old = Run(Consume(0));
+  ASSERT_TRUE(ReadRemote(old, UINT64_MAX, nullptr));
+  EXPECT_EQ(ErrorCodeOf(old.status), kafka::ErrorCode::kKafkaStorageError);
   EXPECT_FALSE(partition_->local_log().needs_repair());
   EXPECT_TRUE(Run(Consume(10)).status.ok());
 }
@@ -95,7 +87,6 @@ TEST_F(RemoteReadTest, DeletionRaisesTheLocalStartOnlyAfterPassingIt) {
   EXPECT_TRUE(Run(Consume(5)).status.ok());
   ASSERT_TRUE(log().AdvanceLogStartOffset(Offset(11)).ok());
   EXPECT_EQ(log().local_start_offset(), Offset(11));
-  log().AttachRemote(remote_, Offset(5));
   EXPECT_EQ(Run(partition_->Checkpoints()).at(0).log_start_offset, Offset(11));
 }
 

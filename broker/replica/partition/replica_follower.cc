@@ -3,6 +3,7 @@
 #include "broker/replica/partition/fetched_batches.h"
 #include "broker/storage/registry/recovered_tail.h"
 #include "broker/storage/set_aside.h"
+#include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/log.h"
 #include "lib/kafka/internal_topics.h"
 
@@ -52,12 +53,16 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   if (!local_.usable()) co_return FetchPosition();
   const Leadership& leadership = role_.leadership();
+  const storage::Log& log = local_.log();
+  const bool may_skip = log.log_start_offset() == log.log_end_offset() && log.config().skips_uploaded() &&
+                        started_in_ != leadership.leader_epoch;
   co_return FetchPosition{.leader = role_.leads() ? kNoNode : leadership.leader,
                           .leader_epoch = leadership.leader_epoch,
                           .fetch_offset = local_.log().log_end_offset(),
                           .last_fetched_epoch = local_.log().latest_epoch(),
                           .log_start_offset = local_.log().log_start_offset(),
-                          .being_added = Contains(leadership.adding_replicas, role_.node_id())};
+                          .being_added = Contains(leadership.adding_replicas, role_.node_id()),
+                          .may_skip = may_skip};
 }
 
 env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<const char> batches,
@@ -114,12 +119,15 @@ env::Task<Status> ReplicaFollower::Truncate(LeaderEpoch leader_epoch,
   const Offset start = log.local_start_offset();
   const Offset recovery_point = log.recovery_point();
   Status truncated = co_await OnIoThread(local_.pool(), [&] { return truncate(log); });
+  if (absl::IsOutOfRange(truncated) || absl::IsUnavailable(truncated))
+    co_return truncated;  // Nothing has changed.
   local_.MarkChanged();
   if (!truncated.ok()) local_.ReportFailure("truncation", truncated);
   local_.RequestVerificationAfter(truncated);
   // Even a failed truncation may have removed some records.
   future_replica_.InvalidateFrom(log.log_end_offset());
-  if (log.recovery_point() < recovery_point || log.local_start_offset() < start)
+  if (log.recovery_point() < recovery_point || log.local_start_offset() < start ||
+      (log.has_remote_prefix() && log.size_bytes() == 0))
     pending_checkpoint_token_ = local_.change_counter()->load();
   if (local_.high_watermark() > log.log_end_offset()) {
     log::Warning("replica", "Truncated {} to offset {}, which is below its high watermark {}.",
@@ -142,6 +150,10 @@ env::Task<Status> ReplicaFollower::TruncateToDiverging(LeaderEpoch leader_epoch,
   auto truncate = [&](storage::Log& log) -> Status {
     const Offset target = TruncationOffset(log, local_.high_watermark(), leader_epoch_end);
     DOHLE_RETURN_IF_ERROR(CheckNotNegative(target));
+    // The producer state at that offset is unknown, and an empty log there would claim a higher log start
+    // offset.
+    if (log.log_start_offset() < target && target < log.local_start_offset())
+      return MakeStatus(StatusCode::kOutOfRange, "the logs diverge at the remote offset {}", target.value());
     return RemoveRecords(target, [&] {
       return target < log.local_start_offset() ? log.TruncateFullyAndStartAt(target) : log.TruncateTo(target);
     });
@@ -156,6 +168,25 @@ env::Task<Status> ReplicaFollower::RestartAt(LeaderEpoch leader_epoch, Offset of
     return RemoveRecords(offset, [&] { return log.TruncateFullyAndStartAt(offset); });
   };
   co_return co_await Truncate(leader_epoch, truncate);
+}
+
+env::Task<Status> ReplicaFollower::StartAfter(LeaderEpoch leader_epoch, const storage::RemotePrefix& prefix,
+                                              bool diverged) {
+  auto restart = [&](storage::Log& log) -> Status {
+    // Partition::SetConfig() would give up the remote records again, and so raise the log start offset.
+    if (!prefix.empty() && !log.config().remote_storage_enable)
+      return UnavailableError("the leader has remote records, but the topic is not tiered on this broker");
+    if (!prefix.epochs.empty() && prefix.epochs.back().epoch > leader_epoch)
+      return InvalidArgumentError("the leader sent the future epoch {}", prefix.epochs.back().epoch.value());
+    if (diverged || prefix.end_offset > log.log_end_offset()) {
+      future_replica_.InvalidateFrom(Offset(0));
+      DOHLE_RETURN_IF_ERROR(
+          RemoveRecords(diverged ? Offset(0) : prefix.end_offset, [&] { return log.RestartAfter(prefix); }));
+    }
+    started_in_ = leader_epoch;
+    return OkStatus();
+  };
+  co_return co_await Truncate(leader_epoch, restart);
 }
 
 }  // namespace dohle::replica

@@ -20,6 +20,9 @@ struct FetchPosition {
   LeaderEpoch last_fetched_epoch = kNoLeaderEpoch;  // The latest leader epoch in the log.
   Offset log_start_offset{0};
   bool being_added = false;  // True if a reassignment is adding this replica.
+  // True if the log is empty, and should ask its leader where to start before it copies committed records
+  // (KIP-1023).
+  bool may_skip = false;
 };
 
 class ReplicaFollower {
@@ -53,11 +56,17 @@ class ReplicaFollower {
   // Truncates the records that the leader does not have. `leader_epoch_end` is the diverging epoch of a Fetch
   // response (KIP-595) or the result of OffsetForLeaderEpoch. If this log does not contain that epoch, the
   // truncation may be incomplete. The caller then fetches again, and the leader returns the next older epoch.
+  // Returns kOutOfRange and keeps the log if it diverges within its remote records, which requires
+  // StartAfter().
   env::Task<Status> TruncateToDiverging(LeaderEpoch leader_epoch, storage::EpochEnd leader_epoch_end);
   // Discards the whole log and restarts it at `offset`. A follower calls this with the leader's log start
   // offset after OFFSET_OUT_OF_RANGE. If the follower is beyond the leader's log end, it uses
   // TruncateToDiverging() instead.
   env::Task<Status> RestartAt(LeaderEpoch leader_epoch, Offset offset);
+  // Replaces the log with the leader's starting state (see tiered/starting_state.h). Unless the log has
+  // `diverged`, nothing changes if it already reaches the end of `prefix`. Returns kUnavailable if this
+  // broker does not know yet that the topic is tiered. `prefix` must outlive the task.
+  env::Task<Status> StartAfter(LeaderEpoch leader_epoch, const storage::RemotePrefix& prefix, bool diverged);
   // Returns a nonzero token if a truncation has lowered the recovery point or the log start offset, and the
   // checkpoints do not reflect that yet. The fetcher must then call LogDirectories::WriteCheckpoints() before
   // it appends again. Otherwise, a recovery would treat the new records as flushed or as deleted.
@@ -81,6 +90,7 @@ class ReplicaFollower {
   // The end of the records that the previous process left behind. They may all be committed, because the checkpoint of
   // the high watermark can be outdated or damaged.
   Offset unconfirmed_end_;
+  LeaderEpoch started_in_ = kNoLeaderEpoch;  // The epoch in which StartAfter() has last succeeded.
   std::atomic<uint64_t> pending_checkpoint_token_{0};
 };
 

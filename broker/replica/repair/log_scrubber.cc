@@ -65,7 +65,11 @@ env::Task<bool> ScanForKeys(Partition& partition, env::BlockingPool& pool, IoThr
   };
   std::optional<std::tuple<LeaderEpoch, uint64_t, Offset>> version;
   auto begin = [&](storage::Log& log, Offset) {
-    if (!log.HasKeys().has_value()) version = version_of(log);
+    // The answer stays unknown while remote records are unchecked, because they are not downloaded for this
+    // purpose.
+    const bool is_local =
+        std::max(log.keys().unchecked_from, log.log_start_offset()) >= log.local_start_offset();
+    if (!log.HasKeys().has_value() && is_local) version = version_of(log);
     return OkStatus();
   };
   const Status begun = co_await partition.WithLog(begin);
@@ -74,7 +78,7 @@ env::Task<bool> ScanForKeys(Partition& partition, env::BlockingPool& pool, IoThr
   storage::ReadOptions options{.max_bytes = kKeyScanBytes};
   env::FileSlice slice;
   auto locate = [&](storage::Log& log, Offset) -> Status {
-    options.offset = std::max(log.keys().unchecked_from, log.local_start_offset());
+    options.offset = std::max(log.keys().unchecked_from, log.log_start_offset());
     options.upper_bound = log.log_end_offset();
     DOHLE_ASSIGN_OR_RETURN(const storage::ReadResult read, log.Read(options));
     slice = read.records;

@@ -11,7 +11,9 @@
 #include <vector>
 
 #include "broker/replica/fetcher/fetch_plan.h"
+#include "broker/replica/tiered/starting_state.h"
 #include "broker/storage/log.h"
+#include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/check.h"
 #include "lib/kafka/client/testing/test_broker.h"
 #include "lib/kafka/messages/fetch_request.h"
@@ -29,7 +31,8 @@ struct LedPartition {
   bool corrupt = false;                              // If true, the records are corrupted in transit.
   // The offset of the follower's last successful fetch.
   Offset fetched_to{-1};
-  int asked = 0;  // The number of fetches that have read this partition.
+  int asked = 0;           // The number of fetches that have read this partition.
+  bool uploading = false;  // If true, a follower must wait for its starting state.
 };
 
 class FakeLeader {
@@ -141,8 +144,10 @@ class FakeLeader {
     read.offset = asked.offset;
     read.max_bytes = asked.max_bytes;
     read.upper_bound = log.log_end_offset();
+    read.may_read_remote = true;
     auto result = log.Read(read);
     if (!result.ok()) return refuse(kafka::ErrorCode::kOffsetOutOfRange);
+    if (result->remote != nullptr) return refuse(kafka::ErrorCode::kOffsetMovedToTieredStorage);
     partition.fetched_to = asked.offset;
     std::string bytes(result->records.length, '\0');
     if (!bytes.empty()) {
@@ -173,6 +178,13 @@ class FakeLeader {
           const Offset offset =
               asked.timestamp == -1 ? one.log->log_end_offset() : one.log->log_start_offset();
           partition.offset = offset.value();
+          if (!request.history_format || request.history_format->view() != kStartingStateFormat) continue;
+          if (one.uploading)
+            partition.error_code = static_cast<int16_t>(kafka::ErrorCode::kOffsetNotAvailable);
+          // All closed segments count as uploaded.
+          const Offset start = asked.timestamp == -1 ? one.log->segments().active().base_offset()
+                                                     : one.log->local_start_offset();
+          partition.history = kafka::Text(storage::EncodeRemotePrefix(one.log->PrefixBelow(start).value()));
         }
       }
     }

@@ -37,7 +37,7 @@ inline std::unique_ptr<storage::Log> OpenLog(env::SimNode& node, int32_t partiti
 
 inline std::string BytesOf(storage::Log& log) {
   std::string all;
-  for (Offset offset = log.log_start_offset(); offset < log.log_end_offset();) {
+  for (Offset offset = log.local_start_offset(); offset < log.log_end_offset();) {
     storage::ReadOptions read;
     read.offset = offset;
     read.max_bytes = 1 << 20;

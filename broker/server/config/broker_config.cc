@@ -8,6 +8,7 @@
 #include "broker/server/config/authorizer_config.h"
 #include "broker/server/config/config_issues.h"
 #include "broker/server/config/config_providers.h"
+#include "broker/server/config/object_storage_config.h"
 #include "lib/base/java_text.h"
 #include "lib/base/text_list.h"
 #include "lib/env/address_bytes.h"
@@ -41,6 +42,9 @@ void AddOwnDefaults(ConfigMap& values) {
   add("broker.id", values.find("node.id")->second);
   add("process.roles", "broker,controller");
   if (!values.contains("log.dir")) add("log.dirs", "./dohle-data");
+  if (const auto url = values.find("dohle.object.storage.url");
+      url != values.end() && !JavaTrim(url->second).empty())
+    add("remote.log.storage.system.enable", "true");
   if (!IsStandalone(values)) return;
   add("listeners", "PLAINTEXT://localhost:9092");
   add("offsets.topic.replication.factor", "1");
@@ -325,6 +329,7 @@ BrokerConfig ReadBrokerConfig(const EffectiveValues& values, ConfigIssues& error
   CheckTimes(values, errors);
   CheckSizes(values, errors);
   CheckDirectories(config, errors);
+  CheckObjectStorage(config, errors);
   CheckNodeAndQuorum(values, config, errors);
   ReadListeners(values, config, errors);
   return config;

@@ -151,7 +151,7 @@ TEST(BrokerConfig, RejectsUnsupportedSettings) {
   EXPECT_THAT(Refusal({{"authorizer.class.name", "kafka.security.authorizer.AclAuthorizer"}}),
               HasSubstr("cannot be honoured"));
   EXPECT_THAT(Refusal({{"remote.log.storage.system.enable", "true"}}),
-              HasSubstr("Tiered storage is not supported"));
+              HasSubstr("requires dohle.object.storage.url"));
   EXPECT_EQ(Refusal({{"remote.log.storage.system.enable", " FALSE"}}), "accepted");
   EXPECT_THAT(Refusal({{"replica.selector.class", "a.b.C"}}), HasSubstr("replica.selector.class=a.b.C"));
   EXPECT_EQ(Refusal({{"replica.selector.class", "org.apache.kafka.common.replica.RackAwareReplicaSelector"}}),
@@ -259,10 +259,20 @@ TEST(TopicConfig, ValidatesAsKafkaDoes) {
   EXPECT_EQ(said({{"foo", "5"}}), "Unknown topic config name: foo");
   EXPECT_EQ(said({{"min.compaction.lag.ms", "50"}, {"max.compaction.lag.ms", "5"}}),
             "conflict topic config setting min.compaction.lag.ms (50) > max.compaction.lag.ms (5)");
-  EXPECT_EQ(
-      said({{"remote.storage.enable", "true"}}),
-      "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log "
-      "storage.");
+}
+
+TEST(BrokerConfig, ChecksObjectStorage) {
+  const std::string url = "dohle.object.storage.url", endpoint = "dohle.object.storage.endpoint";
+  EXPECT_TRUE(LoadBrokerConfig({{url, "s3://acme/shop"}}).value().config.remote_log_storage_system_enable);
+  EXPECT_THAT(Refusal({{url, "acme"}}), HasSubstr("Invalid value for configuration " + url));
+  EXPECT_THAT(Refusal({{url, "s3://acme"}, {endpoint, "localhost:9000"}}), HasSubstr(endpoint));
+  EXPECT_THAT(Refusal({{url, "s3://acme"}, {"remote.log.storage.system.enable", "false"}}),
+              HasSubstr("contradicts"));
+  EXPECT_THAT(Refusal({{"dohle.object.storage.tier.by.default", "true"}}), HasSubstr("requires " + url));
+  EXPECT_THAT(Refusal({{url, "file:///a"}, {"dohle.object.storage.kms.key", "k"}}),
+              HasSubstr("cannot be used"));
+  EXPECT_THAT(Refusal({{url, "file:///a/b"}, {"log.dirs", "/a"}}), HasSubstr("inside the log directory"));
+  EXPECT_EQ(Refusal({{url, "file:///ab"}, {"log.dirs", "/a"}}), "accepted");
 }
 
 }  // namespace

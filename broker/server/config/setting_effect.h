@@ -32,7 +32,7 @@ std::optional<std::string> DynamicSettingRefusal(const ConfigMap& static_values,
 std::optional<std::string> StoredSettingError(ConfigResource resource, std::string_view name,
                                               std::string_view value);
 
-// Returns whether the stored settings of a topic enable Apache Kafka's tiered storage (KIP-405).
+// Returns whether the stored settings of a topic enable tiered storage (KIP-405).
 bool UsesRemoteStorage(const ConfigMap& topic);
 
 // Returns whether a retention or cleanup setting that applies to a topic is invalid, in which case the topic

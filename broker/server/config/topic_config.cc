@@ -62,11 +62,6 @@ Status ValidateTopicOverrides(const ConfigMap& overrides, kafka::TopicSettings t
         "conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
         topic.min_compaction_lag_ms, topic.max_compaction_lag_ms);
   }
-  if (topic.remote_storage_enable) {
-    return InvalidArgumentError(
-        "Tiered Storage functionality is disabled in the broker. Topic cannot be configured "
-        "with remote log storage.");
-  }
   return OkStatus();
 }
 

@@ -5,6 +5,8 @@
 #include <string_view>
 
 #include "broker/server/config/setting_effect.h"
+#include "lib/kafka/internal_topics.h"
+#include "lib/kafka/settings/local_retention.h"
 
 namespace dohle::server {
 
@@ -22,7 +24,16 @@ std::shared_ptr<const storage::LogConfig> LogConfigOf(const LoadedConfig& broker
   }
   // The cleaner adds this to the current time. An overflow would remove tombstones at once instead of never.
   config.delete_retention_ms = std::min(config.delete_retention_ms, INT64_MAX / 2);
-  config.remote_storage_enable = UsesRemoteStorage(overrides);  // An invalid value counts as true.
+  // An invalid value counts as true. Apache Kafka stores the setting for an internal topic, but ignores it.
+  config.remote_storage_enable = UsesRemoteStorage(overrides) && !kafka::IsInternalTopic(topic);
+  // The controller cannot refuse a log.cleanup.policy in server.properties.
+  if (config.remote_storage_enable) config.cleanup_compact = false;
+  config.local_retention_ms = kafka::ClampLocalRetention(config.local_retention_ms, config.retention_ms);
+  config.local_retention_bytes =
+      kafka::ClampLocalRetention(config.local_retention_bytes, config.retention_bytes);
+  config.tiered_segment_bytes = broker.config.dohle_object_storage_segment_bytes;
+  config.has_object_storage = !broker.config.dohle_object_storage_url.empty();
+  config.followers_skip_uploaded = broker.config.follower_fetch_last_tiered_offset_enable;
   return std::make_shared<const storage::LogConfig>(config);
 }
 

@@ -48,7 +48,8 @@ FetchResponse::PartitionData ToResponse(FetchItem& item, bool read_committed) {
 }  // namespace
 
 bool MayHaveChanged(const FetchItem& item) {
-  return item.fetched.withheld_by_quota || item.fetched.changes != item.partition->changes();
+  return item.fetched.withheld_by_quota || item.fetched.remote_read != nullptr ||
+         item.fetched.changes != item.partition->changes();
 }
 
 bool MayBecomeIdle(const FetchItem& item, const FetchReader& reader) {

@@ -126,6 +126,23 @@ env::Task<kafka::BrokerHeartbeatResponse> HandleBrokerHeartbeat(RequestContext& 
   co_return ResponseOrError(co_await controller.BrokerHeartbeat(request));
 }
 
+// Serves AlterPartition (key 56), with which a leader changes its ISR (KIP-497). Dohle's brokers also use it to carry
+// their requests for the catalog of the archive.
+env::Task<kafka::AlterPartitionResponse> HandleAlterPartition(RequestContext& context,
+                                                              const kafka::AlterPartitionRequest& request,
+                                                              Controller& controller,
+                                                              CatalogService catalog) {
+  context.AllowNext();
+  if (!request.catalog_request)
+    co_return ResponseOrError(co_await controller.AlterPartition(request, context.api_version));
+  kafka::AlterPartitionResponse response;
+  if (catalog != nullptr) {
+    std::string bytes = co_await catalog(std::string(request.catalog_request->view()));
+    response.catalog_response = kafka::Text(std::move(bytes));
+  }
+  co_return response;
+}
+
 // Serves DescribeQuorum (key 55), which returns the leader, the voters and the observers of the metadata
 // quorum (KIP-595).
 env::Task<kafka::DescribeQuorumResponse> HandleDescribeQuorum(RequestContext&,
@@ -243,14 +260,14 @@ env::Task<EnvelopeResponse> HandleEnvelope(RequestContext& context, const kafka:
 }  // namespace
 
 void AddControllerApis(ApiTable& table, controller::Controller& controller, FailureDetector& failures,
-                       const metadata::MetadataCache& metadata) {
+                       const metadata::MetadataCache& metadata, CatalogService catalog) {
   // Brokers and standby controllers send these requests.
   const OnCluster node(AclOperation::kClusterAction);
   table.Add(Route::kLocal, {0, 0}, {node, &RefuseSender}, &HandleEnvelope, controller);
   table.Add(Route::kLocal, {0, 4}, node, &HandleBrokerRegistration, controller, failures);
   table.Add(Route::kLocal, {0, 2}, node, &HandleBrokerHeartbeat, controller, failures, metadata);
   AddControllerCall(table, Route::kLocal, {0, 0}, node, &Controller::RegisterController, controller);
-  AddControllerCall(table, Route::kLocal, {2, 3}, node, &Controller::AlterPartition, controller);
+  table.Add(Route::kLocal, {2, 3}, node, &HandleAlterPartition, controller, catalog);
   AddControllerCall(table, Route::kLocal, {0, 0}, node, &Controller::AllocateProducerIds, controller);
   AddControllerCall(table, Route::kLocal, {0, 0}, node, &Controller::AssignReplicasToDirs, controller);
 

@@ -3,6 +3,9 @@
 // their own.
 #pragma once
 
+#include <functional>
+#include <string>
+
 #include "broker/controller/controller.h"
 #include "broker/metadata/publisher.h"
 #include "broker/server/api/api_table.h"
@@ -10,8 +13,11 @@
 
 namespace dohle::server {
 
+// Returns the response to a request for the catalog of the archive. It is null on a node without object storage.
+using CatalogService = std::function<env::Task<std::string>(std::string)>;
+
 // Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
 void AddControllerApis(ApiTable& table, controller::Controller& controller, FailureDetector& failures,
-                       const metadata::MetadataCache& metadata);
+                       const metadata::MetadataCache& metadata, CatalogService catalog);
 
 }  // namespace dohle::server

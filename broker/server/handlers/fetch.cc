@@ -15,6 +15,7 @@
 #include "broker/server/fetch/fetch_session.h"
 #include "broker/server/fetch/fetch_session_use.h"
 #include "broker/server/fetch/read_replica.h"
+#include "broker/server/fetch/remote_reads.h"
 #include "broker/server/handlers/metadata_lookup.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/replica_id.h"
@@ -215,8 +216,10 @@ ErrorCode ReadError(const Status& status) {
 
 env::Task<ReadPassResult> ReadAll(const RequestContext& context, const FetchComponents& components,
                                   std::vector<FetchItem>& items, const FetchRequest& request,
-                                  const FetchReader& reader, ReadPassOptions pass_options) {
+                                  const FetchReader& reader, ReadPassOptions pass_options,
+                                  RemoteReads& remote) {
   ReadPassResult pass;
+  remote.BeginPass();
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
   for (FetchItem& item : items) {
     if (slice.IsOver()) co_await slice.Pause();
@@ -224,16 +227,22 @@ env::Task<ReadPassResult> ReadAll(const RequestContext& context, const FetchComp
       pass.respond_now = true;
       continue;
     }
-    if (pass_options.first || MayHaveChanged(item)) {
-      const int64_t left = std::max<int64_t>(0, pass_options.max_bytes - pass.bytes);
+    const int64_t left = std::max<int64_t>(0, pass_options.max_bytes - pass.bytes);
+    // In the second pass, earlier partitions may have taken the room of these records.
+    const bool displaced = static_cast<int64_t>(item.fetched.records.length) > left;
+    bool is_remote = false;
+    if (pass_options.first || displaced || MayHaveChanged(item)) {
       replica::FetchOptions options =
           OptionsFor(context, components, item, request, reader, left, pass_options.first);
       options.min_one_batch = pass.bytes == 0;
       item.fetched = co_await item.partition->Fetch(std::move(options), pass_options.listener);
+      is_remote = item.fetched.remote_read != nullptr;
+      if (is_remote) remote.Read(item.fetched);
       item.error = ReadError(item.fetched.status);
     }
     pass.bytes += static_cast<int64_t>(item.fetched.records.length);
-    if (item.error != ErrorCode::kNone || item.fetched.diverging_epoch) pass.respond_now = true;
+    if ((item.error != ErrorCode::kNone && !is_remote) || item.fetched.diverging_epoch)
+      pass.respond_now = true;
     // The read was cut off by a size limit, so waiting for further appends cannot bring it up to min_bytes.
     if (item.fetched.has_more && !item.fetched.withheld_by_quota) pass.respond_now = true;
     if (item.fetched.withheld_by_quota) {
@@ -250,8 +259,12 @@ env::Task<ReadPassResult> ReadAll(const RequestContext& context, const FetchComp
 // Returns the timeout of the long poll. For a throttled follower, the poll ends when quota is available
 // again.
 absl::Duration PollTimeout(const FetchComponents& components, const FetchRequest& request,
-                           const ReadPassResult& pass) {
+                           const ReadPassResult& pass, const RemoteReads& remote) {
   int64_t wait_ms = request.max_wait_ms;
+  if (remote.should_wait()) {
+    const int64_t remote_ms = components.live_config.Current()->config.remote_fetch_max_wait_ms;
+    wait_ms = wait_ms > 0 ? std::min(wait_ms, remote_ms) : remote_ms;
+  }
   if (pass.withheld_by_quota) {
     const int64_t free_in_ms = components.leader_quota.free_at_ms() - MonotonicMs(components);
     wait_ms = std::min(wait_ms, std::max<int64_t>(1, free_in_ms));
@@ -299,22 +312,26 @@ env::Task<void> ReadOrWait(RequestContext& context, const FetchComponents& compo
                            FetchSession* session, std::vector<FetchItem>& items) {
   const int64_t max_bytes = MaxResponseBytes(context, components, request);
   const int64_t min_bytes = MinResponseBytes(context, components, request);
-  const std::shared_ptr<replica::FetchWaiter>& waiter = poll.waiter;
+  RemoteReads remote(poll.waiter);
   // The row of the API has authorized a follower for all topics.
   if (context.authorizer != nullptr && !reader.follows())
     co_await RefuseUnauthorizedItems(context, components.partitions, request, reader, items);
   if (!reader.rack.empty()) co_await ChooseReplicas(context, components, reader, items);
   ReadPassOptions options{max_bytes, true, poll.listener};
-  const ReadPassResult pass = co_await ReadAll(context, components, items, request, reader, options);
+  const ReadPassResult pass = co_await ReadAll(context, components, items, request, reader, options, remote);
   context.AllowNext();
-  if (pass.respond_now || pass.bytes >= min_bytes || waiter == nullptr) co_return;
+  const bool polls = pass.bytes < min_bytes && poll.waiter != nullptr;
+  // As in Apache Kafka, even a request without a long poll waits for remote records.
+  const bool awaits_remote = pass.bytes == 0 && remote.should_wait();
+  if (pass.respond_now || !(polls || awaits_remote)) co_return;
+  const std::shared_ptr<replica::FetchWaiter>& waiter = remote.waiter();
   if (items.empty() && request.session_id == kNoFetchSession) co_return;
   waiter->AddReadable(pass.bytes);
   const env::Clock& clock = components.clock;
   const env::MonotonicTime began = clock.Now();
   ++components.waiting.fetches;
   context.end_long_poll = [poll_waiter = waiter.get()] { poll_waiter->Wake(); };
-  if (!context.connection.closed) co_await waiter->WaitFor(PollTimeout(components, request, pass));
+  if (!context.connection.closed) co_await waiter->WaitFor(PollTimeout(components, request, pass, remote));
   context.end_long_poll = nullptr;
   --components.waiting.fetches;
   context.remote_us = absl::ToInt64Microseconds(clock.Now() - began);
@@ -332,7 +349,7 @@ env::Task<void> ReadOrWait(RequestContext& context, const FetchComponents& compo
   // A throttled replica may have joined the ISR during the wait, so its session must be registered for later
   // changes.
   options = {max_bytes, false, session != nullptr ? poll.listener : nullptr};
-  co_await ReadAll(context, components, items, request, reader, options);
+  co_await ReadAll(context, components, items, request, reader, options, remote);
 }
 
 void CountFetch(const FetchComponents& components, const FetchItem& item, const FetchReader& reader) {

@@ -7,7 +7,7 @@
 #include "broker/server/adapters/topic_metrics.h"
 #include "broker/server/api/api_table.h"
 #include "broker/server/api/local_partitions.h"
-#include "broker/server/config/broker_config.h"
+#include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/fetch/fetch_session_cache.h"
 #include "lib/env/clock.h"
 #include "lib/kafka/messages/fetch_request.h"
@@ -26,6 +26,7 @@ struct FetchComponents {
   TopicMetricsTable& topic_metrics;
   WaitingRequests& waiting;
   const env::Clock& clock;
+  const LiveConfig& live_config;
 };
 
 env::Task<kafka::FetchResponse> HandleFetch(RequestContext& context, const kafka::FetchRequest& request,

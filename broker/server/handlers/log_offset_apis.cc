@@ -4,9 +4,11 @@
 #include <utility>
 #include <vector>
 
+#include "broker/replica/tiered/starting_state.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/config/internal_topics.h"
+#include "broker/storage/remote_log.h"
 #include "broker/storage/timestamp_search.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/time_slice.h"
@@ -66,6 +68,25 @@ bool MeasuresLag(std::string_view client_id) {
 // Replaces the count of a duplicated partition once its single error result has been added.
 constexpr int kReported = -1;
 
+constexpr size_t kMaxConcurrentRemoteSearches = 16;
+
+void SetFound(const storage::TimestampedOffset& found, OffsetResult* result) {
+  result->timestamp = found.timestamp_ms;
+  result->offset = found.offset.value();
+  result->leader_epoch = found.leader_epoch.value();
+}
+
+// Finds the last uploaded record or the first one that awaits its upload. The offset stays -1 if there is none.
+Status FindUploadBoundary(const storage::Log& log, int64_t timestamp, Offset upper, OffsetResult* result) {
+  if (!log.tiered()) return OkStatus();
+  const Offset end = log.archived_end();
+  if (end == kNoOffset && log.has_remote_prefix())
+    return UnavailableError("The uploaded offsets of {} are not known yet", ToString(log.partition()));
+  const Offset offset = timestamp == kLatestTiered ? end - 1 : std::max(end, log.log_start_offset());
+  if (offset >= Offset(0) && offset < upper) SetFound({-1, offset, log.EpochForOffset(offset)}, result);
+  return OkStatus();
+}
+
 // `upper` is the exclusive upper bound of the offsets that the client may see.
 Status FindOffset(storage::Log& log, int64_t timestamp, Offset upper, storage::DeferredRecordSearch* deferred,
                   OffsetResult* result) {
@@ -81,18 +102,14 @@ Status FindOffset(storage::Log& log, int64_t timestamp, Offset upper, storage::D
       return OkStatus();
     case kLatestTiered:
     case kEarliestPendingUpload:
-      return OkStatus();  // The offset stays -1, as in Apache Kafka without tiered storage.
+      return FindUploadBoundary(log, timestamp, upper, result);
     default:
       break;
   }
   auto found = timestamp == kMaxTimestamp ? log.MaxTimestamp(upper, deferred)
                                           : log.OffsetForTimestamp(timestamp, upper, deferred);
   if (!found.ok()) return found.status();
-  if (found->has_value() && (*found)->offset < upper) {
-    result->timestamp = (*found)->timestamp_ms;
-    result->offset = (*found)->offset.value();
-    result->leader_epoch = (*found)->leader_epoch.value();
-  }
+  if (found->has_value() && (*found)->offset < upper) SetFound(**found, result);
   return OkStatus();
 }
 
@@ -116,10 +133,36 @@ env::Task<Status> SearchWithWorkers(RequestContext& context, RecordWorkers& work
                        ToString(partition.name()));
 }
 
-env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartitions& partitions,
-                                   RecordWorkers& workers, const env::Clock& clock,
-                                   const ListOffsetsRequest& request, std::string_view topic,
-                                   const RequestedOffset& requested) {
+env::Task<void> RunSearchStep(RequestContext& context, RecordWorkers& workers,
+                              storage::RemoteSearch::Step step) {
+  bool done = false;
+  auto run_light = [&] { done = step(RecordWorkers::kMaxLightBytes); };
+  auto run_heavy = [&] { step(INT32_MAX); };
+  co_await workers.light.Run(context.connection.client_host, run_light);
+  if (!done) co_await workers.heavy.Run(context.connection.client_host, run_heavy);
+}
+
+// Replaces `result`, which is that of the local records, if a remote record matches too.
+env::Task<Status> SearchRemote(RequestContext& context, RecordWorkers& workers,
+                               const storage::RemoteReadPlan& plan, int64_t timestamp, absl::Duration timeout,
+                               OffsetResult* result) {
+  if (plan.source == nullptr) co_return storage::NoRemoteLogError();
+  if (timeout <= absl::ZeroDuration()) co_return absl::DeadlineExceededError("The request has timed out");
+  const bool newest = timestamp == kMaxTimestamp;
+  // The newest record is usually local, and the catalog then rules out all chunks without a download.
+  storage::RemoteSearch search{newest ? std::max<int64_t>(0, result->timestamp) : timestamp, newest, timeout};
+  search.run = [&](storage::RemoteSearch::Step step) { return RunSearchStep(context, workers, step); };
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto found, co_await plan.source->Search(plan, std::move(search)));
+  if (found) SetFound(*found, result);
+  co_return OkStatus();
+}
+
+// Returns nothing if the lookup must search remote records and `remote_deadline` is not set.
+env::Task<std::optional<OffsetResult>> ListOffset(RequestContext& context, const LocalPartitions& partitions,
+                                                  RecordWorkers& workers, const env::Clock& clock,
+                                                  const ListOffsetsRequest& request, std::string_view topic,
+                                                  const RequestedOffset& requested,
+                                                  std::optional<env::MonotonicTime> remote_deadline) {
   OffsetResult result;
   result.partition_index = requested.partition_index;
   const bool known = requested.timestamp >= kEarliestPendingUpload;
@@ -131,6 +174,13 @@ env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartition
   const auto partition = partitions.Find(topic, index);
   if (partition == nullptr) {
     result.error_code = Code(partitions.MissingError(topic, index));
+    co_return result;
+  }
+  if (request.history_format && request.history_format->view() == replica::kStartingStateFormat) {
+    // The request can roll a segment, and the response reveals the state of all producers.
+    if (IsAllowedOnCluster(context, AclOperation::kClusterAction))
+      co_return co_await replica::ProvideStartingState(*partition, requested, clock.WallTimeMs());
+    result.error_code = Code(ErrorCode::kClusterAuthorizationFailed);
     co_return result;
   }
   const bool only_from_leader = request.replica_id != kDebuggingReplica;
@@ -145,8 +195,7 @@ env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartition
   if (request.isolation_level == kReadCommittedLevel) upper = check->last_stable_offset;
   if (request.replica_id != kConsumer) upper = check->log_end_offset;
   storage::DeferredRecordSearch deferred;
-  auto inspect = [&](storage::Log& log, Offset) -> Status {
-    DOHLE_RETURN_IF_ERROR(FindOffset(log, requested.timestamp, upper, &deferred, &result));
+  auto use_history = [&](storage::Log& log, Offset) {
     if (request.history_format && request.history_format->view() == kafka::PartitionHistory::kFormat)
       result.history = kafka::Text(log.history().Encode());
     const bool refused = check->high_watermark_lags && requested.timestamp == kLatest;
@@ -155,11 +204,30 @@ env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartition
                                 clock.WallTimeMs());
     return OkStatus();
   };
+  std::optional<storage::RemoteReadPlan> remote;
+  auto inspect = [&](storage::Log& log, Offset high_watermark) -> Status {
+    // The plan is made together with the local search, so that no segment can be dropped between the two.
+    remote.reset();
+    if (IsSearch(requested.timestamp) && log.has_remote_prefix()) {
+      const storage::ReadOptions range{.offset = log.log_start_offset(), .upper_bound = upper};
+      remote = storage::RemoteReadPlan{log.remote(), range, log.local_start_offset(), log.epochs().entries()};
+      if (!remote_deadline) return OkStatus();
+    }
+    DOHLE_RETURN_IF_ERROR(FindOffset(log, requested.timestamp, upper, &deferred, &result));
+    return remote ? OkStatus() : use_history(log, high_watermark);
+  };
   env::Task<Status> inspection =
       IsSearch(requested.timestamp)
           ? SearchWithWorkers(context, workers, *partition, inspect, deferred, only_from_leader)
           : partition->WithLog(inspect, only_from_leader);
   Status inspected = co_await std::move(inspection);
+  if (inspected.ok() && remote) {
+    if (!remote_deadline) co_return std::nullopt;
+    inspected = co_await SearchRemote(context, workers, *remote, requested.timestamp,
+                                      *remote_deadline - clock.Now(), &result);
+    if (inspected.ok()) inspected = co_await partition->WithLog(use_history, only_from_leader);
+    if (!inspected.ok()) SetFound({}, &result);
+  }
   if (!inspected.ok()) result.error_code = Code(replica::ErrorCodeOf(inspected));
   const bool past_high_watermark = requested.timestamp == kLatest || result.offset < 0;
   if (inspected.ok() && check->high_watermark_lags && past_high_watermark &&
@@ -173,6 +241,11 @@ env::Task<OffsetResult> ListOffset(RequestContext& context, const LocalPartition
                                                                         : ErrorCode::kLeaderNotAvailable);
   }
   co_return result;
+}
+
+env::Task<void> StoreOffset(env::Task<std::optional<OffsetResult>> lookup, OffsetResult& result) {
+  const std::optional<OffsetResult> found = co_await std::move(lookup);
+  result = *found;
 }
 
 using RequestedEpoch = OffsetForLeaderEpochRequest::OffsetForLeaderPartition;
@@ -280,7 +353,7 @@ env::Task<void> DeleteFromPartition(RequestContext& context, const LocalPartitio
 
 env::Task<ListOffsetsResponse> HandleListOffsets(RequestContext& context, const ListOffsetsRequest& request,
                                                  LocalPartitions partitions, RecordWorkers& workers,
-                                                 const env::Clock& clock) {
+                                                 const env::Clock& clock, const LiveConfig& config) {
   ListOffsetsResponse response;
   using Topic = ListOffsetsRequest::ListOffsetsTopic;
   if (!AdmitEntries(context, CountPartitionEntries(request.topics, &Topic::name, &Topic::partitions)))
@@ -295,6 +368,13 @@ env::Task<ListOffsetsResponse> HandleListOffsets(RequestContext& context, const 
       ++times[PartitionName(topic.name.view(), requested.partition_index)];
     }
   }
+  // Searches of remote records mostly wait for the store, so they are postponed and then run concurrently.
+  struct Postponed {
+    size_t topic;
+    size_t position;
+    const RequestedOffset* requested;
+  };
+  std::vector<Postponed> postponed;
   for (const auto& topic : request.topics) {
     const ErrorCode refusal = Authorize(context, AclOperation::kDescribe, AclResource::Topic(topic.name));
     ListOffsetsResponse::ListOffsetsTopicResponse topic_result;
@@ -309,13 +389,27 @@ env::Task<ListOffsetsResponse> HandleListOffsets(RequestContext& context, const 
         result.partition_index = requested.partition_index;
         result.error_code = Code(refusal != ErrorCode::kNone ? refusal : ErrorCode::kInvalidRequest);
       } else {
-        result =
-            co_await ListOffset(context, partitions, workers, clock, request, topic.name.view(), requested);
+        std::optional<OffsetResult> found = co_await ListOffset(context, partitions, workers, clock, request,
+                                                                topic.name.view(), requested, std::nullopt);
+        if (found) result = *std::move(found);
+        if (!found) postponed.push_back({response.topics.size(), topic_result.partitions.size(), &requested});
       }
       topic_result.partitions.push_back(result);
     }
     response.topics.push_back(std::move(topic_result));
   }
+  if (postponed.empty()) co_return response;
+  const int64_t default_ms =
+      std::min<int64_t>(config.Current()->config.remote_list_offsets_request_timeout_ms, INT32_MAX);
+  const env::MonotonicTime deadline =
+      context.received_at +
+      absl::Milliseconds(request.timeout_ms > 0 ? request.timeout_ms : default_ms);  // KIP-1075
+  co_await env::ForEachBounded(postponed.size(), kMaxConcurrentRemoteSearches, [&](size_t i) {
+    auto& topic = response.topics[postponed[i].topic];
+    return StoreOffset(ListOffset(context, partitions, workers, clock, request, topic.name.view(),
+                                  *postponed[i].requested, deadline),
+                       topic.partitions[postponed[i].position]);
+  });
   co_return response;
 }
 
@@ -355,8 +449,9 @@ env::Task<DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
 }
 
 void AddLogOffsetApis(ApiTable& table, LocalPartitions partitions, RecordWorkers& workers,
-                      const env::Clock& clock) {
-  table.Add(Route::kLocal, {1, 11}, CheckedByHandler(), &HandleListOffsets, partitions, workers, clock);
+                      const env::Clock& clock, const LiveConfig& config) {
+  table.Add(Route::kLocal, {1, 11}, CheckedByHandler(), &HandleListOffsets, partitions, workers, clock,
+            config);
   table.Add(Route::kLocal, {2, 4}, CheckedByHandler(), &HandleOffsetForLeaderEpoch, partitions);
   table.Add(Route::kLocal, {0, 2}, CheckedByHandler(), &HandleDeleteRecords, partitions, clock);
 }

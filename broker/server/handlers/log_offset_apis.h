@@ -5,6 +5,7 @@
 #include "broker/server/api/api_table.h"
 #include "broker/server/api/local_partitions.h"
 #include "broker/server/api/record_workers.h"
+#include "broker/server/dynamic_config/live_config.h"
 #include "lib/env/clock.h"
 #include "lib/kafka/messages/delete_records_request.h"
 #include "lib/kafka/messages/delete_records_response.h"
@@ -15,11 +16,11 @@ namespace dohle::server {
 
 // Serves ListOffsets (key 2), which finds the offset for a timestamp. Special timestamps select the earliest
 // offset, the latest offset, or the record with the highest timestamp. On request, the response also contains the
-// history of each partition (see lib/kafka/partition_history.h).
+// history of each partition (see lib/kafka/partition_history.h). A search includes the remote records.
 env::Task<kafka::ListOffsetsResponse> HandleListOffsets(RequestContext& context,
                                                         const kafka::ListOffsetsRequest& request,
                                                         LocalPartitions partitions, RecordWorkers& workers,
-                                                        const env::Clock& clock);
+                                                        const env::Clock& clock, const LiveConfig& config);
 
 // Serves DeleteRecords (key 21), which advances the log start offset of partitions.
 env::Task<kafka::DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
@@ -29,6 +30,6 @@ env::Task<kafka::DeleteRecordsResponse> HandleDeleteRecords(RequestContext& cont
 
 // Adds the APIs to `table`. The other reference arguments must outlive its dispatchers.
 void AddLogOffsetApis(ApiTable& table, LocalPartitions partitions, RecordWorkers& workers,
-                      const env::Clock& clock);
+                      const env::Clock& clock, const LiveConfig& config);
 
 }  // namespace dohle::server

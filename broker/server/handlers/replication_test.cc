@@ -361,7 +361,7 @@ TEST_F(ReplicationHandlersTest, NewLeaderWithholdsLatestOffsetUntilHighWatermark
     auto& topic = call->request.topics.emplace_back();
     topic.name = kafka::Text::Copy("t");
     topic.partitions.emplace_back().timestamp = timestamp;
-    Begin(call, 7, &HandleListOffsets, local_partitions_, workers_, env_.clock);
+    Begin(call, 7, &HandleListOffsets, local_partitions_, workers_, env_.clock, live_config_);
     Settle();
     return call->response->topics.front().partitions.front();
   };
@@ -386,7 +386,7 @@ TEST_F(ReplicationHandlersTest, TimestampSearchRunsOnIoThread) {
     auto& topic = call->request.topics.emplace_back();
     topic.name = kafka::Text::Copy("t");
     topic.partitions.emplace_back().timestamp = timestamp;
-    Begin(call, 8, &HandleListOffsets, local_partitions_, workers_, env_.clock);
+    Begin(call, 8, &HandleListOffsets, local_partitions_, workers_, env_.clock, live_config_);
     Settle();
     const bool search = timestamp == -3 || timestamp == 0;
     EXPECT_EQ(call->response.has_value(), !search) << timestamp;

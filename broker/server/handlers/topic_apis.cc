@@ -84,6 +84,8 @@ env::Task<void> AddConfigs(const LiveConfig& live_config, const metadata::Metada
     for (const auto& config : topic->second->configs) {
       if (config.value) overrides.emplace(config.name.view(), config.value->view());
     }
+    // The controller adds remote.storage.enable if tiering is the default.
+    for (const auto& stored : image->configs.Topic(result.name.view())) overrides.insert(stored);
     result.configs.emplace();
     for (ConfigEntry& reply : view.DescribeTopic(overrides)) {
       CreateTopicsResponse::CreatableTopicConfigs config;

@@ -319,7 +319,7 @@ env::Task<std::string> BrokerMetricsSource::Scrape(metrics::Registry& registry) 
   const metadata::ImagePtr image = components_.metadata_log.cache().Current();
   // Apache Kafka measures each kind of thread separately. The event loops do the work of all of them.
   const double idle_ratio = TakeIdleRatio();
-  const auto partitions = co_await SamplePartitions(components_.partitions, env_.blocking_pool);
+  auto partitions = co_await SamplePartitions(components_.partitions, env_.blocking_pool);
   const GroupsSample groups = co_await CollectGroups(*image);
   coordinator::TransactionStats transactions;
   if (components_.transactions != nullptr) transactions = co_await components_.transactions->Stats();
@@ -344,6 +344,8 @@ env::Task<std::string> BrokerMetricsSource::Scrape(metrics::Registry& registry) 
     registry.Collect(now_ms, out);
     WriteFetchers(logs.fetchers, out);
     WriteLag(groups, out);
+    if (components_.write_archive) components_.write_archive(out);
+    if (components_.include_archive) std::ranges::for_each(partitions, components_.include_archive);
     WritePartitionMetrics(partitions, *image, now_ms, config_.transaction_max_timeout_ms, out);
     WriteProcessMetrics(env_.file_system, out);
     WriteMetric(out, "dohle_scrape_partitions", partitions.size());

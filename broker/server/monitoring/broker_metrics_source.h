@@ -54,6 +54,10 @@ class BrokerMetricsSource {
     std::vector<const KafkaServer*> servers;  // They provide the connection and memory metrics.
     CheckLogs check_logs;                     // It reports the state of the logs and the replica fetchers.
     const coordinator::TransactionCoordinator* transactions = nullptr;  // It may be null in tests.
+    // These functions are null without object storage, and are called on an I/O thread. The first one writes the
+    // metrics of tiered storage. The second one makes a summary's retention headroom include the remote records.
+    std::function<void(metrics::Exposition&)> write_archive = nullptr;
+    std::function<void(replica::PartitionSummary&)> include_archive = nullptr;
   };
 
   // `env` must outlive this object.

@@ -331,6 +331,11 @@ TEST_F(BrokerMetricsSourceTest, ServesTheWholeCatalogue) {
     if (info.labels == "user,client_id" || info.labels == "ip") continue;  // ClientQuotas adds these.
     if (info.name.starts_with("kafka_server_addpartitionstotxn"))
       continue;  // TransactionVerifier adds these.
+    if (info.name.starts_with("dohle_object_storage_") || info.name.starts_with("dohle_partition_remote_") ||
+        info.name.find("_uploaded_") != std::string_view::npos ||
+        info.name.starts_with("kafka_server_remotelogmanager_") ||
+        info.name.starts_with("kafka_server_brokertopicmetrics_remote"))
+      continue;  // Tiering adds these.
     EXPECT_EQ(families.count(std::string(info.name)), 1u) << info.name;
     families.erase(std::string(info.name));
     if (info.type == MetricType::kQuantiles) {

@@ -53,6 +53,7 @@ std::vector<std::optional<FetchedBatches>> ReadFetched(
     StatusOr<std::string> bytes = storage::ReadIntoMemory(fetches[i]->records);
     if (!bytes.ok() || bytes->size() != fetches[i]->records.length) continue;
     results[i].emplace().bytes = *std::move(bytes);
+    results[i]->not_local = fetches[i]->remote_read != nullptr;
     for (const storage::AbortedTransaction& aborted : fetches[i]->aborted)
       results[i]->aborted.emplace_back(aborted.first_offset.value(), aborted.producer_id.value());
   }

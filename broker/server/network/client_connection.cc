@@ -10,6 +10,7 @@
 #include "broker/server/network/limits.h"
 #include "broker/server/network/response_pieces.h"
 #include "lib/env/limited_log.h"
+#include "lib/env/memory_file.h"
 #include "lib/env/sleep.h"
 #include "lib/env/yield.h"
 
@@ -25,7 +26,12 @@ constexpr absl::Duration kLongestActiveMute = absl::Minutes(10);
 using Wait = MemoryAccount::Wait;
 
 size_t MemoryOf(const kafka::EncodedMessage& message) {
-  return message.bytes.capacity() + message.splices.capacity() * sizeof(kafka::Splice);
+  size_t bytes = message.bytes.capacity() + message.splices.capacity() * sizeof(kafka::Splice);
+  for (const kafka::Splice& splice : message.splices) {
+    if (const auto* slice = std::get_if<env::FileSlice>(&splice.what))
+      bytes += env::BytesInMemory(*slice).size();
+  }
+  return bytes;
 }
 
 int64_t Us(env::MonotonicTime from, env::MonotonicTime to) {

@@ -15,6 +15,7 @@
 #include "broker/server/network/kafka_server.h"
 #include "broker/server/network/limits.h"
 #include "broker/server/network/testing/server_memory.h"
+#include "lib/env/memory_file.h"
 #include "lib/env/one_shot.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/run_and_wait.h"
@@ -116,12 +117,14 @@ kafka::EncodedMessage AnswerWithRecords(int32_t correlation_id) {
   constexpr std::array<std::pair<uint64_t, uint64_t>, 7> kSlices{
       {{0, 100}, {100, 40'000}, {45'000, 10'000}, {60'000, 10'000}, {0, 32'768}, {7, 31'000}, {9, 31'000}}};
   static const auto file = std::make_shared<const HalfCachedFile>();
-  uint64_t size = 4;
+  const env::FileSlice in_memory{std::make_shared<env::MemoryFile>("remote records"), 2, 9};
+  uint64_t size = 4 + in_memory.length;
   for (const auto& [position, length] : kSlices) size += length;
   kafka::Writer writer;
   writer.Int32(static_cast<int32_t>(size));
   writer.Int32(correlation_id);
   for (const auto& [position, length] : kSlices) writer.Part(env::FileSlice{file, position, length});
+  writer.Part(in_memory);
   return writer.Finish();
 }
 

@@ -4,6 +4,7 @@
 #include <variant>
 
 #include "broker/server/network/limits.h"
+#include "lib/env/memory_file.h"
 
 namespace dohle::server {
 
@@ -14,7 +15,11 @@ void ResponsePieces::Add(const kafka::EncodedMessage& message) {
     if (splice.position > position) pieces_.push_back({bytes.substr(position, splice.position - position)});
     position = splice.position;
     if (const auto* slice = std::get_if<env::FileSlice>(&splice.what)) {
-      if (slice->length > 0 && !TryCopy(*slice)) pieces_.push_back({{}, slice});
+      if (const std::string_view in_memory = env::BytesInMemory(*slice); !in_memory.empty()) {
+        pieces_.push_back({in_memory});
+      } else if (slice->length > 0 && !TryCopy(*slice)) {
+        pieces_.push_back({{}, slice});
+      }
     } else if (const auto* view = std::get_if<std::string_view>(&splice.what)) {
       if (!view->empty()) pieces_.push_back({*view});
     }

@@ -7,6 +7,7 @@
 
 #include "broker/metadata/format.h"
 #include "broker/metadata/metadata_log.h"
+#include "broker/metadata/object_storage_feature.h"
 #include "broker/replica/replica_set.h"
 #include "broker/server/node/awaited_heartbeats.h"
 #include "broker/server/node/controller_channel.h"
@@ -132,6 +133,10 @@ env::Task<Status> Registration::RegisterOnce() {
   for (const auto& [name, range] : metadata::BrokerSupportedFeatures()) {
     request.features.push_back(
         {.name = name, .min_supported_version = range.min, .max_supported_version = range.max});
+  }
+  if (options_.object_storage) {
+    request.features.push_back(
+        {.name = metadata::kObjectStorageFeature, .min_supported_version = 0, .max_supported_version = 1});
   }
   request.rack.reset();
   if (options_.rack) request.rack = *options_.rack;

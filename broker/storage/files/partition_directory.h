@@ -84,6 +84,9 @@ class PartitionDirectory {
   // consider them lost. The offset is stored in the name of an empty file, because a rename needs no space and
   // reaches the disk in order with the deletions. A failure is only logged, because the next checkpoint
   // records the same fact. It does nothing before EnableFirstSegmentMarker(). Blocks.
+  //
+  // Dropping an uploaded segment is no deletion, so the marker of a tiered log never passes its log start
+  // offset.
   void MarkFirstSegment(Offset base_offset);
   // `stored` is the offset of the existing marker, or 0 if there is none.
   void EnableFirstSegmentMarker(Offset stored) { marked_first_segment_ = stored; }

@@ -1,5 +1,6 @@
 #include "broker/storage/producers/producer_replay.h"
 
+#include "broker/storage/producers/producer_snapshot_format.h"
 #include "broker/storage/segment/batch_checks.h"
 
 namespace dohle::storage {
@@ -67,7 +68,10 @@ StatusOr<std::vector<AbortedTransactionEntry>> ReplaySegment(SegmentList& segmen
 Status ReplayProducers(SegmentList& segments, const LogOffsets& offsets, int64_t now_ms,
                        int64_t expiration_ms, ProducerSnapshotFiles& snapshots, ProducerStates& states,
                        std::vector<Offset>& suspects) {
-  DOHLE_RETURN_IF_ERROR(snapshots.LoadLatest(offsets.local_start(), offsets.end(), states));
+  // The snapshot at the local start offset is needed if remote records precede it.
+  DOHLE_RETURN_IF_ERROR(
+      snapshots.LoadLatest(std::max(offsets.start(), offsets.local_start() - 1), offsets.end(), states));
+  states.set_end_offset(std::max(states.end_offset(), offsets.local_start()));
   DOHLE_CHECK(offsets.local_start() <= states.end_offset() && states.end_offset() <= offsets.end());
   states.RemoveExpired(now_ms, expiration_ms);
   segments.ClearUndecided(states.end_offset(), Offset(INT64_MAX));
@@ -109,6 +113,21 @@ Status RebuildTransactionIndexes(SegmentList& segments, const std::vector<size_t
     }
   }
   return OkStatus();
+}
+
+StatusOr<std::string> ProducerSnapshotAt(SegmentList& segments, Offset offset,
+                                         const ProducerSnapshotFiles& snapshots) {
+  ProducerStates states;
+  DOHLE_RETURN_IF_ERROR(snapshots.ReadLatest(segments.at(0).base_offset() - 1, offset, states));
+  if (states.end_offset() == offset) return snapshots.ReadBytes(offset);
+  std::vector<Offset> suspects;
+  for (size_t i = segments.IndexOf(states.end_offset()); i < segments.IndexOf(offset); ++i) {
+    DOHLE_RETURN_IF_ERROR(ReplaySegment(segments, i, offset, states, suspects).status());
+    segments.at(i).CloseFiles();
+    states.OnHighWatermark(offset);
+  }
+  if (!suspects.empty() || states.end_offset() != offset) return std::string();
+  return EncodeProducerSnapshot(states);
 }
 
 }  // namespace dohle::storage

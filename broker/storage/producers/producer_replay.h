@@ -22,4 +22,10 @@ Status ReplayProducers(SegmentList& segments, const LogOffsets& offsets, int64_t
 Status RebuildTransactionIndexes(SegmentList& segments, const std::vector<size_t>& indexes, Offset log_end,
                                  const ProducerSnapshotFiles& snapshots, std::vector<Offset>& suspects);
 
+// Returns the encoded producer state at `offset`, which is the base offset of a segment. If there is no valid
+// snapshot, it replays the batches since the previous one. The result is empty if those batches are damaged
+// or not local. Blocks.
+StatusOr<std::string> ProducerSnapshotAt(SegmentList& segments, Offset offset,
+                                         const ProducerSnapshotFiles& snapshots);
+
 }  // namespace dohle::storage

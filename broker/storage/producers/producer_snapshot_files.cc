@@ -46,6 +46,21 @@ Status ProducerSnapshotFiles::Take(const ProducerStates& states) {
   return OkStatus();
 }
 
+Status ProducerSnapshotFiles::Store(Offset offset, std::string_view bytes) {
+  if (bytes.empty()) return OkStatus();
+  if (ReadBytes(offset).value_or("") != bytes)
+    DOHLE_RETURN_IF_ERROR(directory_.file_system().WriteFileAtomically(PathOf(offset), bytes));
+  const auto place = std::ranges::lower_bound(offsets_, offset);
+  if (place == offsets_.end() || *place != offset) offsets_.insert(place, offset);
+  if (digest_.offset == offset) digest_.crc = Crc32c(bytes);
+  return OkStatus();
+}
+
+StatusOr<std::string> ProducerSnapshotFiles::ReadBytes(Offset offset) const {
+  // The size grows with the number of producers. The default limit of 64 MiB is too small for 1.5 million.
+  return directory_.file_system().ReadFileToString(PathOf(offset), UINT64_MAX);
+}
+
 Status ProducerSnapshotFiles::RemoveIf(absl::FunctionRef<bool(Offset)> condition) {
   for (const Offset offset : offsets_) {
     if (condition(offset)) DOHLE_RETURN_IF_ERROR(directory_.file_system().Remove(PathOf(offset)));
@@ -56,9 +71,7 @@ Status ProducerSnapshotFiles::RemoveIf(absl::FunctionRef<bool(Offset)> condition
 
 StatusOr<SnapshotDigest> ProducerSnapshotFiles::Read(Offset offset, ProducerStates& states) const {
   states.Clear();
-  // The size grows with the number of producers. The default limit of 64 MiB is too small for 1.5 million.
-  DOHLE_ASSIGN_OR_RETURN(const std::string bytes,
-                         directory_.file_system().ReadFileToString(PathOf(offset), UINT64_MAX));
+  DOHLE_ASSIGN_OR_RETURN(const std::string bytes, ReadBytes(offset));
   const auto insert = [&states](ProducerId id, const ProducerEntry& entry) { states.Insert(id, entry); };
   DOHLE_RETURN_IF_ERROR(DecodeProducerSnapshot(bytes, insert));
   const SnapshotDigest digest{offset, Crc32c(bytes)};

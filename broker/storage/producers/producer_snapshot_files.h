@@ -26,6 +26,11 @@ class ProducerSnapshotFiles {
   // Writes a snapshot of `states` at its end offset, unless a snapshot at or above that offset exists. The
   // file stays open until TakeUnsynced() hands it to a flush.
   Status Take(const ProducerStates& states);
+  // Makes the encoded snapshot `bytes` the one at `offset`. It writes and syncs the file only if that
+  // differs, and does nothing if `bytes` is empty.
+  Status Store(Offset offset, std::string_view bytes);
+  // Returns the content of the file at `offset` without verifying it.
+  StatusOr<std::string> ReadBytes(Offset offset) const;
   // Replaces `states` with the latest valid snapshot in (start, end], and sets its end offset to that of the
   // snapshot. If there is none, `states` becomes empty with the end offset `start`. Snapshots outside this
   // range and corrupt snapshots are deleted.

@@ -20,6 +20,11 @@ Status DiskReserve::Claim(SpaceUse use, uint64_t bytes) {
   return OkStatus();
 }
 
+int64_t DiskReserve::BytesToDrop(int64_t uploaded_bytes) const {
+  if (!low() && uploaded_bytes < wanted_free_bytes_ / (100 - kTieredFillPercent)) return 0;
+  return std::clamp<int64_t>(wanted_free_bytes_ - free_bytes_, 0, uploaded_bytes);
+}
+
 void DiskReserve::Measure() {
   constexpr uint64_t kUnlimited = uint64_t{1} << 62;
   // Some file systems report a size of zero if they have no fixed size.
@@ -29,6 +34,8 @@ void DiskReserve::Measure() {
   const int64_t reserve = kafka::VolumeReserveBytes(space.total_bytes);
   reserve_bytes_ = reserve;
   free_bytes_ = free;
+  const int64_t usable = static_cast<int64_t>(std::min(space.total_bytes, kUnlimited)) - reserve;
+  wanted_free_bytes_ = reserve + usable / 100 * (100 - kTieredFillPercent);
   // Other log directories and other brokers may be filling the same volume.
   measure_at_bytes_ = free - std::max((free - reserve) / 8, reserve / 64);
 }

@@ -3,6 +3,7 @@
 #include <string>
 #include <utility>
 
+#include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/check.h"
 
 namespace dohle::storage {
@@ -23,6 +24,12 @@ StatusOr<FutureLog::Chunk> FutureLog::Next(Log& current, bool may_block) {
   read.max_bytes = kChunkBytes;
   read.upper_bound = current.log_end_offset();
   read.may_block = may_block;
+  if (current.has_remote_prefix() && read.offset == chunk.current_start) {
+    // The transaction indexes of the copy depend on the transactions that began in the remote records.
+    if (!may_block) return UnavailableError("the producer snapshot must be read");
+    DOHLE_ASSIGN_OR_RETURN(RemotePrefix prefix, current.PrefixBelow(read.offset));
+    chunk.prefix = std::make_shared<const RemotePrefix>(std::move(prefix));
+  }
   DOHLE_ASSIGN_OR_RETURN(ReadResult found, current.Read(read));
   const Segment& active = current.segments().active();
   chunk.last = found.segment_base_offset == active.base_offset() &&
@@ -51,23 +58,27 @@ FutureLog::Outcome FutureLog::Write(const Chunk& chunk, int64_t now_ms) {
   DOHLE_CHECK(log_->log_end_offset() <= chunk.truncate_to);
   const StatusOr<std::string> records = ReadIntoMemory(chunk.records);
   if (!records.ok()) return {records.status(), OkStatus()};
-  Status appended = Append(*records, chunk.current_start, now_ms);
+  Status appended = Append(*records, chunk, now_ms);
   const bool corrupt =
       absl::IsInvalidArgument(appended) || (absl::IsDataLoss(appended) && !env::IsDeviceFailure(appended));
   return corrupt ? Outcome{appended, OkStatus()} : Outcome{OkStatus(), appended};
 }
 
-Status FutureLog::Append(std::string_view records, Offset current_start, int64_t now_ms) {
+Status FutureLog::Append(std::string_view records, const Chunk& chunk, int64_t now_ms) {
   // The log start offset may be in the middle of a batch, but the first segment of the copy must start at
   // that batch's base offset.
-  Offset begin = current_start;
+  Offset begin = chunk.current_start;
   if (records.size() >= kBatchHeaderBytes)
     begin = std::min(begin, DecodeBatchHeader(records.data()).base_offset);
   const Offset end = log_->log_end_offset();
   // The copy starts at `begin` if it is still empty, or if retention has deleted records that it has not
   // copied yet.
-  const bool begins = log_->size_bytes() == 0 || end < current_start;
-  if (begins && end != begin) DOHLE_RETURN_IF_ERROR(log_->TruncateFullyAndStartAt(begin));
+  const bool begins = log_->size_bytes() == 0 || end < chunk.current_start;
+  if (begins && chunk.prefix != nullptr) {
+    DOHLE_RETURN_IF_ERROR(log_->RestartAfter(*chunk.prefix));
+  } else if (begins && end != begin) {
+    DOHLE_RETURN_IF_ERROR(log_->TruncateFullyAndStartAt(begin));
+  }
   for (const std::string& path : log_->TakeDeletedFiles())
     DOHLE_RETURN_IF_ERROR(log_->file_system().Remove(path));
   if (records.empty()) return OkStatus();

@@ -44,6 +44,8 @@ class FutureLog {
     // The current log was truncated to this offset, so the copy must be truncated to it as well.
     Offset truncate_to{INT64_MAX};
     bool last = false;  // True if the piece reaches the end of the current log.
+    // The remote records of the current log, if it has any and the piece directly follows them.
+    std::shared_ptr<const RemotePrefix> prefix;
   };
   // The state of the copy at the last call of FinishCopy().
   struct Progress {
@@ -90,7 +92,7 @@ class FutureLog {
 
  private:
   Outcome Write(const Chunk& chunk, int64_t now_ms);
-  Status Append(std::string_view records, Offset current_start, int64_t now_ms);
+  Status Append(std::string_view records, const Chunk& chunk, int64_t now_ms);
   Outcome CopyRest(Log& current, int64_t now_ms);
 
   const DirectoryId directory_id_;

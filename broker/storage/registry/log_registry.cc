@@ -213,7 +213,7 @@ StatusOr<LoadedLog> LogRegistry::Begin(const TopicPartition& partition, const To
                                        std::shared_ptr<const LogConfig> config, int64_t now_ms,
                                        std::optional<DirectoryId> wanted,
                                        const std::vector<std::string>& avoided) {
-  DOHLE_RETURN_IF_ERROR(CheckLogIsLocal(*config));
+  DOHLE_RETURN_IF_ERROR(CheckLogCanBeServed(*config));
   if (placement_.contains(partition))
     return MakeStatus(StatusCode::kAlreadyExists, "{} already has a log", ToString(partition));
   const LogDirectory* chosen = wanted ? FindDirectory(*wanted) : EmptiestDirectory(avoided);

@@ -4,6 +4,7 @@
 
 #include "broker/storage/lost_segments.h"
 #include "broker/storage/registry/recovered_tail.h"
+#include "broker/storage/segment_transfer.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -102,7 +103,7 @@ void OpenStoredLog(env::FileSystem& file_system, std::shared_ptr<const LogConfig
                    const IsAssigned& belongs, int64_t now_ms, StoredLog& log) {
   DOHLE_CHECK(log.stored.kind == PartitionDirectoryKind::kCurrent && log.log == nullptr);
   const StatusOr<const PartitionCheckpoint*> entry = IdentifyLog(file_system, belongs, log);
-  log.status = entry.ok() ? CheckLogIsLocal(*config) : entry.status();
+  log.status = entry.ok() ? CheckLogCanBeServed(*config) : entry.status();
   if (!log.status.ok()) return;
   const TopicPartition& partition = log.stored.partition;
   LogOpenOptions options{&file_system, log.stored.path, partition, std::move(config)};
@@ -117,6 +118,10 @@ void OpenStoredLog(env::FileSystem& file_system, std::shared_ptr<const LogConfig
     options.recovery_point = std::max(options.recovery_point, (*entry)->recovery_point);
     log.cleaned_to =
         log.directory->ConfirmOffset(partition, log.cleaned_to, &PartitionCheckpoint::cleaned_to);
+  }
+  if (!log.cleaned_to && file_system.Exists(env::JoinPath(log.stored.path, kRecalledGapsFile))) {
+    log.cleaned_to = Offset(0);
+    options.cleaned_to = std::max(options.cleaned_to, log.cleaned_to);
   }
   // Dohle compacts only below the checkpointed recovery point, but Apache Kafka may have compacted beyond it.
   options.was_cleaned = options.cleaned_to.value_or(Offset(0)) > options.recovery_point;

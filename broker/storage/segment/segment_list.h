@@ -55,6 +55,8 @@ struct CleanedSegment {
 struct UndecidedRange {
   Offset first_offset;   // The start of the oldest transaction that was open at the damage.
   Offset damage_offset;  // The start of the damage, which is also the exclusive end of the range.
+
+  friend bool operator==(const UndecidedRange&, const UndecidedRange&) = default;
 };
 
 // Owns the segments of a log, whose base offsets are strictly ascending. The list is never empty once the log
@@ -89,7 +91,9 @@ class SegmentList {
   // Returns the ranges that the transaction indexes cannot describe until the damage is repaired. Neither
   // read_committed consumers nor compaction may read them.
   const std::vector<UndecidedRange>& undecided() const { return undecided_; }
-  void AddUndecided(const UndecidedRange& range) { undecided_.push_back(range); }
+  void AddUndecided(const UndecidedRange& range) {
+    if (std::ranges::find(undecided_, range) == undecided_.end()) undecided_.push_back(range);
+  }
   // Forgets the ranges whose damage starts in [from, end).
   void ClearUndecided(Offset from, Offset end);
 

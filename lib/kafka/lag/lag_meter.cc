@@ -186,6 +186,11 @@ env::Task<void> LagMeter::Search(Round* round, NodeId leader, std::vector<Record
       PendingRead read = std::move(reads.front());
       reads.pop_front();
       if (!fetched) continue;
+      if (fetched->not_local) {
+        read.search.timestamp_ms = kNoTimestamp;  // The lag then follows from the arrival times alone.
+        state.tracker.SetResult(read.search, state.clock.WallTimeMs());
+        continue;
+      }
       budget.budget_bytes -= static_cast<double>(fetched->bytes.size());
       const bool advanced = ContinueSearch(*fetched, &read.search);
       // The first partition is not limited in size. If it returns nothing, compaction has emptied its tail.

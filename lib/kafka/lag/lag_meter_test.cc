@@ -49,6 +49,10 @@ class FakeLogs : public LogReader {
                                                                     bool read_committed) override {
     std::vector<std::optional<FetchedBatches>> results;
     for (const BatchRequest& request : requests) {
+      if (is_tiered) {
+        results.emplace_back(FetchedBatches{.not_local = true});
+        continue;
+      }
       const std::string& batch =
           logs[request.partition.partition.value()].batches.lower_bound(request.offset)->second;
       const size_t size = results.empty() ? batch.size() : static_cast<size_t>(request.max_bytes);
@@ -62,6 +66,7 @@ class FakeLogs : public LogReader {
   std::map<int32_t, Log> logs;
   size_t bytes_read = 0;
   bool is_kafka = false;
+  bool is_tiered = false;
 };
 
 class LagMeterTest : public testing::Test {
@@ -127,6 +132,15 @@ TEST_F(LagMeterTest, CountsEveryPartitionButNoDeletedRecords) {
   EXPECT_EQ(Samples(LagSeries::kStalePartitions), std::vector<double>{0});
   const std::vector<double> ages = {60, 90, 30, 0};
   for (size_t i = 0; i < ages.size(); ++i) EXPECT_NEAR(lag.partitions[i].seconds.value(), ages[i], 0.5) << i;
+}
+
+TEST_F(LagMeterTest, MeasuresTieredRecordsByTheirArrivalTimes) {
+  logs_->is_tiered = true;
+  Append(0, {90, 60, 30});
+  const PartitionLag lag = Measure({{0, 1}}).partitions[0];
+  EXPECT_EQ(lag.records, 2);
+  EXPECT_NEAR(lag.seconds.value(), 60, 0.5);
+  EXPECT_FALSE(lag.stale);
 }
 
 TEST_F(LagMeterTest, FindsTheRecordInLargeAndCompressedBatchesAndAfterMarkers) {

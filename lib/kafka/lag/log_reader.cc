@@ -97,8 +97,10 @@ env::Task<std::vector<std::optional<FetchedBatches>>> RemoteLogReader::ReadBatch
   for (const auto& topic : response->message.responses) {
     for (const auto& partition : topic.partitions) {
       const auto index = indexes.find({topic.topic.view(), partition.partition_index});
-      if (index == indexes.end() || partition.error_code != 0) continue;
+      const bool not_local = partition.error_code == ToCode(ErrorCode::kOffsetOutOfRange);
+      if (index == indexes.end() || (partition.error_code != 0 && !not_local)) continue;
       FetchedBatches& fetched = batches[index->second].emplace();
+      fetched.not_local = not_local;
       if (partition.records) fetched.bytes = partition.records->contiguous();
       if (!partition.aborted_transactions) continue;
       for (const auto& aborted : *partition.aborted_transactions)

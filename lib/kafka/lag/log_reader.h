@@ -26,6 +26,9 @@ struct FetchedBatches {
   std::string bytes;
   // The first offset and the producer of each aborted transaction that may overlap the batches, in any order.
   std::vector<std::pair<int64_t, int64_t>> aborted;
+  // True if the leader's disk lacks the offset, usually because it is tiered. Such records are not read, because
+  // every measurement would then cause requests to the object store.
+  bool not_local = false;
 };
 
 // All functions return one result for each element of their argument, in the same order. A result is nullopt

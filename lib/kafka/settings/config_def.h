@@ -98,15 +98,18 @@ struct Validator {
 };
 
 struct ConfigKey {
-  // The special rules that apply to a key. A row combines them with `|`.
+  // The special rules that apply to a key. A row combines them with `|`. A synonym without a row of its own
+  // inherits all traits of its topic key, and a synonym with a row inherits only kRetention.
   enum Trait : uint32_t {
     kPlain = 0,
-    kInternal = 1 << 0,   // DescribeConfigs omits the key unless it is set.
-    kDohleOnly = 1 << 1,  // Apache Kafka does not have the key. Every row of keys_dohle.inc gets this trait.
-    kStaticOnly =
-        1 << 2,  // A change needs a restart in Dohle, although `mode` is dynamic as in Apache Kafka.
+    kInternal = 1 << 0,  // DescribeConfigs omits the key unless it is set.
+    // Apache Kafka does not have the key. Every row of keys_dohle.inc gets this trait. It hides only unset broker
+    // keys from DescribeConfigs, so a topic key also needs kInternal.
+    kDohleOnly = 1 << 1,
+    // A change needs a restart in Dohle, although `mode` is dynamic as in Apache Kafka.
+    kStaticOnly = 1 << 2,
     kStoredOnly = 1 << 3,   // The key is read only from the metadata, and not from server.properties.
-    kRetention = 1 << 4,    // The key decides when records are deleted or compacted. Synonyms inherit this.
+    kRetention = 1 << 4,    // The key decides when records are deleted or compacted.
     kPerListener = 1 << 5,  // Like the keys of TLS and SASL, the key takes effect with a listener prefix.
     kKeyStore = 1 << 6,  // The key describes a key or trust store. A dynamic value needs a listener prefix.
     kSaslListener = 1 << 7,  // Every SASL listener reads the key.

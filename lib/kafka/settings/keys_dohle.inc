@@ -58,3 +58,29 @@ DOHLE_SETTING(dohle_event_loops, kInt, "0", kLow, kReadOnly, Between("0", "1024"
  "The number of event loops, each of which has its own thread. Use 0 for one fewer than the number of cores, but at least one.")
 DOHLE_SETTING(dohle_io_threads, kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPlain,
  "The number of threads for syncs, uncached reads and recovery. Use 0 to let the broker choose.")
+DOHLE_SETTING(dohle_object_storage_url, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "The bucket and the prefix for tiered topics, as an s3://, gs://, azure:// or file:// URL. All nodes need it.")
+DOHLE_SETTING(dohle_object_storage_endpoint, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "The HTTP or HTTPS URL of the object store. If it is empty, the node uses the cloud provider's endpoint.")
+DOHLE_SETTING(dohle_object_storage_region, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "The region of an S3 bucket. If it is empty, the node uses AWS_REGION, or else us-east-1.")
+DOHLE_SETTING(dohle_object_storage_credentials_dir, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "A directory with one file for each credential. If it is empty, the node uses its environment or workload identity.")
+DOHLE_SETTING(dohle_object_storage_ca_file, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "A PEM file with the authorities that the node trusts for the object store, instead of the system's.")
+DOHLE_SETTING(dohle_object_storage_kms_key, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "The KMS key, or Azure's encryption scope, with which the object store encrypts new objects.")
+DOHLE_SETTING(dohle_object_storage_owner, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "A text that distinguishes this cluster from copies of its volumes, which have the same cluster id.")
+DOHLE_SETTING(dohle_object_storage_previous_owner, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "The owner from which this cluster may take over its archive, for example after its volumes were restored.")
+DOHLE_SETTING(dohle_object_storage_tier_by_default, kBoolean, "false", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "Whether the controller sets remote.storage.enable=true on topics that lack the key and are neither internal nor compacted.")
+DOHLE_SETTING(dohle_object_storage_segment_bytes, kInt, "67108864", kMedium, kReadOnly, AtLeast("1024"), kHonoured, kPlain,
+ "The size at which a tiered topic rolls and uploads a segment, unless its segment.bytes is lower.")
+DOHLE_SETTING(dohle_object_storage_cache_bytes, kLong, "134217728", kMedium, kReadOnly, AtLeast("8388608"), kHonoured, kPlain,
+ "The memory for records and indexes that were downloaded from the object store.")
+DOHLE_SETTING(dohle_object_storage_delete_delay_ms, kLong, "3600000", kMedium, kReadOnly, AtLeast("0"), kHonoured, kPlain,
+ "How long an object is kept after retention or a deletion has removed its records.")
+DOHLE_KEY(dohle_object_storage_archive_id, kString, "", kLow, kClusterWide, Any(), kHonoured, kStoredOnly,
+ "The id of the cluster's archive. The controller stores it, and then refuses a bucket that lacks this archive.")

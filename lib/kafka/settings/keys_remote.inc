@@ -1,8 +1,8 @@
 // Apache Kafka's broker keys for tiered storage.
 // config_def.h explains the rows.
-DOHLE_KEY(remote_fetch_max_wait_ms, kInt, "500", kMedium, kClusterWide, AtLeast("1"), kAccepted, kPlain,
+DOHLE_SETTING(remote_fetch_max_wait_ms, kInt, "500", kMedium, kClusterWide, AtLeast("1"), kHonoured, kPlain,
  "How long a fetch waits for tiered data.")
-DOHLE_KEY(remote_list_offsets_request_timeout_ms, kLong, "30000", kMedium, kClusterWide, AtLeast("1"), kAccepted, kPlain,
+DOHLE_SETTING(remote_list_offsets_request_timeout_ms, kLong, "30000", kMedium, kClusterWide, AtLeast("1"), kHonoured, kPlain,
  "How long listing offsets waits for tiered data.")
 DOHLE_KEY(remote_log_index_file_cache_total_size_bytes, kLong, "1073741824", kLow, kClusterWide, AtLeast("1"), kAccepted, kPlain,
  "The disk space for cached indexes of tiered segments.")
@@ -10,7 +10,7 @@ DOHLE_KEY(remote_log_index_file_cache_ttl_ms, kLong, "900000", kLow, kReadOnly, 
  "How long cached indexes of tiered segments are kept.")
 DOHLE_KEY(remote_log_manager_copier_thread_pool_size, kInt, "10", kMedium, kClusterWide, AtLeast("1"), kAccepted, kPlain,
  "The number of threads that copy segments to remote storage.")
-DOHLE_KEY(remote_log_manager_copy_max_bytes_per_second, kLong, "9223372036854775807", kMedium, kClusterWide, AtLeast("1"), kAccepted, kPlain,
+DOHLE_SETTING(remote_log_manager_copy_max_bytes_per_second, kLong, "9223372036854775807", kMedium, kClusterWide, AtLeast("1"), kHonoured, kPlain,
  "The maximum number of bytes per second that are copied to remote storage.")
 DOHLE_KEY(remote_log_manager_copy_quota_window_num, kInt, "11", kMedium, kReadOnly, AtLeast("1"), kAccepted, kPlain,
  "The number of samples for the remote copy quota.")
@@ -18,7 +18,7 @@ DOHLE_KEY(remote_log_manager_copy_quota_window_size_seconds, kInt, "1", kMedium,
  "The length of one sample for the remote copy quota.")
 DOHLE_KEY(remote_log_manager_expiration_thread_pool_size, kInt, "10", kMedium, kClusterWide, AtLeast("1"), kAccepted, kPlain,
  "The number of threads that delete segments from remote storage.")
-DOHLE_KEY(remote_log_manager_fetch_max_bytes_per_second, kLong, "9223372036854775807", kMedium, kClusterWide, AtLeast("1"), kAccepted, kPlain,
+DOHLE_SETTING(remote_log_manager_fetch_max_bytes_per_second, kLong, "9223372036854775807", kMedium, kClusterWide, AtLeast("1"), kHonoured, kPlain,
  "The maximum number of bytes per second that are read from remote storage.")
 DOHLE_KEY(remote_log_manager_fetch_quota_window_num, kInt, "11", kMedium, kReadOnly, AtLeast("1"), kAccepted, kPlain,
  "The number of samples for the remote fetch quota.")
@@ -26,7 +26,7 @@ DOHLE_KEY(remote_log_manager_fetch_quota_window_size_seconds, kInt, "1", kMedium
  "The length of one sample for the remote fetch quota.")
 DOHLE_KEY(remote_log_manager_follower_thread_pool_size, kInt, "2", kMedium, kClusterWide, AtLeast("1"), kAccepted, kPlain,
  "The number of threads that track remote offsets for followers.")
-DOHLE_KEY(remote_log_manager_task_interval_ms, kLong, "30000", kLow, kReadOnly, AtLeast("1"), kAccepted, kPlain,
+DOHLE_SETTING(remote_log_manager_task_interval_ms, kLong, "30000", kLow, kReadOnly, AtLeast("1"), kHonoured, kPlain,
  "How often the remote storage tasks run.")
 DOHLE_KEY(remote_log_manager_task_retry_backoff_max_ms, kLong, "30000", kLow, kReadOnly, AtLeast("1"), kAccepted, kInternal,
  "The maximum backoff before a failed remote storage task is retried.")
@@ -56,5 +56,5 @@ DOHLE_KEY(remote_log_storage_manager_class_path, kString, kNull, kMedium, kReadO
  "The class path of the remote storage manager.")
 DOHLE_KEY(remote_log_storage_manager_impl_prefix, kString, "rsm.config.", kMedium, kReadOnly, NotEmpty(), kAccepted, kPlain,
  "The prefix of the storage class's properties.")
-DOHLE_KEY(remote_log_storage_system_enable, kBoolean, "false", kMedium, kReadOnly, Any(), kRefused, kPlain,
- "Tiered storage is not supported.")
+DOHLE_SETTING(remote_log_storage_system_enable, kBoolean, "false", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "Whether topics can be tiered. Setting dohle.object.storage.url turns it on, and it cannot be true without that key.")

@@ -22,5 +22,5 @@ DOHLE_KEY(replica_socket_receive_buffer_bytes, kInt, "65536", kHigh, kReadOnly, 
  "This setting has no effect, because the kernel sizes socket buffers automatically.")
 DOHLE_SETTING(replica_socket_timeout_ms, kInt, "30000", kHigh, kReadOnly, Any(), kHonoured, kPlain,
  "How long a follower waits for a response from the leader.")
-DOHLE_KEY(follower_fetch_last_tiered_offset_enable, kBoolean, "false", kMedium, kClusterWide, Any(), kAccepted, kPlain,
- "Where a new follower of a tiered topic starts. This setting has no effect.")
+DOHLE_SETTING(follower_fetch_last_tiered_offset_enable, kBoolean, "false", kMedium, kClusterWide, Any(), kHonoured, kPlain,
+ "Whether an empty follower of a tiered topic skips all uploaded records, even if its leader still has them.")

@@ -18,6 +18,8 @@ DOHLE_SETTING(compression_zstd_level, kInt, "3", kMedium, kDynamic, Between("-13
 DOHLE_SETTING(delete_retention_ms, kLong, "86400000", kMedium, kDynamic, AtLeast("0"), kHonoured, kRetention,
  "How long tombstones are kept.",
  .synonyms = "log.cleaner.delete.retention.ms")
+DOHLE_SETTING(dohle_remote_log_recall, kBoolean, "false", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal,
+ "Whether every replica of a tiered topic downloads the remote records and keeps them. Uploads stop meanwhile.")
 DOHLE_SETTING(file_delete_delay_ms, kLong, "60000", kMedium, kDynamic, AtLeast("0"), kHonoured, kPlain,
  "How long a deleted segment stays on disk.",
  .synonyms = "log.segment.delete.delay.ms", .synonym_importance = kHigh)
@@ -38,14 +40,14 @@ DOHLE_KEY(internal_segment_bytes, kInt, kNull, kMedium, kDynamic, Any(), kHonour
  "The segment size, which may be below the public minimum. It is intended for tests.")
 DOHLE_KEY(leader_replication_throttled_replicas, kList, "", kMedium, kDynamic, ThrottledReplicas(), kHonoured, kPlain,
  "The replicas whose replication is throttled on the leader, as partition:broker, or * for all replicas.")
-DOHLE_KEY(local_retention_bytes, kLong, "-2", kMedium, kDynamic, AtLeast("-2"), kAccepted, kPlain,
- "The local retention size of a tiered topic. This setting has no effect.",
+DOHLE_SETTING(local_retention_bytes, kLong, "-2", kMedium, kDynamic, AtLeast("-2"), kHonoured, kPlain,
+ "The size above which a tiered partition drops local copies of uploaded segments, or -2 for retention.bytes.",
  .synonyms = "log.local.retention.bytes",
- .synonym_documentation = "The local retention size of tiered topics. This setting has no effect.")
-DOHLE_KEY(local_retention_ms, kLong, "-2", kMedium, kDynamic, AtLeast("-2"), kAccepted, kPlain,
- "The local retention time of a tiered topic. This setting has no effect.",
+ .synonym_documentation = "The default of local.retention.bytes. A topic's lower retention.bytes takes precedence.")
+DOHLE_SETTING(local_retention_ms, kLong, "-2", kMedium, kDynamic, AtLeast("-2"), kHonoured, kPlain,
+ "The age at which a tiered partition drops local copies of uploaded segments, or -2 for retention.ms.",
  .synonyms = "log.local.retention.ms",
- .synonym_documentation = "The local retention time of tiered topics. This setting has no effect.")
+ .synonym_documentation = "The default of local.retention.ms. A topic's lower retention.ms takes precedence.")
 DOHLE_SETTING(max_compaction_lag_ms, kLong, "9223372036854775807", kMedium, kDynamic, AtLeast("1"), kHonoured, kRetention,
  "The maximum time for which a record stays uncompacted.",
  .synonyms = "log.cleaner.max.compaction.lag.ms")
@@ -74,12 +76,12 @@ DOHLE_SETTING(min_insync_replicas, kInt, "1", kMedium, kDynamic, AtLeast("1"), k
 DOHLE_KEY(preallocate, kBoolean, "false", kMedium, kDynamic, Any(), kAccepted, kPlain,
  "This setting has no effect, because segments grow as they are written.",
  .synonyms = "log.preallocate")
-DOHLE_KEY(remote_log_copy_disable, kBoolean, "false", kMedium, kDynamic, Any(), kAccepted, kPlain,
- "Whether a tiered topic has become read-only. This setting has no effect.")
-DOHLE_KEY(remote_log_delete_on_disable, kBoolean, "false", kMedium, kDynamic, Any(), kAccepted, kPlain,
- "Whether tiered data is deleted when tiering ends. This setting has no effect.")
-DOHLE_SETTING(remote_storage_enable, kBoolean, "false", kMedium, kDynamic, Any(), kRefused, kPlain,
- "Tiered storage is not supported.")
+DOHLE_SETTING(remote_log_copy_disable, kBoolean, "false", kMedium, kDynamic, Any(), kHonoured, kPlain,
+ "Whether a tiered topic stops uploading. Its remote records stay readable.")
+DOHLE_SETTING(remote_log_delete_on_disable, kBoolean, "false", kMedium, kDynamic, Any(), kHonoured, kPlain,
+ "Whether remote.storage.enable may be turned off, which deletes the records that are only in the object store.")
+DOHLE_SETTING(remote_storage_enable, kBoolean, "false", kMedium, kDynamic, Any(), kHonoured, kPlain,
+ "Whether the topic keeps its older records in the object store.")
 DOHLE_SETTING(retention_bytes, kLong, "-1", kMedium, kDynamic, Any(), kHonoured, kRetention,
  "The size above which old segments of a partition are deleted, or -1 for no limit.",
  .synonyms = "log.retention.bytes", .synonym_importance = kHigh)

@@ -143,6 +143,7 @@ struct ReplicaState {
   std::string host;
   std::vector<IndexEntry> index;
   std::map<int64_t, ProducerState> producers;  // The key is the producer id.
+  int64_t local_start = 0;                     // The records below this offset are only in the object store.
 };
 
 // A partition at the end of a run.

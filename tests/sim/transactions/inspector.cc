@@ -18,11 +18,6 @@ namespace {
 // This allows for a restart, the timeouts of interrupted requests, and the timeout of a transaction.
 const absl::Duration kRecoveredWithin = absl::Seconds(60);
 
-env::Task<void> StoreResult(env::Task<Status> task, std::shared_ptr<std::optional<Status>> result) {
-  Status status = co_await std::move(task);
-  *result = std::move(status);
-}
-
 Status FailedWith(std::string_view request, int16_t error) {
   return MakeStatus(StatusCode::kUnavailable, "{} failed with {}", request,
                     kafka::Name(kafka::ErrorFromCode(error)));
@@ -62,15 +57,7 @@ Inspector::Inspector(Cluster& cluster, const ClientContext& context)
 }
 
 Status Inspector::Retry(const std::function<env::Task<Status>()>& attempt) {
-  const MonotonicTime end = client_.now() + kRecoveredWithin;
-  for (;;) {
-    const auto result = std::make_shared<std::optional<Status>>();
-    env::Spawn(client_.executor(), StoreResult(attempt(), result));
-    // Every request has a timeout, so an attempt always ends.
-    DOHLE_CHECK(cluster_.RunUntil([&result] { return result->has_value(); }, absl::Hours(1)));
-    if ((*result)->ok() || client_.now() >= end) return **result;
-    cluster_.RunUntil([] { return false; }, absl::Milliseconds(400));
-  }
+  return cluster_.Retry(client_.executor(), attempt, kRecoveredWithin);
 }
 
 env::Task<Status> Inspector::FindOpenTransaction() {
@@ -143,6 +130,7 @@ env::Task<StatusOr<ReplicaState>> Inspector::ReadReplicaState(size_t node, Topic
     replica.producers[producer.producer_id] = {producer.producer_epoch, producer.current_txn_start_offset};
   auto index = ReadIndexFiles(cluster_.node(node).env().file_system, "/data/" + ToString(partition));
   if (!index.ok()) co_return index.status();
+  replica.local_start = LocalStarts(cluster_, partition)[node];
   replica.index = *std::move(index);
   co_return replica;
 }

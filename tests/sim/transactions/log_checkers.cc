@@ -170,9 +170,11 @@ Violations CheckReplicaStates(const TransactionHistory& history) {
   Violations violations;
   for (const auto& [name, partition] : history.final_state.partitions) {
     if (partition.compacted) continue;
-    const std::vector<IndexEntry> index = RebuildIndex(SpansOf(partition));
     const auto producers = RebuildProducers(partition);
     for (const ReplicaState& replica : partition.replicas) {
+      std::vector<IndexEntry> index = RebuildIndex(SpansOf(partition));
+      std::erase_if(index,
+                    [&](const IndexEntry& entry) { return entry.marker_offset < replica.local_start; });
       const auto differs = std::ranges::mismatch(index, replica.index);
       if (index != replica.index) {
         const auto i = static_cast<size_t>(differs.in1 - index.begin());

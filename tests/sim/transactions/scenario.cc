@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "tests/sim/admin.h"
+#include "tests/sim/archive.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/reassigner.h"
 #include "tests/sim/transactions/checkers.h"
@@ -244,11 +245,13 @@ void TransactionRun::Verify() {
     Expect("a transaction hangs after the last crash", inspector_.AwaitNoOpenTransactions());
   }
   Expect("the final state cannot be read", inspector_.RecordFinalState(variant_.compaction));
+  Expect("the bucket is not clean", AwaitCleanBucket(cluster_, admin_));
 }
 
 RunResult TransactionRun::Result() {
   RunResult result;
   result.violations = CheckTransactions(history_);
+  result.tiering.chunk_reads = faults_.chunk_reads();
   result.faults = faults_.log();
   result.trace = world_.trace();
   result.simulated = world_.now() - env::MonotonicTime();

@@ -68,7 +68,8 @@ class ReplicationHandlersTest : public ::testing::Test {
                server_metrics_,
                topic_metrics_,
                waiting_,
-               env_.clock} {
+               env_.clock,
+               live_config_} {
     connection_.listener_name = "PLAINTEXT";
     for (const int32_t id : {1, 2, 3}) AddBroker(id);
     partition_ = AddPartition(0);

@@ -1,0 +1,5 @@
+add_subdirectory(chunk)
+add_subdirectory(reader)
+add_subdirectory(catalog)
+add_subdirectory(journal)
+add_subdirectory(tiering)

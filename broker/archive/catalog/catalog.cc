@@ -1,0 +1,25 @@
+#include "broker/archive/catalog/catalog.h"
+
+#include <algorithm>
+
+#include "broker/archive/catalog/log_change.h"
+
+namespace dohle::archive {
+
+std::string ChunkKey(const PartitionId& partition, const Chunk& chunk) {
+  return fmt::format("{}{}/{}/{:020}-{}-{:016x}", kChunkPrefix, ToString(partition.topic_id),
+                     partition.index.value(), chunk.base_offset.value(), chunk.sequence, chunk.nonce);
+}
+
+const Chunk* ArchivedLog::Find(Offset offset) const {
+  if (offset < start_offset || offset >= end_offset()) return nullptr;
+  return &*std::ranges::upper_bound(chunks, offset, {}, &Chunk::end_offset);
+}
+
+std::shared_ptr<const ArchivedLog> Catalog::Find(const PartitionId& partition) const {
+  const Partitions* partitions = topics.Find(partition.topic_id);
+  const auto* log = partitions == nullptr ? nullptr : partitions->Find(partition.index);
+  return log == nullptr ? nullptr : *log;
+}
+
+}  // namespace dohle::archive

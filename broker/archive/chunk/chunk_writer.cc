@@ -1,0 +1,114 @@
+#include "broker/archive/chunk/chunk_writer.h"
+
+#include <algorithm>
+
+#include "broker/archive/chunk/chunk_footer.h"
+#include "broker/storage/segment/batch_checks.h"
+#include "broker/storage/tiered/archived_range.h"
+#include "lib/base/crc32c.h"
+#include "lib/kafka/record_batch_builder.h"
+#include "lib/kafka/writer.h"
+
+namespace dohle::archive {
+namespace {
+
+void AddToBlocks(std::string_view batch, uint32_t block_bytes, ChunkFooter& footer) {
+  const size_t count = footer.blocks.size();
+  const ChunkBlock last = footer.Before(count);
+  if (count == 0 || last.end_position - footer.Before(count - 1).end_position + batch.size() > block_bytes)
+    footer.blocks.emplace_back();
+  const kafka::RecordBatchView view(batch);
+  ChunkBlock& block = footer.blocks.back();
+  block.end_offset = view.next_offset();
+  block.end_position = last.end_position + static_cast<uint32_t>(batch.size());
+  block.max_timestamp_ms = std::max(block.max_timestamp_ms, view.max_timestamp());
+  block.crc = Crc32cExtend(last.crc, batch);
+}
+
+Status ScanBlocks(const storage::SegmentExport& segment, uint32_t block_bytes, ChunkFooter& footer) {
+  const auto& [file, position, length] = segment.records;
+  storage::BatchRules rules{segment.base_offset, segment.end_offset, segment.gaps_expected, {}};
+  for (const storage::EpochStart& start : segment.epochs)
+    rules.epochs.Assign(start.epoch, start.start_offset);
+  DOHLE_ASSIGN_OR_RETURN(const auto first, storage::ReadBatchHeader(*file, position, position + length));
+  const bool straddles =
+      first && first->base_offset < segment.base_offset && first->next_offset() > segment.base_offset;
+  storage::CheckedBatchReader reader(*file, position, position + length,
+                                     straddles ? first->base_offset : segment.base_offset, rules);
+  while (true) {
+    DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
+    if (batch.empty()) break;
+    AddToBlocks(batch, block_bytes, footer);
+  }
+  if (!reader.damage()) return OkStatus();
+  return DataLossError("the local batch at offset {} is damaged or missing", reader.next_offset().value());
+}
+
+// `content` holds the batches that `footer` describes.
+PreparedChunk AppendFooter(object_store::ObjectContent content, ChunkFooter& footer,
+                           std::string_view snapshot) {
+  footer.snapshot_bytes = static_cast<uint32_t>(snapshot.size());
+  footer.snapshot_crc = Crc32c(snapshot);
+  const std::string encoded = EncodeFooter(footer);
+  const ChunkBlock last = footer.Before(footer.blocks.size());
+  Chunk chunk{.base_offset = footer.base_offset,
+              .end_offset = footer.end_offset,
+              .record_bytes = last.end_position,
+              .footer_bytes = static_cast<uint32_t>(encoded.size()),
+              .footer_crc = Crc32c(encoded)};
+  for (const ChunkBlock& block : footer.blocks)
+    chunk.max_timestamp_ms = std::max(chunk.max_timestamp_ms, block.max_timestamp_ms);
+  content.bytes.append(encoded).append(snapshot);
+  content.crc32c = Crc32cExtend(Crc32cExtend(last.crc, encoded), snapshot);
+  return {chunk, std::move(content)};
+}
+
+}  // namespace
+
+StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage::SegmentExport& segment,
+                                     uint32_t block_bytes) {
+  if (segment.records.length > UINT32_MAX)
+    return DataLossError("the segment at offset {} is larger than any valid segment",
+                         segment.base_offset.value());
+  ChunkFooter footer{partition, segment.base_offset, segment.end_offset, segment.gaps_expected};
+  footer.aborted = segment.aborted;
+  std::sort(footer.aborted.begin(), footer.aborted.end(),
+            [](const auto& a, const auto& b) { return a.last_offset < b.last_offset; });
+  footer.epochs = segment.epochs;
+  if (segment.records.length > 0) DOHLE_RETURN_IF_ERROR(ScanBlocks(segment, block_bytes, footer));
+  if (!segment.gaps_expected && footer.Before(footer.blocks.size()).end_offset != segment.end_offset)
+    return DataLossError("the local batches before offset {} are missing", segment.end_offset.value());
+  return AppendFooter({.file = segment.records}, footer, segment.producer_snapshot);
+}
+
+PreparedChunk PrepareEmptyChunk(const PartitionId& partition, Offset base_offset, Offset end_offset,
+                                const std::vector<storage::EpochStart>& epochs) {
+  ChunkFooter footer{partition, base_offset, end_offset};
+  footer.epochs = storage::EpochsBetween(epochs, base_offset, end_offset);
+  object_store::ObjectContent content;
+  for (Offset next = base_offset; next < end_offset; next = footer.blocks.back().end_offset) {
+    const std::string batch = EmptyBatch(next, end_offset, footer.epochs);
+    AddToBlocks(batch, kChunkBlockBytes, footer);
+    content.bytes += batch;
+  }
+  return AppendFooter(std::move(content), footer, "");
+}
+
+std::string EmptyBatch(Offset base_offset, Offset end_offset,
+                       const std::vector<storage::EpochStart>& epochs) {
+  DOHLE_CHECK(base_offset < end_offset);
+  kafka::BatchOptions options{.base_offset = base_offset};
+  for (const storage::EpochStart& start : epochs) {
+    if (start.start_offset > base_offset) {
+      end_offset = std::min(end_offset, start.start_offset);
+      break;
+    }
+    options.partition_leader_epoch = start.epoch;
+  }
+  kafka::RecordBatchBuilder builder(options);
+  builder.ExtendTo(base_offset +
+                   (std::min<int64_t>(end_offset.value() - base_offset.value(), INT32_MAX) - 1));
+  return kafka::BytesOrDie(builder.Build());
+}
+
+}  // namespace dohle::archive

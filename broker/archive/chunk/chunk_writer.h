@@ -1,0 +1,36 @@
+// Prepares the objects that a leader uploads. chunk_footer.h describes their format. The functions keep no state.
+#pragma once
+
+#include <vector>
+
+#include "broker/archive/catalog/catalog.h"
+#include "broker/storage/segment_export.h"
+#include "lib/object_store/object_store.h"
+
+namespace dohle::archive {
+
+// A block is the smallest unit that a reader can download and verify. Only a single batch can make it larger.
+inline constexpr uint32_t kChunkBlockBytes = 256 << 10;
+
+struct PreparedChunk {
+  // The caller sets `sequence`, `nonce` and `upload_time_ms`. The content does not depend on them.
+  Chunk chunk;
+  object_store::ObjectContent content;  // Its CRC-32C is set.
+};
+
+// Reads `segment` once, verifies the checksum, the offsets and the leader epoch of every batch, and appends a
+// footer. It buffers 256 KiB or one batch, whichever is larger. It blocks, so it must run on an I/O thread.
+// Returns kDataLoss if a batch is damaged or missing, and otherwise the errors of the file.
+StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage::SegmentExport& segment,
+                                     uint32_t block_bytes = kChunkBlockBytes);
+
+// Returns a chunk of batches without records, which covers [base_offset, end_offset). It stands in for records that
+// an unclean election has lost. The range must not be empty, and `epochs` may extend beyond it. It does not block.
+PreparedChunk PrepareEmptyChunk(const PartitionId& partition, Offset base_offset, Offset end_offset,
+                                const std::vector<storage::EpochStart>& epochs);
+
+// Returns a batch without records that begins at `base_offset`. It ends at `end_offset`, which must be higher,
+// unless the leader epoch ends earlier or the range is too long for one batch.
+std::string EmptyBatch(Offset base_offset, Offset end_offset, const std::vector<storage::EpochStart>& epochs);
+
+}  // namespace dohle::archive

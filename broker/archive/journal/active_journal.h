@@ -1,0 +1,113 @@
+// Runs the journal for one term of the active controller. It takes the journal over, commits the leaders'
+// changes, removes the logs of deleted topics, and serves the catalog. All methods must run on the first
+// executor.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "broker/archive/journal/catalog_feed.h"
+#include "broker/archive/journal/garbage_collector.h"
+#include "broker/metadata/metadata_log.h"
+#include "lib/env/auto_reset_event.h"
+#include "lib/env/stop_signal.h"
+
+namespace dohle::archive {
+
+class ActiveJournal {
+ public:
+  // The references must outlive this object, which must outlive its tasks.
+  ActiveJournal(const JournalOptions& options, ControllerTerm term, object_store::ObjectStore& store,
+                metadata::MetadataLog& log, env::Env& env)
+      : options_(options),
+        term_(term),
+        store_(store),
+        log_(log),
+        env_(env),
+        writer_(store, env.blocking_pool, options.rules) {}
+
+  // The owner runs both loops. The second one writes checkpoints and collects garbage, so that commits never
+  // wait for that.
+  env::Task<void> CommitLoop();
+  env::Task<void> MaintenanceLoop();
+  // Ends the loops, as soon as their current calls to the store or to the metadata log have returned.
+  void Stop();
+
+  // Waits for the store for at most a few seconds.
+  env::Task<CatalogResponse> Serve(CatalogRequest request);
+  void OnMetadataChange() { wake_.Notify(); }
+
+ private:
+  // The changes of one request.
+  struct Proposal {
+    NodeId broker;
+    std::vector<LogChange> changes;
+    std::vector<Status> results;
+    bool done = false;
+  };
+  // The recent results of a loop.
+  struct Failures {
+    int count = 0;
+    Status lasting;  // It is OK until several attempts in a row, or a slow one, have failed.
+  };
+
+  bool has_taken_over() const { return collector_.has_value(); }
+  bool running() const { return !stop_.stopped() && halted_.ok(); }
+  metadata::ImagePtr image() const { return log_.cache().Current(); }
+  ArchiveHealth Health() const;
+
+  // Commits a record to the metadata log, which proves that no successor had been elected when the call
+  // began. With `anchor`, that record stores the id of the archive.
+  env::Task<Status> ConfirmLeadership(bool anchor = false);
+  env::Task<Status> StageTakeover();
+  env::Task<Status> TakeOver();
+  // Returns the header of the next commit.
+  CommitHeader NextHeader() const;
+  // Moves the queued proposals to `staged_`, and fails the changes whose chunks this controller's bucket lacks.
+  // A leader with another URL would otherwise make all replicas drop records that the archive does not have.
+  env::Task<void> TakeProposals();
+  // Stages those proposals and the removal of deleted topics, if there are any.
+  Status StageChanges();
+  // Writes one commit, or else checks the store if that is due.
+  env::Task<Status> CommitOrProbe();
+  // Updates the health after an attempt that started at `began`, and backs off after a failure.
+  env::Task<void> RecordAttempt(Status status, env::MonotonicTime began, Failures& failures);
+  bool MayDelete(const PartitionId* partition) const;
+
+  env::Task<Status> Answer(CatalogRequest request, CatalogResponse* response);
+  // Returns why brokers must not rely on the catalog now, or OK.
+  Status CheckServing() const;
+  bool TruncationInDoubt() const;
+  // Waits until `condition` holds, commits fail persistently, or `deadline` passes.
+  env::Task<void> WaitUntil(std::function<bool()> condition, env::MonotonicTime deadline);
+  // Wakes the tasks that sleep on `changed_`.
+  void NotifyChange();
+
+  const JournalOptions& options_;
+  const ControllerTerm term_;
+  object_store::ObjectStore& store_;
+  metadata::MetadataLog& log_;
+  env::Env& env_;
+  JournalWriter writer_;
+  std::optional<GarbageCollector> collector_;
+  CatalogFeed feed_;
+  int64_t takeover_sequence_ = -1;
+  bool ready_ = false;  // True once the takeover is durable and the metadata names the archive.
+  std::vector<std::shared_ptr<Proposal>> queued_;
+  std::vector<std::shared_ptr<Proposal>> staged_;
+  // The highest sequence of each archive that a broker has received from an earlier controller.
+  std::map<Uuid, int64_t> witnessed_;
+  std::map<NodeId, bool> records_missing_;  // The last report of each broker that has this term's catalog.
+  env::MonotonicTime next_probe_;
+  Failures commit_failures_;
+  Failures maintenance_failures_;
+  Status halted_;  // The reason why this controller must not use the archive for the rest of its term.
+  env::AutoResetEvent wake_;
+  std::shared_ptr<env::StopSignal> changed_ = std::make_shared<env::StopSignal>();
+  env::StopSignal stop_;
+};
+
+}  // namespace dohle::archive

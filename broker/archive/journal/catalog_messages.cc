@@ -1,0 +1,70 @@
+#include "broker/archive/journal/catalog_messages.h"
+
+#include "broker/archive/journal/field_codec.h"
+
+namespace dohle::archive {
+
+// The codecs find these overloads through their own namespace, so an anonymous one would hide them.
+static void Fields(FieldEncoder& encode, const Status& status) {
+  encode(status.code(), std::string(Message(status)));
+}
+static void Fields(FieldDecoder& decode, Status& status) {
+  uint8_t code = 0;
+  std::string message;
+  decode(code, message);
+  status = Status(static_cast<StatusCode>(code), message);
+}
+static void Fields(auto& codec, MaybeConst<CheckpointPage> auto& page) {
+  codec(page.checkpoint_id, page.position, page.bytes, page.is_last);
+}
+static void Fields(auto& codec, MaybeConst<CatalogRequest> auto& request) {
+  codec(request.broker, request.known, request.fresh, request.records_missing, request.changes,
+        request.checkpoint_id, request.checkpoint_position);
+}
+static void Fields(auto& codec, MaybeConst<CatalogResponse> auto& response) {
+  codec(response.health.problem, response.health.message, response.health.only_maintenance, response.status,
+        response.results, response.commits, response.page);
+}
+
+namespace {
+
+constexpr int64_t kMessageVersion = 0;
+
+std::string EncodeMessage(const auto& message) {
+  FieldEncoder encode;
+  encode(kMessageVersion, message);
+  return encode.Finish();
+}
+
+// Trailing bytes are ignored, so that a later release can append fields without breaking a rolling upgrade.
+template <typename T>
+StatusOr<T> DecodeMessage(std::string_view bytes) {
+  FieldDecoder decode(bytes);
+  int64_t version = 0;
+  T message;
+  decode(version, message);
+  if (version == kMessageVersion && decode.ok()) return message;
+  return InvalidArgumentError(
+      "A message about the catalog cannot be decoded. Run the same version on all nodes.");
+}
+
+}  // namespace
+
+std::string Encode(const CatalogRequest& request) { return EncodeMessage(request); }
+std::string Encode(const CatalogResponse& response) { return EncodeMessage(response); }
+
+StatusOr<CatalogRequest> DecodeCatalogRequest(std::string_view bytes) {
+  StatusOr<CatalogRequest> request = DecodeMessage<CatalogRequest>(bytes);
+  if (request.ok() && request->changes.size() > kMaxChangesPerRequest)
+    return InvalidArgumentError("A request has more than {} changes of the catalog.", kMaxChangesPerRequest);
+  return request;
+}
+
+StatusOr<CatalogResponse> DecodeCatalogResponse(std::string_view bytes) {
+  StatusOr<CatalogResponse> response = DecodeMessage<CatalogResponse>(bytes);
+  if (response.ok() && static_cast<size_t>(response->health.problem) >= std::size(kArchiveProblemNames))
+    response->health.problem = ArchiveProblem::kUnknown;
+  return response;
+}
+
+}  // namespace dohle::archive

@@ -1,0 +1,53 @@
+// The messages with which a broker reads and changes the catalog. They travel in a tagged field of an
+// AlterPartition request without topics, which needs CLUSTER_ACTION and has no effect on Apache Kafka. The
+// functions are pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "broker/archive/catalog/health.h"
+#include "broker/archive/journal/journal_format.h"
+
+namespace dohle::archive {
+
+inline constexpr size_t kMaxChangesPerRequest = 500;
+
+struct CatalogRequest {
+  NodeId broker = kNoNode;
+  CommitHeader known;            // The last commit in the broker's catalog.
+  bool fresh = false;            // If it is true, the controller first proves that it is still active.
+  bool records_missing = false;  // See CatalogClient::SetRecordsMissing().
+  std::vector<LogChange> changes;
+  // The checkpoint that the broker is downloading, and the number of bytes that it has.
+  uint64_t checkpoint_id = 0;
+  uint64_t checkpoint_position = 0;
+};
+
+struct CheckpointPage {
+  uint64_t checkpoint_id = 0;
+  uint64_t position = 0;
+  std::string bytes;
+  bool is_last = false;
+};
+
+struct CatalogResponse {
+  ArchiveHealth health;
+  Status status;                // Unless it is OK, the following fields are empty.
+  std::vector<Status> results;  // There is one for each change.
+  // The encoded commits that follow CatalogRequest::known. If the controller lacks them, it sends a page
+  // instead.
+  std::vector<std::string> commits;
+  std::optional<CheckpointPage> page;
+};
+
+std::string Encode(const CatalogRequest& request);
+std::string Encode(const CatalogResponse& response);
+// These functions return kInvalidArgument for malformed bytes or an unknown version.
+StatusOr<CatalogRequest> DecodeCatalogRequest(std::string_view bytes);
+StatusOr<CatalogResponse> DecodeCatalogResponse(std::string_view bytes);
+
+}  // namespace dohle::archive

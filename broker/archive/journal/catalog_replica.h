@@ -1,0 +1,73 @@
+// The CatalogClient of a broker. It has one request to the active controller in progress at a time, which
+// carries all waiting calls, and it polls once a second otherwise. The methods that CatalogClient lacks must
+// run on the first executor.
+#pragma once
+
+#include <atomic>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/archive/catalog/catalog_client.h"
+#include "broker/archive/journal/catalog_messages.h"
+#include "broker/metadata/metadata_log.h"
+#include "lib/env/auto_reset_event.h"
+#include "lib/env/running_tasks.h"
+
+namespace dohle::archive {
+
+class CatalogReplica : public CatalogClient, public metadata::QuorumListener {
+ public:
+  // Passes an encoded request to Journal::Serve() on the active controller.
+  using Send = std::function<env::Task<StatusOr<std::string>>(std::string)>;
+
+  // `env` must outlive this object.
+  CatalogReplica(NodeId broker, Send send, env::Env& env);
+
+  void Start();
+  // Makes current and later calls fail at once with kCancelled.
+  void Stop();
+  // Waits for the request in progress. Call it after Stop().
+  env::Task<void> Join() { return running_.WaitUntilIdle(); }
+  env::Task<void> OnLeaderChange(metadata::QuorumLeader leader) override;
+
+  std::shared_ptr<const Catalog> Current() const override { return catalog_.Current(); }
+  env::Task<StatusOr<std::shared_ptr<const Catalog>>> Refresh() override;
+  env::Task<Status> Commit(LogChange change) override;
+  void SetRecordsMissing(bool missing) override;
+  ArchiveHealth Health() const override { return *health_.Current(); }
+
+ private:
+  struct Call {
+    std::optional<LogChange> change;  // A refresh has none.
+    std::shared_ptr<env::OneShot<Status>> done;
+  };
+
+  env::Task<Status> Submit(std::optional<LogChange> change);
+  env::Task<void> Loop(env::RunningTasks::Hold);
+  // Moves waiting calls to `sent_`, and returns their request.
+  CatalogRequest TakeCalls();
+  // Sends `request`, brings the catalog up to date, and returns the results of the changes.
+  env::Task<StatusOr<std::vector<Status>>> Synchronize(CatalogRequest request);
+  // Sends one request, and updates the health.
+  env::Task<StatusOr<CatalogResponse>> Exchange(const CatalogRequest& request);
+
+  const NodeId broker_;
+  const Send send_;
+  env::Env& env_;
+  JournalState state_;
+  metadata::Published<Catalog> catalog_;
+  metadata::Published<ArchiveHealth> health_;
+  env::MonotonicTime health_expiry_;
+  std::atomic<bool> records_missing_{false};
+  std::deque<Call> waiting_;
+  std::vector<Call> sent_;
+  bool stopped_ = false;
+  env::AutoResetEvent wake_;
+  env::RunningTasks running_;
+};
+
+}  // namespace dohle::archive

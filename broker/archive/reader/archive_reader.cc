@@ -1,0 +1,403 @@
+#include "broker/archive/reader/archive_reader.h"
+
+#include <algorithm>
+
+#include "broker/archive/chunk/chunk_writer.h"
+#include "broker/archive/reader/chunk_access.h"
+#include "lib/base/crc32c.h"
+#include "lib/env/limited_log.h"
+#include "lib/env/memory_file.h"
+#include "lib/env/with_timeout.h"
+
+namespace dohle::archive {
+namespace {
+
+using storage::RemoteReadPlan;
+
+constexpr absl::Duration kLoadTimeout = absl::Seconds(30);
+// A failure is returned for this long without a new attempt, so that eager clients do not flood the store.
+constexpr absl::Duration kRetryPause = absl::Seconds(1);
+// A reader that pauses this long needs little read-ahead, and leaves its share of the cache to the others.
+constexpr absl::Duration kIdleTime = absl::Milliseconds(500);
+constexpr absl::Duration kCursorLifetime = absl::Seconds(10);
+constexpr int64_t kLastErrorLifetimeMs = 300'000;
+constexpr size_t kMaxCursors = 20'000;
+
+// The read-ahead window is a multiple of what a reader has consumed, so a short read wastes little.
+constexpr uint64_t kWindowPerConsumedByte = 8;
+constexpr uint64_t kMaxWindowBytes = 64 << 20;
+constexpr uint64_t kRecallBytes = 4 << 20;
+// The size of a response while other responses hold too much memory.
+constexpr uint64_t kReducedResponseBytes = 256 << 10;
+
+Status StoppedError() { return UnavailableError("The broker is shutting down."); }
+
+std::shared_ptr<const ArchivedLog> LogOrEmpty(const std::shared_ptr<const Catalog>& catalog,
+                                              const PartitionId& partition) {
+  std::shared_ptr<const ArchivedLog> log = catalog == nullptr ? nullptr : catalog->Find(partition);
+  return log != nullptr ? log : std::make_shared<const ArchivedLog>();
+}
+
+}  // namespace
+
+class ArchiveReader::Core {
+ public:
+  Core(env::Env& env, object_store::ObjectStore& store, CatalogClient& catalog, const ReaderOptions& options)
+      : clock_(env.clock),
+        executor_(*env.executors.back()),
+        store_(store),
+        catalog_(catalog),
+        cache_bytes_(options.cache_bytes),
+        cache_(env, store, options) {}
+
+  // Keeps the counters of a topic for as long as one of its logs is open.
+  void CountOpenLogs(TopicId topic, int change) {
+    const std::lock_guard lock(mutex_);
+    if ((topics_[topic].open_logs += change) == 0) topics_.erase(topic);
+  }
+
+  StatusOr<std::optional<storage::ReadResult>> TryRead(const PartitionId& partition,
+                                                       const RemoteReadPlan& plan,
+                                                       const std::shared_ptr<env::OneShot<bool>>& ready) {
+    const env::RunningTasks::Hold hold = running_.Take();
+    if (stopped_) return StoppedError();
+    const storage::ReadOptions& options = plan.options;
+    uint64_t max_bytes = options.max_bytes;
+    // Clients that do not read their responses make the responses of the others smaller, but never stop them.
+    if (*response_bytes_ > cache_bytes_ / 4)
+      max_bytes = options.min_one_batch ? std::min(max_bytes, kReducedResponseBytes) : 0;
+    storage::ReadResult result;
+    if (options.offset >= options.upper_bound ||
+        (max_bytes < kafka::kBatchHeaderSize && !options.min_one_batch))
+      return result;
+    const auto log = LogOrEmpty(catalog_.Current(), partition);
+    const ChunkAccess access{cache_, partition, *log, plan};
+    StatusOr<LocatedBatches> located = LocateBatches(access, max_bytes, /*download_bytes=*/0);
+    if (!located.ok() || !located->found) {
+      if (ready != nullptr) DOHLE_RETURN_IF_ERROR(BeginLoad(partition, plan, ready));
+      return std::nullopt;
+    }
+    if (located->end_offset == options.offset) return result;
+    std::string records = Consume(access, *located);
+    // A consumer advances only by batches, so an empty one leads it past the records that compaction has removed.
+    if (records.empty()) records = EmptyBatch(options.offset, located->end_offset, plan.epochs);
+    result.records = ToResponse(std::move(records));
+    result.has_more = located->end_offset < options.upper_bound;
+    result.aborted = std::move(located->aborted);
+    Count(partition, {.fetches = 1, .fetched_bytes = result.records.length});
+    return result;
+  }
+
+  env::Task<storage::TimestampSearch::Result> Search(PartitionId partition, const RemoteReadPlan& plan,
+                                                     storage::RemoteSearch search) {
+    if (plan.options.offset >= plan.options.upper_bound) co_return std::nullopt;
+    const env::MonotonicTime deadline = clock_.Now() + search.timeout;
+    auto attempt = [&](ChunkAccess access) { return SearchChunks(access, search, clock_, deadline); };
+    auto found =
+        co_await WithCatalog<std::optional<storage::TimestampedOffset>>(partition, plan, deadline, attempt);
+    const Position position{partition, kNoOffset};
+    // The client chooses the timeout, so reaching it is no evidence against the store.
+    if (!found.ok() && clock_.Now() >= deadline)
+      co_return absl::DeadlineExceededError(found.status().message());
+    if (!found.ok()) co_return Report(position, found.status());
+    ClearError(position, Offset(0));
+    co_return found;
+  }
+
+  // Waits until the plan's first batch is cached. Returns the batches only if `consume` is true.
+  env::Task<StatusOr<DownloadedBatches>> Download(PartitionId partition, RemoteReadPlan plan, bool consume) {
+    const env::MonotonicTime deadline = clock_.Now() + kLoadTimeout;
+    auto attempt = [&](ChunkAccess access) { return AwaitBatches(access, consume, deadline); };
+    StatusOr<DownloadedBatches> batches =
+        co_await WithCatalog<DownloadedBatches>(partition, plan, deadline, attempt);
+    if (batches.ok()) co_return batches;
+    // A consumer that has spent all the time in the queue, for example because of the quota, just keeps waiting.
+    if (!consume && absl::IsResourceExhausted(batches.status()) && clock_.Now() >= deadline)
+      co_return DownloadedBatches();
+    co_return Report({partition, plan.options.offset}, batches.status());
+  }
+
+  env::Task<StatusOr<ChunkFooter>> DownloadFooter(PartitionId partition, Chunk chunk) {
+    const env::RunningTasks::Hold hold = running_.Take();
+    if (stopped_) co_return StoppedError();
+    const Position position{partition, chunk.end_offset - 1};
+    DownloadCache::Part part = cache_.Footer(partition, chunk, /*download=*/true);
+    const Status loaded = co_await cache_.Wait(part, kLoadTimeout);
+    if (!loaded.ok()) co_return Report(position, loaded);
+    ChunkFooter footer = std::exchange(part, nullptr)->footer;
+    if (footer.snapshot_bytes == 0) co_return footer;
+    const std::string key = ChunkKey(partition, chunk);
+    StatusOr<std::string> snapshot =
+        co_await store_.Get(key, uint64_t{chunk.record_bytes} + chunk.footer_bytes, footer.snapshot_bytes);
+    if (snapshot.ok() && Crc32c(*snapshot) != footer.snapshot_crc)
+      snapshot = DataLossError("The producer snapshot in {} does not match its checksum.", key);
+    if (!snapshot.ok()) co_return Report(position, snapshot.status());
+    footer.producer_snapshot = *std::move(snapshot);
+    co_return footer;
+  }
+
+  ReaderStats stats() const {
+    ReaderStats stats;
+    stats.cache_bytes = cache_.size_bytes();
+    stats.quota_waits = cache_.quota().waits();
+    const std::lock_guard lock(mutex_);
+    static_cast<ReadCounts&>(stats) = total_;
+    for (const auto& [id, topic] : topics_) stats.topics.emplace(id, topic.counts);
+    if (clock_.WallTimeMs() - last_error_time_ms_ < kLastErrorLifetimeMs) stats.last_error = last_error_;
+    return stats;
+  }
+
+  env::Task<void> Stop() {
+    stopped_ = true;
+    co_await cache_.Stop();
+    co_await running_.WaitUntilIdle();
+  }
+
+ private:
+  using Position = std::pair<PartitionId, Offset>;
+  // Stands for the readers that are expected at a position. Fetches do not identify their consumer, so a read counts
+  // as sequential if it begins where another one has ended.
+  struct Cursor {
+    absl::Duration IdleFor(env::MonotonicTime now) const {
+      return loading ? absl::ZeroDuration() : now - changed_at;
+    }
+
+    uint64_t consumed_bytes = 0;
+    env::MonotonicTime changed_at;
+    bool loading = false;
+    WaitingReaders waiting;
+    Status failure;
+  };
+  struct Topic {
+    int open_logs = 0;
+    ReadCounts counts;
+  };
+
+  // Runs `attempt`, and runs it once more with a refreshed catalog if records are missing or damaged.
+  template <typename T>
+  env::Task<StatusOr<T>> WithCatalog(const PartitionId& partition, const RemoteReadPlan& plan,
+                                     env::MonotonicTime deadline,
+                                     absl::FunctionRef<env::Task<StatusOr<T>>(ChunkAccess)> attempt) {
+    const env::RunningTasks::Hold hold = running_.Take();
+    if (stopped_) co_return StoppedError();
+    std::shared_ptr<const ArchivedLog> log = LogOrEmpty(catalog_.Current(), partition);
+    for (bool refreshed = false;; refreshed = true) {
+      const ChunkAccess access{cache_, partition, *log, plan};
+      StatusOr<T> result = co_await attempt(access);
+      if (refreshed || !(absl::IsNotFound(result.status()) || absl::IsDataLoss(result.status())))
+        co_return result;
+      const auto catalog = co_await env::WithTimeout(deadline - clock_.Now(), Refresh(running_.Take()));
+      if (!catalog.ok())
+        co_return UnavailableError("The catalog is unavailable: {}", Message(catalog.status()));
+      log = LogOrEmpty(*catalog, partition);
+    }
+  }
+
+  env::Task<StatusOr<std::shared_ptr<const Catalog>>> Refresh(env::RunningTasks::Hold) {
+    co_return co_await catalog_.Refresh();
+  }
+
+  env::Task<StatusOr<DownloadedBatches>> AwaitBatches(ChunkAccess access, bool consume,
+                                                      env::MonotonicTime deadline) {
+    const uint64_t max_bytes = access.plan.options.max_bytes;
+    while (true) {
+      const uint64_t download_bytes = std::max<uint64_t>(1, std::min(max_bytes, FairShare()));
+      DOHLE_CO_ASSIGN_OR_RETURN(LocatedBatches located,
+                                LocateBatches(access, consume ? max_bytes : 0, download_bytes));
+      if (located.found)
+        co_return DownloadedBatches{consume ? Consume(access, located) : "", located.end_offset};
+      DOHLE_CO_RETURN_IF_ERROR(co_await cache_.Wait(located.missing, deadline - clock_.Now()));
+    }
+  }
+
+  // Makes sure that one task loads the plan's position, and sets `ready` when it ends. Returns a recent failure instead.
+  Status BeginLoad(const PartitionId& partition, const RemoteReadPlan& plan,
+                   const std::shared_ptr<env::OneShot<bool>>& ready) {
+    {
+      const std::lock_guard lock(mutex_);
+      Cursor* cursor = CursorAt({partition, plan.options.offset}, kMaxCursors);
+      if (cursor == nullptr) return UnavailableError("Too many consumers are waiting for remote records.");
+      if (!cursor->failure.ok() && clock_.Now() - cursor->changed_at < kRetryPause) return cursor->failure;
+      cursor->waiting.Add(ready);
+      if (std::exchange(cursor->loading, true)) return OkStatus();
+    }
+    // The task must not own the source, which in turn owns this object.
+    env::Spawn(executor_,
+               Load(partition, {nullptr, plan.options, plan.local_start, plan.epochs}, running_.Take()));
+    return OkStatus();
+  }
+
+  env::Task<void> Load(PartitionId partition, RemoteReadPlan plan, env::RunningTasks::Hold) {
+    const Position position{partition, plan.options.offset};
+    const StatusOr<DownloadedBatches> loaded =
+        co_await Download(partition, std::move(plan), /*consume=*/false);
+    const std::lock_guard lock(mutex_);
+    Cursor& cursor = cursors_.at(position);
+    cursor.loading = false;
+    cursor.failure = loaded.status();
+    cursor.changed_at = clock_.Now();
+    cursor.waiting.NotifyAll();
+  }
+
+  // Copies the batches out of the cache, and prepares the read that follows them.
+  std::string Consume(const ChunkAccess& access, LocatedBatches& located) {
+    std::string records;
+    records.reserve(located.bytes);
+    for (const std::string_view piece : located.pieces) records += piece;
+    for (const DownloadCache::Part& part : located.parts) cache_.Release(part);
+    const Position position{access.partition, access.plan.options.offset};
+    ClearError(position, located.end_offset);
+    uint64_t earlier_bytes = 0;
+    {
+      const std::lock_guard lock(mutex_);
+      if (const auto found = cursors_.find(position); found != cursors_.end()) {
+        earlier_bytes = found->second.consumed_bytes;
+        if (found->second.IdleFor(clock_.Now()) >= kIdleTime)
+          earlier_bytes = std::min(earlier_bytes, located.bytes / kWindowPerConsumedByte);
+        if (!found->second.loading) cursors_.erase(found);
+      }
+      if (located.end_offset >= access.end()) return records;
+      // The other half of the cursors is reserved for readers that wait.
+      if (Cursor* next = CursorAt({access.partition, located.end_offset}, kMaxCursors / 2))
+        next->consumed_bytes = std::max(next->consumed_bytes, earlier_bytes + located.bytes);
+    }
+    cache_.ReadAhead(access.partition, access.log, located.end_offset, access.end(),
+                     std::min(earlier_bytes * kWindowPerConsumedByte, FairShare()));
+    return records;
+  }
+
+  // Returns the cursor at `position`, or null if creating it would exceed `limit`. The caller holds the mutex.
+  Cursor* CursorAt(const Position& position, size_t limit) {
+    const env::MonotonicTime now = clock_.Now();
+    if (now - pruned_at_ >= kIdleTime) {
+      pruned_at_ = now;
+      std::erase_if(cursors_,
+                    [now](const auto& entry) { return entry.second.IdleFor(now) >= kCursorLifetime; });
+      idle_cursors_ = 0;
+      for (const auto& [at, cursor] : cursors_) idle_cursors_ += cursor.IdleFor(now) >= kIdleTime;
+    }
+    if (cursors_.size() >= limit && !cursors_.contains(position)) return nullptr;
+    return &cursors_.try_emplace(position, Cursor{.changed_at = now}).first->second;
+  }
+
+  // Returns how many unread bytes each reader may have, so that the active readers together fill half of the cache.
+  uint64_t FairShare() const {
+    const std::lock_guard lock(mutex_);
+    const size_t active = std::max(cursors_.size(), idle_cursors_ + 1) - idle_cursors_;
+    return std::min(kMaxWindowBytes, cache_bytes_ / 2 / active);
+  }
+
+  env::FileSlice ToResponse(std::string records) {
+    struct Counted {
+      ~Counted() { *total -= file.bytes().size(); }
+      env::MemoryFile file;
+      std::shared_ptr<std::atomic<uint64_t>> total;
+    };
+    const uint64_t length = records.size();
+    *response_bytes_ += length;
+    const std::shared_ptr<Counted> counted(new Counted{env::MemoryFile(std::move(records)), response_bytes_});
+    return {std::shared_ptr<const env::File>(counted, &counted->file), 0, length};
+  }
+
+  void Count(const PartitionId& partition, const ReadCounts& added) {
+    const auto add_to = [&added](ReadCounts& counts) {
+      counts.fetches += added.fetches;
+      counts.fetched_bytes += added.fetched_bytes;
+      counts.errors += added.errors;
+    };
+    const std::lock_guard lock(mutex_);
+    add_to(total_);
+    if (const auto topic = topics_.find(partition.topic_id); topic != topics_.end())
+      add_to(topic->second.counts);
+  }
+
+  // Records a failure, and returns the retriable error for the caller.
+  Status Report(const Position& position, const Status& failure) {
+    if (stopped_) return StoppedError();
+    const std::string message =
+        fmt::format("Cannot read the remote records of partition {} of the topic with the id {}. {}",
+                    position.first.index.value(), ToString(position.first.topic_id), Message(failure));
+    log::LimitedWarning("archive", "{}", message);
+    Count(position.first, {.errors = 1});
+    const std::lock_guard lock(mutex_);
+    last_error_ = Status(failure.code(), message);
+    last_error_position_ = position;
+    last_error_time_ms_ = clock_.WallTimeMs();
+    return absl::UnavailableError(message);
+  }
+
+  void ClearError(const Position& from, Offset end) {
+    const std::lock_guard lock(mutex_);
+    if (from <= last_error_position_ && last_error_position_ < Position(from.first, end))
+      last_error_ = OkStatus();
+  }
+
+  const env::Clock& clock_;
+  env::Executor& executor_;
+  object_store::ObjectStore& store_;
+  CatalogClient& catalog_;
+  const uint64_t cache_bytes_;
+  DownloadCache cache_;
+  // The size of the records that TryRead() has returned and that have not been sent yet.
+  const std::shared_ptr<std::atomic<uint64_t>> response_bytes_ = std::make_shared<std::atomic<uint64_t>>(0);
+  std::atomic<bool> stopped_ = false;
+  env::RunningTasks running_;
+
+  mutable std::mutex mutex_;
+  std::map<Position, Cursor> cursors_;
+  env::MonotonicTime pruned_at_;
+  size_t idle_cursors_ = 0;  // They were counted at that time.
+  ReadCounts total_;
+  std::map<TopicId, Topic> topics_;
+  Status last_error_;
+  Position last_error_position_;  // Its offset is kNoOffset after a search.
+  int64_t last_error_time_ms_ = -1;
+};
+
+class ArchiveReader::PartitionLog : public storage::RemoteLog {
+ public:
+  PartitionLog(std::shared_ptr<Core> core, const PartitionId& partition)
+      : core_(std::move(core)), partition_(partition) {
+    core_->CountOpenLogs(partition_.topic_id, 1);
+  }
+  ~PartitionLog() override { core_->CountOpenLogs(partition_.topic_id, -1); }
+
+  StatusOr<std::optional<storage::ReadResult>> TryRead(
+      const RemoteReadPlan& plan, const std::shared_ptr<env::OneShot<bool>>& ready) override {
+    return core_->TryRead(partition_, plan, ready);
+  }
+  env::Task<storage::TimestampSearch::Result> Search(const RemoteReadPlan& plan,
+                                                     storage::RemoteSearch search) override {
+    return core_->Search(partition_, plan, std::move(search));
+  }
+
+ private:
+  const std::shared_ptr<Core> core_;
+  const PartitionId partition_;
+};
+
+ArchiveReader::ArchiveReader(env::Env& env, object_store::ObjectStore& store, CatalogClient& catalog,
+                             ReaderOptions options)
+    : core_(std::make_shared<Core>(env, store, catalog, options)) {}
+
+std::shared_ptr<storage::RemoteLog> ArchiveReader::Open(const PartitionId& partition) {
+  return std::make_shared<PartitionLog>(core_, partition);
+}
+
+env::Task<StatusOr<DownloadedBatches>> ArchiveReader::Download(PartitionId partition, Offset from, Offset to,
+                                                               std::vector<storage::EpochStart> epochs) {
+  DOHLE_CHECK(from < to);
+  const storage::ReadOptions options{
+      .offset = from, .max_bytes = kRecallBytes, .upper_bound = Offset(INT64_MAX)};
+  return core_->Download(partition, {nullptr, options, to, std::move(epochs)}, /*consume=*/true);
+}
+
+env::Task<StatusOr<ChunkFooter>> ArchiveReader::DownloadFooter(PartitionId partition, Chunk chunk) {
+  return core_->DownloadFooter(partition, chunk);
+}
+
+ReaderStats ArchiveReader::stats() const { return core_->stats(); }
+
+env::Task<void> ArchiveReader::Stop() { return core_->Stop(); }
+
+}  // namespace dohle::archive

@@ -1,0 +1,127 @@
+// Downloads and verifies parts of chunks, and keeps them in a bounded amount of memory. The class is thread-safe.
+//
+// A download starts only when its bytes fit into the cache. A part that a reader is expected to need cannot be
+// evicted for a short time, so that too many readers queue instead of evicting each other's parts. That protection
+// expires, and responses hold copies, so a stalled client keeps no part. Unused parts are freed within a minute.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <list>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <tuple>
+
+#include "broker/archive/chunk/chunk_footer.h"
+#include "broker/archive/reader/reader_options.h"
+#include "broker/archive/reader/transfer_quota.h"
+#include "lib/env/auto_reset_event.h"
+#include "lib/env/env.h"
+#include "lib/env/running_tasks.h"
+#include "lib/object_store/object_store.h"
+
+namespace dohle::archive {
+
+// The signals of the callers that wait for one event. A caller may stop waiting at any time. It is not thread-safe.
+class WaitingReaders {
+ public:
+  void Add(const std::shared_ptr<env::OneShot<bool>>& signal);
+  void NotifyAll();
+
+ private:
+  std::vector<std::weak_ptr<env::OneShot<bool>>> signals_;
+};
+
+// The footer of a chunk, or some of its consecutive blocks. It is immutable once `ready` is true, and must not be
+// read earlier. It is not evicted while a caller holds it, so a caller must not hold it while it waits for another.
+struct ChunkPart {
+  // Returns the batches of the block with this index in the footer, or an empty view if the part lacks the block.
+  std::string_view Block(size_t index) const;
+
+  std::atomic<bool> ready = false;
+  ChunkFooter footer;
+  size_t first_block = 0;
+  std::vector<ChunkBlock> blocks;  // They begin with the block before `first_block`. A footer has none.
+  std::string bytes;
+};
+
+class DownloadCache {
+ public:
+  using Part = std::shared_ptr<ChunkPart>;
+
+  // The references must stay valid until Stop() has finished.
+  DownloadCache(env::Env& env, object_store::ObjectStore& store, const ReaderOptions& options);
+
+  // Returns the part with the footer of `chunk`, which may not be ready. If the cache lacks it, the method queues a
+  // download if `download` is true, and otherwise returns null.
+  Part Footer(const PartitionId& partition, const Chunk& chunk, bool download);
+  // Does the same for the part with the block `index`. A download includes the following blocks up to a total of
+  // `download_bytes`, and zero means no download.
+  Part Blocks(const Chunk& chunk, const ChunkFooter& footer, size_t index, uint64_t download_bytes);
+  // Waits until `part` is ready. Returns the error of the store, kDataLoss for damage, and kDeadlineExceeded after
+  // `timeout`, which does not cancel the download. Returns kResourceExhausted if the download has not even started.
+  env::Task<Status> Wait(Part part, absl::Duration timeout);
+  // Reports that a ready part has been read, so that it is evicted first.
+  void Release(const Part& part);
+  // Protects about `window_bytes` from `offset` on and below `end`, and downloads them if memory is plentiful.
+  void ReadAhead(const PartitionId& partition, const ArchivedLog& log, Offset offset, Offset end,
+                 uint64_t window_bytes);
+
+  // Returns the size of the cached parts and of the downloads in progress.
+  uint64_t size_bytes() const;
+  const TransferQuota& quota() const { return throttle_; }
+  // Makes all waits fail, frees the memory, and waits for the calls to the store.
+  env::Task<void> Stop();
+
+ private:
+  // An entry passes through these stages, and returns to kExpected whenever a reader needs it.
+  enum Stage {
+    kQueued,
+    kLoading,
+    kExpected,  // It cannot be evicted.
+    kOverdue,   // It can be evicted for a waiting reader, but not for read-ahead.
+    kSpare,
+    kRemoved
+  };
+  enum class Need { kIfCached, kSoon, kNow };
+  struct Entry;
+  using ObjectId = std::tuple<PartitionId, Offset, int64_t, uint64_t>;
+  using Key = std::pair<ObjectId, int64_t>;  // The number is the first block, or -1 for the footer.
+
+  env::Task<void> Dispatch(env::RunningTasks::Hold);
+  env::Task<void> Load(std::shared_ptr<Entry> entry, env::RunningTasks::Hold);
+
+  // The remaining methods require the mutex.
+  std::shared_ptr<Entry> FindFooter(const PartitionId& partition, const Chunk& chunk, Need need);
+  std::shared_ptr<Entry> FindBlocks(const Chunk& chunk, const ChunkFooter& footer, size_t index,
+                                    uint64_t download_bytes, Need need);
+  std::shared_ptr<Entry> Renew(std::shared_ptr<Entry> entry);
+  std::shared_ptr<Entry> Enqueue(std::shared_ptr<Entry> entry, Need need);
+  // Moving an entry to kRemoved can destroy it.
+  void Move(Entry& entry, Stage stage);
+  void Expire();
+  bool MakeRoom(const Entry& entry);
+  uint64_t used_bytes() const { return footer_bytes_ + record_bytes_; }
+
+  const env::Clock& clock_;
+  env::Executor& executor_;
+  env::BlockingPool& pool_;
+  object_store::ObjectStore& store_;
+  const uint64_t capacity_bytes_;
+  const bool verify_;
+  TransferQuota throttle_;
+  env::AutoResetEvent changed_;
+  env::RunningTasks running_;
+
+  mutable std::mutex mutex_;
+  std::map<Key, std::shared_ptr<Entry>> entries_;
+  std::array<std::list<Entry*>, kRemoved> stages_;  // The oldest entry of a stage comes first.
+  std::array<uint64_t, kRemoved> stage_bytes_{};
+  // These two count all entries that have left the queue.
+  uint64_t footer_bytes_ = 0;
+  uint64_t record_bytes_ = 0;
+  bool dispatching_ = false;
+};
+
+}  // namespace dohle::archive

@@ -1,0 +1,8 @@
+# Uploads, expires and recalls the records of tiered partitions, and publishes their metrics.
+dohle_library(broker_archive_tiering PROFILE broker_compact
+  SRCS counting_store.cc partition_worker.cc planner.cc problem.cc tiering.cc tiering_metrics.cc transfers.cc
+  DEPS broker_archive_reader broker_metrics)
+
+dohle_test(broker_archive_tiering_test
+  SRCS planner_test.cc tiering_test.cc
+  DEPS broker_archive_tiering env_sim object_store_sim)

@@ -1,0 +1,228 @@
+#include "broker/archive/tiering/planner.h"
+
+#include <algorithm>
+#include <optional>
+#include <span>
+
+namespace dohle::archive {
+namespace {
+
+using replica::ObservedLog;
+using replica::ObservedSegment;
+using Action = TieringStep::Action;
+
+std::span<const ObservedSegment> ClosedSegments(const ObservedLog& log) {
+  return std::span(log.segments).first(log.segments.empty() ? 0 : log.segments.size() - 1);
+}
+
+Offset NextChunkOffset(const ObservedLog& log, const ArchivedLog& archived) {
+  return archived.chunks.empty() ? log.local_start : archived.end_offset();
+}
+
+Offset CommonEnd(const ObservedLog& log, const ArchivedLog& archived) {
+  return storage::AgreedEnd({archived.start_offset, archived.end_offset(), archived.epochs}, log.epochs,
+                            log.log_start, log.log_end);
+}
+
+// The chunks that have records at or above the log start offset, and their size.
+struct RetainedChunks {
+  std::span<const Chunk> chunks;
+  int64_t bytes = 0;
+
+  void DropFirst() {
+    bytes -= chunks.front().record_bytes;
+    chunks = chunks.subspan(1);
+  }
+};
+
+RetainedChunks FindRetained(const ObservedLog& log, const ArchivedLog& archived) {
+  RetainedChunks retained{archived.chunks, static_cast<int64_t>(archived.size_bytes)};
+  while (!retained.chunks.empty() && retained.chunks.front().end_offset <= log.log_start)
+    retained.DropFirst();
+  return retained;
+}
+
+// Returns the size of the segments that begin at or above `offset`. A segment that a previous leader has uploaded in
+// part is left out, because an estimate of its remainder could make retention remove too much.
+int64_t LocalBytesFrom(const ObservedLog& log, Offset offset) {
+  uint64_t bytes = 0;
+  for (const ObservedSegment& segment : log.segments) {
+    if (segment.base_offset >= offset) bytes += segment.bytes;
+  }
+  return static_cast<int64_t>(bytes);
+}
+
+// Returns the size of the chunks from `offset` on that a truncation has shortened. It includes the removed records, so it must not count towards retention.bytes.
+int64_t ShortenedBytesFrom(const ArchivedLog& archived, Offset offset) {
+  int64_t bytes = 0;
+  for (const Chunk& original : archived.set_aside) {
+    const Chunk* chunk = original.base_offset < offset ? nullptr : archived.Find(original.base_offset);
+    if (chunk != nullptr && chunk->nonce == original.nonce) bytes += chunk->record_bytes;
+  }
+  return bytes;
+}
+
+int64_t RetentionTimestampMs(const Chunk& chunk) {
+  return chunk.max_timestamp_ms >= 0 ? chunk.max_timestamp_ms : chunk.upload_time_ms;
+}
+
+bool IsTooOld(const Chunk& chunk, const storage::LogConfig& config, int64_t now_ms) {
+  return config.cleanup_delete && config.retention_ms >= 0 &&
+         RetentionTimestampMs(chunk) < now_ms - config.retention_ms;
+}
+
+// Returns the log start offset that retention.ms and retention.bytes call for. Only committed chunks count
+// (KAFKA-17062). The replica itself expires the records that are only local.
+Offset StartAfterRetention(const ObservedLog& log, const ArchivedLog& archived, int64_t now_ms) {
+  const storage::LogConfig& config = *log.config;
+  Offset start = log.log_start;
+  // The age of local records that precede the archive is unknown here.
+  if (!config.cleanup_delete || start < archived.start_offset) return start;
+  const int64_t local_bytes = LocalBytesFrom(log, archived.end_offset());
+  for (RetainedChunks retained = FindRetained(log, archived); !retained.chunks.empty();) {
+    const Chunk& oldest = retained.chunks.front();
+    retained.DropFirst();
+    const int64_t newer_bytes =
+        retained.bytes - ShortenedBytesFrom(archived, oldest.end_offset) + local_bytes;
+    const bool too_old = IsTooOld(oldest, config, now_ms);
+    const bool too_large = config.retention_bytes >= 0 && newer_bytes >= config.retention_bytes;
+    if (!(too_old || too_large) || oldest.end_offset > log.high_watermark) break;
+    start = oldest.end_offset;
+  }
+  return start;
+}
+
+// Returns the step that makes the archive and the leader's log describe one sequence of records without a gap.
+std::optional<TieringStep> PlanReconciliation(const ObservedLog& log, const ArchivedLog& archived,
+                                              const ArchiveRules& rules) {
+  const Offset end = archived.end_offset();
+  const bool has_chunks = !archived.chunks.empty();
+  const bool has_remote = log.log_start < log.local_start;
+  const bool has_gap = end < log.local_start && (has_chunks || has_remote);
+  if (has_gap && (!log.start_is_certain || (has_remote && archived.highest_end_offset < log.local_start)))
+    return TieringStep{Action::kReportMissing, has_remote ? std::max(end, log.log_start) : end,
+                       log.local_start};
+  if (const Offset agreed = CommonEnd(log, archived); has_chunks && agreed < end && rules.truncate_diverged)
+    return TieringStep{log.start_is_certain ? Action::kTruncateArchive : Action::kReportConflict, agreed};
+  if (has_gap && has_chunks && log.log_start < end) return TieringStep{Action::kFill, end, log.local_start};
+  // The catalog's start moves first, because only a commit proves that this broker is still the leader.
+  if (has_gap) return TieringStep{Action::kTrimArchive, log.local_start};
+  const Offset adopted = std::min({archived.start_offset, log.local_start, log.high_watermark});
+  if (adopted > log.log_start) return TieringStep{Action::kRaiseLogStart, adopted};
+  return std::nullopt;
+}
+
+std::optional<TieringStep> PlanExpiry(const ObservedLog& log, const ArchivedLog& archived,
+                                      const PlanOptions& options) {
+  if (!options.retention_due) return std::nullopt;
+  const auto expired = [&](const Chunk& chunk) { return IsTooOld(chunk, *log.config, options.now_ms); };
+  if (std::ranges::any_of(archived.set_aside, expired)) return TieringStep{Action::kReleaseSetAside};
+  if (archived.chunks.empty()) return std::nullopt;
+  const Offset start = StartAfterRetention(log, archived, options.now_ms);
+  if (start > log.log_start) return TieringStep{Action::kRaiseLogStart, start};
+  Offset settled = std::min(options.settled_start, log.log_start);
+  // A commit that frees no object is not worth its requests.
+  if (const Chunk* first_kept = archived.Find(settled)) settled = first_kept->base_offset;
+  if (log.start_is_certain && settled > archived.start_offset)
+    return TieringStep{Action::kTrimArchive, settled};
+  return std::nullopt;
+}
+
+TieringStep PlanUpload(const ObservedLog& log, const ArchivedLog& archived, const ArchiveRules& rules) {
+  const Offset from = NextChunkOffset(log, archived);
+  for (const ObservedSegment& segment : ClosedSegments(log)) {
+    if (segment.end_offset <= from) continue;
+    if (rules.upload_only_stable && segment.end_offset > log.last_stable) break;
+    return {Action::kUpload, from, segment.end_offset};
+  }
+  return {};
+}
+
+TieringStep PlanRecall(const ObservedLog& log, const ArchivedLog& archived) {
+  if (log.local_start <= log.log_start) return {};
+  const Chunk* newest = archived.Find(log.local_start - 1);
+  // A follower waits until its leader has reconciled the archive, and until it has adopted the leader's start.
+  if (newest == nullptr || log.log_start < archived.start_offset ||
+      CommonEnd(log, archived) < log.local_start)
+    return {};
+  return {Action::kRecall, std::max(newest->base_offset, log.log_start), log.local_start};
+}
+
+}  // namespace
+
+TieringStep PlanTiering(const ObservedLog& log, const ArchivedLog& archived, const PlanOptions& options) {
+  if (!log.config->remote_storage_enable) {
+    // The chunks stay until the replica has given up its remote records.
+    if (!log.leader || !HasObjects(archived) || log.log_start < log.local_start) return {};
+    return {Action::kClearArchive};
+  }
+  if (log.leader) {
+    if (const auto step = PlanReconciliation(log, archived, options.rules)) return *step;
+    if (const auto step = PlanExpiry(log, archived, options)) return *step;
+    if (log.config->uploads()) return PlanUpload(log, archived, options.rules);
+  }
+  return log.config->dohle_remote_log_recall ? PlanRecall(log, archived) : TieringStep();
+}
+
+LogChange ChangeFor(const TieringStep& step, const PartitionId& partition, const ObservedLog& log,
+                    const ArchivedLog& archived, int64_t now_ms) {
+  LogChange change{partition, log.leader_epoch, archived.sequence};
+  const bool clear = step.action == Action::kClearArchive;
+  change.set_aside = step.action == Action::kTruncateArchive;
+  if (change.set_aside) change.truncate_to = step.offset;
+  if (clear) change.truncate_to = archived.start_offset;
+  if (step.action == Action::kTrimArchive) change.advance_start_to = step.offset;
+  for (const Chunk& chunk : archived.set_aside) {
+    if (clear || (step.action == Action::kReleaseSetAside && IsTooOld(chunk, *log.config, now_ms)))
+      change.release.push_back(chunk.nonce);
+  }
+  return change;
+}
+
+storage::ArchivedRange RangeOf(const ArchivedLog& archived) {
+  int64_t max_timestamp_ms = 0;
+  for (const Chunk& chunk : archived.chunks)
+    max_timestamp_ms = std::max(max_timestamp_ms, RetentionTimestampMs(chunk));
+  return {archived.start_offset, archived.end_offset(), archived.epochs, max_timestamp_ms};
+}
+
+TieredSizes MeasureSizes(const ObservedLog& log, const ArchivedLog& archived) {
+  const RetainedChunks retained =
+      log.config->remote_storage_enable ? FindRetained(log, archived) : RetainedChunks();
+  TieredSizes sizes{.remote_bytes = retained.bytes,
+                    .remote_chunks = std::ssize(retained.chunks),
+                    .expired_bytes = static_cast<int64_t>(archived.size_bytes) - retained.bytes,
+                    .expired_chunks = std::ssize(archived.chunks) - std::ssize(retained.chunks)};
+  for (const Chunk& chunk : archived.set_aside) sizes.set_aside_bytes += chunk.record_bytes;
+  const Offset next = std::max(NextChunkOffset(log, archived), log.local_start);
+  for (const ObservedSegment& segment : ClosedSegments(log)) {
+    if (segment.end_offset <= log.agreed_end && !log.config->dohle_remote_log_recall)
+      sizes.uploaded_local_bytes += static_cast<int64_t>(segment.bytes);
+    if (segment.end_offset <= next || !log.config->uploads()) continue;
+    sizes.backlog_bytes += static_cast<int64_t>(segment.bytes);
+    ++sizes.backlog_segments;
+  }
+  return sizes;
+}
+
+storage::RetentionHeadroom MeasureRemoteHeadroom(const ObservedLog& log, const ArchivedLog& archived) {
+  const storage::LogConfig& config = *log.config;
+  storage::RetentionHeadroom headroom;
+  if (!config.cleanup_delete) return headroom;
+  if (config.retention_ms >= 0) headroom.limit_seconds = static_cast<double>(config.retention_ms) / 1000;
+  const Chunk* oldest = archived.Find(log.log_start);
+  if (oldest == nullptr) return headroom;
+  if (headroom.limit_seconds)
+    headroom.expiry_time_seconds =
+        static_cast<double>(RetentionTimestampMs(*oldest)) / 1000 + *headroom.limit_seconds;
+  const auto bytes =
+      static_cast<double>(FindRetained(log, archived).bytes + LocalBytesFrom(log, archived.end_offset()));
+  if (config.retention_bytes < 0 || bytes == 0) return headroom;
+  const double records_per_byte = static_cast<double>(log.log_end - oldest->base_offset) / bytes;
+  const auto limit_bytes = static_cast<double>(config.retention_bytes);
+  headroom.limit_records = limit_bytes * records_per_byte;
+  headroom.records = std::max(limit_bytes - (bytes - oldest->record_bytes), 0.0) * records_per_byte;
+  return headroom;
+}
+
+}  // namespace dohle::archive

@@ -1,0 +1,362 @@
+#include "broker/archive/tiering/tiering.h"
+
+#include <gmock/gmock.h>
+
+#include "broker/archive/catalog/log_change.h"
+#include "broker/archive/reader/archive_reader.h"
+#include "broker/archive/tiering/counting_store.h"
+#include "broker/replica/testing/test_lead.h"
+#include "broker/replica/tiered/tiered_log.h"
+#include "broker/storage/tiered/tier_state.h"
+#include "lib/object_store/sim/sim_bucket.h"
+
+namespace dohle::archive {
+namespace {
+
+using object_store::SimOperation;
+using object_store::SimOutcome;
+using ::testing::ContainsRegex;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+struct CatalogWithoutJournal : CatalogClient {
+  std::shared_ptr<const Catalog> Current() const override { return std::make_shared<const Catalog>(catalog); }
+  env::Task<StatusOr<std::shared_ptr<const Catalog>>> Refresh() override {
+    ++requests;
+    DOHLE_CO_RETURN_IF_ERROR(refresh_error);
+    co_return Current();
+  }
+  env::Task<Status> Commit(LogChange change) override {
+    ++requests;
+    ++catalog.sequence;
+    co_return commit_error.ok() ? ApplyChange(catalog, change) : commit_error;
+  }
+  void SetRecordsMissing(bool value) override { missing = value; }
+  ArchiveHealth Health() const override { return health; }
+
+  Catalog catalog{.sequence = 0};
+  ArchiveHealth health{ArchiveProblem::kNone};
+  Status refresh_error;
+  Status commit_error;
+  int requests = 0;
+  bool missing = false;
+};
+
+// Broker 1 leads real partitions of the topic "t". Each record gets its own segment, which is dropped after its upload.
+class TieringTest : public replica::LeadTest {
+ protected:
+  TieringTest() {
+    config_.remote_storage_enable = true;
+    config_.tiered_segment_bytes = 100;
+    config_.retention_ms = -1;
+    config_.local_retention_bytes = 0;
+    tiering_.Start();
+    AddPartitions(1);
+  }
+  ~TieringTest() override {
+    store_->Stop();
+    Await(reader_.Stop());
+    Await(tiering_.Stop());
+  }
+
+  void Await(env::Task<void> task) {
+    EXPECT_TRUE(env::RunInWorld(world_, *node_.env().executors.front(), std::move(task)));
+  }
+  void Wait(double seconds) { world_.RunFor(absl::Seconds(seconds)); }
+  replica::Partition& partition(int index = 0) { return *partitions_.Find("t", PartitionIndex(index)); }
+  storage::Log& log(int index = 0) { return partition(index).local_log().log(); }
+  int64_t LocalStart(int index = 0) { return log(index).local_start_offset().value(); }
+  size_t Chunks() { return catalog_.catalog.Find({topic_id_, PartitionIndex(0)})->chunks.size(); }
+
+  void AddPartitions(int count) {
+    for (int i = 0; i < count; ++i) {
+      const auto index = static_cast<int32_t>(partitions_.size());
+      storage::LoadedLog loaded = LoadLog(index);
+      loaded.partition.partition = PartitionIndex(index);
+      loaded.topic_id = topic_id_;
+      partitions_.Add({std::make_shared<replica::Partition>(NodeId(1), std::move(loaded), Offset(0),
+                                                            node_.env().blocking_pool, storage::FlushTimes(),
+                                                            nullptr, &context_)});
+      Lead(partition(index), {1});
+    }
+    Publish();
+  }
+  // Applies `config_`, and publishes metadata with this leader epoch.
+  void Publish(int32_t leader_epoch = 0) {
+    metadata::TopicImage topic{"t", topic_id_};
+    metadata::PartitionRegistration registration;
+    registration.leader_epoch = LeaderEpoch(leader_epoch);
+    for (const auto& each : partitions_.All()) {
+      Await(each->SetConfig(std::make_shared<storage::LogConfig>(config_)));
+      topic.partitions.Set(each->name().partition, registration);
+    }
+    auto image = std::make_shared<metadata::MetadataImage>();
+    image->topics.by_id.Set(topic_id_, topic);
+    Await(tiering_.Publish({image, image}));
+  }
+  void Write(int records, int index = 0) {
+    for (int i = 0; i < records; ++i)
+      EXPECT_TRUE(Run(AppendTo(partition(index).shared_from_this(), 1, false)).ok());
+  }
+  void UploadThreeSegments() {
+    Write(4);
+    Wait(1);
+    EXPECT_EQ(LocalStart(), 3);
+  }
+  env::Task<bool> WriteCheckpoints() {
+    archived_at_checkpoints_.push_back(!catalog_.catalog.topics.empty());
+    co_return false;  // Even a failure must not stop the uploads.
+  }
+  std::string Metrics() {
+    metrics::Exposition out;
+    tiering_.WriteMetrics(out);
+    return out.Take() + registry_.Collect(0);
+  }
+
+  const TopicId topic_id_{0, 7};
+  double copy_rate_ = -1;
+  std::vector<bool> archived_at_checkpoints_;
+  metrics::Registry registry_;
+  object_store::SimBucket bucket_{world_};
+  const std::unique_ptr<object_store::ObjectStore> client_ = bucket_.NewClient();
+  const std::unique_ptr<object_store::ObjectStore> store_ = CountRequests(*client_, registry_);
+  CatalogWithoutJournal catalog_;
+  ArchiveReader reader_{node_.env(), *store_, catalog_, {}};
+  replica::PartitionRegistry partitions_;
+  Tiering tiering_{{.url = "s3://bucket/x",
+                    .credentials_dir = "/secret",
+                    .copy_rate = [this] { return copy_rate_; },
+                    .write_checkpoints = [this] { return WriteCheckpoints(); }},
+                   node_.env(),
+                   partitions_,
+                   catalog_,
+                   *store_,
+                   reader_};
+};
+
+TEST_F(TieringTest, UploadsWithinASecondAndThenSendsNoRequests) {
+  UploadThreeSegments();
+  const int requests = catalog_.requests;
+  Wait(300);
+  EXPECT_EQ(catalog_.requests, requests);
+  EXPECT_EQ(bucket_.counts().total(), 3);
+  for (const char* line : {"remotelogmetadatacount{topic=\"t\"} 3\n", "remotecopylagbytes 0\n",
+                           "\ndohle_object_storage_healthy 1\n", "{operation=\"create\",result=\"ok\"} 3\n",
+                           "uploaded_bytes{logDirectory=\"/data-0\"} 0\n"})
+    EXPECT_THAT(Metrics(), HasSubstr(line));
+}
+
+TEST_F(TieringTest, WritesCheckpointsBeforeTheArchiveBeginsAtARaisedLogStart) {
+  Write(1);
+  ASSERT_TRUE(log().AdvanceLogStartOffset(Offset(1)).ok());
+  Write(3);
+  Wait(1);
+  EXPECT_EQ(LocalStart(), 3);
+  EXPECT_EQ(archived_at_checkpoints_, std::vector{false});
+}
+
+TEST_F(TieringTest, UploadsOnceTheFollowersHaveTheSegment) {
+  Lead(partition(), {1, 2}, 1, 0, 1);
+  Write(2);
+  Wait(3);
+  EXPECT_EQ(bucket_.counts().creates, 0);
+  Fetch(partition(), 2, 2);
+  Wait(1);
+  EXPECT_EQ(LocalStart(), 1);
+}
+
+TEST_F(TieringTest, LostResponsesAndFailedCommitsLeaveOneOrphan) {
+  bucket_.faults().lost_response = 1;
+  Write(2);
+  Wait(60);
+  bucket_.faults().lost_response = 0;
+  for (const Status& error : {UnavailableError("no controller"), absl::AbortedError("stale leader")}) {
+    catalog_.commit_error = error;
+    Wait(120);
+    EXPECT_EQ(bucket_.objects().size(), 1u);
+    EXPECT_EQ(LocalStart(), 0);
+  }
+  catalog_.commit_error = OkStatus();
+  Wait(15);
+  EXPECT_EQ(bucket_.objects().size(), 2u);
+  EXPECT_EQ(LocalStart(), 1);
+}
+
+TEST_F(TieringTest, RepeatsAnUploadThatTheControllerDoesNotFind) {
+  catalog_.commit_error = FailedPreconditionError("no such object");
+  Write(2);
+  Wait(60);
+  EXPECT_THAT(Metrics(), HasSubstr("kind=\"WrongBucket\""));
+  const auto uploaded = std::exchange(bucket_.objects(), {});
+  Wait(30);
+  EXPECT_EQ(bucket_.objects(), uploaded);
+  catalog_.commit_error = OkStatus();
+  Wait(30);
+  EXPECT_EQ(LocalStart(), 1);
+}
+
+TEST_F(TieringTest, KeepsLocalCopiesWhileTheBucketLacksTheArchive) {
+  config_.local_retention_bytes = -1;
+  Publish();
+  Write(4);
+  Wait(1);
+  ASSERT_EQ(Chunks(), 3u);
+  catalog_.health = {ArchiveProblem::kWrongArchive};
+  Wait(1);
+  config_.local_retention_bytes = 0;
+  Publish();
+  EXPECT_EQ(Run(replica::ApplyLocalRetention(partition(), 0)), OkStatus());
+  Wait(60);
+  EXPECT_EQ(LocalStart(), 0);
+  catalog_.health = {ArchiveProblem::kNone};
+  Wait(1);
+  EXPECT_EQ(LocalStart(), 3);
+}
+
+TEST_F(TieringTest, ReportsDeniedUploadsAndBacksOff) {
+  bucket_.faults().outage = absl::PermissionDeniedError("403");
+  Write(3);
+  Wait(100);
+  EXPECT_LT(bucket_.counts().creates, 25);
+  EXPECT_THAT(Metrics(), ContainsRegex("kind=\"AccessDenied\",message=.*s3://bucket/x.*/secret"));
+  EXPECT_THAT(Metrics(), HasSubstr("remotecopylagsegments 2\n"));
+  EXPECT_FALSE(log().tier().listener->FollowerWaits());
+  bucket_.faults().outage = OkStatus();
+  Wait(15);
+  EXPECT_THAT(Metrics(), HasSubstr("\ndohle_object_storage_healthy 1\n"));
+  EXPECT_TRUE(log().tier().listener->FollowerWaits());
+}
+
+TEST_F(TieringTest, UploadsNothingUnlessTheJournalIsUsable) {
+  catalog_.health = {};
+  EXPECT_THAT(Metrics(), Not(HasSubstr("dohle_object_storage_healthy")));
+  Write(2);
+  Wait(31);
+  EXPECT_THAT(Metrics(), HasSubstr("kind=\"Unavailable\""));
+  catalog_.health = {ArchiveProblem::kForeignOwner, "taken"};
+  Wait(5);
+  EXPECT_THAT(Metrics(), HasSubstr("{kind=\"OwnedByAnotherCluster\",message=\"taken\"} 1"));
+  EXPECT_EQ(bucket_.counts().creates, 0);
+  catalog_.health = {ArchiveProblem::kNone};
+  Wait(1);
+  EXPECT_EQ(LocalStart(), 1);
+}
+
+TEST_F(TieringTest, HangingUploadDoesNotDelayOtherPartitions) {
+  AddPartitions(1);
+  bucket_.faults().decide = [](SimOperation, const std::string& key) {
+    return key.find("/1/") == std::string::npos ? SimOutcome::kSuccess : SimOutcome::kTimeout;
+  };
+  Write(4, 1);
+  UploadThreeSegments();
+  EXPECT_EQ(LocalStart(1), 0);
+}
+
+TEST_F(TieringTest, PartitionsTakeTurnsAndAWaitingFollowerGoesFirst) {
+  AddPartitions(23);
+  bucket_.faults().min_delay = bucket_.faults().max_delay = absl::Seconds(5);
+  catalog_.health = {};
+  for (int i = 0; i < 24; ++i) Write(4, i);
+  catalog_.health = {ArchiveProblem::kNone};
+  Wait(2);
+  EXPECT_EQ(bucket_.counts().creates, 8);
+  log(23).tier().listener->FollowerWaits();
+  Wait(10);
+  EXPECT_EQ(std::pair(LocalStart(22), LocalStart(23)), (std::pair<int64_t, int64_t>(0, 1)));
+  Wait(5);
+  for (int i = 0; i < 24; ++i) EXPECT_EQ(LocalStart(i), 1) << i;
+}
+
+TEST_F(TieringTest, FollowsAChangingQuota) {
+  copy_rate_ = static_cast<double>(storage::testing::SimpleBatch(1, 1000).size()) / 10;
+  Write(6);
+  Wait(25);
+  EXPECT_EQ(LocalStart(), 2);
+  copy_rate_ = 1e9;
+  Wait(2);
+  EXPECT_EQ(LocalStart(), 5);
+}
+
+TEST_F(TieringTest, DamagedSegmentRequestsARepair) {
+  Write(1);
+  const env::FileSlice records = log().Read({Offset(0), 1000, Offset(1)}).value().records;
+  auto file =
+      node_.env().file_system.Open(log().segments().at(0).place().Path(".log"), env::OpenMode::kReadWrite);
+  ASSERT_EQ(file.value()->WriteAt(records.length - 2, "!"), OkStatus());
+  Write(1);
+  Wait(20);
+  EXPECT_TRUE(partition().local_log().needs_repair());
+  EXPECT_EQ(bucket_.counts().creates, 0);
+  EXPECT_THAT(Metrics(), HasSubstr("kind=\"UploadBlocked\""));
+}
+
+TEST_F(TieringTest, RetentionNeedsAFreshCatalogAndCompleteMetadata) {
+  UploadThreeSegments();
+  catalog_.refresh_error = UnavailableError("no controller");
+  config_.retention_ms = 2000;
+  Publish();
+  Wait(100);
+  replica::PartitionSummary summary = Run(partition().Summarize());
+  tiering_.IncludeArchive(summary);
+  EXPECT_EQ(summary.retention.expiry_time_seconds, 3.0);
+  Lead(partition(), {1}, 1, 1, 1);
+  catalog_.refresh_error = OkStatus();
+  Wait(100);
+  EXPECT_EQ(log().log_start_offset(), Offset(0));
+  Publish(1);
+  Wait(1);
+  EXPECT_EQ(log().log_start_offset(), Offset(3));
+  EXPECT_EQ(Chunks(), 3u);
+  Wait(31);
+  EXPECT_EQ(Chunks(), 0u);
+}
+
+TEST_F(TieringTest, RecallsDisablesAndEnablesAgain) {
+  UploadThreeSegments();
+  bucket_.faults().error = 0.3;
+  config_.dohle_remote_log_recall = true;
+  Publish();
+  Wait(120);
+  EXPECT_EQ(LocalStart(), 0);
+  config_.remote_storage_enable = config_.dohle_remote_log_recall = false;
+  Publish();
+  Wait(1);
+  EXPECT_EQ(Chunks(), 0u);
+  EXPECT_THAT(Metrics(), Not(HasSubstr("topic=\"t\"")));
+  config_.remote_storage_enable = true;
+  Publish();
+  Wait(60);
+  EXPECT_EQ(Chunks(), 3u);
+}
+
+TEST_F(TieringTest, EmptyLeaderSetsTheArchiveAside) {
+  const PartitionId id{topic_id_, PartitionIndex(0)};
+  const LogChange upload{.partition = id,
+                         .append = Chunk{.end_offset = Offset(5), .record_bytes = 50},
+                         .epochs = {{LeaderEpoch(0), Offset(0)}}};
+  ASSERT_EQ(Run(catalog_.Commit(upload)), OkStatus());
+  Wait(100);
+  EXPECT_EQ(Chunks(), 0u);
+  EXPECT_THAT(Metrics(), HasSubstr("set_aside_bytes{topic=\"t\",partition=\"0\"} 50\n"));
+  config_.remote_storage_enable = false;
+  Publish();
+  Wait(1);
+  EXPECT_TRUE(catalog_.catalog.Find(id)->set_aside.empty());
+}
+
+TEST_F(TieringTest, MissingRecordsStopThePartitionUntilItIsTrimmed) {
+  UploadThreeSegments();
+  catalog_.catalog = {.sequence = 9};
+  Write(1);
+  Wait(100);
+  EXPECT_TRUE(catalog_.missing);
+  EXPECT_EQ(bucket_.counts().creates, 3);
+  EXPECT_THAT(Metrics(), HasSubstr("missing_records{topic=\"t\",partition=\"0\"} 3\n"));
+  Run(partition().DeleteRecordsBefore(Offset(3), absl::Seconds(1))).IgnoreError();
+  Wait(2);
+  EXPECT_FALSE(catalog_.missing);
+  EXPECT_EQ(LocalStart(), 4);
+}
+
+}  // namespace
+}  // namespace dohle::archive

@@ -1,0 +1,12 @@
+// Names the feature with which a broker registers if it has dohle.object.storage.url.
+#pragma once
+
+#include <string_view>
+
+namespace dohle::metadata {
+
+// The supported levels are 0 and 1. The feature is never finalized, so Apache Kafka's controllers accept and
+// store such a registration, and its brokers can still join the cluster.
+inline constexpr std::string_view kObjectStorageFeature = "dohle.object.storage.version";
+
+}  // namespace dohle::metadata

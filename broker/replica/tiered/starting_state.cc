@@ -1,0 +1,73 @@
+#include "broker/replica/tiered/starting_state.h"
+
+#include "broker/storage/local_retention.h"
+#include "broker/storage/tiered/remote_prefix.h"
+#include "broker/storage/tiered/tier_state.h"
+
+namespace dohle::replica {
+namespace {
+
+constexpr int64_t kSkipUploadedTimestamp = -1;
+// A request after such a pause comes from another follower, for which the leader rolls again.
+constexpr int64_t kMaxRequestPauseMs = 5000;
+
+// Returns true if a follower that could start at the offset `start` should wait for an upload instead.
+bool AwaitUpload(const ReplicaRole& role, LocalLog& local, Offset start, int64_t wall_time_ms) {
+  storage::Log& log = local.log();
+  storage::TierState& tier = log.tier();
+  const int64_t now_ms = role.context().NowMs();
+  if (tier.awaited && now_ms - tier.awaited->last_request_ms > kMaxRequestPauseMs) tier.awaited.reset();
+  if (tier.awaited) {
+    if (start >= tier.awaited->end_offset || now_ms - tier.awaited->first_request_ms >= kMaxUploadWaitMs)
+      return false;
+    tier.awaited->last_request_ms = now_ms;
+  }
+  uint64_t tail_bytes = 0;
+  for (size_t i = log.segments().IndexOf(start); i < log.segment_count(); ++i)
+    tail_bytes += log.segments().at(i).size();
+  // Below min.insync.replicas, the producers are waiting for this follower, and the tail cannot become
+  // stable.
+  if (tail_bytes <= kMaxCopiedTailBytes || !log.config().uploads() ||
+      !role.CheckAppend(/*acks_all=*/true).ok() || tier.listener == nullptr ||
+      !tier.listener->FollowerWaits())
+    return false;
+  if (tier.awaited) return true;
+  if (const Status rolled = log.MaybeRoll(wall_time_ms, /*force=*/true); !rolled.ok()) {
+    local.ReportFailure("roll for a new follower", rolled);
+    return false;
+  }
+  tier.awaited = storage::AwaitedUpload{log.log_end_offset(), now_ms, now_ms};
+  return true;
+}
+
+}  // namespace
+
+env::Task<kafka::ListOffsetsResponse::ListOffsetsPartitionResponse> ProvideStartingState(
+    Partition& partition, const kafka::ListOffsetsRequest::ListOffsetsPartition& requested, int64_t now_ms) {
+  kafka::ListOffsetsResponse::ListOffsetsPartitionResponse result;
+  result.partition_index = requested.partition_index;
+  LocalLog& local = partition.local_log();
+  auto describe = [&](const ReplicaAccess& replica) -> Status {
+    DOHLE_RETURN_IF_ERROR(CheckLeaderEpoch(
+        local, partition.role(), LeaderEpoch(requested.current_leader_epoch), /*only_from_leader=*/true));
+    Offset start = replica.log.local_start_offset();
+    if (requested.timestamp == kSkipUploadedTimestamp) {
+      start = storage::DroppableEnd(replica.log, local.LastStableOffset());
+      if (AwaitUpload(partition.role(), local, start, now_ms))
+        return Refusal(kafka::ErrorCode::kOffsetNotAvailable);
+    }
+    DOHLE_ASSIGN_OR_RETURN(storage::RemotePrefix prefix, replica.log.PrefixBelow(start));
+    if (prefix.producer_snapshot.empty()) {
+      // The follower rebuilds the producer state from all local records instead.
+      DOHLE_ASSIGN_OR_RETURN(prefix, replica.log.PrefixBelow(replica.log.local_start_offset()));
+    }
+    result.offset = prefix.end_offset.value();
+    result.history = kafka::Text(storage::EncodeRemotePrefix(prefix));
+    return OkStatus();
+  };
+  const Status described = co_await partition.Inspect(describe);
+  result.error_code = kafka::ToCode(ErrorCodeOf(described));
+  co_return result;
+}
+
+}  // namespace dohle::replica

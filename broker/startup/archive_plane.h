@@ -1,0 +1,74 @@
+// Creates and owns the components of tiered storage. A controller runs the journal. A broker runs its copy of
+// the catalog, the reader and the tiering driver. A node without dohle.object.storage.url has no
+// ArchivePlane.
+//
+// Starting and stopping never wait for the store. Unless noted otherwise, the methods must run on the first
+// executor.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "broker/archive/journal/catalog_replica.h"
+#include "broker/archive/journal/journal.h"
+#include "broker/archive/reader/archive_reader.h"
+#include "broker/archive/tiering/tiering.h"
+#include "broker/replica/log_directories.h"
+#include "broker/server/dynamic_config/live_config.h"
+#include "broker/server/node/controller_channel.h"
+#include "lib/object_store/open.h"
+
+namespace dohle {
+
+// Returns the store that `config` names, without contacting it. See object_store::Open().
+StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenObjectStore(env::Env& env,
+                                                                     const server::BrokerConfig& config,
+                                                                     object_store::Variables environment);
+
+class ArchivePlane {
+ public:
+  // The components that the archive plane uses. They must outlive it.
+  struct Components {
+    const server::LiveConfig& live_config;
+    metadata::MetadataLog& metadata_log;
+    const replica::PartitionRegistry& partitions;
+    replica::LogDirectories& directories;
+    object_store::ObjectStore& store;
+    metrics::Registry& registry;
+  };
+
+  // `env` connects to the controllers, and must outlive this object.
+  ArchivePlane(env::Env& env, Components components, const std::string& cluster_id,
+               archive::ArchiveRules rules);
+
+  // Registers with the metadata log. Call it after the ReplicaSet and the controller have registered.
+  void Subscribe();
+  // Starts the components of a broker.
+  void Start();
+  // Stops the store and all components. Afterwards, they no longer use the partitions.
+  env::Task<void> Stop();
+  // Waits for the tasks that use the metadata log. Call it after Stop(), once that log has been stopped too.
+  env::Task<void> Join();
+
+  // Serves a broker's request for the catalog. It may be called on any executor.
+  env::Task<std::string> ServeCatalog(std::string request);
+  // Returns null on a node that is only a controller. It may be called on any thread.
+  archive::Tiering* tiering() { return tiering_ ? &*tiering_ : nullptr; }
+
+ private:
+  env::Task<StatusOr<std::string>> SendToController(std::string request);
+
+  env::Env& env_;
+  const server::BrokerConfig& config_;  // The configuration at startup.
+  metadata::MetadataLog& metadata_log_;
+  const std::unique_ptr<object_store::ObjectStore> store_;
+  archive::Journal journal_;
+  // A request for the catalog can wait for the store, so it must not share a connection with the heartbeats.
+  server::ControllerChannel channel_;
+  archive::CatalogReplica catalog_;
+  std::optional<archive::ArchiveReader> reader_;
+  std::optional<archive::Tiering> tiering_;
+};
+
+}  // namespace dohle

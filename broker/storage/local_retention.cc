@@ -1,0 +1,55 @@
+#include "broker/storage/local_retention.h"
+
+#include <algorithm>
+
+namespace dohle::storage {
+namespace {
+
+constexpr int64_t kSameAsTotalRetention = -2;
+
+// The time of the last write limits the timestamps, so that one from the future cannot keep the segment on
+// the disk.
+StatusOr<int64_t> LocalAgeMs(Segment& segment, int64_t now_ms) {
+  DOHLE_ASSIGN_OR_RETURN(const int64_t largest_ms, segment.LargestTimestampMs());
+  DOHLE_ASSIGN_OR_RETURN(const int64_t modified_ms,
+                         segment.place().file_system->ModifiedTimeMs(segment.place().Path(kLogSuffix)));
+  return now_ms - std::min(largest_ms, modified_ms);
+}
+
+}  // namespace
+
+Offset DroppableEnd(const Log& log, Offset last_stable) {
+  if (log.config().dohle_remote_log_recall) return log.local_start_offset();
+  const size_t first_kept = log.segments().IndexOf(std::min(log.archived_end(), last_stable));
+  return std::max(log.segments().at(first_kept).base_offset(), log.local_start_offset());
+}
+
+StatusOr<LocalRetentionPlan> PlanLocalRetention(const Log& log, Offset last_stable, int64_t now_ms) {
+  const LogConfig& config = log.config();
+  LocalRetentionPlan plan{log.local_start_offset()};
+  if (!config.uploads()) return plan;
+  const auto limit = [](int64_t local, int64_t total) {
+    return local == kSameAsTotalRetention ? total : local;
+  };
+  const int64_t max_ms = limit(config.local_retention_ms, config.retention_ms);
+  const int64_t max_bytes = limit(config.local_retention_bytes, config.retention_bytes);
+  const Offset droppable = DroppableEnd(log, last_stable);
+  const SegmentList& segments = log.segments();
+  uint64_t remaining = segments.bytes();
+  for (size_t i = 0; i < segments.size(); ++i) {
+    Segment& segment = segments.at(i);
+    const Offset end = segments.EndOf(i, log.log_end_offset());
+    if (segments.is_active(i) ? segment.size() == 0 : end > droppable) break;
+    remaining -= segment.size();
+    if (segment.size() > 0 && (max_bytes < 0 || remaining < static_cast<uint64_t>(max_bytes))) {
+      if (max_ms < 0) break;
+      DOHLE_ASSIGN_OR_RETURN(const int64_t age_ms, LocalAgeMs(segment, now_ms));
+      if (age_ms <= max_ms) break;
+    }
+    plan.roll = segments.is_active(i);
+    if (!plan.roll) plan.drop_below = end;
+  }
+  return plan;
+}
+
+}  // namespace dohle::storage

@@ -1,0 +1,21 @@
+// Decides which uploaded segments of a tiered log leave the local disk. The caller holds the lane of the log.
+#pragma once
+
+#include "broker/storage/log.h"
+
+namespace dohle::storage {
+
+// Returns the highest base offset of a segment below which all local records are both archived and below
+// `last_stable`. Returns the local start offset if there is none, or if the topic is being recalled. It
+// performs no I/O.
+Offset DroppableEnd(const Log& log, Offset last_stable);
+
+struct LocalRetentionPlan {
+  Offset drop_below{0};  // The argument for Log::DropSegmentsBelow().
+  bool roll = false;     // True if the active segment has expired too. It can be uploaded only after a roll.
+};
+
+// Plans according to local.retention.ms and local.retention.bytes. `now_ms` is the wall time. Blocks.
+StatusOr<LocalRetentionPlan> PlanLocalRetention(const Log& log, Offset last_stable, int64_t now_ms);
+
+}  // namespace dohle::storage

@@ -1,0 +1,20 @@
+// Lets a tiered log call the component that uploads its segments.
+#pragma once
+
+namespace dohle::storage {
+
+// One listener serves one partition. The methods are called on any thread within the partition's lane, so
+// they must neither block nor call the partition. The log owns the listener, which must therefore not own the
+// partition.
+class UploadListener {
+ public:
+  virtual ~UploadListener() = default;
+  // Reports that a segment has closed, on a leader or a follower. Its last records may not be stable yet.
+  virtual void SegmentClosed() = 0;
+  // Reports that a new follower wants to wait until this leader has uploaded its closed segments. It is
+  // repeated several times a second. Returns false if waiting is useless, because the store or this
+  // partition's uploads fail.
+  virtual bool FollowerWaits() = 0;
+};
+
+}  // namespace dohle::storage

@@ -1,0 +1,1 @@
+dohle_library(sim_tiering PROFILE broker_compact SRCS administrator.cc reader.cc scenario.cc DEPS sim_transactions)
