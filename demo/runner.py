@@ -94,7 +94,8 @@ class Demo:
                 "free. Choose another file system with `make demo ARGS=--directory=DIR`."
             )
 
-        resources = story.resources(kafka_port)
+        bucket = self.directory / "bucket"
+        resources = story.resources(kafka_port, bucket)
         self.cluster = own(LocalCluster(self.directory / "manifests", self._programs, resources, logs))
         address = self.cluster.process.wait_until(self.cluster.address, "the operator")
         self._prometheus = own(Prometheus(self.directory / "prometheus", prometheus_port, address, logs))
@@ -110,7 +111,7 @@ class Demo:
         self._prometheus.discover(self.cluster.objects("Pod"))
         self._prometheus.wait_until_ready()
         self._seen_events = {event["metadata"]["name"] for event in self.cluster.objects("Event")}
-        self._story = story.Story(self.cluster, kafka_port, logs)
+        self._story = story.Story(self.cluster, kafka_port, bucket, logs)
         cleanup.callback(self._story.stop)
 
     def _observe(self):

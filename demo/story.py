@@ -13,19 +13,25 @@ def _resource(kind, name, spec):
     return {"apiVersion": "dohle.dev/v1alpha1", "kind": kind, "metadata": {"name": name}, "spec": spec}
 
 
-def _topic(name, partitions, retention_minutes, **spec):
+def _topic(name, partitions, retention_minutes, tiered=False, **spec):
     config = {"retention.ms": str(retention_minutes * 60_000), "segment.ms": "60000"}
+    if tiered:
+        config |= {"remote.storage.enable": "true", "local.retention.ms": "60000"}
     return _resource("Topic", name, {"cluster": "demo", "partitions": partitions, "config": config, **spec})
 
 
-def resources(port):
-    """Returns the Cluster, followed by its Topics. The short retention keeps the data below 1 GB."""
+def resources(port, bucket):
+    """Returns the Cluster, followed by its Topics. The short retention keeps the data below 1 GB.
+
+    `bucket` is the directory that serves as the object store.
+    """
     cluster = _resource(
         "Cluster",
         "demo",
         {
             "listeners": [{"name": "internal", "port": port, "type": "Internal"}],
             "config": {"log.retention.check.interval.ms": "10000"},
+            "objectStorage": {"url": f"file://{bucket}"},
             # The spec omits `brokers`, so the cluster starts with minBrokers and the autoscaler owns the
             # number.
             "autoscaling": {"minBrokers": 3, "maxBrokers": 4, "targetBytesPerSecondPerBroker": BROKER_TARGET},
@@ -43,7 +49,7 @@ def resources(port):
         cluster,
         _topic("orders", 3, 5, autoscaling=growth),
         _topic("clicks", 6, 5),
-        _topic("audit", 3, 10),
+        _topic("audit", 3, 10, tiered=True),
     ]
 
 
@@ -53,8 +59,8 @@ class Story:
     `steps` lists (seconds since the start, description, action) in chronological order.
     """
 
-    def __init__(self, cluster, port, logs):
-        self._cluster, self._port, self._logs = cluster, port, logs
+    def __init__(self, cluster, port, bucket, logs):
+        self._cluster, self._port, self._bucket, self._logs = cluster, port, bucket, logs
         self._bootstrap = f"localhost:{port}"
         self.clients = {}
         self.steps = [
@@ -77,6 +83,7 @@ class Story:
             ),
             (150, "The group analytics stops, and its lag grows.", lambda: self._stop("analytics")),
             (220, "The group analytics returns. Watch its time to catch up.", self._start_analytics),
+            (250, "The group auditor reads old records from the object store.", self._start_auditor),
             (300, "A rolling restart begins. The clients keep working.", self._restart),
         ]
 
@@ -105,6 +112,9 @@ class Story:
             self._bootstrap, "analytics", "clicks", 1.7 * CLICKS, self._logs
         )
 
+    def _start_auditor(self):
+        self.clients["auditor"] = Client.consumer(self._bootstrap, "auditor", "audit", 10 * AUDIT, self._logs)
+
     def _raise_orders(self):
         self.clients["orders"].rate = BUSY_ORDERS
 
@@ -112,6 +122,6 @@ class Story:
         self.clients.pop(name).stop()
 
     def _restart(self):
-        changed = resources(self._port)
+        changed = resources(self._port, self._bucket)
         changed[0]["metadata"]["annotations"] = {"dohle.dev/roll": "demo"}
         self._cluster.apply(changed)

@@ -215,6 +215,7 @@ env::Task<Status> StartLocally(env::Env* env, const OperatorCommand* command, Lo
   options.partition_metrics = command->partition_metrics;
   if (!command->broker_image.empty()) options.resources.broker_image = command->broker_image;
   options.resources.addressing = resources::Addressing::kPodIp;
+  options.resources.data_directory = DataDirectory(*command, env::AbsolutePath(*command->local_directory));
   AllowBootstrapServers(*command, options);
   options.routes.push_back(local->ObjectsRoute());
   dohle->emplace(*env, *store, std::move(options));

@@ -19,6 +19,8 @@ spec:
     # docs/how-to/secure-cluster.md explains the security settings. For example:
     # - {name: secure, port: 9094, type: Internal, tls: {}, authentication: {type: SCRAM}}
   # authorization: {superUsers: [admin]}
+  # docs/how-to/tiered-storage.md explains how topics keep their older records in a bucket. For example:
+  # objectStorage: {url: "s3://BUCKET/PREFIX", credentialsSecretName: store, tierByDefault: true}
 
 # The Topics of the Cluster. Each key is the name of a Topic, and its value is the spec without `cluster`. If a
 # topic's name has capital letters or underscores, use another key and set topicName. For example:

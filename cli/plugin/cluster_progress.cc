@@ -58,6 +58,9 @@ Json WithoutStaleValues(Json cluster, int64_t now_ms) {
   for (const char* field :
        {"readyReplicas", "offlinePartitions", "underReplicatedPartitions", "progress", "plan"})
     status.erase(field);
+  if (const auto store = status.find("objectStorage"); store != status.end() && store->is_object()) {
+    for (const char* field : {"remoteBytes", "uploadBacklogBytes"}) store->erase(field);
+  }
   for (const char* list : {"brokers", "controllers"}) {
     for (Json& node : status[list]) {
       if (!node.is_object()) continue;

@@ -223,6 +223,10 @@ std::string StatusText(const Json& stored, int64_t now_ms) {
   fact("Partitions",
        fmt::format("{} offline, {} under-replicated", CountAt(cluster, "status.offlinePartitions"),
                    CountAt(cluster, "status.underReplicatedPartitions")));
+  if (const Json* store = Find(cluster, "status.objectStorage")) {
+    fact("Object storage", fmt::format("{}, {} remote, {} waiting for upload", FindString(*store, "url"),
+                                       SizeAt(*store, "remoteBytes"), SizeAt(*store, "uploadBacklogBytes")));
+  }
   AddVersion(cluster, fact);
   for (const Json& listener : k8s::FindList(cluster, "status.listeners")) {
     const std::string protocol = FindString(listener, "protocol", "PLAINTEXT");

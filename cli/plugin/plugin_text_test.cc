@@ -29,6 +29,13 @@ constexpr char kCluster[] = R"({
       {"action": "RestartBroker", "object": "Pod/main-broker-1", "reason": "its configuration has changed"},
       {"action": "RestartBroker", "object": "Pod/main-broker-2", "reason": "likewise", "blockedBy": "broker 1 restarts"}]}})";
 
+TEST(PluginTextTest, ObjectStorage) {
+  Json cluster = k8s::ReadJson(kCluster);
+  cluster["status"]["objectStorage"] = {{"url", "s3://acme/main"}, {"remoteBytes", 1610612736}};
+  EXPECT_THAT(StatusText(cluster, 0),
+              HasSubstr("s3://acme/main, 1.5 GiB remote, Unknown waiting for upload\n"));
+}
+
 TEST(PluginTextTest, Status) {
   EXPECT_EQ(
       StatusText(k8s::ReadJson(kCluster), 0),

@@ -100,6 +100,69 @@ groups:
           summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} stored settings that its nodes cannot use.
           description: If a setting concerns retention, the affected topics keep all records. The brokers' logs name the settings.
           runbook: docs/runbooks/DohleInvalidSettings.md
+      # The label `message` is left out, because a changing message would restart the five minutes.
+      - alert: DohleObjectStorageFailing
+        expr: max by (namespace, dohle_cluster, kind) (dohle_object_storage_problem{kind!="RecordsMissing"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: The tiered storage of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has the problem {{ $labels.kind }}.
+          description: Records may stay on the local disks, and reads of remote records may fail. The metric dohle_object_storage_problem and the Cluster's conditions name the cause.
+          runbook: docs/runbooks/DohleObjectStorageFailing.md
+      - alert: DohleObjectStorageRequestsFail
+        expr: >-
+          sum by (namespace, dohle_cluster, operation) (rate(dohle_object_storage_requests_total{result=~"denied|error"}[10m]))
+          / sum by (namespace, dohle_cluster, operation) (rate(dohle_object_storage_requests_total[10m])) > 0.1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of the {{ $labels.operation }} requests of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} to the object store fail."
+          description: The nodes retry them. Check the permissions and the rate limits of the bucket.
+          runbook: docs/runbooks/DohleObjectStorageRequestsFail.md
+      - alert: DohleRemoteRecordsMissing
+        expr: sum by (namespace, dohle_cluster, topic) (dohle_partition_remote_missing_records) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The archive of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} lacks {{ $value }} records of topic {{ $labels.topic }}.
+          description: Consumers cannot read these records, and the affected partitions upload and drop nothing.
+          runbook: docs/runbooks/DohleRemoteRecordsMissing.md
+      # A busy topic always has some backlog, so the rule compares it with the uploads of the last 15 minutes.
+      - alert: DohleUploadBacklog
+        expr: >-
+          sum by (namespace, dohle_cluster, topic) (kafka_server_brokertopicmetrics_remotecopylagbytes{topic!=""})
+          > sum by (namespace, dohle_cluster, topic) (increase(kafka_server_brokertopicmetrics_remotecopybytes_total[15m]))
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Topic {{ $labels.topic }} of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value | humanize1024 }}B that wait for their upload.
+          description: At the present speed, the upload takes more than 15 minutes. These records occupy the local disks until then.
+          runbook: docs/runbooks/DohleUploadBacklog.md
+      # A bucket never fills, so the rule looks for unusual growth. The 100 GiB keep small clusters quiet.
+      - alert: DohleRemoteBytesGrowing
+        expr: >-
+          sum by (namespace, dohle_cluster) (kafka_server_brokertopicmetrics_remotelogsizebytes{topic=""})
+          > 2 * sum by (namespace, dohle_cluster) (kafka_server_brokertopicmetrics_remotelogsizebytes{topic=""} offset 1d)
+          + 100 * 1024 ^ 3
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The remote records of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} have more than doubled in a day, to {{ $value | humanize1024 }}B.
+          description: The cost of the object store grows with them. Check the producers and the retention of the largest topics.
+          runbook: docs/runbooks/DohleRemoteBytesGrowing.md
+      # A busy cluster needs many requests, so the rule allows one for each 128 KiB that it uploads or serves.
+      - alert: DohleObjectStorageRequestsHigh
+        expr: >-
+          sum by (namespace, dohle_cluster) (rate(dohle_object_storage_requests_total[15m]))
+          > 50 + sum by (namespace, dohle_cluster) (
+            rate(kafka_server_brokertopicmetrics_remotecopybytes_total{topic=""}[15m])
+            + rate(kafka_server_brokertopicmetrics_remotefetchbytes_total{topic=""}[15m])) / (128 * 1024)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.namespace }}/{{ $labels.dohle_cluster }} sends {{ $value | humanize }} requests a second to the object store, which move little data."
+          description: Most providers charge for each request. Look for tiny segments, and for consumers that often seek.
+          runbook: docs/runbooks/DohleObjectStorageRequestsHigh.md
       # The next three alerts use the recording rules in estimates.yaml.
       - alert: DohleVolumeFilling
         expr: dohle_volume:used:ratio > 0.85

@@ -100,6 +100,84 @@ tests:
         eval_time: 12m
         exp_samples:
           - {labels: 'ALERTS{alertname="DohleDamagedReplicas", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", dohle_broker="0"}', value: 1}
+  # The lasting problem changes its message, a short outage passes, and missing records have their own alert.
+  - name: DohleObjectStorageFailing
+    interval: 1m
+    input_series:
+      - {series: 'dohle_object_storage_problem{namespace="n", dohle_cluster="c", kind="AccessDenied", message="a"}', values: "1x2 stale"}
+      - {series: 'dohle_object_storage_problem{namespace="n", dohle_cluster="c", kind="AccessDenied", message="b"}', values: "_x3 1x10"}
+      - {series: 'dohle_object_storage_problem{namespace="n", dohle_cluster="c", kind="Unavailable", message="c"}', values: "1x2 stale"}
+      - {series: 'dohle_object_storage_problem{namespace="n", dohle_cluster="c", kind="RecordsMissing", message="d"}', values: "1x10"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleObjectStorageFailing", alertstate="firing"}', eval_time: 4m}
+      - expr: ALERTS{alertname="DohleObjectStorageFailing", alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleObjectStorageFailing", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", kind="AccessDenied"}', value: 1}
+  # All deletions are denied. Rare errors and expected conflicts are harmless.
+  - name: DohleObjectStorageRequestsFail
+    interval: 1m
+    input_series:
+      - {series: 'dohle_object_storage_requests_total{namespace="n", dohle_cluster="c", operation="delete", result="denied"}', values: "0+1x30"}
+      - {series: 'dohle_object_storage_requests_total{namespace="n", dohle_cluster="c", operation="get", result="ok"}', values: "0+100x30"}
+      - {series: 'dohle_object_storage_requests_total{namespace="n", dohle_cluster="c", operation="get", result="error"}', values: "0+1x30"}
+      - {series: 'dohle_object_storage_requests_total{namespace="n", dohle_cluster="c", operation="create", result="exists"}', values: "0+1x30"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleObjectStorageRequestsFail", alertstate="firing"}', eval_time: 14m}
+      - expr: ALERTS{alertname="DohleObjectStorageRequestsFail", alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleObjectStorageRequestsFail", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", operation="delete"}', value: 1}
+  # Three clusters send 100 requests a second, but two of them move 1 MB with each request.
+  - name: DohleObjectStorageRequestsHigh
+    interval: 1m
+    input_series:
+      - {series: 'dohle_object_storage_requests_total{namespace="n", dohle_cluster="wasteful"}', values: "0+6000x80"}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopybytes_total{namespace="n", dohle_cluster="wasteful"}', values: "0+6e6x80"}
+      - {series: 'kafka_server_brokertopicmetrics_remotefetchbytes_total{namespace="n", dohle_cluster="wasteful"}', values: "0+0x80"}
+      - {series: 'dohle_object_storage_requests_total{namespace="n", dohle_cluster="uploading"}', values: "0+6000x80"}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopybytes_total{namespace="n", dohle_cluster="uploading"}', values: "0+6e9x80"}
+      - {series: 'kafka_server_brokertopicmetrics_remotefetchbytes_total{namespace="n", dohle_cluster="uploading"}', values: "0+0x80"}
+      - {series: 'dohle_object_storage_requests_total{namespace="n", dohle_cluster="reading"}', values: "0+6000x80"}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopybytes_total{namespace="n", dohle_cluster="reading"}', values: "0+0x80"}
+      - {series: 'kafka_server_brokertopicmetrics_remotefetchbytes_total{namespace="n", dohle_cluster="reading"}', values: "0+6e9x80"}
+      - {series: 'dohle_object_storage_requests_total{namespace="n", dohle_cluster="quiet"}', values: "0+600x80"}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopybytes_total{namespace="n", dohle_cluster="quiet"}', values: "0+0x80"}
+      - {series: 'kafka_server_brokertopicmetrics_remotefetchbytes_total{namespace="n", dohle_cluster="quiet"}', values: "0+0x80"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleObjectStorageRequestsHigh", alertstate="firing"}', eval_time: 55m}
+      - expr: ALERTS{alertname="DohleObjectStorageRequestsHigh", alertstate="firing"}
+        eval_time: 75m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleObjectStorageRequestsHigh", alertstate="firing", severity="warning", namespace="n", dohle_cluster="wasteful"}', value: 1}
+  # The partitions of a topic share one alert.
+  - name: DohleRemoteRecordsMissing
+    interval: 1m
+    input_series:
+      - {series: 'dohle_partition_remote_missing_records{namespace="n", dohle_cluster="c", topic="t", partition="0"}', values: "30x5"}
+      - {series: 'dohle_partition_remote_missing_records{namespace="n", dohle_cluster="c", topic="t", partition="1"}', values: "30x5"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleRemoteRecordsMissing", alertstate="firing"}', eval_time: 0m}
+      - expr: ALERTS{alertname="DohleRemoteRecordsMissing", alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleRemoteRecordsMissing", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", topic="t"}', value: 1}
+  # The busy topic has the larger backlog, but uploads that much every minute.
+  - name: DohleUploadBacklog
+    interval: 1m
+    input_series:
+      - {series: 'kafka_server_brokertopicmetrics_remotecopylagbytes{namespace="n", dohle_cluster="c", topic="stuck"}', values: "100x30"}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopybytes_total{namespace="n", dohle_cluster="c", topic="stuck"}', values: "500x30"}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopylagbytes{namespace="n", dohle_cluster="c", topic="busy"}', values: "9000x30"}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopybytes_total{namespace="n", dohle_cluster="c", topic="busy"}', values: "0+9000x30"}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopylagbytes{namespace="n", dohle_cluster="c", topic="idle"}', values: "0x30"}
+      - {series: 'kafka_server_brokertopicmetrics_remotecopybytes_total{namespace="n", dohle_cluster="c", topic="idle"}', values: "0x30"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleUploadBacklog", alertstate="firing"}', eval_time: 14m}
+      - expr: ALERTS{alertname="DohleUploadBacklog", alertstate="firing"}
+        eval_time: 20m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleUploadBacklog", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", topic="stuck"}', value: 1}
   # Partition 0 is stuck, partition 1 always has a new transaction, and partition 2 was idle before its transaction.
   - name: DohleLastStableOffsetStuck
     interval: 1m

@@ -102,9 +102,18 @@ groups:
         expr: dohle_volume:capacity:bytes - dohle_volume:available:bytes
       - record: dohle_volume:used:ratio
         expr: dohle_volume:used:bytes / (dohle_volume:capacity:bytes > 0)
+      # A filling volume drops its copies of uploaded records, so they count as free. The series exists only for
+      # volumes with tiered replicas.
+      - record: dohle_volume:required:bytes
+        expr: >-
+          dohle_volume:used:bytes - max by (namespace, dohle_cluster, dohle_broker, volume) (label_replace(
+            label_replace(dohle_log_dir_uploaded_bytes, "volume", "$1", "logDirectory", "(.*)"),
+            "volume", "$1", "logDirectory", "(?:/var/lib/dohle|.*/volumes/[^/]+)/([^/]+)/log"))
       # The growth is that of the used space, because the available space jumps when a volume is enlarged.
       - record: dohle_volume:time_to_full:seconds
         expr: >-
           0 * (dohle_volume:available:bytes == 0)
+          or (dohle_volume:capacity:bytes - dohle_volume:required:bytes) / (deriv(dohle_volume:required:bytes[1h]) > 0)
+          or dohle_volume:required:bytes + Inf
           or dohle_volume:available:bytes / (deriv(dohle_volume:used:bytes[1h]) > 0)
           or dohle_volume:available:bytes + Inf

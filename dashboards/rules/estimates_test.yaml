@@ -201,3 +201,18 @@ tests:
           - {labels: '{namespace="n", dohle_cluster="c", dohle_broker="0", volume="fast-data"}', value: 11400}
           - {labels: '{namespace="n", dohle_cluster="c", dohle_broker="1", volume="fast-data"}', value: .inf}
           - {labels: '{namespace="n", dohle_cluster="c", dohle_broker="2", volume="fast-data"}', value: 0}
+  - name: Uploaded records do not fill a volume
+    interval: 1m
+    input_series:
+      - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/uploading/log"}', values: "6000-60x10"}
+      - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/uploading/log"}', values: "9000x10"}
+      - {series: 'dohle_log_dir_uploaded_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/uploading/log"}', values: "600+60x10"}
+      - {series: 'dohle_log_dir_available_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/stalled/log"}', values: "6000-60x10"}
+      - {series: 'dohle_log_dir_capacity_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/stalled/log"}', values: "9000x10"}
+      - {series: 'dohle_log_dir_uploaded_bytes{namespace="n", dohle_cluster="c", dohle_broker="0", logDirectory="/var/lib/dohle/stalled/log"}', values: "600x10"}
+    promql_expr_test:
+      - expr: round(dohle_volume:time_to_full:seconds)
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{namespace="n", dohle_cluster="c", dohle_broker="0", volume="uploading"}', value: .inf}
+          - {labels: '{namespace="n", dohle_cluster="c", dohle_broker="0", volume="stalled"}', value: 6000}

@@ -268,6 +268,44 @@ def _quorum():
     ]
 
 
+def _object_storage():
+    requests, totals = "dohle_object_storage_requests_total", f'{BROKER}, topic=""'
+    optional = {"missing": "Off or no data", "width": 6}
+    return [
+        "Does object storage work?",
+        graph(
+            "Remote traffic",
+            "The records that the selected brokers upload, and the remote records that consumers read.",
+            styles.BYTE_RATE,
+            Series(rate("kafka_server_brokertopicmetrics_remotecopybytes_total", totals), "Uploads"),
+            Series(rate("kafka_server_brokertopicmetrics_remotefetchbytes_total", totals), "Reads"),
+            **optional,
+        ),
+        graph(
+            "Object store requests",
+            "The requests of the selected nodes by operation. Most providers charge for them.",
+            styles.REQUEST_RATE,
+            Series(rate(requests, BROKER, "operation"), "{{operation}}"),
+            **optional,
+        ),
+        graph(
+            "Failed object store requests",
+            "The requests that were denied, have failed or have timed out. The nodes retry them.",
+            styles.REQUEST_RATE,
+            Series(rate(requests, f'{BROKER}, result=~"denied|error"', "operation"), "{{operation}}"),
+            **optional,
+        ),
+        broker_graph(
+            "Object storage problems",
+            "The value is 1 while a broker reports a problem. The metric dohle_object_storage_problem and "
+            "the Cluster's conditions name the cause.",
+            styles.CRITICAL_IF_ANY,
+            f"1 - {largest('dohle_object_storage_healthy', BROKER, BY)}",
+            **optional,
+        ),
+    ]
+
+
 def build():
     return board(
         "dohle-broker",
@@ -281,4 +319,5 @@ def build():
         _replication(),
         _resources(),
         _quorum(),
+        _object_storage(),
     )

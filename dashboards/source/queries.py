@@ -16,6 +16,8 @@ USER_TOPICS = CLUSTER + f', topic=~"{NOT_INTERNAL}"'
 BYTES_IN = "kafka_server_brokertopicmetrics_bytesin_total"
 BYTES_OUT = "kafka_server_brokertopicmetrics_bytesout_total"
 RECORDS_IN = "kafka_server_brokertopicmetrics_messagesin_total"
+REMOTE_BYTES = "kafka_server_brokertopicmetrics_remotelogsizebytes"
+UPLOAD_BACKLOG = "kafka_server_brokertopicmetrics_remotecopylagbytes"
 UNDER_REPLICATED = "kafka_server_replicamanager_underreplicatedpartitions"
 UNDER_MIN_ISR = "kafka_server_replicamanager_underminisrpartitioncount"
 OFFLINE_PARTITIONS = "kafka_controller_kafkacontroller_offlinepartitionscount"

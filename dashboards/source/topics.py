@@ -130,6 +130,41 @@ def _storage_and_errors():
     ]
 
 
+def _tiered_storage():
+    return [
+        "How much of the tiered topics is in object storage?",
+        _topic_graph(
+            "Remote size",
+            "The records that the ten largest tiered topics keep in the object store. All replicas share "
+            "one copy.",
+            styles.BYTES,
+            top_values(q.REMOTE_BYTES, TOPIC, "topic", "sum"),
+            missing="Off or no data",
+        ),
+        _topic_graph(
+            "Upload backlog",
+            "The closed segments that are not uploaded yet. They stay on the local disks, and a new replica "
+            "must copy them.",
+            styles.BYTES,
+            top_values(q.UPLOAD_BACKLOG, TOPIC, "topic", "sum"),
+            missing="Off or no data",
+        ),
+        graph(
+            "Missing remote records",
+            "The records of the selected topics that neither the archive nor the leader has. Consumers "
+            "cannot read past them.",
+            styles.LOST,
+            Series(
+                q.or_zero(
+                    q.total("dohle_partition_remote_missing_records", TOPIC), f"{q.REMOTE_BYTES}{{{TOPIC}}}"
+                ),
+                "Records",
+            ),
+            missing="Off or no data",
+        ),
+    ]
+
+
 def build():
     return board(
         "dohle-topics",
@@ -141,4 +176,5 @@ def build():
         ["Do the consumers keep up?", shared.group_table(TOPIC, width=16), shared.lag_graph(TOPIC)],
         _partitions(),
         _storage_and_errors(),
+        _tiered_storage(),
     )

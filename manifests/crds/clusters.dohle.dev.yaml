@@ -3269,6 +3269,60 @@ spec:
                       maxItems: 32
                       type: array
                   type: object
+                objectStorage:
+                  description: The object store in which tiered topics keep their older records. If omitted, the previous value stays in effect for as long as a topic is tiered. A change causes a rolling restart.
+                  properties:
+                    caSecretName:
+                      description: A Secret whose key `ca.crt` holds the authorities of `endpoint`. If omitted, the nodes trust the public authorities.
+                      maxLength: 253
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                          rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                    credentialsSecretName:
+                      description: A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, or for Azure with `AZURE_STORAGE_KEY` or `AZURE_STORAGE_SAS_TOKEN`. The nodes follow changes of its content without a restart. If omitted, they use the platform's workload identity.
+                      maxLength: 253
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                          rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                    endpoint:
+                      description: The URL of the server. If omitted, the nodes use the cloud provider's endpoint.
+                      maxLength: 1024
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must be a URL that begins with https:// or http://
+                          rule: self.matches('^https?://[!-~]+$')
+                    kmsKey:
+                      description: The KMS key, or Azure's encryption scope, with which the store encrypts new objects. If omitted, the bucket's default applies.
+                      maxLength: 2048
+                      type: string
+                    region:
+                      description: The region of an S3 bucket. If omitted, the nodes use `AWS_REGION`, or else `us-east-1`.
+                      maxLength: 64
+                      type: string
+                    serviceAccountAnnotations:
+                      additionalProperties:
+                        type: string
+                      description: The annotations that give the nodes' ServiceAccount a workload identity. Each key must begin with `eks.amazonaws.com/`, `iam.gke.io/` or `azure.workload.identity/`. If omitted, the operator adds none.
+                      maxProperties: 16
+                      type: object
+                    takeOverFrom:
+                      description: The previous owner of the archive, which a restored Cluster reports in the condition `ObjectStorageReady`. Set it only if that Cluster is gone for good. If omitted, the Cluster does not change an archive that has another owner.
+                      maxLength: 253
+                      type: string
+                    tierByDefault:
+                      default: false
+                      description: If true, all new and existing topics are tiered, unless they are internal or compacted, or set `remote.storage.enable` to false.
+                      type: boolean
+                    url:
+                      description: "A location that only this Cluster uses: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `azure://ACCOUNT/CONTAINER/PREFIX` or `file:///DIRECTORY`. On Kubernetes, a directory must be on a volume that all nodes share."
+                      maxLength: 1024
+                      minLength: 1
+                      type: string
+                  required:
+                    - url
+                  type: object
                 paused:
                   default: false
                   description: If true, the operator only reports the status of the cluster and does not change the cluster.
@@ -6047,6 +6101,24 @@ spec:
                           format: date-time
                           type: string
                       type: object
+                  type: object
+                objectStorage:
+                  description: Describes the records of all tiered topics.
+                  properties:
+                    owner:
+                      description: The name under which this Cluster claims the archive.
+                      type: string
+                    remoteBytes:
+                      description: The size of the tiered records in the object store. It is absent while it is unknown.
+                      format: int64
+                      type: integer
+                    uploadBacklogBytes:
+                      description: The size of the closed segments that wait for their upload to the object store. It is absent while it is unknown.
+                      format: int64
+                      type: integer
+                    url:
+                      description: The location in effect.
+                      type: string
                   type: object
                 observedGeneration:
                   description: The generation of the spec that this status describes.

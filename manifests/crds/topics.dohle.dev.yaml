@@ -343,6 +343,10 @@ spec:
                 recordsInPerSecond:
                   description: The records per second that producers write. It is absent while it is unknown.
                   type: number
+                remoteBytes:
+                  description: The size of the tiered records in the object store. It is absent while it is unknown.
+                  format: int64
+                  type: integer
                 replicas:
                   description: The lowest number of replicas that any partition has.
                   format: int32
@@ -366,6 +370,10 @@ spec:
                 topicName:
                   description: The name of the topic in Kafka.
                   type: string
+                uploadBacklogBytes:
+                  description: The size of the closed segments that wait for their upload to the object store. It is absent while it is unknown.
+                  format: int64
+                  type: integer
               type: object
           required:
             - spec

@@ -14,6 +14,7 @@
 #include "operator/api/condition.h"
 #include "operator/api/external_access.h"
 #include "operator/api/maintenance.h"
+#include "operator/api/object_storage.h"
 #include "operator/api/observed.h"
 #include "operator/api/pod_template.h"
 #include "operator/api/security.h"
@@ -190,6 +191,7 @@ struct ClusterSpec {
   std::string image;
   std::string image_pull_policy = "IfNotPresent";
   Storage storage;
+  std::optional<ObjectStorage> object_storage;  // If unset, no topic can be tiered.
   std::vector<Listener> listeners = {Listener{}};
   std::optional<Authorization> authorization;  // If unset, every client may do everything.
   // If unset, a new cluster uses internal TLS, and an existing cluster keeps what it has.
@@ -354,6 +356,7 @@ struct ClusterStatus {
   // The voters of the metadata quorum when it last had a leader, sorted by id.
   std::vector<int32_t> last_known_voters;
   FaultToleranceStatus fault_tolerance;
+  std::optional<ObjectStorageStatus> object_storage;
   std::vector<PlanStep> plan;  // The next steps in order. EncodeStatus() writes at most kMaxPlanSteps.
   BalanceStatus balance;
   UpgradeStatus upgrade;
@@ -362,7 +365,7 @@ struct ClusterStatus {
   std::optional<MaintenanceStatus> maintenance;
   std::optional<AutoscalingStatus> autoscaling;
   // Records the settings in effect, in the shape of a spec, so that omitting a field from the spec later does
-  // not shrink the cluster. It covers brokers, controllers, storage.volumes,
+  // not shrink the cluster. It covers brokers, controllers, storage.volumes, objectStorage,
   // autoscaling.minBrokers, and the keys of config that control retention or replication. See
   // reconcile/state/omitted_fields.h.
   RawJson effective;

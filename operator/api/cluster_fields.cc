@@ -4,6 +4,7 @@
 
 #include "operator/api/fields.h"
 #include "operator/api/maintenance_fields.h"
+#include "operator/api/object_storage_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/security_fields.h"
 #include "operator/api/string_formats.h"
@@ -50,6 +51,7 @@ std::span<const ForbiddenKey> ForbiddenConfigKeys() {
   static const std::vector<ForbiddenKey> kKeys = [] {
     std::vector<ForbiddenKey> keys;
     for (const OwnedConfig& owned : OwnedBrokerConfig()) {
+      if (!owned.in_crd) continue;
       for (const std::string_view key : owned.keys) {
         keys.push_back({key, fmt::format("{} must not be set in spec.config. {}", key, owned.advice)});
       }
@@ -365,6 +367,7 @@ void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
   v.Group({.name = "storage",
            .doc = "Configures the volumes of the brokers. If omitted, the brokers keep their volumes."},
           s.storage, DescribeStorage);
+  DescribeObjectStorage(v, s.object_storage);
   v.ListOf({.name = "listeners",
             .doc = "The listeners that clients connect to. At least one must have the type `Internal`. If "
                    "omitted, there is one such listener with the name `internal` and the port 9092.",

@@ -3,6 +3,7 @@
 
 #include "operator/api/fields.h"
 #include "operator/api/maintenance_fields.h"
+#include "operator/api/object_storage_fields.h"
 #include "operator/api/security_fields.h"
 
 namespace dohle::api {
@@ -179,6 +180,7 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
            s.last_known_voters, DescribeLastKnownVoter);
   v.Group({.name = "faultTolerance", .doc = "Reports which topics depend on a single broker."},
           s.fault_tolerance, DescribeFaultTolerance);
+  DescribeObjectStorageStatus(v, s.object_storage);
   v.ListOf({.name = "plan", .doc = "The operator's next steps, in order."}, s.plan, DescribePlanStep);
   v.Group({.name = "balance", .doc = "The ids of balancing plans, for `balance.mode: Approve`."},
           [&](FieldVisitor& w) {

@@ -102,6 +102,9 @@ std::string ExplainUnknownBrokerKey(std::string_view key, std::span<const std::s
 }
 
 std::string ExplainTopicConfigError(std::string_view message) {
+  // Apache Kafka's text offers no way to stop tiering without losing records.
+  if (message.find("invalid to disable remote storage") != std::string_view::npos)
+    return fmt::format("{} With Dohle, `dohle topic recall` stops tiering and keeps all records.", message);
   constexpr std::string_view kUnknownName = "Unknown topic config name: ";
   const size_t start = message.find(kUnknownName);
   if (start == std::string_view::npos) return std::string(message);

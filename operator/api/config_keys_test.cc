@@ -46,6 +46,9 @@ TEST(ConfigKeysTest, SuggestsTheLikelyTopicKey) {
     EXPECT_THAT(ExplainTopicConfigError("Unknown topic config name: " + key), testing::EndsWith(ending));
   }
   EXPECT_EQ(ExplainTopicConfigError("Invalid value soon"), "Invalid value soon");
+  EXPECT_THAT(
+      ExplainTopicConfigError("It is invalid to disable remote storage without deleting remote data."),
+      testing::HasSubstr("dohle topic recall"));
 }
 
 }  // namespace

@@ -119,6 +119,7 @@ TEST(CrdTest, RefusesEveryOwnedConfigKey) {
   const Json& forbidden = Schema(crd)["properties"]["spec"]["properties"]["config"]["properties"];
   size_t keys = 0;
   for (const OwnedConfig& owned : OwnedBrokerConfig()) {
+    if (!owned.in_crd) continue;
     for (const std::string_view key : owned.keys) {
       EXPECT_THAT(forbidden.value(std::string(key), Json()).dump(), HasSubstr(std::string(owned.advice)));
       EXPECT_EQ(FindOwnedBrokerConfig(key), &owned);

@@ -12,6 +12,9 @@ namespace dohle::api {
 struct OwnedConfig {
   std::vector<std::string_view> keys;
   std::string_view advice;  // A sentence that tells the user what to use instead of these keys.
+  // False if only the operator refuses the keys, because the CRD must accept whatever a released CRD
+  // accepted.
+  bool in_crd = true;
 };
 
 std::span<const OwnedConfig> OwnedBrokerConfig();

@@ -92,6 +92,7 @@ struct TopicMetrics {
   Observed<int64_t> bytes;
   Observed<double> bytes_in_per_second, bytes_out_per_second, records_in_per_second;
   std::optional<TopicLag> largest_lag;
+  TieredBytes tiered;  // Both sizes are unknown for a topic that is not tiered.
 
   // Replaces all measurements of a struct that includes them.
   void SetMetrics(const TopicMetrics& metrics) { *this = metrics; }

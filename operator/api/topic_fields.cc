@@ -5,6 +5,7 @@
 
 #include "lib/base/byte_size_text.h"
 #include "operator/api/fields.h"
+#include "operator/api/object_storage_fields.h"
 #include "operator/api/reserved_topics.h"
 #include "operator/api/string_formats.h"
 #include "operator/api/time_text.h"
@@ -256,6 +257,7 @@ void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
   v.Scalar({.name = "bytes",
             .doc = "The size of all replicas on disk, in bytes. It is absent while it is unknown."},
            s.bytes);
+  DescribeTieredBytes(v, s.tiered);
   v.Scalar({.name = "bytesInPerSecond",
             .doc = "The bytes per second that producers write. It is absent while it is unknown."},
            s.bytes_in_per_second);

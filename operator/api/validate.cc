@@ -10,6 +10,7 @@
 #include "absl/strings/numbers.h"
 #include "lib/base/text_list.h"
 #include "lib/env/time_zone.h"
+#include "operator/api/object_storage_fields.h"
 #include "operator/api/owned_config.h"
 #include "operator/api/quantity.h"
 #include "operator/api/reserved_topics.h"
@@ -185,6 +186,7 @@ void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldE
   }
   if (spec.autoscaling) ValidateAutoscaling(*spec.autoscaling, errors);
   ValidateStorage(spec.storage, errors);
+  if (spec.object_storage) CheckObjectStorage(*spec.object_storage, errors);
   if (spec.maintenance && !env::FindTimeZone(spec.maintenance->time_zone)) {
     AddError(errors, "spec.maintenance.timeZone",
              "is \"{}\", which is not in the operator's time zone database. Use a name such as "

@@ -43,7 +43,7 @@ inline constexpr int kListPageSize = 500;
 
 // Restricts a list or a watch. An empty string selects all objects.
 struct Selector {
-  std::string labels;  // A label selector, such as "app=x,tier in (a,b)".
+  std::string labels;  // A label selector, such as "app=x,tier=a".
   std::string fields;  // A field selector, such as "metadata.name=x".
 };
 

@@ -50,6 +50,12 @@ env::Task<void> ClusterMeter::Measure(std::shared_ptr<kafka::client::ClusterClie
   if (status.ok() || measurements_ >= kMeasurementsToAwaitCoordinators) results_.groups_known = true;
   results_.largest_lags = reconcile::LargestLags(*lag);
   results_.throughput.Add(began_ms, lag->topics, *sample);
+  results_.tiered_bytes.clear();
+  for (const kafka::lag::TopicBounds& topic : lag->topics) {
+    const reconcile::TieredSizes sizes = sample->TieredSizesOf(topic.topic, topic.partitions.size());
+    if (sizes.remote && sizes.backlog)
+      results_.tiered_bytes[topic.topic] = {api::Observed(*sizes.remote), api::Observed(*sizes.backlog)};
+  }
   if (client != nullptr) co_await ReadStoredBytes(client.get());
 }
 

@@ -235,6 +235,8 @@ std::optional<api::TopicMetrics> Measurements::Of(const std::string& key, const 
   if (const auto bytes = results.stored_bytes.find(topic); bytes != results.stored_bytes.end()) {
     metrics.bytes = api::Observed(bytes->second);
   }
+  if (const auto tiered = results.tiered_bytes.find(topic); tiered != results.tiered_bytes.end())
+    metrics.tiered = tiered->second;
   if (results.pages_read) {
     metrics.bytes_in_per_second = api::Observed(rates->bytes_in);
     metrics.bytes_out_per_second = api::Observed(rates->bytes_out);

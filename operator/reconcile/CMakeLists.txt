@@ -21,6 +21,7 @@ add_subdirectory(cluster)
 add_subdirectory(autoscaling)
 add_subdirectory(scalers)
 add_subdirectory(scraping)
+add_subdirectory(tiering)
 
 # The libraries of the controllers that operator.cc runs.
 set(DOHLE_CONTROLLERS reconcile_cluster reconcile_topic reconcile_user PARENT_SCOPE)

@@ -10,6 +10,7 @@
 #include "absl/strings/str_replace.h"
 #include "operator/api/security_fields.h"
 #include "operator/resources/names.h"
+#include "operator/resources/object_storage_config.h"
 #include "operator/resources/options.h"
 #include "operator/resources/quorum.h"
 #include "operator/resources/security_config.h"
@@ -103,6 +104,7 @@ ConfigValues DefaultConfig(const api::ClusterSpec& spec) {
 std::string ServerProperties(const ClusterContext& subject) {
   const api::ClusterSpec& spec = subject.spec;
   ConfigValues properties = DefaultConfig(spec);
+  properties.merge(ObjectStorageDefaults(spec));
   // Dynamic properties must not be in the file. Otherwise the file's value would take effect again when the
   // user removes the property.
   for (const auto& [key, value] : spec.config) {

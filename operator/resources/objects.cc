@@ -35,6 +35,9 @@ DesiredObject BuildPropertiesMap(const ClusterContext& subject) {
 DesiredObject BuildServiceAccount(const ClusterContext& subject) {
   Json body = NewClusterObject(subject, k8s::kServiceAccounts, ServiceAccountName(subject.name()));
   body["automountServiceAccountToken"] = false;
+  if (const auto& storage = subject.spec.object_storage;
+      storage && !storage->service_account_annotations.empty())
+    AddPairs(storage->service_account_annotations, body["metadata"]["annotations"]);
   return {k8s::kServiceAccounts, std::move(body), ""};
 }
 

@@ -28,6 +28,7 @@ struct Options {
   api::UserIds user_ids = api::UserIds::kFixed;  // Applies to Clusters without podTemplate.userIds.
   // If it is unset, NetworkPolicies open the ports that the operator needs to all peers.
   std::optional<OperatorPods> operator_pods = std::nullopt;
+  std::string data_directory = "";  // The absolute path of local mode's state. It is empty on Kubernetes.
 };
 
 }  // namespace dohle::resources

@@ -9,6 +9,7 @@
 #include "absl/strings/str_replace.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
+#include "operator/resources/object_storage_config.h"
 #include "operator/resources/options.h"
 #include "operator/resources/pod_overrides.h"
 #include "operator/resources/pod_parts.h"
@@ -112,9 +113,10 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
   if (HasRack(subject, member)) add("broker.rack", "$(BROKER_RACK)");
   add("metrics.port", fmt::format("{}", api::kMetricsPort));
   if (own_address) add("metrics.host", "$(POD_IP)");
+  ConfigValues properties = SecurityProperties(subject, member.role());
+  properties.merge(ObjectStorageProperties(subject, member.role()));
   // The kubelet must not expand anything in the user's values.
-  for (const auto& [key, value] : SecurityProperties(subject, member.role()))
-    add(key, absl::StrReplaceAll(value, {{"$(", "$$("}}));
+  for (const auto& [key, value] : properties) add(key, absl::StrReplaceAll(value, {{"$(", "$$("}}));
   return arguments;
 }
 
@@ -142,6 +144,8 @@ Json Mounts(const ClusterContext& subject, Role role) {
   // A mount with subPath would not follow renewed certificates.
   for (const SecretMount& mount : SecretMounts(subject, role))
     mounts.push_back({{"name", mount.volume}, {"mountPath", mount.path}, {"readOnly", true}});
+  for (const SecretMount& mount : ObjectStorageMounts(subject.spec))
+    mounts.push_back({{"name", mount.volume}, {"mountPath", mount.path}, {"readOnly", true}});
   mounts.push_back({{"name", "pod"}, {"mountPath", kPodInfoMountPath}, {"readOnly", true}});
   return mounts;
 }
@@ -154,6 +158,9 @@ Json Volumes(const ClusterContext& subject, const Member& member) {
   }
   for (const SecretMount& mount : SecretMounts(subject, member.role()))
     volumes.push_back({{"name", mount.volume}, {"secret", {{"secretName", mount.secret}}}});
+  for (const SecretMount& mount : ObjectStorageMounts(subject.spec))
+    volumes.push_back(
+        {{"name", mount.volume}, {"secret", {{"secretName", mount.secret}, {"optional", true}}}});
   Json items = Json::array();
   const auto add_file = [&items](std::string_view file, std::string_view annotation) {
     items.push_back({{"path", file}, {"fieldRef", {{"fieldPath", AnnotationPath(annotation)}}}});
@@ -220,6 +227,7 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   ApplyPodTemplate(subject, member.role(), spec);
 
   pod.body["metadata"]["labels"][IdLabelOf(id)] = fmt::format("{}", id);
+  AddPairs(WorkloadIdentityLabels(subject.spec), pod.body["metadata"]["labels"]);
   if (IsFounder(subject, member)) {
     pod.body["metadata"]["annotations"][std::string(kInitialControllersAnnotation)] =
         MayFoundQuorum(subject) ? InitialControllers(subject) : "";

@@ -17,6 +17,7 @@
 #include "operator/resources/canonical_spec.h"
 #include "operator/resources/live_config.h"
 #include "operator/resources/names.h"
+#include "operator/resources/object_storage_config.h"
 #include "operator/resources/options.h"
 #include "operator/resources/pod_overrides.h"
 #include "operator/resources/pod_parts.h"
@@ -177,6 +178,8 @@ Json PodSettings(const ClusterContext& subject, const Member& member,
   record["defaultReplicas"] = DefaultReplicas(spec);
   record["quorum"] = QuorumPart(subject.quorum, member);
   record["roll"] = subject.meta.Annotation(kRollAnnotation);
+  // Pods that outlive their Cluster must not keep an owner that differs from that of newer Pods.
+  if (spec.object_storage) record["objectStorage.owner"] = ArchiveOwner(subject);
   Json& listeners = record["listeners"];
   for (size_t i = 0; i < spec.listeners.size(); ++i)
     listeners[i] = ListenerPart(subject, spec.listeners[i], listeners[i], member.id, services);
@@ -229,6 +232,11 @@ RecordedSecurity ReadRecordedSecurity(std::string_view recorded) {
 std::optional<int32_t> RecordedDefaultReplicas(std::string_view recorded) {
   const int64_t replicas = k8s::FindInt(k8s::ReadJson(recorded), "defaultReplicas", 0);
   return replicas > 0 ? std::optional(static_cast<int32_t>(replicas)) : std::nullopt;
+}
+
+Json RecordedObjectStorage(std::string_view recorded) {
+  const Json record = k8s::ReadJson(recorded);
+  return record.is_object() ? Part(record, "objectStorage") : Json();
 }
 
 std::string RecordedPodTemplate(std::string_view recorded) {

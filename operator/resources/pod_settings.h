@@ -62,6 +62,9 @@ struct RecordedSecurity {
 };
 RecordedSecurity ReadRecordedSecurity(std::string_view recorded);
 
+// Returns the value of spec.objectStorage in `recorded`, or null if the Pod has no object storage.
+k8s::Json RecordedObjectStorage(std::string_view recorded);
+
 // Returns the digest of the user's Pod template in `recorded` (see pod_overrides.h), or an empty string if
 // the Pod was created without a template.
 std::string RecordedPodTemplate(std::string_view recorded);

@@ -25,13 +25,19 @@ struct Gap {
 // This gap also covers every key without effect that has none of the prefixes.
 constexpr Gap kMissingPart = {"cruise.control.", Outcome::kNotNeeded,
                               "This property tunes a part of Apache Kafka that Dohle does not have."};
+// The import cannot derive spec.objectStorage from a plugin's settings, and these keys fail without it.
+constexpr Gap kTopicTiering = {
+    "remote.storage.enable", Outcome::kNotConverted,
+    "Tiering needs the Cluster's spec.objectStorage. Set that field, and then add this property."};
+constexpr Gap kBrokerTiering = {"remote.log.storage.system.enable", Outcome::kNotNeeded,
+                                "The field spec.objectStorage enables tiered storage."};
 constexpr Gap kGaps[] = {
     {"transaction.two.phase.", Outcome::kNotConverted,
      "Dohle does not support two-phase commit. Check that no client uses it."},
     {"group.share.,group.streams.,share.", Outcome::kNotConverted,
      "Dohle has no share groups and no streams groups. Check that no client uses them."},
-    {"remote.,local.retention.,log.local.retention.,follower.fetch.last.tiered.", Outcome::kNotConverted,
-     "Dohle has no tiered storage. Make the volumes large enough for all retained records."},
+    {"rsm.config.,rlmm.config.", Outcome::kNotNeeded,
+     "Dohle needs no plugin for tiered storage. See spec.objectStorage."},
     {"alter.config.policy.,client.quota.callback.,config.providers,"
      "create.topic.policy.,kafka.metrics.,metric.reporters",
      Outcome::kNotConverted, "Dohle cannot load Java plugins. Check whether you depend on this one."},
@@ -54,6 +60,9 @@ bool NamesCustomAssignor(const Json& value) {
 }
 
 const Gap* FindGap(std::string_view key) {
+  for (const Gap* gap : {&kTopicTiering, &kBrokerTiering}) {
+    if (key == gap->prefixes) return gap;
+  }
   const kafka::ConfigKey* row = FindKey(kafka::ConfigResource::kBroker, key);
   if (row == nullptr) row = FindKey(kafka::ConfigResource::kTopic, key);
   if (row != nullptr && row->treatment == kafka::Treatment::kHonoured) return nullptr;

@@ -34,7 +34,8 @@ constexpr Advice kAdvice[] = {
     {"kafka.quotas", Outcome::kNotConverted,
      "Dohle has no quota plugins. To keep disks from filling up, see spec.storage.autoGrow."},
     {"kafka.tieredStorage", Outcome::kNotConverted,
-     "Dohle has no tiered storage. Make the volumes large enough for all retained records."},
+     "Dohle has its own tiered storage, and cannot read the objects of a plugin. Set spec.objectStorage to "
+     "an empty prefix, and copy the records that you need."},
     {"entityOperator", Outcome::kNotNeeded, "The Dohle operator manages topics itself."},
     {"zookeeper", Outcome::kNotNeeded,
      "Dohle uses KRaft, and some brokers hold the metadata. For separate nodes, set "

@@ -118,11 +118,14 @@ void ReportOtherParts(const Templates& templates) {
                            "A Cluster does not have the object that this template is for.");
   templates["podDisruptionBudget"].Report(Outcome::kNotConverted,
                                           "The operator manages the PodDisruptionBudget itself.");
-  for (const char* part : {"persistentVolumeClaim", "serviceAccount"}) {
-    templates[part].Report(Outcome::kNotConverted,
-                           "A Cluster has no template for this object. Add the labels and annotations to the "
-                           "object after the operator has created it.");
-  }
+  templates["serviceAccount"].Report(
+      Outcome::kNotConverted,
+      "A Cluster has no template for this object. Put the annotations for a workload identity into "
+      "spec.objectStorage.serviceAccountAnnotations, and add others to the object itself.");
+  templates["persistentVolumeClaim"].Report(
+      Outcome::kNotConverted,
+      "A Cluster has no template for this object. Add the labels and annotations to the "
+      "object after the operator has created it.");
 }
 
 }  // namespace

@@ -21,8 +21,9 @@ TEST(LiveConfigTest, MatchesDynamicBrokerKeys) {
         key.mode == server::UpdateMode::kClusterWide && key.treatment != server::Treatment::kRefused;
     const bool needs_restart = !server::IgnoredStaticSettingReason(key.name) &&
                                server::IgnoredStoredSettingReason(server::ConfigResource::kBroker, key.name);
-    EXPECT_EQ(resources::IsDynamicConfigKey(key.name), live && !needs_restart && !IsThrottle(key.name))
-        << key.name;
+    // The balancer manages the throttles, and the active controller manages the id of the archive.
+    const bool managed = IsThrottle(key.name) || key.name == "dohle.object.storage.archive.id";
+    EXPECT_EQ(resources::IsDynamicConfigKey(key.name), live && !needs_restart && !managed) << key.name;
   }
   EXPECT_TRUE(resources::IsDynamicConfigKey("message.max.bytes"));
   EXPECT_FALSE(resources::IsDynamicConfigKey("log.retention.hours"));

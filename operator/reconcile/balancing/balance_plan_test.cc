@@ -50,6 +50,19 @@ TEST(BalancePlanTest, DoesNotMovePartitionWhoseReplicasAreOutdated) {
   EXPECT_NE(MakeBalancePlan(topology, {}).load_wait_reason, "");
 }
 
+TEST(BalancePlanTest, TailsOfTieredPartitionsCauseNoMoves) {
+  Topology topology = OnePartitionCluster(2, {NodeId(0)});
+  topology.partitions.clear();
+  for (int32_t i = 0; i < 200; ++i) {
+    const NodeId id(i % 2);
+    topology.partitions.push_back(
+        {.index = i, .leader = id, .replicas = {id}, .in_sync = {id}, .bytes = i % 2 * (64 << 20)});
+  }
+  EXPECT_FALSE(MakeBalancePlan(topology, {}).moves.empty());
+  for (PartitionInfo& partition : topology.partitions) partition.tail_bytes = partition.bytes;
+  EXPECT_TRUE(MakeBalancePlan(topology, {}).moves.empty());
+}
+
 TEST(BalancePlanTest, TemporaryDrainUsesFreeBrokerDespiteUnregisteredReplica) {
   const Topology topology = OnePartitionCluster(3, {NodeId(0), NodeId(1), NodeId(7)});
   const BalancePlan plan = MakeBalancePlan(topology, {.drained = {NodeId(1)}, .temporary_drain = true});

@@ -22,7 +22,7 @@ class Wave {
     for (const BrokerInfo& broker : topology.brokers) {
       if (broker.disk_bytes < 0 || broker.disk_free_bytes < 0) continue;
       const auto disk = static_cast<double>(broker.disk_bytes);
-      const auto free = static_cast<double>(broker.disk_free_bytes);
+      const auto free = static_cast<double>(broker.available_bytes());
       if (!shared || free_space_.empty())
         free_space_.push_back({free - MinFreeBytes(disk), free - (1 - kDiskLimitMoving) * disk});
       free_space_index_[broker.id] = free_space_.size() - 1;

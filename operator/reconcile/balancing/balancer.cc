@@ -23,6 +23,8 @@ ThrottleState ThrottleStateOf(const BalancerInput& input) {
 
 // Returns true if all brokers run and are ready, and none is about to leave, restart or get new volumes.
 bool IsStable(const BalancerInput& input) {
+  // Uploaded bytes would otherwise look like an uneven load or a full disk.
+  if (input.topology != nullptr && input.topology->droppable_unknown) return false;
   const Membership& membership = input.membership;
   return membership.leaving.empty() && !membership.broker_replacement.node && !input.rolling &&
          std::ranges::all_of(membership.brokers(), &resources::Member::runs) &&

@@ -109,7 +109,7 @@ void Placement::AddPartitions(const Topology& topology, const BalanceGoals& goal
         if (index_.contains(id)) partition.arrived.push_back(index_.at(id));
       }
     }
-    partition.bytes = static_cast<double>(std::max<int64_t>(info.bytes, 0));
+    partition.bytes = static_cast<double>(std::max<int64_t>(info.bytes - info.tail_bytes, 0));
     const auto [in, out] = info.steady_traffic;
     partition.bytes_in = in < negligible.in_bytes_per_second ? 0 : in;
     partition.bytes_out = out < negligible.out_bytes_per_second ? 0 : out;
@@ -129,7 +129,7 @@ void Placement::MeasureDisks(const Topology& topology) {
     if (info.disk_bytes <= 0) continue;
     brokers_[b].disk_bytes = static_cast<double>(info.disk_bytes);
     if (info.disk_free_bytes < 0) continue;
-    const auto used = static_cast<double>(info.disk_bytes - info.disk_free_bytes);
+    const auto used = static_cast<double>(info.disk_bytes - info.available_bytes());
     brokers_[b].other_bytes = std::max(0.0, used - held_bytes[b]);
   }
 }

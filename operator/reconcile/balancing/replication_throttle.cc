@@ -127,7 +127,7 @@ std::set<std::string> RefilledTopics(const Topology& topology) {
   absl::flat_hash_map<NodeId, bool> refilled;  // Only unfenced brokers have an entry.
   for (const BrokerInfo& broker : topology.brokers) {
     if (broker.fenced || broker.log_dirs.empty()) continue;
-    const int64_t missing_bytes = wanted[broker.id] - broker.bytes;
+    const int64_t missing_bytes = wanted[broker.id] - (broker.bytes - broker.droppable_bytes);
     refilled[broker.id] = missing_bytes > kMinRefillBytes && missing_bytes > wanted[broker.id] / 2;
   }
   std::set<std::string> topics;

@@ -37,6 +37,7 @@ bool SameDesiredState(const k8s::ObjectMeta& a, const k8s::ObjectMeta& b) {
 ClusterController::ClusterController(ControllerContext context, const ClusterDependencies& dependencies)
     : context_(std::move(context)),
       addressing_(dependencies.options.addressing),
+      samples_(dependencies.samples),
       clusters_(context_.client, context_.env.random, {k8s::kClusters, context_.ns, {}}, &ReadCluster),
       reconciler_(context_, dependencies, clusters_, std::bind_front(&ClusterController::LiveOf, this),
                   credentials_),
@@ -135,6 +136,8 @@ LocatedCluster ClusterController::Locate(const k8s::ObjectName& name) const {
   if (credentials != nullptr && credentials->cluster_uid == cluster->meta.uid)
     located.credentials = credentials;
   const std::vector<PodState> pods = ReadyBrokers(name);
+  located.tiering = TieringReportsOf(cluster->spec, samples_ ? samples_(ToString(name)) : nullptr,
+                                     context_.env.clock.Now(), pods);
   if (pods.empty()) return located;
   StatusOr<KafkaAddress> address =
       ProbeAddress(*cluster, ReadInternalTls(*cluster, LiveOf(name)), pods.front(), addressing_,

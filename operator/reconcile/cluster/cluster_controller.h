@@ -53,6 +53,7 @@ class ClusterController : public ResourceController {
 
   const ControllerContext context_;
   const resources::Addressing addressing_;
+  const SampleSource samples_;  // It may be empty.
   runtime::Informer<ClusterResource> clusters_;
   std::vector<Kind> kinds_;
   CredentialStore credentials_;

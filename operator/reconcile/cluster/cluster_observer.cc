@@ -65,6 +65,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     histories_[name].traffic.Update(dependencies_.samples(ToString(name)), context_.env.clock.Now(), pods,
                                     &observation.topology);
   }
+  co_await ObserveObjectStorage(pods, &observation);
   if (dependencies_.options.addressing == resources::Addressing::kDns) {
     const LiveObjects before = live_(name);
     observation.racks = co_await FindRacks(&context_.client, cluster, before);
@@ -94,6 +95,23 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
   }
   observation.node_states = observed.nodes.by_name;
   co_return observed;
+}
+
+env::Task<void> ClusterObserver::ObserveObjectStorage(std::vector<PodState> brokers,
+                                                      ClusterObservation* observation) {
+  const ClusterResource& cluster = *observation->cluster;
+  const k8s::ObjectName& name = cluster.meta.name;
+  const env::MonotonicTime now = context_.env.clock.Now();
+  const SampleRef sample = dependencies_.samples ? dependencies_.samples(ToString(name)) : nullptr;
+  ObjectStorageFacts facts{TieringReportsOf(cluster.spec, sample, now, brokers)};
+  DiscountUploadedBytes(facts.reports, &observation->topology);
+  const Topology* topology = observation->observed_topology();
+  ObjectStorageObserver& observer = histories_[name].object_storage;
+  facts.secrets = co_await observer.CheckSecrets(&context_.client, &cluster, now);
+  facts.tiered_topics =
+      co_await observer.FindTieredTopics(&dependencies_.kafka, observation->bootstrap, &cluster, topology);
+  observation->object_storage =
+      ReportObjectStorage(cluster, dependencies_.options, live_(name), topology, facts);
 }
 
 env::Task<StorageState> ClusterObserver::ObserveStorageIfNeeded(const ClusterObservation* observation) {

@@ -24,6 +24,7 @@
 #include "operator/reconcile/state/live_objects.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/cluster_observation.h"
+#include "operator/reconcile/tiering/object_storage_observer.h"
 #include "operator/resources/options.h"
 
 namespace dohle::reconcile {
@@ -74,6 +75,7 @@ class ClusterObserver {
  private:
   struct History {
     BrokerTraffic traffic;
+    ObjectStorageObserver object_storage;
     UnreachableVoterTracker unreachable_voters;
     std::string last_responder;  // The broker that responded last. It is tried first, to avoid a hung one.
     // True if the previous pass set the condition RoutesReady, which the cached status may not show yet.
@@ -85,6 +87,9 @@ class ClusterObserver {
   env::Task<void> ObserveKafka(std::shared_ptr<const ClusterResource> cluster, std::vector<PodState> pods,
                                std::shared_ptr<const ClientSecurity> security,
                                ClusterObservation* observation);
+
+  // Sets `observation->object_storage`, and discounts the uploaded bytes in its topology.
+  env::Task<void> ObserveObjectStorage(std::vector<PodState> brokers, ClusterObservation* observation);
 
   // Calls ObserveStorage() if the planners need its result.
   env::Task<StorageState> ObserveStorageIfNeeded(const ClusterObservation* observation);

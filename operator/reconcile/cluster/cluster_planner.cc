@@ -53,7 +53,7 @@ StorageInput StorageInputOf(const ClusterSnapshot& observed, int64_t now_ms) {
           observed.storage,     observation.observed_topology(), now_ms};
 }
 
-// Plans for deleted claims, unbound claims and trial claims, and adjusts `desired` to them.
+// Plans for deleted claims, unbound claims, trial claims and object storage, and adjusts `desired` to them.
 PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
                          std::vector<DesiredObject>* desired) {
   const StorageInput input = StorageInputOf(observed, now_ms);
@@ -64,6 +64,8 @@ PlannedSteps PlanStorage(const ClusterSnapshot& observed, int64_t now_ms,
   }
   PlannedSteps steps = PlanDeletedClaims(input, desired);
   steps = Concatenate(std::move(steps), PlanUnboundClaims(input, desired));
+  steps = Concatenate(std::move(steps), PlanObjectStorage(input.cluster, observed.observation.object_storage,
+                                                          observed.live, desired));
   steps = Concatenate(std::move(steps), ReportKeptVolumes(input.cluster));
   return Concatenate(std::move(steps), PlanVolumeTrials(input, checking, desired));
 }

@@ -29,11 +29,13 @@
 #include "operator/reconcile/restore/restore_record.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/status/cluster_status.h"
+#include "operator/resources/object_storage_config.h"
 
 namespace dohle::reconcile {
 
 namespace {
 
+constexpr absl::Duration kSamplePoll = absl::Seconds(2);
 constexpr absl::Duration kRollPoll = absl::Milliseconds(200);
 // Returns the polling interval during a rolling restart. The restart continues when all replicas are in sync
 // again, and no notification announces that.
@@ -95,7 +97,10 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     if (!finalized.ok() && !absl::IsCancelled(finalized)) co_return finalized;
     co_return std::nullopt;
   }
-  cluster = std::make_shared<const ClusterResource>(WithExistingSettings(*cluster, live));
+  ClusterResource resolved = WithExistingSettings(*cluster, live);
+  if (resolved.errors.empty())
+    resolved.errors = resources::CheckArchiveDirectory(resolved.spec, dependencies_.options);
+  cluster = std::make_shared<const ClusterResource>(std::move(resolved));
   DOHLE_CO_ASSIGN_OR_RETURN(const bool prepared, co_await Prepare(cluster, &live));
   if (!prepared) co_return std::optional(kClusterPoll);
   // A paused Cluster needs the field too, because the scale subresource reads it.
@@ -173,6 +178,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Converge(Ref cluster) {
   // Poll, because no notification announces that the last copy has ended and the throttle can be removed.
   if (observation.plan.throttle_bytes_per_second > 0 || observation.operation)
     resync = std::min(resync, kClusterPoll);
+  // Balancing waits for the next sample of the brokers' metrics.
+  if (observation.topology.droppable_unknown) resync = std::min(resync, kSamplePoll);
   if (observation.plan.steps.empty() || cluster->spec.paused) {
     const bool idle =
         status.phase == api::ClusterPhase::kReady || status.phase == api::ClusterPhase::kPaused ||

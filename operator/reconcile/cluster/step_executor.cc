@@ -34,7 +34,7 @@ env::Task<Status> CheckPodSecrets(k8s::Client* client, std::shared_ptr<const k8s
     if (!k8s::FindString(volume, "name").starts_with(resources::kSecretVolumePrefix)) continue;
     const k8s::ObjectName name{k8s::FindString(*pod, "metadata.namespace"),
                                k8s::FindString(volume, "secret.secretName")};
-    if (name.name.empty()) continue;
+    if (name.name.empty() || k8s::FindBool(volume, "secret.optional", false)) continue;
     const StatusOr<k8s::Json> secret = co_await client->Get(k8s::kSecrets, name);
     if (!absl::IsNotFound(secret.status())) continue;
     co_return InvalidArgumentError(

@@ -22,6 +22,7 @@
 #include "operator/resources/live_config.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
+#include "operator/resources/pod_settings.h"
 #include "operator/resources/quorum.h"
 
 namespace dohle::reconcile {
@@ -171,6 +172,18 @@ void UpdateControllerSettings(const ClusterResource& cluster, const LiveObjects&
   UpdateVolumeSettings(cluster, nodes.controller_volume, &controllers["storage"]);
 }
 
+// Remembers the object storage while a Pod uses it, and forgets it when its removal is complete.
+void UpdateObjectStorage(const ClusterResource& cluster, const LiveObjects& live, Json* settings) {
+  if (!settings->is_object()) return;
+  for (const auto& [name, pod] : ObjectsOfKind(live, k8s::kPods)) {
+    Json used = resources::RecordedObjectStorage(pod->meta.Annotation(resources::kPodSettingsAnnotation));
+    if (used.is_null()) continue;
+    if (!settings->contains("objectStorage")) (*settings)["objectStorage"] = std::move(used);
+    return;
+  }
+  if (IsRemovingObjectStorage(cluster.status)) settings->erase("objectStorage");
+}
+
 // The first volume holds the metadata log, and the claims do not record which volume that is.
 void RequireVolumeOrder(const ExistingNodes& nodes, ClusterResource* cluster) {
   if (nodes.broker_volumes.size() < 2) return;
@@ -207,6 +220,7 @@ ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects&
   ForgetUnusedVolumes(cluster, live, &settings);
   UpdateBrokerSettings(cluster, nodes, &settings);
   UpdateControllerSettings(cluster, live, nodes, &settings);
+  UpdateObjectStorage(cluster, live, &settings);
   ResolveSpec(settings, &cluster);
   // Stopping a Pod would erase the volume of its deleted claim, and the replacement needs all other nodes.
   if (!FindDeletedClaims(cluster, live).empty()) cluster.spec.hibernated = false;

@@ -15,6 +15,7 @@
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_address.h"
 #include "operator/reconcile/state/cluster_resource.h"
+#include "operator/reconcile/tiering/uploaded_bytes.h"
 #include "operator/runtime/controller.h"
 #include "operator/runtime/metrics.h"
 
@@ -43,6 +44,7 @@ struct LocatedCluster {
   std::shared_ptr<const ClusterCredentials> credentials;  // It is null if the Cluster has no certificates.
   std::string outage;  // Explains why the Cluster cannot be observed, or is "".
   std::map<std::string, std::string> unwritable_topics;  // Maps each topic that refuses writes to the cause.
+  TieringReports tiering;
 };
 using ClusterLookup = std::function<LocatedCluster(const k8s::ObjectName& cluster)>;
 

@@ -5,6 +5,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "lib/kafka/client/kafka_status.h"
 
 namespace dohle::reconcile {
@@ -66,6 +67,7 @@ void AddSizes(const client::LogDirs& dirs, const TopicStartIndexes& start_indexe
       log_dir.bytes += replica.bytes;
       PartitionInfo* info = Find(*topology, start_indexes, replica.topic, replica.partition);
       if (info == nullptr) continue;
+      log_dir.replicas.push_back({static_cast<uint32_t>(info - topology->partitions.data()), replica.bytes});
       info->bytes = std::max(info->bytes, replica.bytes);
       if (Has(info->adding, dir.broker)) info->copied_bytes += replica.bytes;
     }
@@ -297,6 +299,19 @@ env::Task<Features> KafkaAdminControl::DescribeFeatures(KafkaAddress bootstrap) 
   for (const client::FeatureDescription& feature : *described)
     features[feature.name] = {feature.finalized, feature.max_supported};
   co_return features;
+}
+
+env::Task<StatusOr<std::vector<std::string>>> KafkaAdminControl::SelectTieredTopics(
+    KafkaAddress bootstrap, std::vector<std::string> topics) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> kafka, clusters_.Get(bootstrap));
+  const auto values = co_await kafka->cluster_admin.DescribeTopicConfig(topics, "remote.storage.enable");
+  std::vector<std::string> tiered;
+  for (size_t i = 0; i < values.size(); ++i) {
+    if (absl::IsNotFound(values[i].status())) continue;
+    if (!values[i].ok()) co_return values[i].status();
+    if (!absl::EqualsIgnoreCase(*values[i], "false")) tiered.push_back(topics[i]);
+  }
+  co_return tiered;
 }
 
 env::Task<CanaryResult> KafkaAdminControl::RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) {

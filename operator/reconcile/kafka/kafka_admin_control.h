@@ -30,6 +30,8 @@ class KafkaAdminControl : public KafkaControl {
   env::Task<StatusOr<Topology>> Observe(KafkaAddress bootstrap) override;
   env::Task<Status> Execute(KafkaAddress bootstrap, KafkaAction action) override;
   env::Task<Features> DescribeFeatures(KafkaAddress bootstrap) override;
+  env::Task<StatusOr<std::vector<std::string>>> SelectTieredTopics(KafkaAddress bootstrap,
+                                                                   std::vector<std::string> topics) override;
   env::Task<CanaryResult> RunCanaryProbe(KafkaAddress bootstrap, int32_t brokers) override;
 
  private:

@@ -7,6 +7,7 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "lib/base/status.h"
 #include "lib/env/task.h"
@@ -38,6 +39,12 @@ class KafkaControl {
   virtual env::Task<Status> Execute(KafkaAddress bootstrap, KafkaAction action) = 0;
   // Returns the feature levels of the cluster, or an empty map if they cannot be fetched.
   virtual env::Task<Features> DescribeFeatures(KafkaAddress /*bootstrap*/) { co_return Features{}; }
+  // Returns those of `topics` that have remote.storage.enable=true. Fails unless that is known for all of
+  // them.
+  virtual env::Task<StatusOr<std::vector<std::string>>> SelectTieredTopics(
+      KafkaAddress /*bootstrap*/, std::vector<std::string> /*topics*/) {
+    co_return UnavailableError("the settings of topics are unknown");
+  }
   // Runs one canary probe (see canary.h) on a cluster of `brokers` brokers. The default implementation always
   // reports success.
   virtual env::Task<CanaryResult> RunCanaryProbe(KafkaAddress /*bootstrap*/, int32_t /*brokers*/) {

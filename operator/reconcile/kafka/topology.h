@@ -1,6 +1,6 @@
 // A snapshot of a Kafka cluster: its brokers, its partitions with their replicas, and its metadata quorum.
 // The snapshot is the common input of all planners. It is plain, compact data, and 100,000 partitions take
-// about 15 MB.
+// about 20 MB.
 #pragma once
 
 #include <algorithm>
@@ -32,6 +32,15 @@ struct LogDirInfo {
   int64_t bytes = 0;  // The total size of the replicas in this directory.
   // The size and the free space of the directory's file system (KIP-827), or -1 if unknown.
   int64_t total_bytes = -1, free_bytes = -1;
+  struct Replica {
+    uint32_t partition = 0;  // An index into Topology::partitions.
+    int64_t bytes = 0;
+  };
+  std::vector<Replica> replicas;
+  // The part of `bytes` that is also in the object store, and that the broker drops when it needs the space.
+  // tiering/uploaded_bytes.h sets both fields.
+  int64_t droppable_bytes = 0;
+  bool droppable_unknown = false;
 };
 
 // One registered broker. `cordoned` and the fields after it come from the broker's own description of its log
@@ -47,6 +56,10 @@ struct BrokerInfo {
   std::vector<std::string> failed_directories;    // The paths of the offline log directories (KIP-112).
   // True if the broker is not fenced, but did not describe its log directories.
   bool silent = false;
+  int64_t droppable_bytes = 0;  // The sum over `log_dirs`.
+
+  // Returns the space that new records can use. It is meaningful only if `disk_free_bytes` is known.
+  int64_t available_bytes() const { return disk_free_bytes + droppable_bytes; }
 };
 
 struct TopicInfo {
@@ -55,6 +68,7 @@ struct TopicInfo {
   // The effective value, whether it is set on the topic or inherited. It may come from a cache. It stays 1 if
   // the topic was just deleted, if the operator may not describe it, or if the cluster has only one broker.
   int32_t min_in_sync_replicas = 1;
+  int64_t droppable_bytes = 0;  // The local bytes of all replicas that are also in the object store.
 };
 
 // The rates at which producers write to a partition and consumers read from it. Replication is not included.
@@ -73,11 +87,17 @@ struct PartitionInfo {
   Replicas in_sync;
   // The replicas that a reassignment is adding and removing. Both are empty if none is in progress.
   Replicas adding, removing;
-  int64_t bytes = 0;         // The size of the largest replica, or 0 if no broker reported a size.
+  // The bytes that a new replica must copy, or 0 if no broker reported a size. That is the size of the
+  // largest replica, or for a tiered topic the part that is not uploaded. Therefore 0 does not mean "no
+  // records".
+  int64_t bytes = 0;
   int64_t copied_bytes = 0;  // The bytes that the replicas in `adding` have copied so far, added up.
   // TrafficHistory::Fill sets both. The steady traffic ignores spikes, and the recent traffic is the last
   // sample.
   ClientTraffic steady_traffic, recent_traffic;
+  // The part of `bytes` that rises and falls with each upload of a tiered partition. It is not a load to
+  // balance.
+  int64_t tail_bytes = 0;
 
   // Returns the number of replicas without those that a reassignment is still adding.
   int32_t replication_factor() const {
@@ -137,6 +157,7 @@ struct Topology {
   // The value of kThrottledReplicas for each topic that sets it, keyed by topic name, or nullopt if unknown.
   // It is only fetched while a cluster-wide throttle is set.
   std::optional<std::map<std::string, std::string>> throttled_topics;
+  bool droppable_unknown = false;  // True if that is so for some log directory. Sizes may then be too large.
 };
 
 // Returns the name of a partition, such as "orders-7".

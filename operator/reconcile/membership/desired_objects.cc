@@ -44,6 +44,17 @@ void KeepConfigsInUse(const ClusterResource& cluster, const LiveObjects& live,
   }
 }
 
+// Only a digest reveals that an annotation was removed. An account that never had any needs no update.
+void TrackAccountAnnotations(const LiveObjects& live, std::vector<resources::DesiredObject>* desired) {
+  for (resources::DesiredObject& object : *desired) {
+    if (object.resource != k8s::kServiceAccounts) continue;
+    const OwnedObject* account = FindLive(live, object.resource, k8s::NameOf(object.body));
+    if (object.body["metadata"].contains("annotations") ||
+        (account != nullptr && !account->meta.annotations.empty()))
+      resources::AddDesiredStateDigest(&object.body);
+  }
+}
+
 }  // namespace
 
 std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& cluster,
@@ -64,6 +75,7 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
       {cluster.meta, spec, options, membership.quorum, std::move(members), tls.settings}, Services(live));
 
   KeepConfigsInUse(cluster, live, &desired);
+  TrackAccountAnnotations(live, &desired);
   return desired;
 }
 

@@ -9,6 +9,7 @@
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/upgrading/upgrade_steps.h"
+#include "operator/resources/object_storage_config.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/pod_settings.h"
 
@@ -83,6 +84,14 @@ std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool curren
   }
   if (!spec.controllers.dedicated() || !cluster_.spec.controllers.dedicated())
     spec.controllers = cluster_.spec.controllers;
+  // Topics may already be tiered, and a failing object store keeps no node from starting.
+  if (!spec.object_storage && !HasPod(cluster_, live_, id)) {
+    spec.object_storage = cluster_.spec.object_storage;
+    if (!resources::CheckArchiveDirectory(spec, options_).empty()) {
+      spec.pod_template = cluster_.spec.pod_template;
+      spec.controllers.pod_template = cluster_.spec.controllers.pod_template;
+    }
+  }
   // The node may already have written to a volume that was added since.
   for (const api::StorageVolume& volume : cluster_.spec.storage.volumes) {
     const OwnedObject* claim = FindClaim(cluster_, live_, volume.name, id);

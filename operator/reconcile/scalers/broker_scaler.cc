@@ -169,8 +169,14 @@ env::Task<void> BrokerScaler::ReadDiskUsage(Ref resource, Cluster* cluster) {
   const auto topics = co_await client->admin.ListTopics();
   if (!topics.ok()) co_return;
   const kafka::client::LogDirs dirs = co_await client->admin.DescribeLogDirs();
-  const Topology topology = TopologyOf(*description, *topics, *reassignments, {}, dirs);
+  Topology topology = TopologyOf(*description, *topics, *reassignments, {}, dirs);
+  DiscountUploadedBytes(dependencies_.locate(resource->meta.name).tiering, &topology);
   cluster->max_replication_factor = MinBrokersForTopics(resource->spec, topology);
+  if (topology.droppable_unknown) {
+    // Disks that were never measured count as outdated, which blocks a scale-in.
+    cluster->disks_ms = cluster->disks_ms.value_or(NowMs() - kMaxDiskAgeMs - 1);
+    co_return;
+  }
   cluster->disks = DiskReadings(*resource, dependencies_.live(resource->meta.name), topology);
   cluster->disks_ms = NowMs();
 }

@@ -17,15 +17,40 @@ constexpr std::string_view kPartitionBytesInMetric = "dohle_partition_bytes_in_t
 constexpr std::string_view kPartitionBytesOutMetric = "dohle_partition_bytes_out_total";
 constexpr std::string_view kPartitionKeysMetric = "dohle_partition_keys";
 constexpr std::string_view kGroupStartMetric = "dohle_consumergroup_start_offset";
+constexpr std::string_view kRemoteBytesMetric = "kafka_server_brokertopicmetrics_remotelogsizebytes";
+constexpr std::string_view kBacklogMetric = "kafka_server_brokertopicmetrics_remotecopylagbytes";
+constexpr std::string_view kUploadedMetric = "dohle_partition_uploaded_local_bytes";
+constexpr std::string_view kStoreCacheMetric = "dohle_object_storage_cache_bytes";
+constexpr std::string_view kStoreHealthyMetric = "dohle_object_storage_healthy";
+constexpr std::string_view kStoreProblemMetric = "dohle_object_storage_problem";
 
 // These limits keep the conversions to integers defined.
 constexpr double kMaxStartTimeSeconds = 1e12;
 constexpr double kMaxStartOffset = 9e18;
+constexpr double kMaxReportedBytes = 1e16;  // The sum over all brokers must fit too.
+constexpr size_t kMaxProblemBytes = 800;
+
+int64_t ReportedBytes(double value) { return static_cast<int64_t>(std::min(value, kMaxReportedBytes)); }
+
+void AddTieredSize(std::string_view metric, double value, TieredSizes& sizes) {
+  if (metric == kRemoteBytesMetric) sizes.remote = ReportedBytes(value);
+  if (metric == kBacklogMetric) sizes.backlog = ReportedBytes(value);
+}
+
+BrokerPage::Problem ProblemIn(const MetricSample& sample) {
+  std::string message(sample.Label("message").substr(0, kMaxProblemBytes));
+  std::ranges::replace_if(message, [](char c) { return c < ' ' || c > '~'; }, '?');
+  return {std::string(sample.Label("kind")), std::move(message)};
+}
 
 void AddBrokerValue(std::string_view metric, double value, BrokerPage& page) {
   if (metric == kCpuMetric) page.cpu_seconds = value;
   if (metric == kBytesInMetric) page.bytes_in = value;
   if (metric == kBytesOutMetric) page.bytes_out = value;
+  // A broker with object storage omits its health while it starts, but it has found no problem then.
+  if (metric == kStoreCacheMetric && !page.object_storage_healthy) page.object_storage_healthy = true;
+  if (metric == kStoreHealthyMetric) page.object_storage_healthy = value > 0;
+  AddTieredSize(metric, value, page.tiered);
   if (metric == kStartTimeMetric)
     page.start_time_ms = static_cast<int64_t>(std::min(value, kMaxStartTimeSeconds) * 1000);
 }
@@ -34,18 +59,23 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   if (!sample.value) return;
   const double value = *sample.value;
   if (sample.labels.empty()) return AddBrokerValue(sample.name, value, page);
+  // The broker lists the most severe problem first.
+  if (sample.name == kStoreProblemMetric && value > 0 && !page.object_storage_problem)
+    page.object_storage_problem = ProblemIn(sample);
 
   const std::string name(sample.Label("topic"));
   if (name.empty() || (page.topics.size() >= BrokerPage::kMaxTopics && !page.topics.contains(name))) return;
   BrokerPage::Topic& topic = page.topics[name];
   if (sample.name == kBytesInMetric) topic.bytes.in = value;
   if (sample.name == kBytesOutMetric) topic.bytes.out = value;
+  AddTieredSize(sample.name, value, topic.tiered);
 
   int32_t index = 0;
   if (!absl::SimpleAtoi(std::string(sample.Label("partition")), &index) || index < 0) return;
   if (sample.name == kPartitionBytesInMetric) topic.partitions[index].bytes.in = value;
   if (sample.name == kPartitionBytesOutMetric) topic.partitions[index].bytes.out = value;
   if (sample.name == kPartitionKeysMetric) topic.partitions[index].keyless = value == 0;
+  if (sample.name == kUploadedMetric) topic.uploaded_local_bytes[index] = ReportedBytes(value);
   if (sample.name == kGroupStartMetric && value <= kMaxStartOffset)
     page.start_offsets[std::string(sample.Label("consumergroup"))][name][index] = static_cast<int64_t>(value);
 }
@@ -65,7 +95,8 @@ bool BrokerPage::IsSameProcess(const BrokerPage& other) const {
 MetricsParser BrokerPageParser(BrokerPage* page) {
   return MetricsParser(
       {kStartTimeMetric, kCpuMetric, kBytesInMetric, kBytesOutMetric, kPartitionBytesInMetric,
-       kPartitionBytesOutMetric, kPartitionKeysMetric, kGroupStartMetric},
+       kPartitionBytesOutMetric, kPartitionKeysMetric, kGroupStartMetric, kRemoteBytesMetric, kBacklogMetric,
+       kUploadedMetric, kStoreCacheMetric, kStoreHealthyMetric, kStoreProblemMetric},
       [page](const MetricSample& sample) { AddToPage(sample, *page); });
 }
 

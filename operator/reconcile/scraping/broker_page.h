@@ -17,6 +17,12 @@ struct ByteCounts {
   double out = 0;
 };
 
+// The sizes of the tiered partitions that a broker leads, in bytes. A field is unset if the page lacks it.
+struct TieredSizes {
+  std::optional<int64_t> remote;   // The records in the object store.
+  std::optional<int64_t> backlog;  // The closed segments that are not uploaded.
+};
+
 // The state of one broker at one moment. Counters start at zero when the broker starts.
 struct BrokerPage {
   struct Partition {
@@ -26,6 +32,13 @@ struct BrokerPage {
   struct Topic {
     ByteCounts bytes;
     std::map<int32_t, Partition> partitions;  // The partitions that the broker leads, by index.
+    TieredSizes tiered;
+    // The local bytes that are also in the object store, for each replica of a tiered topic, by index.
+    std::map<int32_t, int64_t> uploaded_local_bytes;
+  };
+  struct Problem {
+    std::string kind;
+    std::string message;  // It is printable ASCII of a bounded length, so a status may contain it.
   };
   // Further topics on a page are ignored, which bounds the memory use.
   static constexpr size_t kMaxTopics = 100'000;
@@ -39,6 +52,10 @@ struct BrokerPage {
   StringMap<Topic> topics;
   // The positions of the groups that have not committed an offset, by group, topic and partition.
   StringMap<std::map<std::string, std::map<int32_t, int64_t>, std::less<>>> start_offsets;
+  // These are unset for a broker without object storage.
+  TieredSizes tiered;
+  std::optional<bool> object_storage_healthy;
+  std::optional<Problem> object_storage_problem;  // The most severe problem.
 
   // Returns the values of a topic. They are zero if the page lacks the topic, because a broker creates the
   // counters of a topic only with the first request.

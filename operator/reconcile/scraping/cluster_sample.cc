@@ -18,6 +18,22 @@ bool ClusterSample::IsKeyless(std::string_view topic, int32_t partitions) const 
   return std::ssize(seen) == partitions;
 }
 
+TieredSizes ClusterSample::TieredSizesOf(std::string_view topic, size_t partitions) const {
+  int64_t remote = 0, backlog = 0;
+  std::set<int32_t> seen;
+  for (const auto& [host, broker] : brokers) {
+    const BrokerPage::Topic& led = broker.page->TopicOrEmpty(topic);
+    if (led.partitions.empty()) continue;
+    if (!led.tiered.remote || !led.tiered.backlog) return {};
+    remote += *led.tiered.remote;
+    backlog += *led.tiered.backlog;
+    for (const auto& [index, partition] : led.partitions) {
+      if (!seen.insert(index).second) return {};
+    }
+  }
+  return !seen.empty() && seen.size() == partitions ? TieredSizes{remote, backlog} : TieredSizes();
+}
+
 std::optional<double> BrokerInterval::Rate(std::optional<double> BrokerPage::* total) const {
   const std::optional<double> first = (*before).*total, last = (*after).*total;
   if (!first || !last || *last < *first) return std::nullopt;

@@ -29,6 +29,9 @@ struct ClusterSample {
 
   // Returns true if all `partitions` partitions of `topic` are known to have no record with a key.
   bool IsKeyless(std::string_view topic, int32_t partitions) const;
+  // Returns the sizes of `topic`. They are unset unless it is tiered, and each of its `partitions` partitions
+  // has exactly one leader that has reported them.
+  TieredSizes TieredSizesOf(std::string_view topic, size_t partitions) const;
 };
 using SampleRef = std::shared_ptr<const ClusterSample>;
 

@@ -25,6 +25,9 @@ struct ClusterResource {
   // The autoscaler (scalers/broker_scaler.h) owns this part of the status, and the reconciler owns the
   // rest.
   std::optional<api::AutoscalingStatus> autoscaling;
+  // The earlier spec.objectStorage if `stated_spec` omits it, until no Pod uses it. It is also part of `spec`
+  // until the status confirms that no topic is tiered.
+  api::RawJson omitted_object_storage;
 };
 
 // The annotation that holds a Cluster's restore record (see restore/restore_record.h).

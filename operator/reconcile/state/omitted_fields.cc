@@ -104,15 +104,23 @@ resources::ConfigValues EarlierConfig(const Json& earlier) {
 
 }  // namespace
 
+bool IsRemovingObjectStorage(const api::ClusterStatus& status) {
+  const api::Condition* condition = api::FindCondition(status.conditions, kObjectStorageCondition);
+  return condition != nullptr && condition->reason == kReasonRemovingObjectStorage;
+}
+
 void ResolveSpec(const Json& earlier, ClusterResource* cluster) {
   Json object = {{"metadata", {{"name", cluster->meta.name.name}}}};
   Json& spec = object["spec"];
   if (!cluster->stated_spec.empty()) spec = k8s::ReadJson(cluster->stated_spec);
   cluster->brokers_omitted = !IsStated(spec, "brokers");
+  const bool omits_storage = IsStated(earlier, "objectStorage") && !IsStated(spec, "objectStorage");
+  cluster->omitted_object_storage = omits_storage ? k8s::WriteJson(earlier["objectStorage"]) : "";
   if (spec.is_object() || spec.is_null()) {
     KeepBrokers(earlier, &spec);
     KeepVoters(earlier, &spec);
     KeepVolumes(earlier, &spec);
+    if (!IsRemovingObjectStorage(cluster->status)) CopyIfOmitted(earlier, "objectStorage", &spec);
   }
   api::Decoded<api::ClusterSpec> decoded = api::DecodeClusterSpec(object);
   cluster->spec = std::move(decoded.value);
@@ -127,9 +135,12 @@ api::RawJson EffectiveSettings(const ClusterResource& cluster) {
   if (!cluster.errors.empty()) return cluster.status.effective;
   const Json spec = api::EncodeSpec(cluster.spec);
   Json effective = Json::object();
-  for (const char* path : {"brokers", "controllers.replicas", "storage.volumes", "autoscaling.minBrokers"}) {
+  for (const char* path :
+       {"brokers", "controllers.replicas", "storage.volumes", "objectStorage", "autoscaling.minBrokers"}) {
     CopyIfOmitted(spec, path, &effective);
   }
+  if (!cluster.omitted_object_storage.empty())
+    effective["objectStorage"] = k8s::ReadJson(cluster.omitted_object_storage);
   if (cluster.spec.controllers.dedicated()) {
     effective["controllers"] = spec["controllers"];
     effective["controllers"]["replicas"] = cluster.spec.controllers.dedicated_replicas();

@@ -13,7 +13,14 @@
 
 namespace dohle::reconcile {
 
-// Decodes `cluster->stated_spec` and sets `spec`, `errors`, `brokers_omitted` and `kept_config`. `earlier`
+inline constexpr std::string_view kObjectStorageCondition = "ObjectStorageReady";
+inline constexpr std::string_view kReasonRemovingObjectStorage = "RemovingObjectStorage";
+
+// Returns true if that condition has that reason, which records that an omitted spec.objectStorage is not
+// needed.
+bool IsRemovingObjectStorage(const api::ClusterStatus& status);
+
+// Decodes `cluster->stated_spec` and sets `spec`, `errors`, and the fields that describe omissions. `earlier`
 // holds the earlier values in the structure of a spec. For a new cluster it may be any value that is not an
 // object.
 void ResolveSpec(const k8s::Json& earlier, ClusterResource* cluster);

@@ -23,6 +23,7 @@
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/maintenance_report.h"
 #include "operator/reconcile/status/progress.h"
+#include "operator/reconcile/tiering/object_storage_report.h"
 
 namespace dohle::reconcile {
 
@@ -64,6 +65,7 @@ struct ClusterObservation {
   RackFindings racks;                            // The racks of `pods`.
   std::vector<api::ListenerStatus> listeners;
   CertificateReport certificates;
+  ObjectStorageReport object_storage;
   std::optional<RoutesCondition> routes_condition;  // Set if the Cluster needs or has routes.
   bool local_mode = false;                          // True if the operator runs without Kubernetes.
 

@@ -93,6 +93,8 @@ class ProblemFinder {
     const ClusterProblem failed_step{kReasonStepFailed, std::string(Message(s_.step_failure)), retriable};
     const NodeProblem* failure = s_.plan.node_problems.empty() ? nullptr : &MostSevere(s_.plan.node_problems);
     const bool hung = failure != nullptr && failure->reason == "BrokerHung";
+    const ObjectStorageReport& store = s_.object_storage;
+    const bool lacks_store = store.reason == "ObjectStorageRequired";
 
     // These are causes that the user has to remove.
     if (!s_.cluster->errors.empty()) Add({kReasonInvalid, api::ToString(s_.cluster->errors)});
@@ -106,6 +108,7 @@ class ProblemFinder {
     AddFullVolumes();
     if (hung) Add({failure->reason, failure->message});
     AddFailingPods();
+    if (lacks_store) Add({.reason = store.reason, .message = store.message, .self_contained = true});
 
     // These often follow from the causes above. Without a quorum, most steps fail or are blocked too.
     AddMissingQuorum();
@@ -120,6 +123,7 @@ class ProblemFinder {
     AddOverdueNodes();
 
     // The cluster serves despite these.
+    if (store.ready == false && !lacks_store) Add({store.reason, store.message, store.transient});
     if (std::string problem = RackProblem(s_.racks); !problem.empty())
       Add({kReasonRackUnknown, std::move(problem)});
     if (const auto& routes = s_.routes_condition;

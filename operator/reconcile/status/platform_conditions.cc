@@ -10,6 +10,7 @@
 #include "operator/api/security_fields.h"
 #include "operator/reconcile/networking/gateway_routes.h"
 #include "operator/reconcile/state/internal_tls.h"
+#include "operator/reconcile/state/omitted_fields.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -41,6 +42,21 @@ std::string WaitingSettingsText(const api::ClusterSpec& spec, const InternalTlsP
   return text;
 }
 
+void SetObjectStorageStatus(const ClusterObservation& observation, int64_t now_ms,
+                            api::ClusterStatus* status) {
+  const ObjectStorageReport& report = observation.object_storage;
+  status->object_storage = report.status;
+  if (!report.reason.empty()) {
+    const std::string value(!report.ready ? api::kUnknown : *report.ready ? "True" : "False");
+    api::SetCondition(status->conditions,
+                      {std::string(kObjectStorageCondition), value, report.reason, report.message,
+                       observation.cluster->meta.generation},
+                      now_ms);
+  } else if (observation.cluster->errors.empty() || !IsRemovingObjectStorage(*status)) {
+    api::RemoveCondition(status->conditions, kObjectStorageCondition);
+  }
+}
+
 }  // namespace
 
 void SetPlatformStatus(const ClusterObservation& observation, int64_t now_ms, api::ClusterStatus* status) {
@@ -51,6 +67,7 @@ void SetPlatformStatus(const ClusterObservation& observation, int64_t now_ms, ap
                        cluster.meta.generation},
                       now_ms);
   };
+  SetObjectStorageStatus(observation, now_ms, status);
   const CertificateReport& report = observation.certificates;
   status->certificates = report.entries;
   if (report.used) {

@@ -34,6 +34,12 @@ bool IsThrottleKey(std::string_view key) {
   return key == "follower.replication.throttled.replicas" || key == "leader.replication.throttled.replicas";
 }
 
+// `dohle topic recall` sets the first property while it works. It ends with the second one, without which a
+// cluster that tiers by default would tier the topic again.
+bool BelongsToRecall(std::string_view key, std::string_view value) {
+  return key == "dohle.remote.log.recall" || (key == kRemoteStorageKey && SameConfigValue(value, "false"));
+}
+
 bool HasConfigKey(const api::StringPairs& config, std::string_view key) {
   return std::any_of(config.begin(), config.end(), [&](const auto& pair) { return pair.first == key; });
 }
@@ -122,7 +128,7 @@ TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::cli
     if (it == overrides.end() || !SameConfigValue(it->second, value)) plan.changes.emplace_back(key, value);
   }
   for (const auto& [key, value] : overrides) {
-    if (HasConfigKey(wanted, key) || IsThrottleKey(key)) continue;
+    if (HasConfigKey(wanted, key) || IsThrottleKey(key) || BelongsToRecall(key, value)) continue;
     if (RemovalMayDeleteRecords(key, value, inherited)) {
       plan.kept.emplace_back(key, value);
     } else {

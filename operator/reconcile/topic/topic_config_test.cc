@@ -33,6 +33,14 @@ TEST(TopicConfigTest, KeepsLimitsThatExceedTheDefault) {
   EXPECT_FALSE(IsKept("segment.ms", "999999999999"));
 }
 
+TEST(TopicConfigTest, DoesNotUndoARecall) {
+  for (const char* tiered : {"true", "false"}) {
+    const kafka::client::TopicConfigs overrides = {{"dohle.remote.log.recall", "true"},
+                                                   {"remote.storage.enable", tiered}};
+    EXPECT_TRUE(PlanTopicConfig({}, overrides, {}).changes.empty());
+  }
+}
+
 TEST(TopicConfigTest, UsesTheMostPreciseRetentionOfTheBroker) {
   EXPECT_TRUE(IsKept("retention.ms", "61000", {{"log.retention.minutes", "1"}}));
   EXPECT_FALSE(

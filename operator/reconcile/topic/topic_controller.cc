@@ -34,6 +34,7 @@ KafkaCluster KafkaClusterOf(const k8s::ObjectName& name, LocatedCluster located)
     kafka.unwritable_topics = std::move(located.unwritable_topics);
     kafka.state = State::kReady;
     kafka.paused = cluster->spec.paused;
+    kafka.tiering = std::move(located.tiering);
     kafka.bootstrap = address->bootstrap;
     kafka.security = address->security;
     kafka.brokers = cluster->spec.brokers;

@@ -15,6 +15,7 @@
 #include "operator/api/kinds.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_address.h"
+#include "operator/reconcile/tiering/uploaded_bytes.h"
 #include "operator/reconcile/topic/topic_config.h"
 #include "operator/reconcile/topic/topic_owners.h"
 #include "operator/reconcile/topic/topic_replication.h"
@@ -66,6 +67,7 @@ struct KafkaCluster {
   // Maps each topic that has refused writes for some seconds to a sentence with the cause. Empty if `external`.
   std::map<std::string, std::string> unwritable_topics;
   bool paused = false;  // True while the Cluster has spec.paused, which postpones the deletion of topics.
+  TieringReports tiering;
 };
 
 struct ObservedTopic {

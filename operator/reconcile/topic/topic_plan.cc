@@ -198,6 +198,9 @@ void DecideConfigs(TopicDecision& decision, const TopicInput& input, const Obser
   const std::string& name = input.resource->KafkaName();
   TopicConfigPlan plan =
       PlanTopicConfig(input.resource->spec.config, *input.configs, observed.inherited_config);
+  // The controller sets this property when it tiers a topic by default, which deserves no warning.
+  if (observed.cluster.tiering.enabled)
+    std::erase_if(plan.kept, [](const auto& kept) { return kept.first == "remote.storage.enable"; });
   const api::StringPairs& known = input.status->kept_config;
   if (!std::includes(known.begin(), known.end(), plan.kept.begin(), plan.kept.end()))
     decision.Warn(reason::kRetentionKept, "{}", DescribeKeptConfig(name, plan.kept));

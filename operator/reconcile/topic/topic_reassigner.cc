@@ -34,6 +34,7 @@ env::Task<Status> TopicReassigner::ObserveReplicas(KafkaClient* kafka,
   DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await kafka->admin.ListTopics());
   const kafka::client::LogDirs dirs = co_await kafka->admin.DescribeLogDirs();
   snapshot->topology = TopologyOf(snapshot->cluster, topics, reassignments, {}, dirs);
+  DiscountUploadedBytes(snapshot->observed.cluster.tiering, &snapshot->topology);
   snapshot->replication = ObserveReplication(snapshot->topology, dirs);
   if (external) co_await AddThrottledTopics(kafka->cluster_admin, &snapshot->topology);
   snapshot->topology.broker_defaults = std::move(defaults);

@@ -77,6 +77,7 @@ StringMap<ObservedReplication> ObserveReplication(const Topology& topology,
     replication.brokers = brokers;
     ++replication.partitions;
     replication.copy_bytes += partition.bytes;
+    if (first) replication.stored_bytes = -topology.topics[partition.topic].droppable_bytes;
     replication.min_replicas = first ? current : std::min(replication.min_replicas, current);
     replication.max_replicas = std::max(replication.max_replicas, current);
     const auto final_replicas = static_cast<int32_t>(partition.replicas.size() - partition.removing.size());

@@ -37,6 +37,7 @@ struct ObservedReplication {
   // For each partition that is not gaining replicas, the number that it has after its reassignment.
   std::vector<int32_t> final_replica_counts;
   int32_t partitions = 0;
+  // These two sizes omit the bytes that are in the object store.
   int64_t copy_bytes = 0;    // The size of one complete copy of the topic.
   int64_t stored_bytes = 0;  // The size of all replicas, including incomplete ones.
 

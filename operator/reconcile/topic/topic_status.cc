@@ -53,6 +53,8 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
   if (exact_fields(a) != exact_fields(b)) return false;
   if (!std::ranges::equal(a.conditions, b.conditions, same_condition)) return false;
   if (DiffersByOverTenPercent(a.bytes, b.bytes) ||
+      DiffersByOverTenPercent(a.tiered.remote, b.tiered.remote) ||
+      DiffersByOverTenPercent(a.tiered.backlog, b.tiered.backlog) ||
       DiffersByOverTenPercent(a.bytes_in_per_second, b.bytes_in_per_second) ||
       DiffersByOverTenPercent(a.bytes_out_per_second, b.bytes_out_per_second) ||
       DiffersByOverTenPercent(a.records_in_per_second, b.records_in_per_second)) {

@@ -101,7 +101,7 @@ double FreeBytesOnOtherBrokers(const Topology& topology, NodeId id) {
     if (broker.id == id || broker.fenced || broker.cordoned) continue;
     if (broker.disk_bytes < 0 || broker.disk_free_bytes < 0) return -1;
     const auto total = static_cast<double>(broker.disk_bytes);
-    room += std::max(static_cast<double>(broker.disk_free_bytes) - (1 - kMaxDiskUsage) * total, 0.0);
+    room += std::max(static_cast<double>(broker.available_bytes()) - (1 - kMaxDiskUsage) * total, 0.0);
   }
   return room;
 }

@@ -64,13 +64,13 @@ void GrowIfFull(const api::AutoGrow& grow, const Claim& claim, const VolumeUsage
 }  // namespace
 
 VolumeUsage VolumeUsageOf(const LogDirInfo& log_dir, const Claim& claim) {
-  if (!log_dir.online) return {};
+  if (!log_dir.online || log_dir.droppable_unknown) return {};
   const int64_t capacity = claim.capacity >= 0 ? claim.capacity : claim.requested;
   const bool known = log_dir.total_bytes > 0 && log_dir.free_bytes >= 0;
   const bool own =
       known && static_cast<double>(log_dir.total_bytes) <= static_cast<double>(capacity) * kOwnFileSystem;
-  if (own) return {log_dir.total_bytes - log_dir.free_bytes, log_dir.total_bytes};
-  return {log_dir.bytes, capacity};
+  const int64_t used = own ? log_dir.total_bytes - log_dir.free_bytes : log_dir.bytes;
+  return {std::max<int64_t>(used - log_dir.droppable_bytes, 0), own ? log_dir.total_bytes : capacity};
 }
 
 const LogDirInfo* FindLogDir(const BrokerInfo& broker, const std::string& volume, const std::string& claim) {

@@ -108,6 +108,13 @@ TEST(VolumeSizeTest, IgnoresFiguresOfSharedFileSystem) {
   EXPECT_EQ(VolumeUsageOf(dir, claim).total_bytes, -1);
 }
 
+TEST(VolumeSizeTest, UploadedBytesAreNotInUse) {
+  LogDirInfo dir{.total_bytes = 10 * kGibibyte, .free_bytes = kGibibyte, .droppable_bytes = 8 * kGibibyte};
+  EXPECT_EQ(VolumeUsageOf(dir, TestClaim("10Gi")).used_bytes, kGibibyte);
+  dir.droppable_unknown = true;
+  EXPECT_EQ(VolumeUsageOf(dir, TestClaim("10Gi")).used_bytes, -1);
+}
+
 TEST(VolumeSizeTest, FindsTheDirectoryOfAVolume) {
   BrokerInfo broker;
   broker.log_dirs = {{.path = "/var/lib/dohle/data/log"},
