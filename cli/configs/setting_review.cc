@@ -27,6 +27,7 @@ bool MayDeleteRecords(std::string_view name, const std::optional<std::string>& b
     return unknown || !ListWithout(new_text, old_text).empty();
   if (name == "unclean.leader.election.enable" || name == "remote.log.delete.on.disable")
     return old_text != "true" && (unknown || absl::AsciiStrToLower(new_text) == "true");
+  if (name == "remote.storage.enable") return old_text == "true" && absl::AsciiStrToLower(new_text) != "true";
   if (std::ranges::count(kRetentionLimits, name) == 0) return false;
   // A malformed number needs no question, because the brokers reject it.
   const int64_t old_limit = ParseJavaLong(old_text).value_or(-1),
@@ -53,6 +54,11 @@ Status ReviewSettingChanges(Session& session, const ConfigResource& resource,
           "{} is not a known setting of a broker, so it may have no effect. Check its name.", name));
     } else if (MayDeleteRecords(name, current.value, value)) {
       effect.rows.push_back({name, current.value.value_or("(inherited)"), value.value_or("(inherited)")});
+      if (name != "remote.storage.enable") continue;
+      session.Note(fmt::format(
+          "Turning tiering off deletes the records that are only in the object store. With Dohle, "
+          "`{} topic recall {}` keeps them.",
+          session.options().program, resource.name));
     }
   }
   if (effect.rows.empty()) return OkStatus();

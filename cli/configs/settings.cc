@@ -86,6 +86,20 @@ StatusOr<std::vector<Setting>> ListSettings(Session& session, const ConfigResour
   return settings;
 }
 
+StatusOr<std::vector<Setting>> ListSettingsOn(Session& session, NodeId broker,
+                                              const ConfigResource& resource) {
+  auto by_name = FetchSettings(session, Route::Broker(broker), resource, /*all=*/false);
+  DOHLE_RETURN_IF_ERROR(WithAction("read the settings of " + ResourceText(resource), by_name.status()));
+  std::vector<Setting> settings;
+  for (auto& [name, setting] : *by_name) settings.push_back(std::move(setting));
+  return settings;
+}
+
+bool IsEnabled(const std::vector<Setting>& settings, std::string_view name) {
+  return std::ranges::any_of(
+      settings, [&](const Setting& setting) { return setting.name == name && setting.value == "true"; });
+}
+
 Table SettingsTable(const std::vector<Setting>& settings) {
   Table table{{"name", "value", "source"}};
   for (const Setting& setting : settings) {

@@ -39,6 +39,13 @@ std::string_view OwnSource(const ConfigResource& resource);
 // Returns the settings, sorted by name. Unless `all` is true, it returns only those set on the resource itself.
 StatusOr<std::vector<Setting>> ListSettings(Session& session, const ConfigResource& resource, bool all);
 
+// Returns the resource's own settings as `broker` knows them. It does not retry.
+StatusOr<std::vector<Setting>> ListSettingsOn(Session& session, NodeId broker,
+                                              const ConfigResource& resource);
+
+// Returns whether `settings` contains `name` with the value true.
+bool IsEnabled(const std::vector<Setting>& settings, std::string_view name);
+
 // Returns a table with the columns name, value and source.
 Table SettingsTable(const std::vector<Setting>& settings);
 

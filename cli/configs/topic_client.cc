@@ -167,4 +167,23 @@ Status TopicClient::FindOffsets(const std::vector<int32_t>& partitions, int64_t 
   return SendToLeaders("find the offsets of", partitions, send);
 }
 
+OffsetByPartition TopicClient::FindReplicaOffsets(NodeId broker, const std::vector<int32_t>& partitions,
+                                                  int64_t timestamp_ms) {
+  constexpr int32_t kDebuggingReplica = -2;
+  kafka::ListOffsetsRequest request{.replica_id = kDebuggingReplica};
+  request.topics.emplace_back().name = name_;
+  for (const int32_t partition : partitions)
+    request.topics[0].partitions.push_back({partition, leader(partition).epoch, timestamp_ms});
+  const auto response =
+      session_.Call<kafka::ListOffsetsResponse>(Route::Broker(broker), std::move(request), {8, 9});
+  OffsetByPartition offsets;
+  if (!response.ok()) return offsets;
+  for (const auto& topic : response->message.topics) {
+    for (const auto& found : topic.partitions) {
+      if (found.error_code == 0 && found.offset >= 0) offsets[found.partition_index] = found.offset;
+    }
+  }
+  return offsets;
+}
+
 }  // namespace dohle::cli

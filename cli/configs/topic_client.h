@@ -39,7 +39,8 @@ using OffsetByPartition = std::map<int32_t, int64_t>;
 // TopicClient tracks the leaders of one topic, and sends requests to them.
 class TopicClient {
  public:
-  static constexpr int64_t kEnd = -1, kStart = -2;  // The special timestamps of ListOffsets.
+  // The special timestamps of ListOffsets.
+  static constexpr int64_t kEnd = -1, kStart = -2, kLocalStart = -4, kLastTiered = -5;
 
   struct Leader {
     NodeId id = kNoNode;
@@ -83,6 +84,10 @@ class TopicClient {
   // partition stays unchanged if it has no such record or if its lookup fails.
   Status FindOffsets(const std::vector<int32_t>& partitions, int64_t timestamp_ms, OffsetByPartition& offsets,
                      bool read_committed = false);
+  // Asks `broker` once for the offsets of its own replicas, which may be followers. The result omits each
+  // partition whose lookup fails.
+  OffsetByPartition FindReplicaOffsets(NodeId broker, const std::vector<int32_t>& partitions,
+                                       int64_t timestamp_ms);
 
  private:
   Session& session_;

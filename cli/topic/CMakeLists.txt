@@ -5,7 +5,8 @@ dohle_library(cli_topic_records PROFILE common
 
 dohle_library(cli_topic PROFILE compact
   SRCS topic_changes.cc topic_commands.cc topic_consumer.cc topic_producer.cc topic_reports.cc
-  DEPS cli_configs cli_core cli_topic_records)
+       recall_progress.cc topic_recall.cc
+  DEPS cli_cluster cli_configs cli_core cli_topic_records)
 
 set(DOHLE_PROFILE common)
-dohle_test(cli_topic_test SRCS records_test.cc DEPS cli_topic_records)
+dohle_test(cli_topic_test SRCS recall_progress_test.cc records_test.cc DEPS cli_topic)

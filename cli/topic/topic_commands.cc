@@ -3,6 +3,7 @@
 #include "cli/topic/topic_changes.h"
 #include "cli/topic/topic_consumer.h"
 #include "cli/topic/topic_producer.h"
+#include "cli/topic/topic_recall.h"
 #include "cli/topic/topic_reports.h"
 
 namespace dohle::cli {
@@ -11,7 +12,8 @@ Subject TopicCommands() {
   return {"topic",
           "Manages topics, and writes and reads their records.",
           {TopicListCommand(), TopicDescribeCommand(), TopicCreateCommand(), TopicAlterCommand(),
-           TopicDeleteCommand(), TopicTrimCommand(), TopicProduceCommand(), TopicConsumeCommand()}};
+           TopicDeleteCommand(), TopicTrimCommand(), TopicRecallCommand(), TopicProduceCommand(),
+           TopicConsumeCommand()}};
 }
 
 }  // namespace dohle::cli

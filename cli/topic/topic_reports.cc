@@ -83,8 +83,9 @@ Status PrintImpairedPartitions(const Invocation& invocation, Session& session, c
   return OkStatus();
 }
 
-// Adds a row for each partition, even if the lookup of some offsets fails.
-Status AddPartitionRows(Session& session, const TopicDescription& topic, Table& table) {
+// Adds a row for each partition, even if the lookup of some offsets fails. `tiers` is null unless the topic
+// is tiered.
+Status AddPartitionRows(Session& session, const TopicDescription& topic, Table& table, Table* tiers) {
   constexpr absl::Duration kLeaderWait = absl::Seconds(2);
   TopicClient client(session, topic.name, std::min(kLeaderWait, session.options().timeout));
   Status status = client.Open();
@@ -92,16 +93,22 @@ Status AddPartitionRows(Session& session, const TopicDescription& topic, Table& 
   for (int32_t partition = 0; partition < client.partition_count(); ++partition) {
     if (client.leader(partition).id != kNoNode) online.push_back(partition);
   }
-  OffsetByPartition starts, ends;
+  OffsetByPartition starts, ends, local_starts, last_tiered;
   status.Update(client.FindOffsets(online, TopicClient::kStart, starts));
   std::erase_if(online, [&](int32_t partition) { return !starts.contains(partition); });
   status.Update(client.FindOffsets(online, TopicClient::kEnd, ends));
+  if (tiers != nullptr) {
+    status.Update(client.FindOffsets(online, TopicClient::kLocalStart, local_starts));
+    status.Update(client.FindOffsets(online, TopicClient::kLastTiered, last_tiered));
+  }
   for (const auto& partition : topic.partitions) {
     const auto cell = [&](OffsetByPartition& offsets) {
       return offsets.contains(partition.index) ? Cell(offsets[partition.index]) : Cell();
     };
     table.rows.push_back({topic.name, partition.index, partition.leader, partition.replicas, partition.isr,
                           cell(starts), cell(ends)});
+    if (tiers != nullptr)
+      tiers->rows.push_back({topic.name, partition.index, cell(local_starts), cell(last_tiered)});
   }
   return status;
 }
@@ -113,6 +120,7 @@ Status RunTopicDescribe(const Invocation& invocation, Session& session) {
     return PrintImpairedPartitions(invocation, session, topics);
   Table summary{{"topic", "id", "partitions", "replicas"}};
   Table partitions{{"topic", "partition", "leader", "replicas", "isr", "start_offset", "end_offset"}};
+  Table tiers{{"topic", "partition", "local_start_offset", "last_tiered_offset"}};
   Table configs{{"topic", "setting", "value", "source"}};
   Status incomplete;
   for (const auto& [name, topic] : topics) {
@@ -124,10 +132,11 @@ Status RunTopicDescribe(const Invocation& invocation, Session& session) {
       configs.rows.push_back(
           {name, setting.name, setting.value ? Cell(*setting.value) : Cell(), setting.source});
     }
-    incomplete.Update(AddPartitionRows(session, topic, partitions));
+    const bool tiered = settings.ok() && IsEnabled(*settings, "remote.storage.enable");
+    incomplete.Update(AddPartitionRows(session, topic, partitions, tiered ? &tiers : nullptr));
   }
-  DOHLE_RETURN_IF_ERROR(
-      session.Print(Report{{}, {{"topics", summary}, {"partitions", partitions}, {"configs", configs}}}));
+  DOHLE_RETURN_IF_ERROR(session.Print(Report{
+      {}, {{"topics", summary}, {"partitions", partitions}, {"tiered", tiers}, {"configs", configs}}}));
   return incomplete;
 }
 
@@ -153,7 +162,8 @@ CommandSpec TopicDescribeCommand() {
        {"--offline", "", "Lists only the partitions without a leader."}},
       "Without a name, the command covers all topics. The three filters also search the internal topics, and "
       "each of them lists a partition without a leader. A replica that a reassignment is still copying is "
-      "not in sync.\n\n"
+      "not in sync. For a tiered topic, the command also shows the first offset on the leader's disk and the "
+      "last offset in the object store.\n\n"
       "  dohle topic describe orders\n"
       "  dohle topic describe --under-replicated"};
 }
