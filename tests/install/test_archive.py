@@ -57,6 +57,7 @@ def test_contains_the_service_and_the_licenses(tree):
     for path in [
         "lib/systemd/system/dohle-broker.service",
         "lib/sysusers.d/dohle.conf",
+        "lib/dohle/libcurl.so.4",
         "etc/dohle/server.properties",
         "share/doc/dohle/LICENSE",
         "share/doc/dohle/licenses/libstdc++6",

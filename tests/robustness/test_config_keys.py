@@ -15,9 +15,13 @@ TABLES = ROOT / "lib/kafka/settings"
 CONFIG = ROOT / "broker/server/config"
 KEY = r'"([a-z][a-z0-9]*(?:\.[a-z0-9]+)*)"'
 # The code reads these keys, but they do not have the effect that Apache Kafka documents.
-READ_BUT_IGNORED = {"log.cleaner.threads", "remote.storage.enable"}
+READ_BUT_IGNORED = {"log.cleaner.threads"}
 # These keys take effect in a way that this test cannot follow.
-INDIRECT = {"sasl.oauthbearer.jwt.retriever.class", "sasl.oauthbearer.jwt.validator.class"}
+INDIRECT = {
+    "sasl.oauthbearer.jwt.retriever.class",
+    "sasl.oauthbearer.jwt.validator.class",
+    "remote.log.storage.system.enable",
+}
 # The code only validates these keys, or reports a default for them.
 ONLY_CHECKED = {
     "interval.ms",
@@ -58,12 +62,12 @@ def used_keys():
     users = "\n".join(code(path) for path in paths if path.parent != CONFIG)
     fields = {name.replace("_", ".") for name in re.findall(r"(?:\.|->)(\w+)", users)}
     everything = "\n".join(code(path) for path in [*paths, TABLES / "settings.cc"])
-    names = set(re.findall(KEY, everything)) - ONLY_CHECKED | INDIRECT
+    names = set(re.findall(KEY, everything)) - ONLY_CHECKED
     for setting in re.findall(r"ReadBounded\(values, " + KEY, everything):
         names |= {f"group.consumer.{bound}{setting}" for bound in ("", "min.", "max.")}
     used = set()
     for key, has_field, columns in rows():
-        if key in (fields if has_field else names):
+        if key in INDIRECT or key in (fields if has_field else names):
             used.add(key)
             for synonyms in re.findall(r'\.synonyms = "(.*?)"', columns):
                 used.update(synonyms.split(","))

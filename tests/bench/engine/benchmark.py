@@ -18,6 +18,7 @@ SECTIONS = (
     "command-line",
     "curves",
     "footprint",
+    "tiered-storage",
     "operator",
 )
 

@@ -36,6 +36,14 @@ def resident_mib(pids):
     return sum(_field(f"/proc/{pid}/status", "VmRSS") for pid in pids) / 1024
 
 
+def reset_peak_resident(pid):
+    pathlib.Path(f"/proc/{pid}/clear_refs").write_text("5")
+
+
+def peak_resident_mib(pid):
+    return _field(f"/proc/{pid}/status", "VmHWM") / 1024
+
+
 def disk_read_bytes(pid):
     """Returns the bytes that a process has read from disks, as opposed to the page cache."""
     return _field(f"/proc/{pid}/io", "read_bytes")

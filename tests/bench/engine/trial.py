@@ -154,9 +154,9 @@ class Trial:
         """Returns the librdkafka properties that connect to the shared cluster with TLS."""
         return self._shared.cluster(self.kind)[1]
 
-    def new_node(self, settings=None):
+    def new_node(self, settings=None, kind=None):
         """Returns a context that yields a formatted node. The caller starts the node."""
-        return _new_node(self.kind, self.directory, {**self._shared.settings, **(settings or {})})
+        return _new_node(kind or self.kind, self.directory, {**self._shared.settings, **(settings or {})})
 
     @contextlib.contextmanager
     def new_cluster(self, overrides=None, network=None, configure=lambda cluster: None):

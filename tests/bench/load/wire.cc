@@ -401,8 +401,8 @@ FetchAnswer ParseFetch(std::string_view frame) {
   r.UVarint();
   r.I32();
   answer.error = r.I16();
-  // Skip the high watermark, the last stable offset and the log start offset.
-  r.Bytes(24);
+  answer.high_watermark = r.I64();
+  r.Bytes(16);  // Skip the last stable offset and the log start offset.
   // The list of aborted transactions must be null or empty, because this parser cannot skip its entries.
   if (const uint64_t aborted = r.UVarint(); aborted > 1) answer.error = kNoAnswer;
   r.I32();

@@ -153,6 +153,7 @@ struct ProducerResponse {
 ProducerResponse ParseProducerResponse(std::string_view frame);
 
 struct FetchAnswer {
+  int64_t high_watermark = 0;
   int16_t error = kNoAnswer;
   std::string_view records;
   int64_t next_offset = -1;  // The offset after the last complete batch in `records`, or -1 if there is none.

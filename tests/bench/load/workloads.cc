@@ -57,6 +57,9 @@ int64_t FetchLoad::OnAnswer(size_t connection, std::string_view frame) {
   }
   if (Passes(answer.error)) return -1;
   if (answer.error != 0) Die(fmt::format("Fetch is answered with error {}", answer.error));
+  // An empty response before the end means that the broker is still downloading remote records.
+  const int64_t offset = Reader(std::string_view(request.bytes).substr(request.offset_at)).I64();
+  if (answer.records.empty() && offset < answer.high_watermark) return 0;
   PutI64(request.bytes, request.offset_at, answer.next_offset < 0 ? 0 : answer.next_offset);
   return static_cast<int64_t>(answer.records.size());
 }

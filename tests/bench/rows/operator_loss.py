@@ -25,19 +25,24 @@ LED_PARTITIONS = 300
 LOST = 1  # The id of the broker that fails.
 
 
-class _Three:
-    """Starts three brokers with topics of three replicas, and waits until all replicas are in sync."""
+class ThreeBrokers:
+    """Starts three brokers with topics of three replicas, and waits until all replicas are in sync.
 
-    def __init__(self, base, **topics):
+    `more` continues the spec of the Cluster, and `configs` has further settings for the topics.
+    """
+
+    def __init__(self, base, more=BALANCE + HEALING, configs=None, **topics):
+        self._more = more
         self.port = free_port()
         self._folder = base / f"operator-{time.monotonic_ns()}"
-        manifests = CLUSTER.format(name="bench", brokers=3, port=self.port, more=BALANCE + HEALING)
-        self.operator = LocalOperator(self._folder / "manifests", manifests)
+        self.operator = LocalOperator(self._folder / "manifests", self._manifests(3))
         self.brokers = Brokers(self.operator)
         self.brokers.settled([0, 1, 2])
         self.state = ClusterState(Door(self.port))
         for topic, partitions in topics.items():
-            self.state.create_topic(topic, partitions, 3, configs={"min.insync.replicas": 2})
+            self.state.create_topic(
+                topic, partitions, 3, configs={"min.insync.replicas": 2, **(configs or {})}
+            )
         self.topics = list(topics)
         eventually(self.whole, "all replicas are in sync", LONG_S)
 
@@ -47,6 +52,30 @@ class _Three:
     def __exit__(self, *_):
         self.operator.stop()
         shutil.rmtree(self._folder, ignore_errors=True)
+
+    def _manifests(self, brokers):
+        return CLUSTER.format(name="bench", brokers=brokers, port=self.port, more=self._more)
+
+    def resize(self, brokers):
+        self.operator.write(self._manifests(brokers))
+
+    def lose_disk(self):
+        """Kills a broker, wipes its disk, and waits until all replicas are in sync again.
+
+        Returns the seconds since the kill, and those since the first write to the empty disk.
+        """
+        pid = self.pid(LOST)
+        os.kill(pid, signal.SIGSTOP)
+        for path in self.volume(LOST).iterdir():
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
+        began = time.monotonic()
+        os.kill(pid, signal.SIGKILL)
+        until(lambda: _lacks(self), LONG_S, 0.05)
+        until(
+            lambda: self.pid(LOST) not in (None, pid) and any(self.volume(LOST).glob("**/*-0")), LONG_S, 0.05
+        )
+        refill_s = until(lambda: _is_whole(self), LONG_S, 0.1)
+        return time.monotonic() - began, refill_s
 
     def whole(self):
         """Returns True if a broker reports all replicas of the topics in sync, and raises Failure
@@ -86,28 +115,14 @@ def refill(base, replica_bytes):
     `share` is the time from the first write to the empty disk until all replicas are in sync, divided by the
     time that copying the bytes takes at the throttle rate.
     """
-    with _Three(base, filled=PARTITIONS, timed=6) as three:
+    with ThreeBrokers(base, filled=PARTITIONS, timed=6) as three:
         fill(three.port, "filled", replica_bytes)
         eventually(three.whole, "all replicas are in sync", LONG_S)
         stream = three.stream("timed", 6)
         with contextlib.ExitStack() as stack:
             stack.callback(stream.kill)
-            pid = three.pid(LOST)
-            os.kill(pid, signal.SIGSTOP)
             held = three.brokers.held([b for b in range(3) if b != LOST]) / 2
-            for path in three.volume(LOST).iterdir():
-                shutil.rmtree(path) if path.is_dir() else path.unlink()
-            began = time.monotonic()
-            os.kill(pid, signal.SIGKILL)
-            detected = until(lambda: _lacks(three), LONG_S, 0.05)
-            up = until(
-                lambda: three.pid(LOST) not in (None, pid) and any(three.volume(LOST).glob("**/*-0")),
-                LONG_S,
-                0.05,
-            )
-            until(lambda: _is_whole(three), LONG_S, 0.1)
-            total = time.monotonic() - began
-            refill_s = total - detected - up
+            total, refill_s = three.lose_disk()
             return {
                 "share": refill_s / (held / (THROTTLE_MB * MB)),
                 "refill_s": refill_s,
@@ -133,7 +148,7 @@ def broker_loss(base):
     Measures the time until clients see new leaders for all partitions, and a producer's longest gap between
     acknowledgements.
     """
-    with _Three(base, led=LED_PARTITIONS, timed=6) as three:
+    with ThreeBrokers(base, led=LED_PARTITIONS, timed=6) as three:
         stream = three.stream("timed", 6)
         with contextlib.ExitStack() as stack:
             stack.callback(stream.kill)

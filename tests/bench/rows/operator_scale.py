@@ -107,11 +107,28 @@ class Brokers:
     def held(self, ids):
         return sum(self._sum(broker, "kafka_log_log_size") for broker in ids)
 
+    def upload_backlog(self, ids):
+        """Returns a positive number while these brokers have closed segments to upload."""
+        return sum(self._sum(broker, "kafka_server_brokertopicmetrics_remotecopylagbytes") for broker in ids)
+
     def settled(self, ids):
         def there(cluster):
             return ready(cluster) and [b["id"] for b in cluster["status"].get("brokers", [])] == ids
 
         self._operator.until("Cluster", "bench", there, LONG_S)
+
+
+def await_six_brokers(operator, state):
+    """Waits until the operator has spread the topic `filled` over six brokers."""
+    Brokers(operator).settled(list(range(6)))
+    eventually(
+        lambda: len({i for p in state.topics(["filled"])["filled"].values() for i in p.replicas}) == 6,
+        "all six brokers have replicas",
+        LONG_S,
+        1,
+    )
+    _await_peace(operator)
+    eventually(lambda: state.whole(["filled"]), "all replicas are in sync", LONG_S)
 
 
 def grow_and_shrink(base, replica_bytes):
@@ -151,15 +168,7 @@ def grow_and_shrink(base, replica_bytes):
         time.sleep(SETTLE_S)
         begin_us, began = now_us(), time.monotonic()
         operator.write(cluster(6))
-        brokers.settled(list(range(6)))
-        eventually(
-            lambda: len({i for p in state.topics(["filled"])["filled"].values() for i in p.replicas}) == 6,
-            "all six brokers have replicas",
-            LONG_S,
-            1,
-        )
-        _await_peace(operator)
-        eventually(lambda: state.whole(["filled"]), "all replicas are in sync", LONG_S)
+        await_six_brokers(operator, state)
         out_s, out_us = time.monotonic() - began, now_us()
         old, new = [0, 1, 2], [3, 4, 5]
         left = brokers.held(new)

@@ -160,6 +160,12 @@ WITHOUT_SERIES |= {
 WITHOUT_SERIES |= {"dohle_topic_deletion_timestamp_seconds"}
 # This family has series only until a group's first commit.
 WITHOUT_SERIES |= {"dohle_consumergroup_start_offset"}
+# These families need a fault. broker/archive/tiering/tiering_test.cc checks them.
+WITHOUT_SERIES |= {
+    "dohle_object_storage_problem",
+    "dohle_partition_remote_missing_records",
+    "dohle_partition_remote_set_aside_bytes",
+}
 RULES_WITHOUT_SERIES = {
     "dohle_broker:restarted:recent",
     "dohle_cluster:scaled:recent",
@@ -205,6 +211,7 @@ def test_documented_metrics_are_the_served_ones(page):
     known = set(
         re.findall(r'^\{"(\w+)"', (ROOT / "broker/server/metrics/catalogue.inc").read_text(), re.MULTILINE)
     )
+    described |= documented_families("Metrics of tiered storage")  # This broker must serve none of them.
     wrong += [
         f"{name} is in the catalogue or in docs/metrics.md, but not in both"
         for name in sorted(known ^ described.keys())
@@ -274,6 +281,7 @@ metadata:
   name: shown
 spec:
   brokers: 1
+  objectStorage: {{url: "file://{bucket}"}}
   storage:
     volumes:
       - {{name: data, size: 1Gi}}
@@ -289,11 +297,12 @@ NEEDS_SCENARIO = re.compile(
 FOREIGN = ("kubelet_",)
 
 
-def manifests(port, partitions):
+def manifests(port, bucket, partitions):
     """Returns the manifests. The last Topic refers to a missing Cluster, so that it is never Ready."""
     return (
-        OPERATOR_CLUSTER.format(port=port)
+        OPERATOR_CLUSTER.format(port=port, bucket=bucket)
         + OPERATOR_TOPIC.format(name=TOPIC, cluster=CLUSTER, partitions=partitions)
+        + '  config: {remote.storage.enable: "true"}\n'
         + OPERATOR_TOPIC.format(name="lost", cluster="nowhere", partitions=1)
     )
 
@@ -304,14 +313,21 @@ def port():
 
 
 @pytest.fixture(scope="module")
-def operator(port, tmp_path_factory):
-    with LocalOperator(tmp_path_factory.mktemp("operator") / "manifests", manifests(port, 2)) as started:
+def bucket(tmp_path_factory):
+    return tmp_path_factory.mktemp("bucket")
+
+
+@pytest.fixture(scope="module")
+def operator(port, bucket, tmp_path_factory):
+    with LocalOperator(
+        tmp_path_factory.mktemp("operator") / "manifests", manifests(port, bucket, 2)
+    ) as started:
         started.until("Topic", TOPIC)
         yield started
 
 
 @pytest.fixture(scope="module")
-def operator_prometheus(operator, port, tmp_path_factory):
+def operator_prometheus(operator, port, bucket, tmp_path_factory):
     """Yields a Prometheus with Dohle's rules that has scraped the operator and its broker under load."""
     broker = operator.find("Pod", f"{CLUSTER}-broker-0")["status"]["podIP"]
     targets = [
@@ -324,12 +340,15 @@ def operator_prometheus(operator, port, tmp_path_factory):
         Prometheus(tmp_path_factory.mktemp("prometheus"), targets, files) as started,
     ):
         started.await_scrapes(1)
-        operator.write(manifests(port, 3))  # This makes the operator reconcile between two scrapes.
+        operator.write(manifests(port, bucket, 3))  # This makes the operator reconcile between two scrapes.
         load.produce(30)
         operator.until("Topic", TOPIC, lambda topic: topic["status"].get("partitions") == 3)
         eventually(
             lambda: has_data(started, f'dohle_topic_largest_lag_seconds{{topic="{TOPIC}"}}', True),
             "the operator publishes a lag",
+        )
+        eventually(
+            lambda: has_data(started, "dohle_volume:required:bytes"), "the broker has received the catalog"
         )
         await_live_member(started)
         load.produce(30)
@@ -373,6 +392,17 @@ def test_boards_have_working_queries(operator_prometheus):
                     f"the variable ${variable['name']} of {dashboard['title']} offers only {found}",
                 )
     check(not silent, "these queries returned no data:\n" + "\n".join(silent))
+
+
+def test_metrics_of_tiered_storage_are_documented(operator_prometheus):
+    """A broker with object storage additionally serves exactly the documented families."""
+    address = operator_prometheus.targets[1].address
+    with urllib.request.urlopen(f"http://{address}/metrics", timeout=60) as response:
+        text = response.read().decode()
+    ordinary = documented_families("Metrics of the broker")
+    wrong = differences(text, ordinary | documented_families("Metrics of tiered storage"))
+    equal([], [line for line in wrong if re.match(r"\w+", line)[0] not in ordinary], "the differences")
+    check_metrics(text)
 
 
 def test_alerts_use_existing_metrics(operator_prometheus):
@@ -424,7 +454,7 @@ def test_rules_pass_their_promtool_tests():
     for path in files:
         (promtool.test_rules if path.name.endswith("_test.yaml") else promtool.check_rules)(path)
     # Every alert must have a test in which it fires.
-    tests = (ROOT / "dashboards/rules/alerts_test.yaml").read_text()
+    tests = "".join(path.read_text() for path in files if path.match("alerts*_test.yaml"))
     named = re.findall(r"- alert: (\w+)", (ROOT / "dashboards/rules/alerts.yaml").read_text())
     fired = re.findall(r"""labels: 'ALERTS\{alertname="(\w+)", alertstate="firing",""", tests)
     equal(sorted(named), sorted(set(fired)), "the alerts that fire in a test")

@@ -23,6 +23,7 @@ STABLE_LABELS = {
     "error",
     "controller",
     "verb",
+    "operation",
     "metric",
 }
 

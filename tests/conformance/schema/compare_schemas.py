@@ -17,6 +17,8 @@ import zipfile
 LAST = 32767
 # Dohle adds these tagged fields, which Apache Kafka skips.
 EXTENSIONS = {
+    ("AlterPartitionRequest", "catalog_request"),
+    ("AlterPartitionResponse", "catalog_response"),
     ("BrokerHeartbeatRequest", "leaderless_logs"),
     ("ListOffsetsRequest", "history_format"),
     ("ListOffsetsResponse", "history"),

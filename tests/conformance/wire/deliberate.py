@@ -21,6 +21,34 @@ OWN_CONFIGS = ("metrics.port", "dohle.event.loops")
 
 # Maps (scenario, prefix of the request) to (pattern in Apache Kafka's response, replacement, reason).
 ANSWERS = {
+    **{
+        ("tiered/settings", settings): (
+            r"4[02] .*local\.retention\.bytes.*",
+            "0 None",
+            "a local retention that a topic inherits never makes its settings invalid",
+        )
+        for settings in (
+            "{'retention.bytes': 1000}",
+            "{'log.retention.bytes': 1000}",
+            "{'remote.log.copy.disable': 'true'}",
+        )
+    },
+    ("tiered/settings", "{'log.cleanup.policy': 'compact'}"): (
+        "0 None",
+        "40 Remote log storage only supports topics with cleanup.policy=delete or cleanup.policy being an "
+        "empty list. The tiered topic altered inherits log.cleanup.policy. Set its cleanup.policy first.",
+        "a tiered topic cannot be compacted, so the default could not take effect",
+    ),
+    ("tiered/newest_record", "ListOffsets -3"): (
+        '"timestamp": 1700000000014, "offset": 14',
+        '"timestamp": 1700000000099, "offset": 0',
+        "the record with the greatest timestamp can be remote",
+    ),
+    ("tiered/outage", "Fetch 0"): (
+        '"errorCode": -1',
+        '"errorCode": 56',
+        "clients must retry while the object store is unreachable",
+    ),
     (
         "metadata_auto_creation",
         'Metadata 9 {"topics": [{"name": "metadata.made"}], "allowAutoTopicCreation": true}',

@@ -70,12 +70,12 @@ def kafka_jars():
 
 
 def maven_jars(name, coordinates):
-    """Returns a directory with the jars of `coordinates` (group:artifact:version) and their dependencies."""
+    """Returns a directory with the jars (group:artifact:version[:classifier]) and their dependencies."""
 
     def make(directory):
         dependencies = "".join(
-            "<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version></"
-            "dependency>".format(*c.split(":"))
+            "<dependency><groupId>{}</groupId><artifactId>{}</artifactId><version>{}</version>"
+            "<classifier>{}</classifier></dependency>".format(*c.split(":"), "")
             for c in coordinates
         )
         (directory / "pom.xml").write_text(

@@ -1,0 +1,1 @@
+"""Tests of tiered topics with real brokers, clients and object stores."""
