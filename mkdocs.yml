@@ -61,6 +61,7 @@ nav:
           - how-to/rebalance.md
           - how-to/add-partitions.md
           - how-to/volumes.md
+          - how-to/tiered-storage.md
       - Maintain a cluster:
           - how-to/monitor.md
           - how-to/restart.md
@@ -117,6 +118,12 @@ nav:
       - runbooks/DohleTopicsAtRisk.md
       - runbooks/DohleUnderReplicatedPartitions.md
       - runbooks/DohleUnreadRecordsExpireSoon.md
+      - runbooks/DohleObjectStorageFailing.md
+      - runbooks/DohleObjectStorageRequestsFail.md
+      - runbooks/DohleRemoteRecordsMissing.md
+      - runbooks/DohleUploadBacklog.md
+      - runbooks/DohleRemoteBytesGrowing.md
+      - runbooks/DohleObjectStorageRequestsHigh.md
       - runbooks/DohleVolumeFilling.md
       - runbooks/DohleVolumeFullSoon.md
   - Reference:
@@ -126,6 +133,7 @@ nav:
       - reference/conditions.md
       - reference/kubernetes-objects.md
       - reference/broker-configuration.md
+      - reference/object-stores.md
       - reference/commands.md
       - reference/dohle.md
       - reference/kafka-scripts.md
