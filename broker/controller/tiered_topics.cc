@@ -39,9 +39,9 @@ TopicSettings WithTieringValues(TopicSettings settings, ConfigResourceType type,
   return settings;
 }
 
-TopicSettings BrokerDefaults(const DecisionContext& context, TopicSettings inherited,
+TopicSettings BrokerDefaults(const DecisionContext& context, const TopicSettings& inherited,
                              std::string_view broker) {
-  return WithTieringValues(std::move(inherited), ConfigResourceType::kBroker,
+  return WithTieringValues(inherited, ConfigResourceType::kBroker,
                            context.image.configs.Find(ConfigResourceType::kBroker, broker));
 }
 
@@ -94,8 +94,7 @@ ApiError CheckTieringStarts(const DecisionContext& context, std::string_view nam
                     "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with "
                     "remote log storage.");
   }
-  if (auto conflict = TieringConflict(topic))
-    return ApiError(ErrorCode::kInvalidConfig, *std::move(conflict));
+  if (auto conflict = TieringConflict(topic)) return ApiError(ErrorCode::kInvalidConfig, std::move(conflict));
   if (kafka::IsInternalTopic(name)) {
     return MakeApiError(ErrorCode::kInvalidConfig,
                         "The internal topic {} cannot be tiered, because its coordinator reads it from disk.",
@@ -148,7 +147,7 @@ ApiError CheckTopicTiering(const DecisionContext& context, std::string_view name
   if (after.cleanup_compact && context.config.dohle_object_storage_tier_by_default)
     *conflict +=
         fmt::format(" This cluster tiers topics by default. Run `dohle topic recall {}` first.", name);
-  return ApiError(ErrorCode::kInvalidConfig, *std::move(conflict));
+  return ApiError(ErrorCode::kInvalidConfig, std::move(conflict));
 }
 
 // An empty `broker` stands for the defaults of all brokers.

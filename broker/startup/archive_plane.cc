@@ -56,7 +56,7 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
     return static_cast<double>(live.Current()->config.remote_log_manager_fetch_max_bytes_per_second);
   };
   reading.rules = rules;
-  reader_.emplace(env, *store_, catalog_, std::move(reading));
+  reader_.emplace(env, *store_, catalog_, reading);
 
   archive::TieringOptions options;
   options.url = config_.dohle_object_storage_url;

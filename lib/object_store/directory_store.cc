@@ -138,7 +138,7 @@ class DirectoryStore final : public ObjectStore {
       return absl::AbortedError("another process holds the lock");
     DOHLE_RETURN_IF_ERROR(lock.status());
     // Exists() would also return false after an I/O error, and the rename would then replace the object.
-    const Status found = files_.ModifiedTimeMs(path).status();
+    Status found = files_.ModifiedTimeMs(path).status();
     if (!found.ok() && !absl::IsNotFound(found)) return found;
     if (!found.ok()) {
       Status renamed = files_.CreateDirectories(env::ParentPath(path));

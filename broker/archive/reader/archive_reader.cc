@@ -53,7 +53,8 @@ class ArchiveReader::Core {
   // Keeps the counters of a topic for as long as one of its logs is open.
   void CountOpenLogs(TopicId topic, int change) {
     const std::lock_guard lock(mutex_);
-    if ((topics_[topic].open_logs += change) == 0) topics_.erase(topic);
+    topics_[topic].open_logs += change;
+    if (topics_[topic].open_logs == 0) topics_.erase(topic);
   }
 
   StatusOr<std::optional<storage::ReadResult>> TryRead(const PartitionId& partition,
@@ -377,7 +378,7 @@ class ArchiveReader::PartitionLog : public storage::RemoteLog {
 };
 
 ArchiveReader::ArchiveReader(env::Env& env, object_store::ObjectStore& store, CatalogClient& catalog,
-                             ReaderOptions options)
+                             const ReaderOptions& options)
     : core_(std::make_shared<Core>(env, store, catalog, options)) {}
 
 std::shared_ptr<storage::RemoteLog> ArchiveReader::Open(const PartitionId& partition) {

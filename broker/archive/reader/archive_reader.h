@@ -31,7 +31,7 @@ class ArchiveReader {
  public:
   // The references must stay valid until Stop() has finished. The reader needs no call to start it.
   ArchiveReader(env::Env& env, object_store::ObjectStore& store, CatalogClient& catalog,
-                ReaderOptions options);
+                const ReaderOptions& options);
 
   // Returns the remote log of `partition`. It is cheap, may outlive the reader, and fails after Stop().
   std::shared_ptr<storage::RemoteLog> Open(const PartitionId& partition);

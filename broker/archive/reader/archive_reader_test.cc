@@ -300,6 +300,7 @@ TEST_F(ArchiveReaderTest, AHundredConsumersDoNotThrashASmallCache) {
   UseCache(8 * kMiB);
   const storage::SegmentExport segment = SegmentOf(0, 20, 60'000);
   std::vector<env::Outcome<absl::Duration>> consumers;
+  consumers.reserve(100);
   for (int i = 0; i < 100; ++i) archive_.Add(Numbered(i), segment);
   for (int i = 0; i < 100; ++i) consumers.push_back(env::Begin(executor_, Consume(i, absl::Milliseconds(i))));
   world_.RunFor(absl::Seconds(3));

@@ -297,8 +297,9 @@ TEST(TieringPlanner, GeneratedStatesConvergeAndKeepTheRetainedRecords) {
     for (int i = before.log_start; i < after.log_start; ++i) {
       const bool was_archived =
           i >= before.archive_start && i < RecordCount(before.archive) && before.archive[i] == before.log[i];
-      const bool expired = (before.retention_ms >= 0 && i < 100 - before.retention_ms) ||
-                           (before.retention_bytes >= 0 && 10 * (end - i - 1) >= before.retention_bytes);
+      const bool expired =
+          (before.retention_ms >= 0 && i < 100 - before.retention_ms) ||
+          (before.retention_bytes >= 0 && int64_t{10} * (end - i - 1) >= before.retention_bytes);
       EXPECT_TRUE(expired || (i < before.local_start && (trimmed || !was_archived))) << i << " was removed";
     }
     const replica::ObservedLog log = LogOfInput(after);
