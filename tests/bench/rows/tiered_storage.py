@@ -16,13 +16,16 @@ from bench.rows.operator_basics import CLIENT_ERRORS, until
 from bench.rows.operator_loss import HEALING, PARTITIONS, ThreeBrokers
 from bench.rows.operator_scale import LONG_S, await_six_brokers, fill
 from harness.cluster_state import ClusterState
-from harness.process import Failure
+from harness.process import Failure, run
 from harness.scenario import eventually
 
 TOPIC = "filled"
 SETTLE_S = 3
 CONSUMERS = 100
+PARTITIONS_PER_REQUEST = 5000
+DOHLE = servers.Dohle.binary.with_name("dohle")
 TIERED = {"remote.storage.enable": "true"}
+UNTIERED = {"segment.bytes": 64 * MIB}  # It rolls as often as a tiered topic.
 REMOTE_ONLY = {**TIERED, "local.retention.ms": 1000}
 PROMPT_RETENTION = {
     "log.initial.task.delay.ms": "0",
@@ -111,7 +114,21 @@ def _node_with_topic(trial, partitions, configs, keep_chunks=False):
     ):
         node.start()
         with contextlib.closing(ClusterState(Door(node.port))) as state:
-            state.create_topic(TOPIC, partitions, 1, configs=configs)
+            # One request cannot hold the records of 10,000 partitions and of the topic's settings.
+            state.create_topic(TOPIC, min(partitions, PARTITIONS_PER_REQUEST), 1, configs=configs)
+            if partitions > PARTITIONS_PER_REQUEST:
+                run(
+                    [
+                        DOHLE,
+                        "topic",
+                        "alter",
+                        TOPIC,
+                        f"--partitions={partitions}",
+                        "-y",
+                        "-b",
+                        f"127.0.0.1:{node.port}",
+                    ]
+                )
             eventually(lambda: state.whole([TOPIC]), "all partitions have leaders", LONG_S)
         until(lambda: len(list(node.directory.glob(f"data/{TOPIC}-*"))) == partitions, interval_s=0.2)
         yield node, store
@@ -119,6 +136,7 @@ def _node_with_topic(trial, partitions, configs, keep_chunks=False):
 
 def _produce(trial):
     def window(configs):
+        os.sync()
         with _node_with_topic(trial, 4, configs) as (node, store), machine.warm_free_memory(2 * GB):
             # Each partition fills a segment in two seconds, so the window contains whole cycles of uploads.
             flags = {"partitions": 4, "record_bytes": 1024, "rate": 2048, "depth": 5, "warmup": 3}
@@ -126,11 +144,13 @@ def _produce(trial):
                 "produce", node.port, topic=TOPIC, pid=node.pid, seconds=trial.sizes.cluster_window_s, **flags
             )
             uploaded = sum(store.chunks().values())
-            if configs and uploaded < result["bytes"]:
+            if configs is TIERED and uploaded < result["bytes"]:
                 raise Failure(f"The uploads did not keep up with the producers: {node.tail()}")
             return {key: result[key] for key in ("p99_ms", "cpu_s_per_gb")}
 
-    return [_compared(window(TIERED), window({}))]
+    # The writeback of one window can disturb the next, so each kind of topic comes first once.
+    first, second, third, fourth = map(window, (TIERED, UNTIERED, UNTIERED, TIERED))
+    return [_compared(first, second), _compared(fourth, third)]
 
 
 def _fill_remotely(node, partitions, size, batch_bytes=65536):
