@@ -41,7 +41,7 @@ StatusOr<std::unique_ptr<Log>> Log::Open(const LogOpenOptions& options) {
   std::unique_ptr<Log> log(new Log(std::move(state), options));
   log->RestoreKeysAndHistory(options);
   // A full disk must not keep the log offline. The manifest describes the remote records too.
-  const Status updated = prefix_outdated ? log->UpdateStoredPrefix() : OkStatus();
+  Status updated = prefix_outdated ? log->UpdateStoredPrefix() : OkStatus();
   if (env::IsDeviceFailure(updated)) return updated;
   return log;
 }

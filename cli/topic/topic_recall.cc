@@ -104,7 +104,7 @@ Status AwaitRecall(Session& session, TopicClient& topic) {
   std::set<NodeId> recalling;
   Status previous;
   for (int proofs = 0, unchanged = 0;; session.Sleep(absl::Seconds(1))) {
-    const Status status = CheckRecalled(session, topic, recalling);
+    Status status = CheckRecalled(session, topic, recalling);
     if (!status.ok() && !IsTransient(status)) return status;
     proofs = status.ok() ? proofs + 1 : 0;
     if (proofs == kProofs) return OkStatus();

@@ -34,14 +34,16 @@ class ObjectStoreContractTest : public ::testing::Test {
   T Wait(env::Task<T> task) {
     return env::RunAndWait(*posix_.env().executors[0], std::move(task));
   }
-  Status Create(std::string key, ObjectContent content) { return Wait(store_->Create(key, content)); }
+  Status Create(std::string key, ObjectContent content) {
+    return Wait(store_->Create(std::move(key), std::move(content)));
+  }
   // Returns the bytes, or the name of the error.
   std::string Get(std::string key, uint64_t position = 0, uint64_t max_bytes = UINT64_MAX) {
-    const StatusOr<std::string> got = Wait(store_->Get(key, position, max_bytes));
+    const StatusOr<std::string> got = Wait(store_->Get(std::move(key), position, max_bytes));
     return got.value_or(absl::IsNotFound(got.status()) ? "NOT_FOUND" : got.status().ToString());
   }
   // Returns "KEY=SIZE" for the objects of all pages.
-  std::vector<std::string> List(std::string prefix) {
+  std::vector<std::string> List(const std::string& prefix) {
     std::vector<std::string> found;
     for (std::string token;;) {
       const StatusOr<ObjectPage> page = Wait(store_->List(prefix, token));
@@ -152,6 +154,7 @@ TEST_F(ObjectStoreContractTest, ListsAPrefixInOrder) {
 
 TEST_F(ObjectStoreContractTest, ListsSeveralPages) {
   std::vector<std::string> keys;
+  keys.reserve(1010);
   for (int i = 0; i < 1010; ++i) keys.push_back(fmt::format("many/{}/0/{:04}", i / 335, i));
   ASSERT_THAT(CreateAll(keys), ::testing::Each(OkStatus()));
   for (std::string& key : keys) key += "=1";

@@ -176,6 +176,7 @@ env::Task<storage::TimestampSearch::Result> SearchChunks(ChunkAccess access,
   const Offset end = std::min(access.end(), trusted_end);
   ChunkSearch state{access, search, clock, deadline, access.plan.options.offset, std::nullopt};
   std::vector<ChunkSearch::Candidate> chunks;
+  chunks.reserve(access.log.chunks.size());
   for (const Chunk& chunk : access.log.chunks)
     chunks.push_back({chunk.max_timestamp_ms, chunk.base_offset, chunk.end_offset, chunks.size()});
   state.Rank(chunks, end);

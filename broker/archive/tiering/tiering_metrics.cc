@@ -91,11 +91,11 @@ void WriteReplicas(const Reports& reports, Exposition& out) {
 }
 
 // Writes the first problem of each kind.
-void WriteProblems(std::vector<TieringProblem> problems, bool health_known, Exposition& out) {
+void WriteProblems(const std::vector<TieringProblem>& problems, bool health_known, Exposition& out) {
   if (health_known || !problems.empty())
     server::WriteMetric(out, "dohle_object_storage_healthy", problems.empty());
   std::map<ProblemKind, std::string> messages;
-  for (TieringProblem& problem : problems) messages.try_emplace(problem.kind, std::move(problem.message));
+  for (const TieringProblem& problem : problems) messages.try_emplace(problem.kind, problem.message);
   BeginFamily(out, "dohle_object_storage_problem");
   for (const auto& [kind, message] : messages)
     out.Sample({{"kind", Name(kind)}, {"message", message}}, int64_t{1});
@@ -172,7 +172,7 @@ void TieringMetrics::Write(const CatalogClient& catalog, const ReaderStats& read
   }
   if (!reads.last_error.ok())
     problems.push_back(StoreProblem(reads.last_error.code(), "read from", options_));
-  WriteProblems(std::move(problems), health_known, out);
+  WriteProblems(problems, health_known, out);
 }
 
 void WriteThrottleTimes(std::string_view direction, metadata::RecentLatency waits, int64_t wall_time_ms,
