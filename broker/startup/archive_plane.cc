@@ -108,7 +108,7 @@ env::Task<StatusOr<std::string>> ArchivePlane::SendToController(std::string requ
   kafka::AlterPartitionRequest carrier;
   carrier.broker_id = config_.node_id.value();
   carrier.catalog_request = kafka::Text(request);
-  // The channel must not retry, because this node may become the active controller meanwhile.
+  // The channel must not retry, because this node may become the active controller between attempts.
   const auto response = co_await channel_.Call<kafka::AlterPartitionResponse>(carrier, absl::ZeroDuration(),
                                                                               kCatalogRequestTimeout);
   if (!response.ok()) co_return response.status();

@@ -57,7 +57,7 @@ class RemoteFetchTest : public ReplicationHandlersTest {
     std::vector<int> served;
     for (const auto& topic : Await(Begin(call, 17, &HandleFetch, fetch_)).responses) {
       for (const auto& partition : topic.partitions) {
-        if (partition.records->size() > 0) served.push_back(partition.partition_index);
+        if (!partition.records->empty()) served.push_back(partition.partition_index);
       }
     }
     return served;

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "lib/kafka/settings/local_retention.h"
+
 namespace dohle::storage {
 namespace {
-
-constexpr int64_t kSameAsTotalRetention = -2;
 
 // The time of the last write limits the timestamps, so that one from the future cannot keep the segment on
 // the disk.
@@ -29,7 +29,7 @@ StatusOr<LocalRetentionPlan> PlanLocalRetention(const Log& log, Offset last_stab
   LocalRetentionPlan plan{log.local_start_offset()};
   if (!config.uploads()) return plan;
   const auto limit = [](int64_t local, int64_t total) {
-    return local == kSameAsTotalRetention ? total : local;
+    return local == kafka::kSameAsTotalRetention ? total : local;
   };
   const int64_t max_ms = limit(config.local_retention_ms, config.retention_ms);
   const int64_t max_bytes = limit(config.local_retention_bytes, config.retention_bytes);

@@ -5,7 +5,8 @@
 // parts that are separated by "/".
 //
 // The methods may be called on any executor, but not inside a lane, and calls may overlap. They never block the
-// executor. Each call has a deadline, and the caller decides whether to retry. An error message names the URL and the
+// executor. Each call to a server has a deadline, but a call to a directory has none.
+// The caller decides whether to retry. An error message names the URL and the
 // key, but never a secret. The error codes are:
 //   kNotFound            The bucket exists, but the object does not.
 //   kFailedPrecondition  The bucket does not exist, or the endpoint, the region or the authority is wrong.

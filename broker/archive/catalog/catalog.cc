@@ -22,4 +22,9 @@ std::shared_ptr<const ArchivedLog> Catalog::Find(const PartitionId& partition) c
   return log == nullptr ? nullptr : *log;
 }
 
+std::shared_ptr<const ArchivedLog> FindOrEmpty(const Catalog* catalog, const PartitionId& id) {
+  auto found = catalog == nullptr ? nullptr : catalog->Find(id);
+  return found != nullptr ? found : std::make_shared<const ArchivedLog>();
+}
+
 }  // namespace dohle::archive

@@ -100,4 +100,7 @@ struct Catalog {
   metadata::PersistentMap<TopicId, Partitions> topics;
 };
 
+// Returns the archived log of the partition `id`, or an empty log if `catalog` is null or has none.
+std::shared_ptr<const ArchivedLog> FindOrEmpty(const Catalog* catalog, const PartitionId& id);
+
 }  // namespace dohle::archive

@@ -24,7 +24,7 @@ struct PreparedChunk {
 StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage::SegmentExport& segment,
                                      uint32_t block_bytes = kChunkBlockBytes);
 
-// Returns a chunk of batches without records, which covers [base_offset, end_offset). It stands in for records that
+// Returns a chunk of batches without records, which covers [base_offset, end_offset). It replaces records that
 // an unclean election has lost. The range must not be empty, and `epochs` may extend beyond it. It does not block.
 PreparedChunk PrepareEmptyChunk(const PartitionId& partition, Offset base_offset, Offset end_offset,
                                 const std::vector<storage::EpochStart>& epochs);

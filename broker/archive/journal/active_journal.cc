@@ -216,7 +216,7 @@ env::Task<Status> ActiveJournal::CommitOrProbe() {
   if (writer_.has_staged()) {
     DOHLE_CO_ASSIGN_OR_RETURN(JournalObject commit, co_await writer_.Flush());
     feed_.Add(std::move(commit));
-    wake_.Notify();  // A topic in the commit may have been deleted meanwhile.
+    wake_.Notify();  // A topic in the commit may have been deleted during the write.
   }
   for (const auto& proposal : std::exchange(staged_, {})) proposal->done = true;
   co_return OkStatus();

@@ -113,6 +113,7 @@ env::Task<Status> GarbageCollector::RunPass() {
   if (status.ok() && !garbage_since_.empty()) status = co_await writer_.CheckOwnership();
   if (!status.ok()) co_return status;
   std::vector<std::string> keys;
+  keys.reserve(garbage_since_.size());
   for (const auto& [key, since] : garbage_since_) keys.push_back(key);
   const auto remove = [&](size_t i) { return DeleteIfDue(std::move(keys[i]), &status); };
   co_await env::ForEachBounded(keys.size(), kParallelDeletes, remove);

@@ -2,7 +2,7 @@
 // taken over.
 //
 // A Create that has failed can still take effect at any later time. The writer therefore never abandons a
-// commit, and repeats the same bytes until it knows who has won the sequence.
+// commit, and repeats the same bytes until it knows which writer has won the sequence.
 //
 // The object belongs to one executor. One task may write commits while another writes checkpoints. The
 // methods return the codes in journal_rules.h, and after kForeignOwnerCode the object must not be used for

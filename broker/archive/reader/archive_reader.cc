@@ -23,7 +23,7 @@ constexpr absl::Duration kCursorLifetime = absl::Seconds(10);
 constexpr int64_t kLastErrorLifetimeMs = 300'000;
 constexpr size_t kMaxCursors = 20'000;
 
-// The read-ahead window is a multiple of what a reader has consumed, so a short read wastes little.
+// The read-ahead window is a multiple of the bytes that a reader has consumed, so a short read wastes little.
 constexpr uint64_t kWindowPerConsumedByte = 8;
 constexpr uint64_t kMaxWindowBytes = 64 << 20;
 constexpr uint64_t kRecallBytes = 4 << 20;
@@ -31,12 +31,6 @@ constexpr uint64_t kRecallBytes = 4 << 20;
 constexpr uint64_t kReducedResponseBytes = 256 << 10;
 
 Status StoppedError() { return UnavailableError("The broker is shutting down."); }
-
-std::shared_ptr<const ArchivedLog> LogOrEmpty(const std::shared_ptr<const Catalog>& catalog,
-                                              const PartitionId& partition) {
-  std::shared_ptr<const ArchivedLog> log = catalog == nullptr ? nullptr : catalog->Find(partition);
-  return log != nullptr ? log : std::make_shared<const ArchivedLog>();
-}
 
 }  // namespace
 
@@ -71,7 +65,7 @@ class ArchiveReader::Core {
     if (options.offset >= options.upper_bound ||
         (max_bytes < kafka::kBatchHeaderSize && !options.min_one_batch))
       return result;
-    const auto log = LogOrEmpty(catalog_.Current(), partition);
+    const auto log = FindOrEmpty(catalog_.Current().get(), partition);
     const ChunkAccess access{cache_, partition, *log, plan};
     StatusOr<LocatedBatches> located = LocateBatches(access, max_bytes, /*download_bytes=*/0);
     if (!located.ok() || !located->found) {
@@ -174,14 +168,14 @@ class ArchiveReader::Core {
     ReadCounts counts;
   };
 
-  // Runs `attempt`, and runs it once more with a refreshed catalog if records are missing or damaged.
+  // Runs `attempt`, and retries once with a refreshed catalog if records are missing or damaged.
   template <typename T>
   env::Task<StatusOr<T>> WithCatalog(const PartitionId& partition, const RemoteReadPlan& plan,
                                      env::MonotonicTime deadline,
                                      absl::FunctionRef<env::Task<StatusOr<T>>(ChunkAccess)> attempt) {
     const env::RunningTasks::Hold hold = running_.Take();
     if (stopped_) co_return StoppedError();
-    std::shared_ptr<const ArchivedLog> log = LogOrEmpty(catalog_.Current(), partition);
+    std::shared_ptr<const ArchivedLog> log = FindOrEmpty(catalog_.Current().get(), partition);
     for (bool refreshed = false;; refreshed = true) {
       const ChunkAccess access{cache_, partition, *log, plan};
       StatusOr<T> result = co_await attempt(access);
@@ -190,7 +184,7 @@ class ArchiveReader::Core {
       const auto catalog = co_await env::WithTimeout(deadline - clock_.Now(), Refresh(running_.Take()));
       if (!catalog.ok())
         co_return UnavailableError("The catalog is unavailable: {}", Message(catalog.status()));
-      log = LogOrEmpty(*catalog, partition);
+      log = FindOrEmpty(catalog->get(), partition);
     }
   }
 

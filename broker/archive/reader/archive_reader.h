@@ -1,7 +1,7 @@
 // Reads archived records for consumers, for searches by timestamp and for recall. A broker has one reader.
 //
 // The reader returns only batches that match their checksums, that the catalog names, and that agree with the
-// leader epochs of the replica. Otherwise, it refreshes the catalog, tries once more, and then reports an error.
+// leader epochs of the replica. Otherwise, it refreshes the catalog, retries once, and then reports an error.
 // It sends no request to the store unless a caller reads, and it never uses the disk.
 //
 // All methods may be called on any executor, but tasks must not be awaited inside a lane.

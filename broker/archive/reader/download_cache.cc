@@ -13,7 +13,7 @@ constexpr uint64_t kEntryOverheadBytes = 1024;
 constexpr uint64_t kMinPartsAhead = 4;
 constexpr int kMaxPartsAhead = 64;
 
-// How long an entry stays in a stage without being needed.
+// An entry that no reader needs leaves its stage after these times.
 constexpr absl::Duration kQueuedTime = absl::Seconds(60);
 constexpr absl::Duration kExpectedTime = absl::Seconds(2);
 constexpr absl::Duration kOverdueTime = absl::Seconds(10);

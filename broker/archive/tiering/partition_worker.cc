@@ -15,11 +15,6 @@ constexpr int kFailuresOfProblem = 5;
 constexpr int kFailuresThatReleaseFollowers = 2;
 constexpr int kMaxStepsOfPass = 32;
 
-std::shared_ptr<const ArchivedLog> FindOrEmpty(const Catalog* catalog, const PartitionId& id) {
-  auto found = catalog == nullptr ? nullptr : catalog->Find(id);
-  return found != nullptr ? found : std::make_shared<const ArchivedLog>();
-}
-
 bool ObjectsMayBeLost(ArchiveProblem problem) {
   return problem == ArchiveProblem::kWrongArchive || problem == ArchiveProblem::kBucketMissing ||
          problem == ArchiveProblem::kForeignOwner || problem == ArchiveProblem::kDamaged;

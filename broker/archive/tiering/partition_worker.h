@@ -43,7 +43,7 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
   void OnMetadata(LeaderEpoch leader_epoch);
   // Reports that the broker's copy of the catalog has changed.
   void OnCatalog(const Catalog& catalog);
-  // Ends any backoff, because the cause of the failures may have gone.
+  // Ends any backoff, because the cause of the failures may have been resolved.
   void RetryNow();
   // Starts a pass if anything has changed or is due. Otherwise, it only compares a few numbers.
   void Poll(env::MonotonicTime now);

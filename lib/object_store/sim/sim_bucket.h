@@ -22,7 +22,7 @@ namespace dohle::object_store {
 
 enum class SimOperation { kCreate, kGet, kList, kDelete };
 
-// What happens to one request.
+// Describes the outcome of one request.
 enum class SimOutcome {
   kSuccess,
   kError,         // The request has no effect, and fails with kUnavailable.
@@ -38,7 +38,7 @@ struct SimBucketFaults {
   absl::Duration max_delay = absl::Milliseconds(30);
   absl::Duration timeout = absl::Seconds(10);
   absl::Duration max_lateness =
-      absl::Seconds(30);  // How long after its timeout a late request can take effect.
+      absl::Seconds(30);  // A late request can take effect this long after its timeout.
   // These are probabilities for each request.
   double error = 0;
   double lost_response = 0;
@@ -56,7 +56,7 @@ struct SimBucketFaults {
   std::function<void(const std::string& key, uint64_t max_bytes)> on_get;
 };
 
-// The requests that have begun, including those that failed.
+// Counts the started requests, including those that failed.
 struct SimRequestCounts {
   int64_t total() const { return creates + gets + lists + deletes; }
 
