@@ -80,8 +80,7 @@ std::optional<std::string> TieringConflict(const TopicSettings& topic) {
     if (!topic.remote_log_copy_disable || local == kafka::kSameAsTotalRetention || local == total) continue;
     return fmt::format(
         "When `remote.log.copy.disable` is set to true, the `local.{0}` and `{0}` must be set to the "
-        "identical "
-        "value because there will be no more logs copied to the remote storage.",
+        "identical value because there will be no more logs copied to the remote storage.",
         key);
   }
   return std::nullopt;

@@ -72,7 +72,8 @@ std::optional<std::string> RecallObstacle(const std::vector<RecallReplica>& repl
   for (const RecallReplica& replica : replicas) {
     if (!replica.local || !replica.in_sync || replica.local->end < replica.committed.end) {
       return fmt::format("Waiting for the replica of partition {} on broker {}, which {}.", replica.partition,
-                         replica.broker.value(), replica.local ? "is not in sync" : "does not respond");
+                         replica.broker.value(),
+                         replica.local ? "is not in sync" : "does not respond or is damaged");
     }
     remote += replica.RemoteOffsets();
     if (replica.RemoteOffsets() == 0) ++complete;

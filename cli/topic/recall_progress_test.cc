@@ -20,7 +20,7 @@ TEST(RecallObstacleTest, NeedsEveryRecordOnEveryReplica) {
 }
 
 TEST(RecallObstacleTest, SilentEmptyOrLaggingReplicaProvesNothing) {
-  EXPECT_TRUE(ObstacleWith(std::nullopt).ends_with("broker 2, which does not respond."));
+  EXPECT_TRUE(ObstacleWith(std::nullopt).ends_with("broker 2, which does not respond or is damaged."));
   EXPECT_TRUE(ObstacleWith(OffsetSpan{0, 0}).ends_with("is not in sync."));
   EXPECT_TRUE(ObstacleWith(OffsetSpan{10, 100}, /*in_sync=*/false).ends_with("is not in sync."));
 }

@@ -181,12 +181,10 @@ CommandSpec TopicRecallCommand() {
       RunTopicRecall,
       {{"--skip-space-check", "", "Starts even if the estimated size exceeds the free space."}},
       "Use it before you compact a topic or return to Apache Kafka. Clients keep working meanwhile. The "
-      "command "
-      "first shows the download for all replicas together, whose size it estimates from a sample. It turns "
-      "tiering off only when every replica has all records and no partition is being reassigned.\n\n"
+      "command first shows the download for all replicas together, whose size it estimates from a sample. "
+      "It turns tiering off only when every replica has all records and no partition is being reassigned.\n\n"
       "If you interrupt the command, the brokers keep downloading and upload nothing. Repeat it to finish "
-      "the "
-      "recall, or cancel the recall with the second example.\n\n"
+      "the recall, or cancel the recall with the second example.\n\n"
       "  dohle topic recall orders\n"
       "  dohle topic alter orders --delete-config dohle.remote.log.recall"};
 }

@@ -61,6 +61,19 @@ def test_recall_waits_for_the_store_and_for_every_replica(cluster):
     topic.check_records()
 
 
+def test_recall_keeps_the_objects_while_the_local_copy_is_damaged(cluster):
+    topic = cluster.start().topic("orders", replicas=[1]).produce().await_remote()
+    topic.alter("dohle.remote.log.recall=true")
+    eventually(lambda: topic.offset(LOCAL_START) == 0, "the replica has all records")
+    node = cluster.nodes[1]
+    node.stop()
+    topic.segments(node)[1].unlink()
+    node.start()
+    cluster.await_whole()
+    start_recall(topic, until="is damaged").kill()
+    equal("true", topic.configs()["remote.storage.enable"], "the setting while the replica is damaged")
+
+
 def test_recall_waits_for_a_reassignment(cluster):
     cluster.overrides["follower.fetch.last.tiered.offset.enable"] = "true"
     topic = cluster.start().topic("orders", replicas=[1, 2]).produce().await_remote()

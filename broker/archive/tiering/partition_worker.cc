@@ -173,7 +173,8 @@ env::Task<StatusOr<bool>> PartitionWorker::Advance() {
   const auto archived = FindOrEmpty(catalog.get(), id_);
   seen_sequence_ = archived->sequence;
   // An offline log has its own metrics, and does not return before a restart.
-  dormant_ = !log.ok() || (!log->config->remote_storage_enable && !HasObjects(*archived));
+  dormant_ = !log.ok() || (!log->config->remote_storage_enable && !HasObjects(*archived) &&
+                           log->log_start == log->local_start);
   if (dormant_) {
     if (transfer_state_ != TransferState::kRunning) transfer_ = {};
     co_return false;
@@ -261,6 +262,8 @@ env::Task<StatusOr<bool>> PartitionWorker::Perform(TieringStep step, const Obser
   Status done;
   if (step.action == StepAction::kRaiseLogStart) {
     done = co_await replica::RaiseLogStart(*partition_, log.leader_epoch, step.offset);
+  } else if (step.action == StepAction::kForgetRemote) {
+    done = co_await replica::ForgetRemoteRecords(*partition_, step.offset);
   } else if (change.truncate_to || change.advance_start_to || !change.release.empty()) {
     // A trim uses the log start offset of the previous retention pass.
     if (change.advance_start_to && log.log_start == log.local_start)

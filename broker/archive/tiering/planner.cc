@@ -152,9 +152,12 @@ TieringStep PlanRecall(const ObservedLog& log, const ArchivedLog& archived) {
 
 TieringStep PlanTiering(const ObservedLog& log, const ArchivedLog& archived, const PlanOptions& options) {
   if (!log.config->remote_storage_enable) {
-    // The chunks stay until the replica has given up its remote records.
-    if (!log.leader || !HasObjects(archived) || log.log_start < log.local_start) return {};
-    return {Action::kClearArchive};
+    // Restored metadata can lack the setting too. The controller refuses the commit in that case, so only
+    // a cleared archive proves that the user has given up the records.
+    if (HasObjects(archived)) return {log.leader ? Action::kClearArchive : Action::kNone};
+    if (log.log_start < log.local_start && log.local_start <= archived.highest_end_offset)
+      return {Action::kForgetRemote, log.local_start};
+    return {};
   }
   if (log.leader) {
     if (const auto step = PlanReconciliation(log, archived, options.rules)) return *step;

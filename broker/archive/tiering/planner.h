@@ -16,6 +16,7 @@ struct TieringStep {
     kNone,
     kTruncateArchive,  // Set the archived records from `offset` on aside, because they may be the only copy.
     kClearArchive,     // Remove all chunks, even those set aside, because the topic is no longer tiered.
+    kForgetRemote,     // Make this replica start at `offset`, because the archive has been cleared.
     kReleaseSetAside,  // Remove the chunks that were set aside and have expired.
     kTrimArchive,      // Remove the archived records below `offset`.
     kRaiseLogStart,    // Raise the log start offset to `offset`.

@@ -210,7 +210,8 @@ TEST(TieringPlanner, RecallsAndDisables) {
       {"complete", {.archive = "00", .recall = true}},
       {"disabled", {.archive = "00", .tiered = false}, kClearArchive},
       {"only chunks set aside", {.set_aside = true, .tiered = false}, kClearArchive},
-      {"still needed", {.local_start = 2, .archive = "00", .tiered = false}},
+      {"disabled with remote records", {.local_start = 2, .archive = "00", .tiered = false}, kClearArchive},
+      {"never archived here", {.local_start = 2, .archive = "", .tiered = false}},
       {"disabled on a follower", {.archive = "00", .leader = false, .tiered = false}},
   });
 }

@@ -344,6 +344,20 @@ TEST_F(TieringTest, EmptyLeaderSetsTheArchiveAside) {
   EXPECT_TRUE(catalog_.catalog.Find(id)->set_aside.empty());
 }
 
+TEST_F(TieringTest, RemoteRecordsOfAnUntieredTopicAreKeptUntilTheArchiveIsCleared) {
+  UploadThreeSegments();
+  Lead(partition(), {2}, 2, 1);
+  config_.remote_storage_enable = false;
+  Publish(1);
+  Wait(100);
+  EXPECT_EQ(log().log_start_offset(), Offset(0));
+  const PartitionId id{topic_id_, PartitionIndex(0)};
+  const LogChange clear{id, LeaderEpoch(1), catalog_.catalog.Find(id)->sequence, Offset(0)};
+  ASSERT_EQ(Run(catalog_.Commit(clear)), OkStatus());
+  Wait(100);
+  EXPECT_EQ(log().log_start_offset(), Offset(3));
+}
+
 TEST_F(TieringTest, MissingRecordsStopThePartitionUntilItIsTrimmed) {
   UploadThreeSegments();
   catalog_.catalog = {.sequence = 9};

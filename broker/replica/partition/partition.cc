@@ -52,7 +52,7 @@ env::Task<void> Partition::SetConfig(std::shared_ptr<const storage::LogConfig> c
   env::LaneGuard in_lane = co_await local_.EnterLane();
   if (local_.has_log()) local_.log().set_config(std::move(config));
   if (is_current && local_.usable() && local_.log().has_remote_prefix() &&
-      !local_.log().config().remote_storage_enable) {
+      !local_.log().config().remote_storage_enable && local_.log().config().remote_log_delete_on_disable) {
     const Offset start = local_.log().local_start_offset();
     log::Info("replica", "{} is no longer tiered, so it now starts at offset {}.", ToString(name()),
               start.value());

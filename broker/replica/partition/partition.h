@@ -134,7 +134,7 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // partition epoch, is ignored.
   env::Task<StatusOr<LeadershipChange>> SetLeadership(Leadership leadership);
   // `is_current` is false while a starting broker may still be replaying old metadata. If it is true and the
-  // topic is not tiered, the replica gives up its remote records by raising its log start offset (KIP-950).
+  // topic is not tiered, remote.log.delete.on.disable makes the replica give up its remote records (KIP-950).
   env::Task<void> SetConfig(std::shared_ptr<const storage::LogConfig> config, bool is_current = true);
 
   // Appends validated batches on the leader, and assigns their offsets in place. It returns when the records

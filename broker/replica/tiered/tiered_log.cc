@@ -122,6 +122,16 @@ env::Task<Status> RaiseLogStart(Partition& partition, LeaderEpoch leader_epoch, 
   co_return co_await partition.Inspect(raise);
 }
 
+env::Task<Status> ForgetRemoteRecords(Partition& partition, Offset local_start) {
+  auto forget = [&](const ReplicaAccess& replica) -> Status {
+    if (replica.log.config().remote_storage_enable || replica.log.local_start_offset() != local_start)
+      return MakeStatus(StatusCode::kAborted, "{} has changed", ToString(partition.name()));
+    partition.local_log().MarkChanged();
+    return replica.log.AdvanceLogStartOffset(local_start);
+  };
+  co_return co_await partition.Inspect(forget);
+}
+
 env::Task<Status> ApplyLocalRetention(Partition& partition, int64_t now_ms) {
   return DropLocalCopies(partition, Offset(0), now_ms);
 }

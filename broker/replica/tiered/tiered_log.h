@@ -1,7 +1,7 @@
 // Provides the operations on a local replica that uploads, retention and recall need (KIP-405).
 //
-// The replica itself applies local retention, frees a filling volume, and gives up its remote records when
-// the topic is no longer tiered. It relies on RecordArchivedRange() to learn which segments it may drop.
+// The replica itself applies local retention and frees a filling volume. It relies on RecordArchivedRange()
+// to learn which segments it may drop.
 //
 // Every function enters the partition's lane, so it may be called on any executor, but not within a lane. The
 // partition must outlive the task. The errors are those of partition/errors.h. In particular,
@@ -77,6 +77,10 @@ env::Task<StatusOr<Offset>> RecordArchivedRange(Partition& partition, storage::A
 // Raises the log start offset to `offset` if this broker leads in `leader_epoch`. The followers adopt it with
 // their next fetch. Returns kOutOfRange if `offset` is above the high watermark.
 env::Task<Status> RaiseLogStart(Partition& partition, LeaderEpoch leader_epoch, Offset offset);
+
+// Raises the log start offset of a leader or a follower to `local_start`. Returns kAborted if the topic is
+// tiered, or if the local start offset has changed.
+env::Task<Status> ForgetRemoteRecords(Partition& partition, Offset local_start);
 
 // Drops the segments that local retention has expired, and removes their files at once. Only the periodic
 // retention check also rolls an expired active segment, because each upload could otherwise cause the next

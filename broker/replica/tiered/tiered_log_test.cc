@@ -104,6 +104,8 @@ TEST_F(TieredLogTest, OnlyCurrentSettingsGiveUpTheRemoteRecords) {
   Lead(*partition_, {2}, 2, 1);
   EXPECT_EQ(log().archived_end(), Offset(2));
   config_.remote_storage_enable = false;
+  Configure();
+  config_.remote_log_delete_on_disable = true;
   Configure(/*is_current=*/false);
   EXPECT_EQ(log().archived_end(), kNoOffset);
   EXPECT_EQ(log().log_start_offset(), Offset(0));

@@ -184,6 +184,11 @@ env::Task<std::optional<OffsetResult>> ListOffset(RequestContext& context, const
     co_return result;
   }
   const bool only_from_leader = request.replica_id != kDebuggingReplica;
+  // `dohle topic recall` frees the objects once every replica has reported that it holds all records.
+  if (!only_from_leader && requested.timestamp == kEarliestLocal && partition->local_log().damaged()) {
+    result.error_code = Code(ErrorCode::kKafkaStorageError);
+    co_return result;
+  }
   // This checks the leadership and the leader epoch as a fetch does, and returns the bounds for the lookup.
   const auto check =
       co_await partition->CheckEpochAndBounds(LeaderEpoch(requested.current_leader_epoch), only_from_leader);
