@@ -224,8 +224,17 @@ env::Task<void> Partition::OnVerificationPostponed(ProducerSequence batch) {
 Status Partition::CheckOrder(std::span<const char> batches) {
   if (rejected_producers_.empty() && !role_.took_over()) return OkStatus();
   const auto sequence = SequenceOf(batches);
-  if (!sequence || local_.log().KnowsProducer(sequence->producer)) return OkStatus();
-  DOHLE_RETURN_IF_ERROR(rejected_producers_.TakeErrorBefore(*sequence));
+  if (!sequence) return OkStatus();
+  const auto& producers = local_.log().producers().producers();
+  if (const auto known = producers.find(sequence->producer); known != producers.end()) {
+    // The previous leader may have lost the batches in a gap. If librdkafka were told that this one is out of
+    // order, it would start a new epoch, and write its unacknowledged records of other partitions twice.
+    const bool gap = sequence->epoch == known->second.epoch && sequence->base_sequence > 0 &&
+                     storage::SequencePrecedes(known->second.last_sequence(), sequence->base_sequence - 1);
+    if (!gap || known->second.leader_epoch == role_.leadership().leader_epoch) return OkStatus();
+  } else {
+    DOHLE_RETURN_IF_ERROR(rejected_producers_.TakeErrorBefore(*sequence));
+  }
   if (sequence->base_sequence == 0 || !role_.took_over()) return OkStatus();
   if (!role_.leader_state()->ShouldWaitForEarlierBatch(sequence->producer)) return OkStatus();
   return FailedPreconditionError("an earlier batch from producer {} for {} may still arrive",

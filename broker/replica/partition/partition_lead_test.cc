@@ -392,6 +392,22 @@ TEST_F(PartitionLeadTest, NewLeaderWaitsForFirstBatchOfUnknownProducer) {
   EXPECT_TRUE(produce(9, 5).ok()) << "the leader change was long ago";
 }
 
+TEST_F(PartitionLeadTest, NewLeaderWaitsForTheBatchesInAGap) {
+  auto partition = Open(1);
+  const auto produce = [&](int32_t sequence) {
+    std::string bytes = storage::testing::ProducerBatchOf(7, 0, sequence, 5);
+    return ErrorCodeOf(Run(partition->Append({bytes.data(), bytes.size()}, AppendOptions())).status());
+  };
+  Lead(*partition, {1, 2}, 1, 0);
+  EXPECT_EQ(produce(0), kafka::ErrorCode::kNone);
+  Lead(*partition, {1, 2}, 2, 1);
+  Lead(*partition, {1, 2}, 1, 2);
+  EXPECT_EQ(produce(10), kafka::ErrorCode::kNotLeaderOrFollower);
+  EXPECT_EQ(produce(5), kafka::ErrorCode::kNone);
+  EXPECT_EQ(produce(10), kafka::ErrorCode::kNone);
+  EXPECT_EQ(produce(20), kafka::ErrorCode::kOutOfOrderSequenceNumber);
+}
+
 TEST_F(PartitionLeadTest, OlderMetadataChangesNothing) {
   auto partition = Open(1);
   Lead(*partition, {1, 2}, 1, 5, 7);
