@@ -308,7 +308,8 @@ class Cluster:
 
     def start(self, timeout_s=150):
         """Starts all nodes, and waits until every broker lists all the others."""
-        for node in self.nodes.values():
+        # Formatting is slow for Apache Kafka, and its brokers exit after a minute without a controller.
+        for node in sorted(self.nodes.values(), key=lambda node: not node.is_controller()):
             node.launch()
         for node in self.nodes.values():
             node.await_answer(timeout_s)
