@@ -99,8 +99,11 @@ void Raft::BecomeFollower(KnownLeader leader) {
   RestartFetchTimer();
   AdoptElection({leader.epoch, leader.id, same_epoch ? election_.voted : std::nullopt});
   ReportLeader();
-  if (!same_epoch) {
-    delays_.MarkAlive(leader.id);  // The node was elected in a newer epoch, so it has restarted.
+  const auto& recorded = membership_.EndpointsOf(leader.id);
+  const bool moved = membership_.kraft_version() > 0 && !recorded.empty() &&
+                     std::ranges::find_first_of(recorded, leader_endpoints_) == recorded.end();
+  if (!same_epoch || moved) {
+    delays_.MarkAlive(leader.id);  // The node has a newer epoch or another address, so it has restarted.
   } else if (delays_.IsDead(leader.id)) {
     OnLeaderLost();  // The sender has not yet noticed that this leader is dead.
   }

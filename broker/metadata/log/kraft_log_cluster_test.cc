@@ -321,6 +321,27 @@ TEST(KraftLogCluster, VoterReportsNewEndpointToLeader) {
   ASSERT_TRUE(quorum.RunUntilAcknowledged(10));
 }
 
+TEST(KraftLogCluster, ListenersLearnTheNewEndpointOfTheLeader) {
+  for (uint64_t seed = 1; seed <= 20; ++seed) {
+    SCOPED_TRACE(seed);
+    env::SimWorld world(seed);
+    TestQuorum quorum(world, {.voters = 3});
+    quorum.StartAll();
+    ASSERT_TRUE(quorum.RunUntilAcknowledged(3));
+    quorum.set_writing(false);
+    ASSERT_TRUE(quorum.RunUntilCaughtUp());
+    for (size_t i = 0; i < 3; ++i) quorum.Crash(i, CrashKind::kProcess);
+    for (size_t i = 1; i < 3; ++i) quorum.set_port(i, 10'001);
+    quorum.StartAll();
+    const auto all_agree = [&] {
+      const auto& endpoints = quorum.log(0).leader()->endpoints;
+      return quorum.Leader() && quorum.log(1).leader()->endpoints == endpoints &&
+             quorum.log(2).leader()->endpoints == endpoints;
+    };
+    EXPECT_TRUE(world.RunUntil(all_agree, absl::Minutes(1)));
+  }
+}
+
 TEST(KraftLogCluster, NewLeaderAbortsOpenTransaction) {
   env::SimWorld world(12);
   TestQuorum quorum(world, {.voters = 3, .observers = 1});

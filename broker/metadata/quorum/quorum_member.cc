@@ -125,6 +125,9 @@ env::Task<Status> QuorumMember::Perform(raft::Effects effects, FetchedRecords* f
     fetch_target_ = std::move(target);
     if (fetch_in_progress_ != nullptr) fetch_in_progress_->Set(false);
     fetch_event_.Notify();
+    // The election may have been reported with the leader's old address from the voter set.
+    if (fetch_target_.kind == raft::FetchTarget::Kind::kLeader && !failed())
+      handler_.OnLeaderChange(Leader(), /*led=*/false);
   }
   handler_.OnStepped();
   co_return failed() ? UnavailableError("the metadata log failed") : OkStatus();
