@@ -43,6 +43,7 @@
 #include "broker/server/node/registration.h"
 #include "broker/server/node/suspected_brokers.h"
 #include "broker/startup/archive_plane.h"
+#include "broker/startup/backup_plane.h"
 #include "broker/startup/component_options.h"
 #include "broker/startup/control_plane.h"
 #include "broker/startup/data_plane.h"
@@ -52,6 +53,7 @@
 #include "broker/startup/node_authorization.h"
 #include "broker/startup/node_security.h"
 #include "broker/startup/recovery_file.h"
+#include "broker/startup/restore_plane.h"
 #include "broker/startup/transaction_participant.h"
 #include "broker/startup/transaction_plane.h"
 #include "broker/storage/registry/log_registry.h"
@@ -162,10 +164,16 @@ struct Broker::Parts {
   std::unique_ptr<DataPlane> data;
   object_store::Variables variables;
   std::shared_ptr<object_store::ObjectStore> store;
+  const std::shared_ptr<coordinator::CommitGate> commit_gate =
+      std::make_shared<coordinator::CommitGate>(env.clock);
+  ArchiveServices archive_services{env};
   std::unique_ptr<ArchivePlane> archive_plane;  // It is null without object storage.
   std::unique_ptr<GroupPlane> group_plane;
+  std::shared_ptr<object_store::ObjectStore> restore_store;
+  std::unique_ptr<RestorePlane> restore_plane;
   std::unique_ptr<TransactionPlane> transactions;
   std::unique_ptr<TransactionParticipant> participant;
+  std::unique_ptr<BackupPlane> backup_plane;  // It is null without a backup.
   std::unique_ptr<server::FetchSessionCache> fetch_sessions;
   std::vector<std::string> initial_users;
   env::Executor* ping_executor = env.executors.front();
@@ -197,6 +205,10 @@ void Broker::SetObjectStore(std::shared_ptr<object_store::ObjectStore> store) {
   parts_->store = std::move(store);
 }
 
+void Broker::SetRestoreStore(std::shared_ptr<object_store::ObjectStore> store) {
+  parts_->restore_store = std::move(store);
+}
+
 Status Broker::Parts::ListenForAdmin() {
   if (config().metrics_port < 0) return OkStatus();
   http::HttpLimits limits;
@@ -214,6 +226,9 @@ Status Broker::Parts::ListenForAdmin() {
 }
 
 Status Broker::Parts::OpenStorage() {
+  if (restore_store == nullptr && HasSeparateRestoreStore(live_config.startup_config())) {
+    DOHLE_ASSIGN_OR_RETURN(restore_store, OpenRestoreStore(env, live_config.startup_config(), variables));
+  }
   if (store == nullptr && !config().dohle_object_storage_url.empty()) {
     DOHLE_ASSIGN_OR_RETURN(store, OpenObjectStore(env, config(), std::move(variables)));
   }
@@ -269,22 +284,38 @@ void Broker::Parts::MakeComponents() {
     archive_plane = std::make_unique<ArchivePlane>(
         security.controller_env(),
         ArchivePlane::Components{live_config, *metadata_log, data->partitions(),
-                                 data->replicas().directories(), *store, registry},
+                                 data->replicas().directories(), *store, registry, archive_services},
         cluster_id, rules.archive);
   }
 
   const metadata::MetadataCache& cache = metadata_log->cache();
-  group_plane = std::make_unique<GroupPlane>(
-      env, GroupPlane::Components{live_config, cache, data->partitions(), topic_metrics, server_metrics},
-      incarnation_id, rules);
+  group_plane =
+      std::make_unique<GroupPlane>(env,
+                                   GroupPlane::Components{live_config, cache, data->partitions(),
+                                                          topic_metrics, server_metrics, commit_gate},
+                                   incarnation_id, rules);
+  restore_plane = std::make_unique<RestorePlane>(
+      security.controller_env(),
+      RestorePlane::Components{live_config.startup_config(), *metadata_log, control->controller.runner(),
+                               data->partitions(), data->replicas().directories(),
+                               group_plane->groups.offsets(), archive_services, archive_plane.get(),
+                               restore_store.get()},
+      cluster_id, rules.archive);
   transactions = std::make_unique<TransactionPlane>(
       security.inter_broker_env(),
       TransactionPlane::Components{config(), cache, data->partitions(), topic_metrics, control->producer_ids,
-                                   group_plane->marker_writer},
+                                   group_plane->marker_writer, commit_gate},
       incarnation_id, rules.transactions);
   participant =
       std::make_unique<TransactionParticipant>(security.inter_broker_env(), live_config, cache,
                                                transactions->coordinator(), registry, rules.replication);
+  if (archive_plane != nullptr && config().dohle_backup_enable) {
+    backup_plane = std::make_unique<BackupPlane>(
+        security.controller_env(),
+        BackupPlane::Components{config(), *metadata_log, data->partitions(), *archive_plane, archive_services,
+                                *commit_gate, transactions->coordinator()},
+        rules.archive);
+  }
 
   fetch_sessions = std::make_unique<server::FetchSessionCache>(
       static_cast<size_t>(config().max_incremental_fetch_session_cache_slots), env.clock, env.random,
@@ -323,9 +354,9 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddDelegationTokenApis(
       table, forwarder, {control->controller, cache, record_workers, config().delegation_token_secret_key});
   server::AddAclApis(table, control->controller, record_workers);
-  server::CatalogService catalog;
-  if (archive_plane != nullptr) catalog = std::bind_front(&ArchivePlane::ServeCatalog, archive_plane.get());
-  server::AddControllerApis(table, control->controller, control->failures, cache, catalog);
+  server::AddControllerApis(table, control->controller, control->failures, cache,
+                            std::bind_front(&ArchiveServices::Serve, &archive_services),
+                            std::bind_front(&RestorePlane::ServeClient, restore_plane.get()));
   server::AddQuorumApis(table, *metadata_log);
   return table;
 }
@@ -352,6 +383,9 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   }
   metadata_log->AddQuorumListener(&control->channel);
   if (archive_plane != nullptr) archive_plane->Subscribe();
+  if (backup_plane != nullptr) backup_plane->Subscribe();
+  restore_plane->Start();
+  if (admin != nullptr) admin->ServeRestore(&metadata_log->cache());
   // Serve the controller listeners now, because electing a leader requires Vote requests.
   controller_listeners.Serve(apis, request_metrics);
   co_return co_await metadata_log->Start();
@@ -390,6 +424,7 @@ env::Task<Status> Broker::Parts::Register() {
   options.cluster_id = cluster_id;
   options.rack = config().rack;
   options.object_storage = !config().dohle_object_storage_url.empty();
+  options.restore_source = !config().dohle_restore_url.empty();
   options.endpoints = broker_listeners.AdvertisedEndpoints();
   options.previous_broker_epoch = logs->previous_broker_epoch();
   options.incarnation_id = incarnation_id;
@@ -437,7 +472,10 @@ void Broker::Parts::ServeMetrics() {
                                                      [this] { return data->CheckLogs(); },
                                                      &transactions->coordinator()};
   if (const archive::Tiering* tiering = archive_plane == nullptr ? nullptr : archive_plane->tiering()) {
-    components.write_archive = std::bind_front(&archive::Tiering::WriteMetrics, tiering);
+    components.write_archive = [this, tiering](metrics::Exposition& out) {
+      tiering->WriteMetrics(out);
+      if (backup_plane != nullptr) backup_plane->WriteMetrics(out);
+    };
     components.include_archive = std::bind_front(&archive::Tiering::IncludeArchive, tiering);
   }
   metrics_source =
@@ -471,8 +509,11 @@ env::Task<Status> Broker::Parts::Start() {
     if (stopping) co_return OkStatus();
     DOHLE_CO_RETURN_IF_ERROR(broker_listeners.Bind(server_metrics, security, quotas, &metadata_log->cache()));
     if (archive_plane != nullptr) archive_plane->Start();
+    if (backup_plane != nullptr) backup_plane->Start();
     status = co_await Register();
     if (!status.ok()) co_return status;
+    co_await restore_plane->AwaitRestoredMetadata();
+    if (stopping) co_return OkStatus();
     data->maintenance().Start(*env.executors.front());
     broker_listeners.Serve(apis, request_metrics);
   } else {
@@ -532,6 +573,7 @@ env::Task<void> Broker::Parts::Stop() {
   stopping = true;
   progress.Stop();
   recovery_file.Stop();
+  if (restore_plane != nullptr) restore_plane->Interrupt();
   if (start_ended != nullptr && !start_ended->settled()) {
     // Start() can only be blocked on the quorum or on a controller. Stopping these components unblocks it.
     if (registration != nullptr) co_await registration->Stop();
@@ -549,6 +591,8 @@ env::Task<void> Broker::Parts::Stop() {
   if (keeps_serving) co_await registration->Stop();
   if (participant != nullptr) co_await participant->coordinators.Stop();
   if (archive_plane != nullptr) co_await archive_plane->Stop();
+  if (backup_plane != nullptr) co_await backup_plane->Stop();
+  if (restore_plane != nullptr) co_await restore_plane->Stop();
   co_await broker_listeners.Stop();
   if (registration != nullptr) co_await registration->Stop();
   if (data != nullptr) co_await data->maintenance().Stop();
@@ -563,7 +607,9 @@ env::Task<void> Broker::Parts::Stop() {
     if (!closed.ok()) log::Error("broker", "Failed to close the metadata log: {}", Message(closed));
   }
   co_await controller_listeners.Stop();
+  if (restore_plane != nullptr) co_await restore_plane->Join();
   if (archive_plane != nullptr) co_await archive_plane->Join();
+  if (backup_plane != nullptr) co_await backup_plane->Join();
   if (control != nullptr) co_await control->pings.Stop();
   if (data != nullptr) co_await data->fetchers().Stop();
   Status closed = co_await CloseLogs();

@@ -50,6 +50,8 @@ class Broker {
   // Makes the node use `store` instead of opening dohle.object.storage.url, which must nevertheless be set. The
   // node stops the store when it stops itself. Simulations call it before Start().
   void SetObjectStore(std::shared_ptr<object_store::ObjectStore> store);
+  // Does the same for a dohle.restore.url that differs from dohle.object.storage.url.
+  void SetRestoreStore(std::shared_ptr<object_store::ObjectStore> store);
 
   // Starts the node, and returns once it serves requests. If it returns an error, the caller must still call
   // Stop(). Unless the node is only a controller, it waits for the metadata quorum without a time limit. Must

@@ -52,6 +52,11 @@ constexpr std::string_view kHelp =
         --nodes LIST                  The metrics addresses of all brokers and controllers (port 9404).
         --yes                         Do not ask for confirmation.
 
+  dohle-broker backup plan [SERVER.PROPERTIES] [--override KEY=VALUE]... [--listen HOST:PORT]
+      Selects the restore point that dohle.restore.* asks for, checks that its objects exist, and prints the
+      plan as JSON. It changes nothing.
+        --listen HOST:PORT            Serve the plan and the operator's attachments at /plan instead.
+
   dohle-broker await-file FILE
       Waits until FILE exists and is not empty. Use it in an init container to delay the start of a broker.
 
@@ -91,6 +96,12 @@ StatusOr<Command> TakeCommand(std::span<const char* const>& arguments) {
     arguments = arguments.subspan(1);
     return Command::kRecoverQuorum;
   }
+  if (first == "backup") {
+    if (arguments.size() < 2 || std::string_view(arguments[1]) != "plan")
+      return Usage("backup requires the subcommand plan");
+    arguments = arguments.subspan(2);
+    return Command::kBackupPlan;
+  }
   if (first == "migrate") {
     if (arguments.size() < 2 || std::string_view(arguments[1]) != "check")
       return Usage("migrate requires the subcommand check");
@@ -112,6 +123,8 @@ std::vector<cli::Option> OptionsOf(CommandLine& line, std::vector<std::string>* 
                                    std::vector<std::string>* features) {
   if (line.command == Command::kStorageRandomUuid) return {};
   if (line.command == Command::kServe) return {{"--override", overrides}};
+  if (line.command == Command::kBackupPlan)
+    return {{"--override", overrides}, {"-c,--config", &line.properties_file}, {"--listen", &line.listen}};
   if (line.command == Command::kMigrateCheck) {
     return {{"--bootstrap-server", &line.bootstrap_servers},
             {"--command-config", &line.command_config},
@@ -167,7 +180,8 @@ StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
     if (line.command == Command::kMigrateCheck) return Usage("migrate does not accept the argument " + word);
     if (line.command == Command::kRecoverQuorum)
       return Usage("recover-quorum does not accept the argument " + word);
-    if (line.command != Command::kServe) return Usage("storage does not accept the argument " + word);
+    if (line.command != Command::kServe && line.command != Command::kBackupPlan)
+      return Usage("storage does not accept the argument " + word);
     if (line.properties_file) {
       return Usage(fmt::format("only one properties file can be given, but found {} and {}",
                                *line.properties_file, word));

@@ -21,6 +21,7 @@ struct CommandLine {
     kAwaitFile,
     kMigrateCheck,
     kRecoverQuorum,
+    kBackupPlan,
     kHelp,
     kVersion
   };
@@ -36,6 +37,7 @@ struct CommandLine {
   // The options of `recover-quorum`.
   std::string nodes;  // --nodes host:port,...
   bool yes = false;
+  std::string listen;  // The option --listen host:port of `backup plan`.
   // The remaining fields are the options of `storage format`.
   std::string cluster_id;
   bool ignore_formatted = false;

@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "broker/backup_command.h"
 #include "broker/broker.h"
 #include "broker/command_line.h"
 #include "broker/container/adapter.h"
@@ -227,6 +228,10 @@ int Main(int argc, char** argv, char** variables) {
   if (line->command == CommandLine::Command::kRecoverQuorum) {
     const Status recovered = RunRecoverQuorum(*line, *config);
     return recovered.ok() ? 0 : Fail(recovered);
+  }
+  if (line->command == CommandLine::Command::kBackupPlan) {
+    const Status planned = RunBackupPlan(*line, *config);
+    return planned.ok() ? 0 : Fail(planned);
   }
   const server::BrokerConfig& own = config->config;
   env::PosixEnv posix({.event_loops = own.dohle_event_loops,

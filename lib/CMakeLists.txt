@@ -1,3 +1,4 @@
+add_subdirectory(backup)
 add_subdirectory(base)
 add_subdirectory(env)
 add_subdirectory(http)

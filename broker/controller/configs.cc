@@ -12,6 +12,7 @@
 #include "broker/metadata/user_registry_record.h"
 #include "lib/base/parse_number.h"
 #include "lib/base/text_list.h"
+#include "lib/kafka/restore_properties.h"
 #include "lib/kafka/settings/config_def.h"
 
 namespace dohle::controller {
@@ -68,6 +69,12 @@ ApiError Validate(const DecisionContext& context, const ConfigResource& resource
   for (const VersionedRecord& change : changes) {
     const auto& record = std::get<kafka::ConfigRecord>(change.record);
     DOHLE_CHECK(record.resource_name.view() == resource.name);
+    if (kafka::IsRestoreRecord(record.name.view())) {
+      return MakeApiError(
+          ErrorCode::kInvalidConfig,
+          "Only the controller can change {}. To cancel the restore of a topic, delete the topic.",
+          record.name.view());
+    }
     if (elr && resource.type == ConfigResourceType::kBroker && record.name.view() == kMinIsrProperty) {
       // With eligible leader replicas, all brokers must use the same minimum (KIP-966).
       if (!resource.name.empty()) {
@@ -174,7 +181,8 @@ void Respond(const Resource& resource, const ApiError& error, Response* response
 // resource cannot be expected to repeat it.
 bool SurvivesReplacement(const DecisionContext& context, std::string_view name) {
   if (name == kRemoteStorageProperty) return context.config.dohle_object_storage_tier_by_default;
-  return name == kRestartPermit || name == "dohle.object.storage.archive.id";
+  return name == kRestartPermit || name == "dohle.object.storage.archive.id" ||
+         kafka::IsRestoreRecord(name) || name == kafka::kRetentionHoldProperty;
 }
 
 // Bounds the work that one request causes. It also charges resources that turn out to be invalid or

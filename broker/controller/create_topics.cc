@@ -11,6 +11,7 @@
 #include "broker/controller/tiered_topics.h"
 #include "broker/metadata/image_writer.h"
 #include "broker/metadata/topic_name.h"
+#include "lib/kafka/restore_properties.h"
 
 namespace dohle::controller {
 namespace {
@@ -76,7 +77,7 @@ ApiError CheckHasActiveReplicas(const MetadataImage& image, const Placement& pla
 
 // Appends the records of new partitions, whose indexes start at `first`. All active replicas are in sync.
 void AppendPartitions(const DecisionContext& context, const TopicId& topic, PartitionIndex first,
-                      const Placement& placement, RecordList* records) {
+                      const Placement& placement, RecordList* records, LeaderEpoch epoch = LeaderEpoch(0)) {
   int32_t index = first.value();
   for (const Replicas& replicas : placement) {
     PartitionRegistration partition;
@@ -85,6 +86,7 @@ void AppendPartitions(const DecisionContext& context, const TopicId& topic, Part
     DOHLE_CHECK(!partition.isr.empty());
     DOHLE_CHECK(AreDistinct(replicas) && replicas.size() == placement.front().size());
     partition.leader = partition.isr.front();
+    partition.leader_epoch = epoch;
     for (const NodeId id : replicas) partition.directories.push_back(DefaultDirectory(context.image, id));
     records->push_back(
         metadata::ToRecord(topic, PartitionIndex(index++), partition, context.metadata_version()));
@@ -118,11 +120,8 @@ class TopicCreation {
     for (const std::string_view name : duplicates) {
       AddResult(name, ApiError(ErrorCode::kInvalidRequest, "Duplicate topic name."), &results);
     }
-    if (names_metadata_topic) {
-      const ApiError error(ErrorCode::kInvalidRequest,
-                           "Creation of internal topic __cluster_metadata is prohibited.");
-      AddResult(kClusterMetadataTopic, error, &results);
-    }
+    if (names_metadata_topic)
+      AddResult(kClusterMetadataTopic, CheckNewTopicName(context_.image, kClusterMetadataTopic), &results);
     DOHLE_CHECK(results.size() == request_.topics.size() || !duplicates.empty());
     // The default must not make a request too large. TierExistingTopics() covers the topics of such a request.
     if (decision.records.size() + default_tiering_.size() <= kMaxRecordsPerRequest)
@@ -169,7 +168,7 @@ class TopicCreation {
   }
 
   ApiError Create(const CreatableTopic& topic, RecordList* records, CreatableTopicResult* result) {
-    DOHLE_RETURN_IF_API_ERROR(CheckName(topic.name));
+    DOHLE_RETURN_IF_API_ERROR(CheckNewTopicName(context_.image, topic.name));
     RecordList config_records;
     DOHLE_RETURN_IF_API_ERROR(Configs(topic, &config_records));
     Placement partitions;
@@ -191,22 +190,6 @@ class TopicCreation {
     metadata::ConfigMap configs;
     for (const auto& config : topic.configs) configs[std::string(config.name.view())] = config.value->view();
     AppendDefaultTiering(context_, topic.name.view(), configs, &default_tiering_);
-    return ApiError();
-  }
-
-  ApiError CheckName(std::string_view name) const {
-    const auto& topics = context_.image.topics;
-    if (topics.ids.Contains(name)) {
-      return MakeApiError(ErrorCode::kTopicAlreadyExists, "Topic '{}' already exists.", name);
-    }
-    std::optional<std::string> problem = metadata::TopicNameProblem(name);
-    if (metadata::HasCollisionCharacters(name)) {
-      const auto* colliding = topics.by_unified_name.Find(metadata::UnifyCollisionCharacters(name));
-      if (colliding != nullptr) {
-        problem = fmt::format("Topic '{}' collides with existing topic: {}", name, *colliding->begin());
-      }
-    }
-    if (problem.has_value()) return ApiError(ErrorCode::kInvalidTopicException, std::move(*problem));
     return ApiError();
   }
 
@@ -321,6 +304,10 @@ ApiError Grow(const DecisionContext& context,
                         "The topic {} currently has {} partition(s); {} would not be an increase.",
                         wanted.name.view(), current, wanted.count);
   }
+  if (image.configs.Topic(topic->name).contains(kafka::kRestoreSourceProperty)) {
+    return MakeApiError(ErrorCode::kPolicyViolation,
+                        "The topic {} is being restored. Add the partitions afterwards.", topic->name);
+  }
   const int32_t additional = wanted.count - current;
   if (wanted.assignments.has_value() && wanted.assignments->size() != static_cast<size_t>(additional)) {
     return MakeApiError(
@@ -359,6 +346,34 @@ ApiError Grow(const DecisionContext& context,
 }
 
 }  // namespace
+
+ApiError CheckNewTopicName(const MetadataImage& image, std::string_view name) {
+  if (name == kClusterMetadataTopic)
+    return MakeApiError(ErrorCode::kInvalidRequest, "Creation of internal topic {} is prohibited.", name);
+  const auto& topics = image.topics;
+  if (topics.ids.Contains(name)) {
+    return MakeApiError(ErrorCode::kTopicAlreadyExists, "Topic '{}' already exists.", name);
+  }
+  std::optional<std::string> problem = metadata::TopicNameProblem(name);
+  if (metadata::HasCollisionCharacters(name)) {
+    const auto* colliding = topics.by_unified_name.Find(metadata::UnifyCollisionCharacters(name));
+    if (colliding != nullptr) {
+      problem = fmt::format("Topic '{}' collides with existing topic: {}", name, *colliding->begin());
+    }
+  }
+  if (problem.has_value()) return ApiError(ErrorCode::kInvalidTopicException, std::move(*problem));
+  return ApiError();
+}
+
+ApiError AppendPlacedPartitions(const DecisionContext& context, const TopicId& topic, int32_t partitions,
+                                int16_t replication_factor, LeaderEpoch epoch, RecordList* records) {
+  Placement placement;
+  DOHLE_RETURN_IF_API_ERROR(PlaceReplicas(UsableBrokers(context.image), partitions, replication_factor,
+                                          context.random, &placement));
+  DOHLE_RETURN_IF_API_ERROR(CheckHasActiveReplicas(context.image, placement));
+  AppendPartitions(context, topic, PartitionIndex(0), placement, records, epoch);
+  return ApiError();
+}
 
 Decision<kafka::CreateTopicsResponse> CreateTopics(const DecisionContext& context,
                                                    const kafka::CreateTopicsRequest& request) {

@@ -23,4 +23,10 @@ Decision<kafka::CreateTopicsResponse> CreateTopics(const DecisionContext& contex
 Decision<kafka::CreatePartitionsResponse> CreatePartitions(const DecisionContext& context,
                                                            const kafka::CreatePartitionsRequest& request);
 
+// Returns an error if `name` is invalid, or equals or collides with that of an existing topic.
+ApiError CheckNewTopicName(const MetadataImage& image, std::string_view name);
+// Places all partitions of the new `topic`, and appends their records with the leader epoch `epoch`.
+ApiError AppendPlacedPartitions(const DecisionContext& context, const TopicId& topic, int32_t partitions,
+                                int16_t replication_factor, LeaderEpoch epoch, RecordList* records);
+
 }  // namespace dohle::controller

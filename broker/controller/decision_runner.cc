@@ -8,6 +8,7 @@
 #include "broker/metadata/format.h"
 #include "broker/storage/registry/disk_reserve.h"
 #include "lib/env/limited_log.h"
+#include "lib/kafka/restore_properties.h"
 
 namespace dohle::controller {
 namespace {
@@ -42,10 +43,14 @@ StatusOr<metadata::EncodedRecords> BootstrapRecords(const DecisionContext& conte
     records.push_back(kafka::EncodeMetadataRecord(std::move(begin), 0));
   }
   records.insert(records.end(), stored.begin(), stored.end());
-  if (elr) {
-    DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords safety, EncodeRecords(ElrSafetyRecords(context)));
-    std::move(safety.begin(), safety.end(), std::back_inserter(records));
+  RecordList settings = elr ? ElrSafetyRecords(context) : RecordList();
+  // Only a new log gets this mark, so an existing cluster is never restored, and a new one never looks ready.
+  if (!context.config.dohle_restore_url.empty()) {
+    settings.push_back(ConfigChange({metadata::ConfigResourceType::kBroker, ""}, kafka::kRestoreStateProperty,
+                                    std::string(kafka::kInitialRestoreState)));
   }
+  DOHLE_ASSIGN_OR_RETURN(metadata::EncodedRecords encoded, EncodeRecords(settings));
+  std::move(encoded.begin(), encoded.end(), std::back_inserter(records));
   if (transaction) records.push_back(kafka::EncodeMetadataRecord(kafka::EndTransactionRecord(), 0));
   return records;
 }

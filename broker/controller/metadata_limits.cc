@@ -44,7 +44,7 @@ Excess ExcessOfSetting(const MetadataImage& before, const kafka::ConfigRecord& r
   } else if (type == Type::kBroker) {
     // The settings of one broker have a limit of their own. They include its restart permit and its throttles.
     if (resource.empty() || IsRegisteredNode(before, resource)) return Excess::kAny;
-  } else if (type == Type::kUserRegistry) {
+  } else if (type == Type::kUserRegistry && resource == kafka::kUserRegistryResourceName) {
     const auto user = kafka::ParseUserRecord(record.value->view());
     if (user && user->state != kafka::UserRecord::State::kActive)
       return before.configs.Find(type, resource).contains(name) ? Excess::kAny : Excess::kQuarter;
@@ -81,6 +81,7 @@ std::vector<MetadataAmount> MeasureMetadata(const MetadataImage& image) {
   return {
       {"acl_bytes", usage.acl_bytes, 128 << 20},
       {"acls", std::ssize(image.acls), kMaxAcls},
+      {"attachment_bytes", usage.attachment_bytes, 32 << 20},
       {"broker_settings_bytes", usage.broker_settings_bytes, 16 << 20},
       {"client_metrics_settings_bytes", usage.client_metrics_settings_bytes, 4 << 20},
       {"group_settings_bytes", usage.group_settings_bytes, 16 << 20},

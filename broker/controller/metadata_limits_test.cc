@@ -6,6 +6,7 @@
 #include "broker/controller/restart_permits.h"
 #include "broker/controller/testing/test_cluster.h"
 #include "broker/metadata/user_registry_record.h"
+#include "lib/kafka/attachments.h"
 #include "lib/kafka/user_registry.h"
 
 namespace dohle::controller {
@@ -49,7 +50,7 @@ class MetadataLimitsTest : public ::testing::Test {
   bool Accepts(const RecordList& records, int64_t times = 1) const {
     MetadataImage full = cluster_.image();
     const int64_t mib = times << 20;
-    full.usage = {300'000 * times, 64 * mib, 16 * mib, 16 * mib, 4 * mib, 32 * mib, 128 * mib};
+    full.usage = {300'000 * times, 64 * mib, 16 * mib, 16 * mib, 4 * mib, 32 * mib, 32 * mib, 128 * mib};
     return CheckMetadataLimits(full, CheckReplayable(full, EncodeRecords(records).value()).value(), records)
         .ok();
   }
@@ -67,6 +68,10 @@ TEST_F(MetadataLimitsTest, RefusesGrowthOfEveryKind) {
   EXPECT_FALSE(Accepts({ConfigChange({Type::kBroker, "001"}, "key", "value")}));
   EXPECT_FALSE(Accepts({NewAcl(kafka::AclPermission::kAllow)}));
   EXPECT_FALSE(Accepts(NewTopic("more")));
+  const metadata::ConfigResource attachments{Type::kUserRegistry,
+                                             std::string(kafka::kAttachmentsResourceName)};
+  EXPECT_TRUE(Accepts({ConfigChange(attachments, "key", "value")}, 0));
+  EXPECT_FALSE(Accepts({ConfigChange(attachments, "key", "value")}));
 }
 
 TEST_F(MetadataLimitsTest, LeavesAWayOutFarAboveTheLimits) {

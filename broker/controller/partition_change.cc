@@ -40,7 +40,7 @@ class Builder {
     CompleteReassignment();
     PopulateElr();
     Elect();
-    BumpEpochForReassignment();
+    BumpEpochIfRequired();
     SetElr();
     if (!record_.isr.has_value() && (!isr_.empty() || elr_enabled_) && isr_ != partition_.isr) {
       record_.isr = ToIds(isr_);
@@ -160,8 +160,9 @@ class Builder {
 
   // Removing a replica must bump the leader epoch, because that is how the removed follower notices the
   // change.
-  void BumpEpochForReassignment() {
-    if (record_.leader == kKeepLeader && !ContainsAll(replicas_, partition_.replicas)) {
+  void BumpEpochIfRequired() {
+    if (record_.leader == kKeepLeader &&
+        (change_.raise_leader_epoch || !ContainsAll(replicas_, partition_.replicas))) {
       record_.leader = partition_.leader.value();
     }
   }

@@ -39,6 +39,7 @@ struct PartitionChange {
   std::optional<Replicas> adding;
   std::optional<metadata::LeaderRecoveryState> leader_recovery_state;
   std::optional<std::pair<NodeId, DirectoryId>> directory;  // Assigns a broker's replica to a log directory.
+  bool raise_leader_epoch = false;                          // Raises the epoch even if the leader stays.
 };
 
 // Appends the PartitionChangeRecord for `change` and returns true, or returns false if the partition stays

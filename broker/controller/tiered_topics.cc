@@ -187,6 +187,10 @@ bool IsTiered(const MetadataImage& image, std::string_view topic) {
   return TieringOf(TopicSettings(), image.configs.Topic(topic)).remote_storage_enable;
 }
 
+int64_t RetentionMsOf(const DecisionContext& context, std::string_view topic) {
+  return TieringOf(TieringDefaults(context), context.image.configs.Topic(topic)).retention_ms;
+}
+
 std::optional<NodeId> BrokerWithoutObjectStorage(const MetadataImage& image) {
   for (const auto& [id, broker] : image.cluster.brokers) {
     if (!broker.features.contains(metadata::kObjectStorageFeature)) return id;

@@ -1,5 +1,6 @@
 #include "broker/controller/user_registry_rules.h"
 
+#include "lib/kafka/attachments.h"
 #include "lib/kafka/user_registry.h"
 
 namespace dohle::controller {
@@ -9,6 +10,16 @@ static_assert(static_cast<int8_t>(metadata::ConfigResourceType::kUserRegistry) =
 
 ApiError ValidateUserRegistryChanges(const MetadataImage& image, const metadata::ConfigResource& resource,
                                      const RecordList& changes) {
+  if (resource.name == kafka::kAttachmentsResourceName) {
+    for (const VersionedRecord& change : changes) {
+      const auto& record = std::get<kafka::ConfigRecord>(change.record);
+      if (record.value && record.name.size() + record.value->size() > kafka::kMaxAttachmentBytes) {
+        return MakeApiError(ErrorCode::kInvalidConfig, "An attachment can have at most {} bytes.",
+                            kafka::kMaxAttachmentBytes);
+      }
+    }
+    return ApiError();
+  }
   if (resource.name != kafka::kUserRegistryResourceName) {
     return MakeApiError(ErrorCode::kInvalidRequest, "The name of the user registry is '{}'.",
                         kafka::kUserRegistryResourceName);

@@ -1,4 +1,4 @@
-// Validates changes of the user registry (lib/kafka/user_registry.h). The function is pure.
+// Validates changes of the user registry and of the attachments (see lib/kafka). The function is pure.
 #pragma once
 
 #include "broker/controller/decision.h"

@@ -1,6 +1,6 @@
 dohle_library(broker_coordinator
   SRCS group_coordinator.cc group_filter.cc group_offsets.cc group_replay.cc group_shard.cc
-    offset_requests.cc classic/classic_group.cc
+    offset_fold.cc offset_requests.cc classic/classic_group.cc
     classic/classic_join.cc classic/classic_membership.cc classic/classic_records.cc classic/classic_sync.cc
     classic/pending_members.cc consumer/consumer_describe.cc consumer/consumer_group.cc
     consumer/consumer_group_writer.cc consumer/consumer_heartbeat.cc consumer/consumer_member.cc

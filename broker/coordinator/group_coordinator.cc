@@ -134,7 +134,8 @@ GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
       shards_(std::make_unique<GroupShards>(
           ShardParts{parts.clock, parts.blocking_pool, parts.log, "__consumer_offsets",
                      static_cast<kafka::Codec>(config.offsets_topic_compression_codec),
-                     static_cast<size_t>(config.offsets_load_buffer_size)},
+                     static_cast<size_t>(config.offsets_load_buffer_size), /*reload_on_divergence=*/false,
+                     parts.gate},
           std::move(parts.executors),
           // A driver can outlive the coordinator, so it has its own copy of the configuration.
           [config, &random = parts.random, topics = &parts.topics, budget = budget_,

@@ -34,6 +34,7 @@ struct TransactionMarker;
 
 namespace dohle::coordinator {
 
+class CommitGate;
 enum class GroupType : uint8_t;
 class ConsumerMetadata;
 class GroupBudget;
@@ -64,6 +65,7 @@ class GroupCoordinator {
     // If this is set, it is called in a shard's lane whenever a group has become stable after a rebalance. It
     // receives the time since the group was last stable or empty, and must be thread-safe.
     std::function<void(GroupType, absl::Duration)> on_rebalance = nullptr;
+    std::shared_ptr<const CommitGate> gate = nullptr;  // If it is null, the coordinator is never paused.
   };
   GroupCoordinator(const GroupConfig& config, Parts parts);
   // No task of the coordinator may be in progress. The destructor does not answer waiting requests, so call

@@ -81,8 +81,10 @@ size_t GroupOffsets::CommitGrowthBytes(const kafka::OffsetCommitRequest& request
 
 ErrorCode GroupOffsets::ValidateCommit(const Call& call, const kafka::OffsetCommitRequest& request,
                                        const GroupGrowth& growth, bool transactional) {
-  if (Group* group = core_.FindGroup(request.group_id))
+  if (Group* group = core_.FindGroup(request.group_id)) {
+    if (call.from_restore) return ErrorCode::kNone;
     return core_.KindOf(group->type()).AcceptCommit(*group, call, request, transactional);
+  }
   if (request.generation_id_or_member_epoch >= 0) {
     return call.version >= kFirstVersionWithGroupIdNotFound ? ErrorCode::kGroupIdNotFound
                                                             : ErrorCode::kIllegalGeneration;
@@ -127,7 +129,7 @@ void GroupOffsets::Commit(const Call& call, const kafka::OffsetCommitRequest& re
       result.error_code = Code(error);
       if (error != ErrorCode::kNone) continue;
       const std::string_view metadata = MetadataOf(partition);
-      if (Utf16Length(metadata) > max_metadata) {
+      if (Utf16Length(metadata) > max_metadata && !call.from_restore) {
         result.error_code = Code(ErrorCode::kOffsetMetadataTooLarge);
         continue;
       }

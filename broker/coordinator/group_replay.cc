@@ -1,13 +1,10 @@
 #include "broker/coordinator/group_replay.h"
 
 #include "broker/coordinator/classic/classic_records.h"
+#include "broker/coordinator/state/group_records.h"
 #include "lib/env/limited_log.h"
 #include "lib/kafka/codec.h"
 #include "lib/kafka/messages/group_metadata_key.h"
-#include "lib/kafka/messages/legacy_offset_commit_key.h"
-#include "lib/kafka/messages/legacy_offset_commit_value.h"
-#include "lib/kafka/messages/offset_commit_key.h"
-#include "lib/kafka/messages/offset_commit_value.h"
 
 namespace dohle::coordinator {
 namespace {
@@ -26,33 +23,19 @@ StatusOr<std::string_view> GroupIdInKey(std::string_view key) {
   return group_id;
 }
 
-template <typename Key, typename Value>
 Status ReplayOffset(ShardCore& core, Offset offset, ProducerId producer, std::string_view key_bytes,
                     std::optional<std::string_view> value_bytes) {
-  Key key;
-  DOHLE_RETURN_IF_ERROR(kafka::DecodeCoordinatorKey(key_bytes, &key));
-  if (!value_bytes) {
+  DOHLE_ASSIGN_OR_RETURN(DecodedOffset record, DecodeOffsetRecord(offset, key_bytes, value_bytes));
+  const OffsetKey& key = record.key;
+  if (!record.value) {
     core.EraseOffset(key.group, key.topic, key.partition);
     return OkStatus();
   }
-  Value value;
-  DOHLE_RETURN_IF_ERROR(InGroup(key.group, kafka::DecodeVersionPrefixed(*value_bytes, &value)));
-  CommittedOffset committed;
-  committed.offset = value.offset;
-  committed.metadata = value.metadata.view();
-  committed.commit_timestamp_ms = value.commit_timestamp;
-  committed.record_offset = offset.value();
-  if constexpr (std::is_same_v<Value, kafka::OffsetCommitValue>) {
-    committed.leader_epoch = value.leader_epoch;
-    committed.expire_timestamp_ms = value.expire_timestamp;
-    committed.topic_id = value.topic_id;
-  }
   if (core.FindGroup(key.group) == nullptr) core.CreateGroup(GroupType::kClassic, key.group);
   if (producer == kNoProducerId) {
-    core.PutOffset(key.group, key.topic, key.partition, std::move(committed), 0);
+    core.PutOffset(key.group, key.topic, key.partition, *std::move(record.value), 0);
   } else {
-    const OffsetKey owned{std::string(key.group.view()), std::string(key.topic.view()), key.partition};
-    core.offsets.pending().Put(producer, owned, std::move(committed));
+    core.offsets.pending().Put(producer, key, *std::move(record.value));
   }
   return OkStatus();
 }
@@ -61,19 +44,9 @@ Status ReplayOffset(ShardCore& core, Offset offset, ProducerId producer, std::st
 
 Status GroupReplay::Replay(Offset offset, ProducerId producer, std::string_view key,
                            std::optional<std::string_view> value) {
+  if (IsOffsetRecord(key)) return ReplayOffset(core_, offset, producer, key, value);
   const int16_t type = kafka::CoordinatorRecordType(key);
-  switch (type) {
-    case kafka::OffsetCommitKey::kCoordinatorRecordType:
-      return ReplayOffset<kafka::OffsetCommitKey, kafka::OffsetCommitValue>(core_, offset, producer, key,
-                                                                            value);
-    case kafka::GroupMetadataKey::kCoordinatorRecordType:
-      return ReplayClassicGroup(offset, key, value);
-    case kafka::LegacyOffsetCommitKey::kCoordinatorRecordType:
-      return ReplayOffset<kafka::LegacyOffsetCommitKey, kafka::LegacyOffsetCommitValue>(core_, offset,
-                                                                                        producer, key, value);
-    default:
-      break;
-  }
+  if (type == kafka::GroupMetadataKey::kCoordinatorRecordType) return ReplayClassicGroup(offset, key, value);
   if (const auto group_type = core_.OwnerOfRecord(type)) return Collect(offset, *group_type, key, value);
   if (const StatusOr<std::string_view> group_id = GroupIdInKey(key); group_id.ok() && value)
     groups_with_unknown_records_.emplace(*group_id);

@@ -100,6 +100,8 @@ env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitReque
       error = ErrorCode::kTopicAuthorizationFailed;
     } else if (!found) {
       error = announcement ? ErrorCode::kUnknownTopicId : ErrorCode::kUnknownTopicOrPartition;
+    } else if (found->restoring) {
+      error = ErrorCode::kCoordinatorLoadInProgress;
     }
     kafka::OffsetCommitRequest::OffsetCommitRequestTopic good;
     CommitTopic* refused = nullptr;  // Looked up once, because the name can be long.
@@ -218,6 +220,7 @@ using FetchedTopic = kafka::OffsetFetchResponse::OffsetFetchResponseTopics;
 
 constexpr int16_t kFirstFetchWithTopicIds = 10;
 constexpr int16_t kFirstFetchOfManyGroups = 8;
+constexpr int16_t kFirstFetchWithUnstableOffsets = 7;
 constexpr int16_t kFirstFetchWithGroupError = 2;
 
 template <typename Topics>
@@ -348,7 +351,7 @@ kafka::OffsetFetchResponse ToResponse(std::vector<FetchedGroup> groups, int16_t 
   return response;
 }
 
-// Resolves the topic names in `request` and removes the topics that are unknown or unauthorized. Returns the
+// Resolves the topic names in `request` and removes the topics that are unknown, unauthorized or being restored. Returns the
 // error entries for the removed topics.
 std::vector<FetchedTopic> TakeUnreadable(FetchGroupRequest& request, int16_t version,
                                          const TopicLookup& topics, const TopicFilter& may_describe) {
@@ -363,6 +366,9 @@ std::vector<FetchedTopic> TakeUnreadable(FetchGroupRequest& request, int16_t ver
       error = ErrorCode::kUnknownTopicId;
     } else if (!Allowed(may_describe, topic.name)) {
       error = ErrorCode::kTopicAuthorizationFailed;
+    } else if (const auto found = topics.Find(topic.name); found && found->restoring) {
+      // A consumer that finds no offset would reset its position.
+      error = ErrorCode::kUnstableOffsetCommit;
     }
     if (error == ErrorCode::kNone) {
       readable.push_back(std::move(topic));
@@ -399,6 +405,12 @@ env::Task<FetchedGroup> FetchGroup(GroupDriver& shard, const TopicLookup& topics
   if (!all) RemoveRepeatedPartitions(*request.topics);
   const FetchGroupRequest original = request;
   if (!all) unreadable = TakeUnreadable(request, version, topics, *may_describe);
+  const auto is_unstable = [](const FetchedTopic& topic) {
+    return !topic.partitions.empty() &&
+           topic.partitions[0].error_code == Code(ErrorCode::kUnstableOffsetCommit);
+  };
+  if (version < kFirstFetchWithUnstableOffsets && std::ranges::any_of(unreadable, is_unstable))
+    co_return GroupFailed(original, ErrorCode::kCoordinatorLoadInProgress, version);
   GroupDriver::Operation operation = [&request, version, require_stable](GroupShard& of_group, RequestId id,
                                                                          Instant now) {
     return of_group.Fetch({id, version, {}, {}}, request, require_stable, now);
@@ -438,6 +450,27 @@ env::Task<kafka::TxnOffsetCommitResponse> OffsetRequests::TxnCommit(
       co_await CommitOffsets(shards_, topics_, commit, kEquivalentCommitVersion, std::move(may_read), origin,
                              std::move(transaction));
   co_return ToTxnOffsetCommit(std::move(response), version);
+}
+
+env::Task<ErrorCode> OffsetRequests::Import(const kafka::OffsetCommitRequest& request) const {
+  DOHLE_CHECK(request.topics.size() == 1);
+  GroupDriver::Operation operation = [&](GroupShard& shard, RequestId id, Instant now) {
+    // The check runs in the lane, so that a late import cannot replace the commit of a consumer.
+    const auto topic = topics_.Find(request.topics[0].name);
+    if (topic && topic->restoring && topic->id == request.topics[0].topic_id)
+      return shard.Commit({.id = id, .from_restore = true}, request, now);
+    Effects refused;
+    refused.replies.push_back({id, kafka::OffsetCommitResponse()});
+    return refused;
+  };
+  const auto outcome = co_await shards_.For(request.group_id).Execute(std::move(operation), /*writes=*/true);
+  if (outcome.error != ErrorCode::kNone) co_return outcome.error;
+  const auto& response = std::get<kafka::OffsetCommitResponse>(*outcome.response);
+  if (response.topics.empty()) co_return ErrorCode::kUnknownTopicId;
+  for (const auto& partition : response.topics[0].partitions) {
+    if (partition.error_code != 0) co_return static_cast<ErrorCode>(partition.error_code);
+  }
+  co_return ErrorCode::kNone;
 }
 
 env::Task<kafka::OffsetDeleteResponse> OffsetRequests::Delete(const kafka::OffsetDeleteRequest& request,
@@ -514,7 +547,7 @@ env::Task<kafka::OffsetFetchResponse> OffsetRequests::Fetch(const kafka::OffsetF
       continue;
     }
     GroupDriver& shard = shards_.For(group.group_id);
-    const bool require_stable = request.require_stable && version >= 7;
+    const bool require_stable = request.require_stable && version >= kFirstFetchWithUnstableOffsets;
     FetchedGroup fetched =
         co_await FetchGroup(shard, topics_, std::move(group), version, require_stable, &may_describe);
     const size_t bytes = FetchedBytes(fetched);

@@ -38,6 +38,12 @@ class OffsetRequests {
   env::Task<kafka::OffsetDeleteResponse> Delete(const kafka::OffsetDeleteRequest& request,
                                                 TopicFilter may_read) const;
 
+  // Commits archived offsets, even if their group has members. `request` must have one topic, with its name and id.
+  // Returns kNone when all offsets are replicated, and otherwise the first error. It writes nothing and returns
+  // UNKNOWN_TOPIC_ID unless that topic is being restored. Until the restore has ended, clients that commit or fetch
+  // offsets of the topic get retriable errors.
+  env::Task<kafka::ErrorCode> Import(const kafka::OffsetCommitRequest& request) const;
+
  private:
   const ShardSet<GroupShard>& shards_;
   const TopicLookup& topics_;

@@ -37,6 +37,29 @@ TEST_F(OffsetRequestsTest, ResolvesTopicsByNameOrIdDependingOnVersion) {
   EXPECT_EQ(Fetched("g"), -1);
 }
 
+TEST_F(OffsetRequestsTest, OnlyTheImportReachesATopicThatIsBeingRestored) {
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  ASSERT_EQ(Do(coordinator_->JoinGroup({}, NewMember(), 3)).error_code, 0);
+  topics_.restoring = true;
+  EXPECT_EQ(CommitError(Commit("other", 1)), Code(ErrorCode::kCoordinatorLoadInProgress));
+  kafka::OffsetFetchRequest fetch;
+  fetch.group_id = "g";
+  fetch.topics->emplace_back().name = "t";
+  fetch.topics->back().partition_indexes = {0};
+  const OffsetRequests& offsets = coordinator_->offsets();
+  EXPECT_EQ(Do(offsets.Fetch(fetch, 6, nullptr, nullptr)).error_code,
+            Code(ErrorCode::kCoordinatorLoadInProgress));
+  EXPECT_EQ(Do(offsets.Fetch(fetch, 7, nullptr, nullptr)).topics.at(0).partitions.at(0).error_code,
+            Code(ErrorCode::kUnstableOffsetCommit));
+  EXPECT_EQ(Do(offsets.Import(Commit("g", 7))), ErrorCode::kNone);
+  EXPECT_EQ(Do(offsets.Import(Commit("other", 8))), ErrorCode::kNone);
+  topics_.restoring = false;
+  EXPECT_EQ(Do(offsets.Import(Commit("g", 9))), ErrorCode::kUnknownTopicId);
+  EXPECT_EQ(Fetched("g"), 7);
+  EXPECT_EQ(Fetched("other"), 8);
+}
+
 TEST_F(OffsetRequestsTest, RepeatedElementsAreAnsweredOnce) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));

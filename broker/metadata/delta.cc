@@ -28,11 +28,14 @@ Replicas ToReplicas(const std::vector<int32_t>& ids) {
   return replicas;
 }
 
-int64_t& SettingsUsage(MetadataUsage& usage, ConfigResourceType type) {
+int64_t& SettingsUsage(MetadataUsage& usage, const ConfigResource& resource) {
+  const ConfigResourceType type = resource.type;
   if (type == ConfigResourceType::kTopic) return usage.topic_settings_bytes;
   if (type == ConfigResourceType::kGroup) return usage.group_settings_bytes;
   if (type == ConfigResourceType::kClientMetrics) return usage.client_metrics_settings_bytes;
-  if (type == ConfigResourceType::kUserRegistry) return usage.user_registry_bytes;
+  if (type == ConfigResourceType::kUserRegistry)
+    return resource.name == kafka::kAttachmentsResourceName ? usage.attachment_bytes
+                                                            : usage.user_registry_bytes;
   return usage.broker_settings_bytes;
 }
 
@@ -201,7 +204,7 @@ class RecordReplay {
     const std::string key = ConfigsImage::Key(resource.type, resource.name);
     if (record.value && !image_.configs.by_resource.Contains(key)) image_.configs.by_resource.Set(key, {});
     ConfigMap* configs = image_.configs.by_resource.FindMutable(key);
-    int64_t& used = SettingsUsage(image_.usage, resource.type);
+    int64_t& used = SettingsUsage(image_.usage, resource);
     if (configs != nullptr) {
       const auto old = configs->find(record.name.view());
       if (old != configs->end()) used -= SettingBytes(resource.name, old->first, old->second);

@@ -223,6 +223,7 @@ struct MetadataUsage {
   int64_t group_settings_bytes = 0;
   int64_t client_metrics_settings_bytes = 0;
   int64_t user_registry_bytes = 0;
+  int64_t attachment_bytes = 0;
   int64_t acl_bytes = 0;
 
   friend bool operator==(const MetadataUsage&, const MetadataUsage&) = default;

@@ -8,5 +8,7 @@ namespace dohle::metadata {
 // The supported levels are 0 and 1. The feature is never finalized, so Apache Kafka's controllers accept and
 // store such a registration, and its brokers can still join the cluster.
 inline constexpr std::string_view kObjectStorageFeature = "dohle.object.storage.version";
+// A broker registers with this feature in the same way if it has dohle.restore.url.
+inline constexpr std::string_view kRestoreSourceFeature = "dohle.restore.source.version";
 
 }  // namespace dohle::metadata

@@ -51,6 +51,8 @@ class PersistentMap {
 
   size_t size() const { return size_; }
   bool empty() const { return size_ == 0; }
+  // Returns whether one map is an unmodified copy of the other, or both are empty. It takes constant time.
+  bool IsCopyOf(const PersistentMap& other) const { return root_.get() == other.root_.get(); }
 
   // Returns the value of `key`, or null if the key is absent.
   template <typename Q>

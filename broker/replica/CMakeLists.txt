@@ -8,7 +8,8 @@ dohle_library(broker_replica
        partition/first_batch_tracker.cc partition/future_replica.cc partition/io_throttle.cc
        partition/leader_state.cc partition/local_log.cc partition/log_flusher.cc partition/log_reader.cc
        partition/partition.cc partition/partition_registry.cc partition/rejected_producers.cc
-       partition/replica_follower.cc partition/replica_role.cc partition/verification_guards.cc
+       partition/replica_follower.cc partition/replica_role.cc partition/restored_log.cc
+       partition/verification_guards.cc
        repair/log_scrubber.cc repair/log_verification.cc repair/peer_reader.cc repair/replica_repairer.cc
        tiered/local_copies.cc tiered/starting_state.cc tiered/tiered_log.cc
   DEPS broker_metadata broker_storage kafka_client env)

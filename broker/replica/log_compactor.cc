@@ -25,6 +25,7 @@ env::Task<Status> RunThrottled(env::BlockingPool& pool, const LogCleaner& cleane
 // Returns OK if the log may be compacted now, and otherwise the reason. It runs in the partition's lane.
 Status CheckCompactable(Partition& partition) {
   if (!partition.local_log().usable()) return partition.local_log().UnusableError();
+  DOHLE_RETURN_IF_ERROR(partition.local_log().CheckNotRestoring());
   if (partition.local_log().damage().HasRepairableDamage())
     return FailedPreconditionError("{} is being repaired", ToString(partition.name()));
   if (!partition.future_replica().active()) return OkStatus();
@@ -37,7 +38,8 @@ env::Task<StatusOr<storage::Cleanliness>> MeasureCleanliness(Partition& partitio
   env::LaneGuard in_lane = co_await local.EnterLane();
   DOHLE_CO_RETURN_IF_ERROR(CheckCompactable(partition));
   auto measure = [&] {
-    return LogCleaner::MeasureCleanliness(local.log(), local.cleaned_to(), local.high_watermark(), now_ms);
+    const Offset end = std::min(local.high_watermark(), local.compaction_limit());
+    return LogCleaner::MeasureCleanliness(local.log(), local.cleaned_to(), end, now_ms);
   };
   const storage::LogConfig& config = local.log().config();
   // The measurement reads files only if the topic has a compaction lag.
@@ -59,7 +61,8 @@ env::Task<StatusOr<storage::CleaningResult>> CompactLog(Partition& partition, Of
   auto plan = [&]() -> Status {
     // Recovery treats a gap above the checkpointed recovery point as a lost tail. The log's own recovery
     // point is higher after a later flush, and lower after a truncation.
-    const Offset end = std::min({local.high_watermark(), local.log().recovery_point(), checkpointed});
+    const Offset end = std::min(
+        {local.high_watermark(), local.log().recovery_point(), checkpointed, local.compaction_limit()});
     DOHLE_ASSIGN_OR_RETURN(const auto cleanliness,
                            LogCleaner::MeasureCleanliness(local.log(), local.cleaned_to(), end, now_ms));
     DOHLE_ASSIGN_OR_RETURN(round, LogCleaner::Plan(local.log(), cleanliness, limits, hash_key, now_ms));

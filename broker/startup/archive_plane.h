@@ -16,7 +16,7 @@
 #include "broker/archive/tiering/tiering.h"
 #include "broker/replica/log_directories.h"
 #include "broker/server/dynamic_config/live_config.h"
-#include "broker/server/node/controller_channel.h"
+#include "broker/startup/archive_link.h"
 #include "lib/object_store/open.h"
 
 namespace dohle {
@@ -36,6 +36,7 @@ class ArchivePlane {
     replica::LogDirectories& directories;
     object_store::ObjectStore& store;
     metrics::Registry& registry;
+    ArchiveServices& services;
   };
 
   // `env` connects to the controllers, and must outlive this object.
@@ -51,21 +52,18 @@ class ArchivePlane {
   // Waits for the tasks that use the metadata log. Call it after Stop(), once that log has been stopped too.
   env::Task<void> Join();
 
-  // Serves a broker's request for the catalog. It may be called on any executor.
-  env::Task<std::string> ServeCatalog(std::string request);
+  archive::Journal& journal() { return journal_; }
+  archive::CatalogClient& catalog() { return catalog_; }
+  object_store::ObjectStore& store() { return *store_; }
   // Returns null on a node that is only a controller. It may be called on any thread.
   archive::Tiering* tiering() { return tiering_ ? &*tiering_ : nullptr; }
 
  private:
-  env::Task<StatusOr<std::string>> SendToController(std::string request);
-
-  env::Env& env_;
   const server::BrokerConfig& config_;  // The configuration at startup.
   metadata::MetadataLog& metadata_log_;
   const std::unique_ptr<object_store::ObjectStore> store_;
   archive::Journal journal_;
-  // A request for the catalog can wait for the store, so it must not share a connection with the heartbeats.
-  server::ControllerChannel channel_;
+  ArchiveLink link_;
   archive::CatalogReplica catalog_;
   std::optional<archive::ArchiveReader> reader_;
   std::optional<archive::Tiering> tiering_;

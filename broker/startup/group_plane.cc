@@ -36,7 +36,7 @@ GroupPlane::GroupPlane(env::Env& env, Components components, const Uuid& incarna
                         [live = &components.live_config] { return live->Current()->config.consumer_groups; }),
       groups(WithRules(ToGroupConfig(StartupConfigOf(components)), rules),
              {env.clock, env.random, env.blocking_pool, log, topics, env.executors, &consumer_metadata,
-              RebalanceRecorder(components.server_metrics)}),
+              RebalanceRecorder(components.server_metrics), components.gate}),
       publisher(StartupConfigOf(components).node_id, incarnation_id, groups),
       marker_writer(server::LocalPartitions(StartupConfigOf(components).node_id, components.partitions,
                                             components.cache),

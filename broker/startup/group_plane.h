@@ -21,6 +21,7 @@ struct GroupPlane {
     const replica::PartitionRegistry& partitions;
     server::TopicMetricsTable& topic_metrics;
     const server::ServerMetrics& server_metrics;
+    std::shared_ptr<const coordinator::CommitGate> gate;
   };
 
   // `incarnation_id` is the id with which this process registers. `env` must outlive this object.

@@ -33,7 +33,7 @@ TransactionPlane::TransactionPlane(env::Env& env, Components components, const U
                     [cache = &components.metadata] {
                       return cache->Current()->features.Level(metadata::kTransactionVersion);
                     },
-                    env.executors}),
+                    env.executors, components.gate}),
       publisher_(components.config.node_id, incarnation_id, coordinator_, markers_) {}
 
 env::Task<void> TransactionPlane::Stop() {

@@ -24,6 +24,7 @@ class TransactionPlane {
     server::TopicMetricsTable& topic_metrics;
     server::ProducerIdAllocator& producer_ids;
     const server::MarkerWriter& marker_writer;
+    std::shared_ptr<const coordinator::CommitGate> gate;
   };
 
   // `env` must connect to the inter-broker listener, and must outlive this object. `incarnation_id` is the id

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/storage/producers/producer_replay.h"
+#include "broker/storage/producers/producer_snapshot_format.h"
 #include "broker/storage/retention.h"
 #include "broker/storage/segment/leader_epoch_scan.h"
 #include "broker/storage/tiered/archived_range.h"
@@ -100,6 +101,21 @@ LogInventory Log::Inventory() const {
   return inventory;
 }
 
+bool Log::FollowsRestore(LeaderEpoch epoch) const {
+  LeaderEpoch previous = producers_.last_leader_epoch();
+  if (previous == kNoLeaderEpoch) previous = EpochForOffset(log_end_offset() - 1);
+  return IsRestoreBoundary(previous == kNoLeaderEpoch ? latest_epoch() : previous, epoch);
+}
+
+Status Log::ForgetRestoredProducers() {
+  producers_.EvictIdleProducers(0);
+  // A replay from an earlier snapshot sees the batches on both sides of the boundary, but one from here does not.
+  if (snapshots_.latest() != log_end_offset()) return OkStatus();
+  DOHLE_ASSIGN_OR_RETURN(const std::string snapshot, EncodeProducerSnapshot(producers_));
+  DOHLE_RETURN_IF_ERROR(snapshots_.Store(log_end_offset(), snapshot));
+  return has_remote_prefix() && local_start_offset() == log_end_offset() ? UpdateStoredPrefix() : OkStatus();
+}
+
 std::optional<AppendResult> Log::CheckProducers(const ParsedBatches& batches, AppendOrigin origin) const {
   std::string_view rest = batches.bytes;
   for (const BatchHeader& header : batches.headers) {
@@ -129,6 +145,7 @@ StatusOr<AppendResult> Log::Append(std::span<char> bytes, AppendOrigin origin, L
     return result;
   }
   DOHLE_RETURN_IF_ERROR(FinishTruncation());
+  if (FollowsRestore(leader_epoch)) DOHLE_RETURN_IF_ERROR(ForgetRestoredProducers());
   if (std::optional<AppendResult> done = CheckProducers(batches, origin)) return *std::move(done);
 
   std::optional<int64_t> append_time_ms;
@@ -145,6 +162,7 @@ StatusOr<AppendResult> Log::AppendReplicated(std::span<const char> bytes, int64_
   if (batches.headers.empty()) return AppendResult{{.log_start_offset = log_start_offset()}};
   DOHLE_RETURN_IF_ERROR(batches.CheckReplicated(log_end_offset(), partition()));
   DOHLE_RETURN_IF_ERROR(FinishTruncation());
+  if (FollowsRestore(batches.headers.front().leader_epoch)) DOHLE_RETURN_IF_ERROR(ForgetRestoredProducers());
   return Write(batches, now_ms, std::nullopt);
 }
 
@@ -274,6 +292,8 @@ StatusOr<ReadResult> Log::Read(const ReadOptions& options) {
 }
 
 Status Log::AssignEpochStart(LeaderEpoch epoch, Offset start_offset) {
+  // The leader consults the producer state before its first append, for example to verify a transaction.
+  if (FollowsRestore(epoch)) producers_.EvictIdleProducers(0);
   epochs_.Assign(epoch, start_offset);
   return OkStatus();
 }
@@ -480,6 +500,7 @@ Status Log::AdvanceLogStartOffset(Offset offset) {
 
 StatusOr<int> Log::ApplyRetention(int64_t now_ms, Offset high_watermark, bool leads) {
   ExpireProducers(now_ms);
+  if (config_->restoring()) return 0;
   // The deletion of a local segment also deletes all remote records. If the local segments alone exceed
   // retention.bytes, that is always correct.
   LogConfig limits = *config_;

@@ -289,6 +289,10 @@ class Log {
 
   // Takes the keys and the history from the manifest, as far as it describes the loaded records. Blocks.
   void RestoreKeysAndHistory(const LogOpenOptions& options);
+  // Returns true if a batch with `epoch` would be the first one after restored records (see kRestoreEpochGap).
+  bool FollowsRestore(LeaderEpoch epoch) const;
+  // Forgets the producers of those records, also in the files that describe the log end. It may block.
+  Status ForgetRestoredProducers();
   std::optional<AppendResult> CheckProducers(const ParsedBatches& batches, AppendOrigin origin) const;
   StatusOr<AppendResult> Write(const ParsedBatches& batches, int64_t now_ms, std::optional<bool> has_keys);
   // Returns true if one of the batches aborts a transaction that has records in this log.

@@ -23,6 +23,12 @@ struct LogConfig : kafka::TopicSettings {
   bool skips_uploaded() const {
     return remote_storage_enable && followers_skip_uploaded && !dohle_remote_log_recall;
   }
+  // Returns true while the topic is being restored from a backup. Clients must not see its logs then.
+  bool restoring() const { return !dohle_restore_source.empty(); }
+  // Returns true if retention.ms may delete records at the wall time `now_ms`.
+  bool expires_by_time(int64_t now_ms) const {
+    return cleanup_delete && retention_ms >= 0 && now_ms >= dohle_retention_hold_until_ms;
+  }
 
   // These are broker settings, which apply to all topics.
   int64_t producer_id_expiration_ms = kafka::DefaultBrokerSettings().producer_id_expiration_ms;

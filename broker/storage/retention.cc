@@ -9,7 +9,7 @@ namespace {
 StatusOr<std::vector<bool>> FindExpired(const SegmentList& segments, Offset log_start,
                                         const LogConfig& config, int64_t now_ms) {
   std::vector<bool> expired(segments.size());
-  if (!config.cleanup_delete || config.retention_ms < 0) return expired;
+  if (!config.expires_by_time(now_ms)) return expired;
   for (size_t i = 0; i < segments.size(); ++i) {
     Segment& segment = segments.at(i);
     if (segment.size() == 0) continue;
@@ -59,7 +59,7 @@ StatusOr<RetentionPlan> PlanRetention(const SegmentList& segments, const LogOffs
 RetentionHeadroom MeasureRetentionHeadroom(const SegmentList& segments, Offset log_start, Offset log_end,
                                            const LogConfig& config) {
   RetentionHeadroom headroom;
-  if (!config.cleanup_delete) return headroom;
+  if (!config.cleanup_delete || config.restoring()) return headroom;
   if (config.retention_ms >= 0) headroom.limit_seconds = static_cast<double>(config.retention_ms) / 1000;
   if (log_start >= log_end || log_start < segments.at(0).base_offset()) return headroom;
   size_t index = segments.IndexOf(log_start);
@@ -70,7 +70,8 @@ RetentionHeadroom MeasureRetentionHeadroom(const SegmentList& segments, Offset l
   const std::optional<TimestampOffset>& newest_record = oldest.index().max_timestamp();
   if (headroom.limit_seconds && newest_record && newest_record->timestamp_ms >= 0) {
     headroom.expiry_time_seconds =
-        static_cast<double>(newest_record->timestamp_ms) / 1000 + *headroom.limit_seconds;
+        std::max(static_cast<double>(newest_record->timestamp_ms) / 1000 + *headroom.limit_seconds,
+                 static_cast<double>(config.dohle_retention_hold_until_ms) / 1000);
   }
   if (config.retention_bytes < 0) return headroom;
 

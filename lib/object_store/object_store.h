@@ -11,6 +11,8 @@
 //   kNotFound            The bucket exists, but the object does not.
 //   kFailedPrecondition  The bucket does not exist, or the endpoint, the region or the authority is wrong.
 //   kPermissionDenied    The credentials are missing, wrong or insufficient.
+//   kUnauthenticated     An encryption key is missing, wrong or weak. This is no evidence of damage.
+//   kDataLoss            An encrypted object is damaged.
 //   kCancelled           Stop() was called.
 //   kUnavailable         Anything else has failed. A write may have taken effect, or may still take effect later.
 #pragma once
@@ -37,7 +39,7 @@ struct ObjectContent {
 
 struct ObjectInfo {
   std::string key;
-  uint64_t size_bytes = 0;
+  uint64_t size_bytes = 0;  // For an encrypted object, this is SealedSize() of its content's size.
 };
 
 struct ObjectPage {

@@ -7,6 +7,7 @@
 #include "lib/object_store/curl_client.h"
 #include "lib/object_store/dialect.h"
 #include "lib/object_store/directory_store.h"
+#include "lib/object_store/encrypting_store.h"
 #include "lib/object_store/http_store.h"
 #include "lib/object_store/url.h"
 
@@ -71,19 +72,26 @@ class CheckedStore final : public ObjectStore {
   std::atomic<bool> stopped_ = false;
 };
 
+StatusOr<std::unique_ptr<ObjectStore>> OpenUnchecked(env::Env& env, const Url& url, const Options& options) {
+  if (url.scheme == Scheme::kFile) {
+    if (!options.kms_key.empty())
+      return InvalidArgumentError("a directory cannot encrypt its objects; remove the KMS key");
+    return NewDirectoryStore(env, url.bucket);
+  }
+  DOHLE_ASSIGN_OR_RETURN(Bucket bucket, LocateBucket(url, options));
+  DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<HttpClient> http, NewCurlClient(env.blocking_pool));
+  return NewHttpStore(env, std::move(http), std::move(bucket), options);
+}
+
 }  // namespace
 
 StatusOr<std::unique_ptr<ObjectStore>> Open(env::Env& env, Options options) {
   DOHLE_ASSIGN_OR_RETURN(const Url url, ParseUrl(options.url));
-  if (url.scheme == Scheme::kFile) {
-    if (!options.kms_key.empty())
-      return InvalidArgumentError("a directory cannot encrypt its objects; remove the KMS key");
-    return std::make_unique<CheckedStore>(url, NewDirectoryStore(env, url.bucket));
-  }
-  DOHLE_ASSIGN_OR_RETURN(Bucket bucket, LocateBucket(url, options));
-  DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<HttpClient> http, NewCurlClient(env.blocking_pool));
-  return std::make_unique<CheckedStore>(
-      url, NewHttpStore(env, std::move(http), std::move(bucket), std::move(options)));
+  if (options.encryption_keys_dir.empty() && !options.encryption_key.empty())
+    return InvalidArgumentError("an encryption key is selected, but the directory of the keys is not set");
+  DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<ObjectStore> store, OpenUnchecked(env, url, options));
+  return NewEncryptingStore(env, std::make_unique<CheckedStore>(url, std::move(store)), url.ToString(),
+                            std::move(options.encryption_keys_dir), std::move(options.encryption_key));
 }
 
 }  // namespace dohle::object_store

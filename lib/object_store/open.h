@@ -33,6 +33,8 @@ struct Options {
   std::string credentials_dir;
   std::string ca_file;
   std::string kms_key;
+  std::string encryption_keys_dir;
+  std::string encryption_key;
   // The result of env::EnvironmentVariables(), in which the platforms announce a workload identity.
   Variables environment;
 };

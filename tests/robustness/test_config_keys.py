@@ -21,6 +21,7 @@ INDIRECT = {
     "sasl.oauthbearer.jwt.retriever.class",
     "sasl.oauthbearer.jwt.validator.class",
     "remote.log.storage.system.enable",
+    "dohle.restore.source",
 }
 # The code only validates these keys, or reports a default for them.
 ONLY_CHECKED = {
@@ -61,7 +62,9 @@ def used_keys():
     # A field that only the validation reads has no effect.
     users = "\n".join(code(path) for path in paths if path.parent != CONFIG)
     fields = {name.replace("_", ".") for name in re.findall(r"(?:\.|->)(\w+)", users)}
-    everything = "\n".join(code(path) for path in [*paths, TABLES / "settings.cc"])
+    fields |= {f"dohle.restore.{name}" for name in re.findall(r"RestoreSetting\(config, " + KEY, users)}
+    paths += [TABLES / "settings.cc", ROOT / "lib/kafka/restore_properties.h"]
+    everything = "\n".join(code(path) for path in paths)
     names = set(re.findall(KEY, everything)) - ONLY_CHECKED
     for setting in re.findall(r"ReadBounded\(values, " + KEY, everything):
         names |= {f"group.consumer.{bound}{setting}" for bound in ("", "min.", "max.")}

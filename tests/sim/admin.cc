@@ -4,8 +4,12 @@
 
 #include <utility>
 
+#include "lib/kafka/messages/create_partitions_request.h"
+#include "lib/kafka/messages/create_partitions_response.h"
 #include "lib/kafka/messages/create_topics_request.h"
 #include "lib/kafka/messages/create_topics_response.h"
+#include "lib/kafka/messages/delete_records_request.h"
+#include "lib/kafka/messages/delete_records_response.h"
 #include "lib/kafka/messages/delete_topics_request.h"
 #include "lib/kafka/messages/delete_topics_response.h"
 #include "lib/kafka/messages/describe_configs_request.h"
@@ -92,6 +96,28 @@ env::Task<bool> DeleteTopic(Client* client, std::string name) {
   auto response =
       co_await client->Call<kafka::DeleteTopicsResponse>(RequestTarget::Any(), std::move(request), 6);
   co_return response.ok() && response->message.responses.at(0).error_code == 0;
+}
+
+env::Task<void> DeleteRecords(Client* client, TopicPartition partition, int64_t offset) {
+  kafka::DeleteRecordsRequest request;
+  request.timeout_ms = 3000;
+  auto& topic = request.topics.emplace_back();
+  topic.name = kafka::Text::Copy(partition.topic);
+  topic.partitions.emplace_back().offset = offset;
+  topic.partitions.back().partition_index = partition.partition.value();
+  const RequestTarget leader = RequestTarget::LeaderOf(partition);
+  (void)co_await client->Call<kafka::DeleteRecordsResponse>(leader, std::move(request), 2);
+  client->Forget(leader);
+}
+
+env::Task<void> GrowTopic(Client* client, std::string name, int32_t partitions) {
+  kafka::CreatePartitionsRequest request;
+  request.timeout_ms = 5000;
+  auto& topic = request.topics.emplace_back();
+  topic.name = kafka::Text::Copy(name);
+  topic.count = partitions;
+  topic.assignments.reset();
+  (void)co_await client->Call<kafka::CreatePartitionsResponse>(RequestTarget::Any(), std::move(request), 3);
 }
 
 env::Task<bool> AlterTopic(Client* client, std::string name, std::map<std::string, std::string> configs) {

@@ -38,6 +38,9 @@ struct NewTopic {
 env::Task<StatusOr<Uuid>> CreateTopic(Client* client, NewTopic topic);
 // Deletes a topic. If it returns false, the topic may or may not have been deleted.
 env::Task<bool> DeleteTopic(Client* client, std::string name);
+// These two functions send their request once, and ignore the result.
+env::Task<void> DeleteRecords(Client* client, TopicPartition partition, int64_t offset);
+env::Task<void> GrowTopic(Client* client, std::string name, int32_t partitions);
 // Returns the value of a topic's setting, or an empty string if the broker does not list it.
 env::Task<StatusOr<std::string>> DescribeSetting(Client* client, std::string topic, std::string key);
 // Changes settings of a topic. If it returns false, they may have been changed, or may be changed later.

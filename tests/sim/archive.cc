@@ -62,8 +62,8 @@ env::Task<Status> CheckBucket(object_store::SimBucket* bucket, Client* client) {
 
 }  // namespace
 
-std::string DrawStoreFault(Cluster& cluster, Xoshiro& random) {
-  object_store::SimBucketFaults& faults = cluster.bucket()->faults();
+std::string DrawStoreFault(object_store::SimBucket& bucket, const Cluster& cluster, Xoshiro& random) {
+  object_store::SimBucketFaults& faults = bucket.faults();
   faults.page_size = size_t{4} << random.Below(8);
   faults.empty_page = 0.1;
   faults.timeout = absl::Seconds(random.Between(1, 10));

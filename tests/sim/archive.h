@@ -8,8 +8,8 @@
 
 namespace dohle::sim {
 
-// Adds a random fault to the cluster's bucket, which must exist. Returns a phrase such as "is down".
-std::string DrawStoreFault(Cluster& cluster, Xoshiro& random);
+// Adds a random fault to a bucket that `cluster` uses. Returns a phrase such as "is down".
+std::string DrawStoreFault(object_store::SimBucket& bucket, const Cluster& cluster, Xoshiro& random);
 
 // The special timestamps of ListOffsets.
 inline constexpr int64_t kLogEnd = -1;

@@ -16,7 +16,6 @@ namespace dohle::sim {
 namespace {
 
 constexpr uint16_t kControllerPort = 9093;
-constexpr char kClusterId[] = "c2ltdWxhdGVkY2x1c3RlcgA";
 
 env::Task<void> StopBroker(Broker* broker, std::shared_ptr<bool> over) {
   co_await broker->StopAsync();
@@ -32,12 +31,13 @@ env::Task<void> StartBroker(Broker* broker, std::shared_ptr<std::optional<Status
 
 }  // namespace
 
-Cluster::Cluster(env::SimWorld& world, ClusterOptions options) : world_(world), options_(options) {
-  if (options.object_storage) bucket_ = std::make_unique<object_store::SimBucket>(world);
+Cluster::Cluster(env::SimWorld& world, ClusterOptions options)
+    : world_(world), options_(options), bucket_(options.bucket) {
+  if (options.object_storage && !bucket_) bucket_ = std::make_shared<object_store::SimBucket>(world);
   for (int i = 0; i < options.nodes; ++i) {
     Member member;
     // The second node has a single event loop, which is the default on two cores.
-    member.node = &world.AddNode(fmt::format("broker-{}", i + 1), i == 1 ? 1 : 2);
+    member.node = &world.AddNode(fmt::format("{}-{}", options.name, i + 1), i == 1 ? 1 : 2);
     nodes_.push_back(std::move(member));
   }
 }
@@ -93,7 +93,7 @@ void Cluster::AddQuorum(size_t i, server::ConfigMap* properties) const {
     quorum.push_back(options_.dynamic_quorum ? endpoint : fmt::format("{}@{}", n + 1, endpoint));
     founders.push_back(fmt::format("{}@{}:{}", n + 1, endpoint, ToString(FirstDirectory(n))));
   }
-  if (options_.auto_format) config["dohle.cluster.id"] = kClusterId;
+  if (options_.auto_format) config["dohle.cluster.id"] = options_.cluster_id;
   if (options_.auto_format && options_.dynamic_quorum && options_.initial_controllers)
     config["dohle.initial.controllers"] = absl::StrJoin(founders, ",");
   config[options_.dynamic_quorum ? "controller.quorum.bootstrap.servers" : "controller.quorum.voters"] =
@@ -146,7 +146,7 @@ server::LoadedConfig Cluster::ReadConfig(size_t i) const {
 // Formats the disk with the shared cluster id, as an administrator does before the first start.
 void Cluster::Format(size_t i) {
   metadata::FormatOptions options;
-  options.cluster_id = kClusterId;
+  options.cluster_id = options_.cluster_id;
   options.node_id = NodeId(static_cast<int32_t>(i + 1));
   options.log_dirs = {"/data"};
   options.metadata_log_dir = "/data";
@@ -175,6 +175,7 @@ void Cluster::Start(size_t i) {
       env, Config(i), member.node->name(), [failed = member.failed](const Status&) { *failed = true; },
       options_.rules);
   if (bucket_) member.broker->SetObjectStore(bucket_->NewClient(host(i)));
+  if (options_.restore_bucket) member.broker->SetRestoreStore(options_.restore_bucket->NewClient(host(i)));
   member.start_at.reset();
   member.started.reset();
   member.outcome = std::make_shared<std::optional<Status>>();

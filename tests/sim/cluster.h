@@ -34,6 +34,13 @@ struct ClusterOptions {
   int64_t roll_ms = 5000;
   int64_t snapshot_bytes = 4000;  // The amount of metadata records between two snapshots.
   bool object_storage = false;    // Gives the nodes a shared bucket.
+  // If it is set, the nodes use this bucket instead of a new one.
+  std::shared_ptr<object_store::SimBucket> bucket;
+  // The bucket that dohle.restore.url names, unless that is the cluster's own one.
+  std::shared_ptr<object_store::SimBucket> restore_bucket;
+  // Clusters in one world need different names, from which their hosts are named, and different ids.
+  std::string name = "broker";
+  std::string cluster_id = "c2ltdWxhdGVkY2x1c3RlcgA";
   SafetyRules rules;
   std::set<size_t>
       without_pings;  // The nodes that set broker.session.timeout.ms, and so act like Apache Kafka.
@@ -119,7 +126,7 @@ class Cluster {
 
   env::SimWorld& world_;
   const ClusterOptions options_;
-  std::unique_ptr<object_store::SimBucket> bucket_;
+  std::shared_ptr<object_store::SimBucket> bucket_;
   std::vector<Member> nodes_;
   std::function<void()> watch_;
   absl::Duration longest_stop_;

@@ -274,7 +274,7 @@ void Faults::DrawOne(absl::Duration when) {
     case 6:
       return Network(when);
     default:
-      return world_.random().Chance(0.3) ? ClockJump(when) : Network(when);
+      return options_.wrong_clocks && world_.random().Chance(0.3) ? ClockJump(when) : Network(when);
   }
 }
 
@@ -292,7 +292,7 @@ absl::Duration Faults::ScheduleQuietPeriod(absl::Duration when) {
 
 void Faults::Draw() {
   // Every node gets its own clock offset and drift.
-  for (size_t node = 0; node < cluster_.size(); ++node) {
+  for (size_t node = 0; options_.wrong_clocks && node < cluster_.size(); ++node) {
     const absl::Duration offset = absl::Milliseconds(world_.random().Between(-2000, 2000));
     const double drift = static_cast<double>(world_.random().Between(-50, 50)) * 1e-3;
     cluster_.node(node).SetWallClock(offset, drift);
@@ -335,7 +335,8 @@ void Faults::SetStoreFaults(bool enabled) {
     if (key.starts_with("chunks/") && max_bytes > 1) ++chunk_reads_;
   };
   const int change = ++store_changes_;
-  Note("the store " + (enabled ? DrawStoreFault(cluster_, world_.random()) : "is healthy"));
+  Note("the store " +
+       (enabled ? DrawStoreFault(*cluster_.bucket(), cluster_, world_.random()) : "is healthy"));
   if (!enabled) return;
   world_.After(absl::Milliseconds(world_.random().Between(500, control_.quiet ? 120'000 : 10'000)),
                [this, change] {

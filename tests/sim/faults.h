@@ -35,6 +35,8 @@ struct FaultOptions {
   bool replacement = false;
   // Whether the disk may misdirect writes shortly before it is lost.
   bool misdirected_writes = true;
+  // Whether the wall clocks of the nodes differ, drift and jump.
+  bool wrong_clocks = true;
   // The files that get I/O errors. If there are none, the files of the workload in scenario.h are used.
   std::vector<DiskTarget> disk_targets;
   // The requests between brokers that are duplicated in addition to those of replication and of the quorum.

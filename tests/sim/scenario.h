@@ -26,6 +26,28 @@ struct TieringCounts {
   int64_t recalls = 0;         // The recalls that have completed.
 };
 
+// Counts the restores that were completed, read by a client and checked.
+struct RestoreCounts {
+  int64_t total() const { return clones + topics + takeovers; }
+  void Add(const RestoreCounts& other) {
+    clones += other.clones;
+    topics += other.topics;
+    takeovers += other.takeovers;
+    disturbed += other.disturbed;
+    partial += other.partial;
+    records += other.records;
+    clean_buckets += other.clean_buckets;
+  }
+
+  int64_t clones = 0;     // The clusters that were restored to another prefix.
+  int64_t topics = 0;     // The topics that were restored into a running cluster.
+  int64_t takeovers = 0;  // The clusters that were restored on their own prefix.
+  int64_t disturbed = 0;  // The restores of any kind during which faults were injected.
+  int64_t partial = 0;    // The restores of any kind with stale partitions.
+  int64_t records = 0;
+  int64_t clean_buckets = 0;  // The runs that ended with the search for leaked objects.
+};
+
 struct RunResult {
   std::vector<std::string> violations;
   uint64_t trace = 0;   // A hash of the run, which is identical for identical seeds.
@@ -33,6 +55,7 @@ struct RunResult {
   std::string summary;  // Statistics about the workload.
   absl::Duration simulated;
   TieringCounts tiering;
+  RestoreCounts restores;
 };
 
 // Whether quiet periods of several minutes occur between the faults (see faults.h).

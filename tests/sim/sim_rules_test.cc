@@ -11,6 +11,7 @@
 #include "broker/startup/safety_rules.h"
 #include "lib/base/log.h"
 #include "lib/base/testing/test_sanitized.h"
+#include "tests/sim/backup/scenario.h"
 #include "tests/sim/groups/scenario.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/tiering/scenario.h"
@@ -124,6 +125,40 @@ INSTANTIATE_TEST_SUITE_P(
                     ArchiveRule("CollectOrphans", {.collect_orphans = false})),
     NameOf);
 
+// Few faults prevent complete points for longer than the usual window.
+RunResult RunWithShortWindow(uint64_t seed, ClusterOptions options, QuietPeriods quiet) {
+  options.properties["dohle.backup.retention.ms"] = "4000";
+  return RunBackupSeed(seed, std::move(options), quiet);
+}
+
+DisabledRule BackupRule(const char* name, archive::ArchiveRules rules, int nodes = 3) {
+  return {name, nodes, {.archive = rules}, &RunBackupSeed};
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Backup, MutationTest,
+    testing::Values(BackupRule("PauseCoordinators", {.pause_coordinators = false}, /*nodes=*/1),
+                    BackupRule("TieringWaitsForRestore", {.tiering_waits_for_restore = false}),
+                    BackupRule("RestoreEndsTransactions", {.restore_ends_transactions = false}),
+                    BackupRule("RestoreCommitsDecided", {.restore_commits_decided = false}, /*nodes=*/1),
+                    BackupRule("RestoreClampsOffsets", {.restore_clamps_offsets = false}),
+                    BackupRule("SampleOnlySettled", {.sample_only_settled = false}),
+                    BackupRule("BackupOnlyDense", {.backup_only_dense = false}),
+
+                    BackupRule("TruncateDivergedBackup", {.truncate_diverged_backup = false}),
+                    BackupRule("RefusedBackupIsStale", {.refused_backup_is_stale = false}),
+                    BackupRule("UncoveredBackupIsStale", {.uncovered_backup_is_stale = false}),
+                    BackupRule("CollectOutsideWindow", {.collect_outside_window = false}),
+                    DisabledRule{"WindowKeepsLastComplete",
+                                 3,
+                                 {.archive = {.window_keeps_last_complete = false}},
+                                 &RunWithShortWindow},
+                    BackupRule("WindowKeepsHeldPoints", {.window_keeps_held_points = false}),
+                    BackupRule("WindowKeepsResetSource", {.window_keeps_reset_source = false}),
+
+                    BackupRule("CollectOrphans", {.collect_orphans = false})),
+    NameOf);
+
 // The simulation has not detected the absence of these rules yet, so the search runs only on request.
 class UndetectedMutationTest : public MutationTest {};
 
@@ -139,6 +174,8 @@ INSTANTIATE_TEST_SUITE_P(
                                  3,
                                  {.controller = {.check_broker_epochs = false},
                                   .replication = {.check_broker_epochs = false}}},
+                    BackupRule("SnapshotWaitsForCut", {.snapshot_waits_for_cut = false}, /*nodes=*/1),
+                    BackupRule("ResetCutsChunks", {.reset_cuts_chunks = false}, /*nodes=*/1),
                     DisabledRule{"OneVotePerEpoch", 3, {.quorum = {.one_vote_per_epoch = false}}},
                     DisabledRule{"PersistVotes", 3, {.quorum = {.persist_votes = false}}}),
     NameOf);

@@ -3,7 +3,8 @@
 //  - DOHLE_SIM_SEEDS=n runs n seeds for each cluster size.
 //  - DOHLE_SIM_SECONDS=s runs as many seeds as fit into s seconds.
 //  - DOHLE_SIM_HOURS=h runs seeds until they have covered h simulated hours.
-//  - DOHLE_SIM_WORKLOAD=w runs only one workload: replication, transactions, groups or tiering.
+//  - DOHLE_SIM_RESTORES=n runs seeds of the backup workload until they have checked n restores.
+//  - DOHLE_SIM_WORKLOAD=w runs only one workload: replication, transactions, groups, tiering or backup.
 //  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
 //  - DOHLE_SIM_NODES=n runs only clusters of n nodes.
 //  - DOHLE_SIM_JOBS=n runs n seeds in parallel, in separate processes.
@@ -32,6 +33,7 @@
 
 #include "lib/base/check.h"
 #include "lib/base/log.h"
+#include "tests/sim/backup/scenario.h"
 #include "tests/sim/groups/scenario.h"
 #include "tests/sim/scenario.h"
 #include "tests/sim/tiering/scenario.h"
@@ -54,7 +56,8 @@ constexpr SimulatedWorkload kTransactions{"transactions", &RunTransactionSeed,
                                           "DOHLE_SIM_WORKLOAD=transactions "};
 constexpr SimulatedWorkload kGroups{"groups", &RunGroupSeed, "DOHLE_SIM_WORKLOAD=groups "};
 constexpr SimulatedWorkload kTiering{"tiering", &RunTieringSeed, "DOHLE_SIM_WORKLOAD=tiering "};
-constexpr std::array kWorkloads{kReplication, kTransactions, kGroups, kTiering};
+constexpr SimulatedWorkload kBackup{"backup", &RunBackupSeed, "DOHLE_SIM_WORKLOAD=backup "};
+constexpr std::array kWorkloads{kReplication, kTransactions, kGroups, kTiering, kBackup};
 
 // Returns the name of the only workload to run, or an empty string if all of them run.
 std::string_view SelectedWorkload() {
@@ -113,7 +116,7 @@ class SimTest : public testing::TestWithParam<Size> {
     if (NumberFromEnvironment("DOHLE_SIM_NODES").value_or(every) != static_cast<uint64_t>(GetParam().nodes))
       GTEST_SKIP();
     ASSERT_TRUE(std::ranges::any_of(kWorkloads, &IsSelected))
-        << "DOHLE_SIM_WORKLOAD must be replication, transactions, groups or tiering.";
+        << "DOHLE_SIM_WORKLOAD must be replication, transactions, groups, tiering or backup.";
     if (!IsSelected(*GetParam().workload)) GTEST_SKIP();
   }
 };
@@ -124,6 +127,7 @@ struct Extent {
   uint64_t seeds = 1;
   std::optional<Clock::time_point> end;
   std::optional<double> simulated_s;
+  std::optional<double> restores;
 };
 
 Extent ExtentOf(const Size& size) {
@@ -133,6 +137,11 @@ Extent ExtentOf(const Size& size) {
   extent.first = NumberFromEnvironment("DOHLE_SIM_FIRST").value_or(1);
   extent.seeds = NumberFromEnvironment("DOHLE_SIM_SEEDS").value_or(Scaled(size.quick_seeds, size.full_seeds));
   double part = NumberFromEnvironment("DOHLE_SIM_NODES") ? 1 : size.part_of_time;
+  if (const auto restores = NumberFromEnvironment("DOHLE_SIM_RESTORES");
+      restores && size.workload == &kBackup) {
+    extent.seeds = UINT64_MAX - extent.first;
+    extent.restores = static_cast<double>(*restores) * part;
+  }
   if (SelectedWorkload().empty()) part /= kWorkloads.size();
   if (const auto hours = NumberFromEnvironment("DOHLE_SIM_HOURS")) {
     extent.seeds = UINT64_MAX - extent.first;
@@ -160,6 +169,7 @@ struct Share {
   double simulated_s = 0;
   double core_s = 0;
   TieringCounts tiering;
+  RestoreCounts restores;
   std::string failure;  // The report of the first failed seed, after which the process stops.
 };
 
@@ -171,10 +181,14 @@ Share RunShare(const Extent& extent, const Size& size, uint64_t first, uint64_t 
   for (uint64_t i = first; i < extent.seeds && share.failure.empty(); i += jobs) {
     if (extent.end && Clock::now() >= *extent.end) break;
     if (extent.simulated_s && share.simulated_s * static_cast<double>(jobs) >= *extent.simulated_s) break;
+    if (extent.restores &&
+        static_cast<double>(share.restores.total()) * static_cast<double>(jobs) >= *extent.restores)
+      break;
     const uint64_t seed = extent.first + i;
     const RunResult result = RunOne(seed, size);
     ++share.runs;
     share.tiering.Add(result.tiering);
+    share.restores.Add(result.restores);
     share.simulated_s += absl::ToDoubleSeconds(result.simulated);
     if (NumberFromEnvironment("DOHLE_SEED"))
       fmt::print("{}{}\ntrace {:016x}\n", result.faults, result.summary, result.trace);
@@ -200,6 +214,7 @@ class OtherShare {
     if (process_ > 0) return;
     const Share share = run();
     std::fwrite(&share.tiering, sizeof(share.tiering), 1, output_);
+    std::fwrite(&share.restores, sizeof(share.restores), 1, output_);
     fmt::print(output_, "{} {} {} {}", share.runs, share.simulated_s, share.core_s, share.failure);
     std::fclose(output_);
     ::_exit(0);
@@ -207,7 +222,8 @@ class OtherShare {
   // Waits for the child process and returns its results.
   Share Take() {
     Share share;
-    const size_t counts = std::fread(&share.tiering, sizeof(share.tiering), 1, output_);
+    size_t counts = std::fread(&share.tiering, sizeof(share.tiering), 1, output_);
+    counts += std::fread(&share.restores, sizeof(share.restores), 1, output_);
     const int read = std::fscanf(output_, "%lu %lf %lf", &share.runs, &share.simulated_s, &share.core_s);
     std::fgetc(output_);
     for (int c = std::fgetc(output_); c != EOF; c = std::fgetc(output_))
@@ -215,7 +231,7 @@ class OtherShare {
     std::fclose(output_);
     int status = 0;
     ::waitpid(process_, &status, 0);
-    if (counts != 1 || read != 3 || status != 0)
+    if (counts != 2 || read != 3 || status != 0)
       share.failure += "A worker process crashed. See the output above.";
     return share;
   }
@@ -236,6 +252,7 @@ void Search(const Extent& extent, const Size& size, uint64_t jobs) {
   for (const Share& share : shares) {
     all.runs += share.runs;
     all.tiering.Add(share.tiering);
+    all.restores.Add(share.restores);
     all.simulated_s += share.simulated_s;
     all.core_s += share.core_s;
     if (!share.failure.empty()) ADD_FAILURE() << share.failure;
@@ -245,6 +262,15 @@ void Search(const Extent& extent, const Size& size, uint64_t jobs) {
       "core-second\n",
       size.nodes, all.runs, extent.first, all.simulated_s, seconds, all.simulated_s / seconds,
       all.simulated_s / all.core_s);
+  if (const RestoreCounts& counts = all.restores; size.workload == &kBackup) {
+    fmt::print(
+        "{} restores in {:.0f} core-seconds: {} clones, {} topics, {} takeovers; {} with faults, {} partial; "
+        "{} records compared; {} buckets without leaks\n",
+        counts.total(), all.core_s, counts.clones, counts.topics, counts.takeovers, counts.disturbed,
+        counts.partial, counts.records, counts.clean_buckets);
+    // A refused topic restore is no violation, so a broker that refuses all of them must fail here.
+    EXPECT_TRUE(all.runs == 0 || (counts.clones > 0 && counts.topics > 0));
+  }
   if (size.workload != &kTiering) return;
   fmt::print(
       "{:.1f} simulated hours in {:.0f} core-seconds: {} reads of chunks, {} remote records, {} bootstraps, "
@@ -266,6 +292,8 @@ TEST_P(SimTest, ASeedIsARun) {
   // Clusters of up to three nodes are enough to show that runs are deterministic.
   if (NumberFromEnvironment("DOHLE_SEED") || GetParam().nodes > 3) GTEST_SKIP();
   const Size& size = GetParam();
+  // A run of the backup that begins with one node also restores larger clusters.
+  if (size.workload == &kBackup && size.nodes > 1) GTEST_SKIP();
   std::set<uint64_t> traces;
   for (const uint64_t seed : Seeds(1, 2, /*first=*/3)) {
     const uint64_t trace = RunOne(seed, size).trace;
@@ -350,6 +378,9 @@ INSTANTIATE_TEST_SUITE_P(Groups, SimTest,
 INSTANTIATE_TEST_SUITE_P(Tiering, SimTest,
                          testing::Values(Size{1, 1, 12, 0.3, &kTiering}, Size{3, 0, 12, 0.55, &kTiering},
                                          Size{4, 0, 6, 0.15, &kTiering}),
+                         NameOfSize);
+INSTANTIATE_TEST_SUITE_P(Backup, SimTest,
+                         testing::Values(Size{1, 0, 8, 0.25, &kBackup}, Size{3, 1, 12, 0.75, &kBackup}),
                          NameOfSize);
 
 }  // namespace

@@ -22,6 +22,12 @@ std::shared_ptr<const ArchivedLog> Catalog::Find(const PartitionId& partition) c
   return log == nullptr ? nullptr : *log;
 }
 
+std::shared_ptr<const BackupLog> Catalog::FindBackup(const PartitionId& partition) const {
+  const BackupPartitions* partitions = backups.Find(partition.topic_id);
+  const auto* log = partitions == nullptr ? nullptr : partitions->Find(partition.index);
+  return log == nullptr ? nullptr : *log;
+}
+
 std::shared_ptr<const ArchivedLog> FindOrEmpty(const Catalog* catalog, const PartitionId& id) {
   auto found = catalog == nullptr ? nullptr : catalog->Find(id);
   return found != nullptr ? found : std::make_shared<const ArchivedLog>();

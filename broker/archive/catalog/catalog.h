@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/archive/catalog/backup_log.h"
 #include "broker/metadata/persistent_map.h"
 #include "broker/storage/files/checkpoint_file.h"
 #include "lib/base/ids.h"
@@ -18,18 +19,11 @@
 
 namespace dohle::archive {
 
-struct PartitionId {
-  TopicId topic_id;
-  PartitionIndex index{0};
-
-  friend auto operator<=>(const PartitionId&, const PartitionId&) = default;
-};
-
 // Describes one object, which holds consecutive batches of one partition, followed by a footer.
 struct Chunk {
   Offset base_offset{0};
-  Offset end_offset{
-      0};  // It is exclusive. After a truncation, the object has further batches, which are invalid.
+  // It is exclusive. After a truncation, the object has further batches, which are invalid.
+  Offset end_offset{0};
   // The sequence of the leader's catalog when the upload began. Garbage collection uses it as the object's
   // age.
   int64_t sequence = 0;
@@ -93,11 +87,17 @@ struct LogChange {
 struct Catalog {
   // Returns null if nothing has ever been archived for the partition.
   std::shared_ptr<const ArchivedLog> Find(const PartitionId& partition) const;
+  // Returns null if the partition has no backup.
+  std::shared_ptr<const BackupLog> FindBackup(const PartitionId& partition) const;
 
+  using BackupPartitions = metadata::PersistentMap<PartitionIndex, std::shared_ptr<const BackupLog>>;
   using Partitions = metadata::PersistentMap<PartitionIndex, std::shared_ptr<const ArchivedLog>>;
 
   int64_t sequence = -1;  // The last commit of the journal that has been applied.
   metadata::PersistentMap<TopicId, Partitions> topics;
+  metadata::PersistentMap<TopicId, BackupPartitions> backups;
+  // The last restore point, or null. This catalog describes that point only if their sequences are equal.
+  std::shared_ptr<const RestorePoint> point;
 };
 
 // Returns the archived log of the partition `id`, or an empty log if `catalog` is null or has none.

@@ -14,6 +14,27 @@ struct ArchiveRules {
   bool refuse_collected_chunks =
       true;                     // A chunk that garbage collection may have deleted is never committed.
   bool collect_orphans = true;  // Objects that no commit names are eventually deleted.
+  // The coordinators are paused while the logs are sampled for a restore point.
+  bool pause_coordinators = true;
+  // An archive is left alone while it is longer than a log that is being restored.
+  bool tiering_waits_for_restore = true;
+  bool restore_ends_transactions = true;  // A restore writes a marker for each open transaction.
+  bool restore_commits_decided = true;    // It commits the transactions of RestorePoint::committing.
+  bool restore_clamps_offsets = true;     // No imported offset of a group exceeds the restored records.
+  // A leader's sample counts only if its high watermark has reached its epoch.
+  bool sample_only_settled = true;
+  bool backup_only_dense = true;  // Compacted records enter a backup only as a snapshot of the whole prefix.
+  bool snapshot_waits_for_cut = true;  // A snapshot counts only in a backup that reaches its high watermark.
+  bool truncate_diverged_backup = true;  // A leader removes the extents that contradict its leader epochs.
+  // This switch only saves uploads. Every restore must be correct without it.
+  bool cleaner_waits_for_backup = true;
+  bool refused_backup_is_stale = true;     // A point does not cover a partition whose change was refused.
+  bool uncovered_backup_is_stale = true;   // Nor does it cover a backup whose chunks have been removed.
+  bool collect_outside_window = true;      // An object stays while any state in the window may name it.
+  bool window_keeps_last_complete = true;  // The last complete point does not expire.
+  bool window_keeps_held_points = true;    // The source of a running restore does not expire.
+  bool window_keeps_reset_source = true;   // The source of a reset expires only together with that reset.
+  bool reset_cuts_chunks = true;           // A reset removes the chunks above BackupLog::chunks_end.
 };
 
 }  // namespace dohle::archive

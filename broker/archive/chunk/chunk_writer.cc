@@ -25,25 +25,6 @@ void AddToBlocks(std::string_view batch, uint32_t block_bytes, ChunkFooter& foot
   block.crc = Crc32cExtend(last.crc, batch);
 }
 
-Status ScanBlocks(const storage::SegmentExport& segment, uint32_t block_bytes, ChunkFooter& footer) {
-  const auto& [file, position, length] = segment.records;
-  storage::BatchRules rules{segment.base_offset, segment.end_offset, segment.gaps_expected, {}};
-  for (const storage::EpochStart& start : segment.epochs)
-    rules.epochs.Assign(start.epoch, start.start_offset);
-  DOHLE_ASSIGN_OR_RETURN(const auto first, storage::ReadBatchHeader(*file, position, position + length));
-  const bool straddles =
-      first && first->base_offset < segment.base_offset && first->next_offset() > segment.base_offset;
-  storage::CheckedBatchReader reader(*file, position, position + length,
-                                     straddles ? first->base_offset : segment.base_offset, rules);
-  while (true) {
-    DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
-    if (batch.empty()) break;
-    AddToBlocks(batch, block_bytes, footer);
-  }
-  if (!reader.damage()) return OkStatus();
-  return DataLossError("the local batch at offset {} is damaged or missing", reader.next_offset().value());
-}
-
 // `content` holds the batches that `footer` describes.
 PreparedChunk AppendFooter(object_store::ObjectContent content, ChunkFooter& footer,
                            std::string_view snapshot) {
@@ -65,6 +46,31 @@ PreparedChunk AppendFooter(object_store::ObjectContent content, ChunkFooter& foo
 
 }  // namespace
 
+Status VisitVerifiedBatches(const storage::SegmentExport& segment,
+                            absl::FunctionRef<bool(std::string_view)> visit) {
+  const auto& [file, position, length] = segment.records;
+  const auto check_end = [&](Offset end) {
+    if (segment.gaps_expected || end == segment.end_offset) return OkStatus();
+    return DataLossError("the local batches before offset {} are missing", segment.end_offset.value());
+  };
+  if (length == 0) return check_end(segment.base_offset);
+  storage::BatchRules rules{segment.base_offset, segment.end_offset, segment.gaps_expected, {}};
+  for (const storage::EpochStart& start : segment.epochs)
+    rules.epochs.Assign(start.epoch, start.start_offset);
+  DOHLE_ASSIGN_OR_RETURN(const auto first, storage::ReadBatchHeader(*file, position, position + length));
+  const bool straddles =
+      first && first->base_offset < segment.base_offset && first->next_offset() > segment.base_offset;
+  storage::CheckedBatchReader reader(*file, position, position + length,
+                                     straddles ? first->base_offset : segment.base_offset, rules);
+  while (true) {
+    DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
+    if (batch.empty()) break;
+    if (!visit(batch)) return OkStatus();
+  }
+  if (!reader.damage()) return check_end(reader.next_offset());
+  return DataLossError("the local batch at offset {} is damaged or missing", reader.next_offset().value());
+}
+
 StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage::SegmentExport& segment,
                                      uint32_t block_bytes) {
   if (segment.records.length > UINT32_MAX)
@@ -75,9 +81,11 @@ StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage
   std::sort(footer.aborted.begin(), footer.aborted.end(),
             [](const auto& a, const auto& b) { return a.last_offset < b.last_offset; });
   footer.epochs = segment.epochs;
-  if (segment.records.length > 0) DOHLE_RETURN_IF_ERROR(ScanBlocks(segment, block_bytes, footer));
-  if (!segment.gaps_expected && footer.Before(footer.blocks.size()).end_offset != segment.end_offset)
-    return DataLossError("the local batches before offset {} are missing", segment.end_offset.value());
+  const auto add = [&](std::string_view batch) {
+    AddToBlocks(batch, block_bytes, footer);
+    return true;
+  };
+  DOHLE_RETURN_IF_ERROR(VisitVerifiedBatches(segment, add));
   return AppendFooter({.file = segment.records}, footer, segment.producer_snapshot);
 }
 

@@ -3,6 +3,7 @@
 
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "broker/archive/catalog/catalog.h"
 #include "broker/storage/segment_export.h"
 #include "lib/object_store/object_store.h"
@@ -18,9 +19,13 @@ struct PreparedChunk {
   object_store::ObjectContent content;  // Its CRC-32C is set.
 };
 
-// Reads `segment` once, verifies the checksum, the offsets and the leader epoch of every batch, and appends a
-// footer. It buffers 256 KiB or one batch, whichever is larger. It blocks, so it must run on an I/O thread.
+// Verifies the checksum, the offsets and the leader epoch of each batch, and passes it to `visit`, which returns
+// false to stop. It buffers 256 KiB or one batch, whichever is larger. It blocks, so it must run on an I/O thread.
 // Returns kDataLoss if a batch is damaged or missing, and otherwise the errors of the file.
+Status VisitVerifiedBatches(const storage::SegmentExport& segment,
+                            absl::FunctionRef<bool(std::string_view)> visit);
+
+// Reads `segment` once with VisitVerifiedBatches(), and appends a footer.
 StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage::SegmentExport& segment,
                                      uint32_t block_bytes = kChunkBlockBytes);
 

@@ -7,7 +7,6 @@
 #include "broker/metadata/record.h"
 #include "lib/base/backoff.h"
 #include "lib/base/log.h"
-#include "lib/env/for_each_bounded.h"
 
 namespace dohle::archive {
 namespace {
@@ -17,7 +16,6 @@ constexpr int kFailuresBeforeReport = 3;
 constexpr absl::Duration kProbeInterval = absl::Seconds(55);
 constexpr absl::Duration kMaxRequestWait = absl::Seconds(8);
 constexpr size_t kMaxQueuedProposals = 1000;
-constexpr size_t kParallelUploadChecks = 32;
 
 Status LostCommitsError(int64_t witnessed) {
   return DataLossError(
@@ -25,47 +23,6 @@ Status LostCommitsError(int64_t witnessed) {
       "journal, and restart the controllers. To continue without those commits, stop all nodes, and "
       "then start them again.",
       JournalKey(kCommitPrefix, witnessed));
-}
-
-Status CheckAllBrokersRead(const metadata::MetadataImage& image) {
-  const std::optional<NodeId> broker = controller::BrokerWithoutObjectStorage(image);
-  if (!broker) return OkStatus();
-  return UnavailableError(
-      "Broker {} cannot read remote records. Run Dohle with dohle.object.storage.url on it, or unregister "
-      "it.",
-      broker->value());
-}
-
-// A new journal would make garbage of any chunks that exist.
-env::Task<Status> CheckForChunks(object_store::ObjectStore& store) {
-  object_store::ObjectPage page;
-  do {
-    DOHLE_CO_ASSIGN_OR_RETURN(page, co_await store.List(std::string(kChunkPrefix), page.next_token));
-    if (!page.objects.empty())
-      co_return DataLossError(
-          "The prefix has chunks, but no journal. Restore the journal, or use an empty prefix.");
-  } while (!page.next_token.empty());
-  co_return OkStatus();
-}
-
-// Sets `result` to an error unless the chunk of `change` is complete. The checks of one commit share
-// `store_error`, so that they do not time out one after the other.
-env::Task<void> CheckUpload(object_store::ObjectStore& store, const LogChange& change, Status* result,
-                            Status* store_error) {
-  *result = *store_error;
-  if (!result->ok()) co_return;
-  const std::string key = ChunkKey(change.partition, *change.append);
-  const uint64_t bytes = uint64_t{change.append->record_bytes} + change.append->footer_bytes;
-  const StatusOr<std::string> last = co_await store.Get(key, std::max<uint64_t>(bytes, 1) - 1, 1);
-  if (absl::IsNotFound(last.status())) {
-    *result = FailedPreconditionError(
-        "The controller's bucket lacks the uploaded object {}. Give all nodes the same URL and endpoint.",
-        key);
-  } else if (!last.ok()) {
-    *result = *store_error = UnavailableError("{}", Message(last.status()));
-  } else if (last->empty()) {
-    *result = MakeStatus(StatusCode::kAborted, "The object {} is incomplete, so it must be replaced.", key);
-  }
 }
 
 }  // namespace
@@ -99,18 +56,20 @@ CommitHeader ActiveJournal::NextHeader() const {
           .owner = options_.owner,
           .controller_epoch = term_.epoch,
           .metadata_offset = image()->provenance.end_offset(),
-          .time_ms = env_.clock.WallTimeMs()};
+          .time_ms = env_.clock.WallTimeMs(),
+          .age_ms = last.age_ms,
+          .expiry_age_ms = last.expiry_age_ms};
 }
 
 env::Task<Status> ActiveJournal::StageTakeover() {
-  DOHLE_CO_ASSIGN_OR_RETURN(LoadedJournal loaded, co_await LoadJournal(store_, &env_.blocking_pool));
+  DOHLE_CO_ASSIGN_OR_RETURN(LoadedJournal loaded, co_await takeover_.Load(image()));
   // This proves that no successor has written any of the loaded commits. A later commit would occupy the
   // sequence of the takeover. The image is therefore never older than the catalog.
   Status status = co_await ConfirmLeadership();
   if (!status.ok()) co_return status;
-  DOHLE_CO_ASSIGN_OR_RETURN(JournalCommit takeover, PlanTakeover(loaded.state, options_, term_, *image()));
+  DOHLE_CO_ASSIGN_OR_RETURN(JournalCommit takeover, takeover_.Plan(loaded.state, term_, *image()));
   const CommitHeader& last = loaded.state.last;
-  if (last.sequence < 0) status = co_await CheckForChunks(store_);
+  if (last.sequence < 0) status = co_await takeover_.CheckPrefixIsEmpty();
   if (status.ok()) status = co_await writer_.CheckStore();
   if (!status.ok()) co_return status;
   // The image may now be ahead of a successor's start, which would take this commit for that of a copy.
@@ -144,53 +103,35 @@ env::Task<Status> ActiveJournal::TakeOver() {
   if (!commit.ok()) co_return commit.status();
   takeover_sequence_ = commit->header.sequence;
   feed_.Add(*std::move(commit));
-  collector_.emplace(options_, store_, writer_, env_.clock, std::bind_front(&ActiveJournal::MayDelete, this));
+  takeover_.Finish();
+  window_.emplace(options_, store_, writer_, env_.clock);
+  collector_.emplace(options_, store_, writer_, env_, std::bind_front(&ActiveJournal::MayDelete, this));
   next_probe_ = env_.clock.Now() + kProbeInterval;
   log::Info("archive", "This controller writes the journal at {} from the sequence {} on.", options_.url,
             takeover_sequence_);
   co_return OkStatus();
 }
 
-env::Task<void> ActiveJournal::TakeProposals() {
+env::Task<Status> ActiveJournal::StageProposals() {
   staged_ = std::exchange(queued_, {});
-  std::vector<std::pair<const LogChange*, Status*>> uploads;
-  for (const auto& proposal : staged_) {
-    proposal->results.resize(proposal->changes.size());
-    for (size_t i = 0; i < proposal->changes.size(); ++i) {
-      if (proposal->changes[i].append) uploads.emplace_back(&proposal->changes[i], &proposal->results[i]);
-    }
-  }
-  if (uploads.empty() || !options_.rules.refuse_collected_chunks) co_return;
-  Status store_error;
-  const auto check = [&](size_t i) {
-    return CheckUpload(store_, *uploads[i].first, uploads[i].second, &store_error);
-  };
-  co_await env::ForEachBounded(uploads.size(), kParallelUploadChecks, check);
-  if (!store_error.ok()) next_probe_ = env_.clock.Now();
-}
-
-Status ActiveJournal::StageChanges() {
+  UploadChecks checks;
+  if (options_.rules.refuse_collected_chunks)
+    checks = co_await CheckUploads(store_, writer_.state().catalog, staged_);
+  if (!checks.store_error.ok()) next_probe_ = env_.clock.Now();
+  if (!running()) co_return OkStatus();
   const metadata::ImagePtr metadata = image();
-  const Status readable = CheckAllBrokersRead(*metadata);
-  JournalCommit commit{.header = NextHeader(), .removed_topics = DeletedTopics(writer_.state(), *metadata)};
-  Catalog catalog = writer_.state().catalog;
-  catalog.sequence = commit.header.sequence;
-  const auto accept = [&](NodeId broker, const LogChange& change, const Status& uploaded) -> Status {
-    DOHLE_RETURN_IF_ERROR(CheckProposer(*metadata, broker, change));
-    if (change.append) DOHLE_RETURN_IF_ERROR(readable);
-    if (change.append) DOHLE_RETURN_IF_ERROR(collector_->Admit(change.partition, *change.append));
-    DOHLE_RETURN_IF_ERROR(uploaded);
-    DOHLE_RETURN_IF_ERROR(ApplyChange(catalog, change));
-    commit.changes.push_back(change);
-    return OkStatus();
-  };
-  for (const auto& proposal : staged_) {
-    for (size_t i = 0; i < proposal->changes.size(); ++i)
-      proposal->results[i] = accept(proposal->broker, proposal->changes[i], proposal->results[i]);
-  }
-  const bool needed = !commit.changes.empty() || !commit.removed_topics.empty() || writer_.needs_commit() ||
-                      collector_->needs_commit();
-  return needed ? writer_.Stage(commit) : OkStatus();
+  const RestoreDemands demands = options_.restore_demands(*metadata);
+  JournalCommit commit{.header = NextHeader()};
+  // With a backup, only a round removes topics, because its point may still have them.
+  if (!options_.backup_retention && !demands.metadata_incomplete)
+    commit.removed_topics = DeletedTopics(writer_.state(), *metadata);
+  AcceptProposals(staged_, checks, writer_.state(), *metadata, options_.rules, *collector_, commit);
+  const bool window_changes = window_->Prepare(demands, commit);
+  const bool needed = window_changes || commit.point || !commit.changes.empty() ||
+                      !commit.removed_topics.empty() || writer_.needs_commit() || collector_->needs_commit();
+  const Status staged = needed ? writer_.Stage(commit) : OkStatus();
+  if (!staged.ok()) staged_.clear();
+  co_return staged;
 }
 
 env::Task<Status> ActiveJournal::CommitOrProbe() {
@@ -209,13 +150,16 @@ env::Task<Status> ActiveJournal::CommitOrProbe() {
     if (status.ok()) status = co_await ConfirmLeadership(/*anchor=*/true);
     if (!status.ok()) co_return status;
   }
-  if (!writer_.has_staged()) co_await TakeProposals();
+  if (!writer_.has_staged()) {
+    const Status staged = co_await StageProposals();
+    if (!staged.ok()) co_return staged;
+  }
   if (!running()) co_return halted_;
   ready_ = true;
-  if (!writer_.has_staged()) DOHLE_CO_RETURN_IF_ERROR(StageChanges());
   if (writer_.has_staged()) {
     DOHLE_CO_ASSIGN_OR_RETURN(JournalObject commit, co_await writer_.Flush());
     feed_.Add(std::move(commit));
+    window_->OnCommit();
     wake_.Notify();  // A topic in the commit may have been deleted during the write.
   }
   for (const auto& proposal : std::exchange(staged_, {})) proposal->done = true;
@@ -223,6 +167,7 @@ env::Task<Status> ActiveJournal::CommitOrProbe() {
 }
 
 env::Task<void> ActiveJournal::CommitLoop() {
+  while (running() && takeover_.MustWait(*image())) co_await wake_.WaitFor(kProbeInterval);
   while (running()) {
     const env::MonotonicTime began = env_.clock.Now();
     Status status;
@@ -234,19 +179,26 @@ env::Task<void> ActiveJournal::CommitLoop() {
 }
 
 env::Task<void> ActiveJournal::MaintenanceLoop() {
+  Status last_pass;
   while (running()) {
     const bool possible = ready_ && commit_failures_.lasting.ok();
     const absl::Duration until_pass =
         possible ? collector_->next_pass() - env_.clock.Now() : absl::InfiniteDuration();
     const bool pass_is_due = until_pass <= absl::ZeroDuration();
-    if (!possible || !(pass_is_due || writer_.needs_checkpoint())) {
+    if (!possible || !(pass_is_due || writer_.needs_checkpoint() || window_->needs_base())) {
       const auto changed = changed_;
       co_await changed->SleepFor(until_pass);
       continue;
     }
     const env::MonotonicTime began = env_.clock.Now();
-    Status status = co_await writer_.Checkpoint();
-    if (status.ok() && pass_is_due) status = co_await collector_->RunPass();
+    Status status = co_await window_->WriteBase();
+    // The retries of a pass would otherwise fill the bucket with checkpoints.
+    const bool retries = !last_pass.ok() || !collector_->deletion_error().ok();
+    if (status.ok() && (writer_.needs_checkpoint() || (pass_is_due && !retries)))
+      status = co_await writer_.Checkpoint();
+    if (status.ok() && pass_is_due) status = last_pass = co_await collector_->RunPass();
+    if (status.ok() && pass_is_due)
+      status = co_await window_->FindNextStart(options_.restore_demands(*image()));
     if (status.code() == kWrongArchiveCode) next_probe_ = env_.clock.Now();
     wake_.Notify();
     co_await RecordAttempt(status, began, maintenance_failures_);
@@ -261,11 +213,12 @@ env::Task<void> ActiveJournal::RecordAttempt(Status status, env::MonotonicTime b
   const bool lasts = fenced || timed_out || failures.count >= kFailuresBeforeReport;
   // A deposed controller is expected to meet the objects of its successor, which is no reason for an alert.
   if (lasts) confirmed = co_await ConfirmLeadership();
-  const ArchiveHealth before = Health();
   if (status.ok() || (lasts && confirmed.ok())) failures.lasting = status;
   if (fenced && confirmed.ok()) halted_ = status;
   if (!commit_failures_.lasting.ok()) queued_.clear();
-  if (const ArchiveHealth after = Health(); after.problem != before.problem) {
+  const ArchiveHealth after = Health();
+  if (after.problem != ArchiveProblem::kUnknown &&
+      std::exchange(logged_problem_, after.problem) != after.problem) {
     if (after.ok()) {
       log::Info("archive", "The archive at {} is usable again.", options_.url);
     } else {
@@ -286,7 +239,10 @@ ArchiveHealth ActiveJournal::Health() const {
   if (!ready_)
     return {ArchiveProblem::kUnknown,
             fmt::format("The controller is still loading the journal from {}.", options_.url)};
-  ArchiveHealth health = HealthOf(maintenance_failures_.lasting, options_.url);
+  status = maintenance_failures_.lasting;
+  status.Update(collector_->damage());
+  status.Update(collector_->deletion_error());
+  ArchiveHealth health = HealthOf(status, options_.url);
   health.only_maintenance = !health.ok();
   return health;
 }
@@ -351,13 +307,8 @@ env::Task<Status> ActiveJournal::Answer(CatalogRequest request, CatalogResponse*
 
   if (!request.changes.empty()) {
     const auto proposal = std::make_shared<Proposal>(Proposal{request.broker, std::move(request.changes)});
-    if (commit_failures_.lasting.ok() && queued_.size() < kMaxQueuedProposals) queued_.push_back(proposal);
-    wake_.Notify();
-    const auto is_done = [&] { return proposal->done; };
-    co_await WaitUntil(is_done, deadline);
-    const Status unknown =
-        UnavailableError("{}", Health().ok() ? "The journal was not written in time." : Health().message);
-    response->results = proposal->done ? proposal->results : std::vector(proposal->changes.size(), unknown);
+    const Status decided = co_await Propose(proposal, deadline);
+    response->results = decided.ok() ? proposal->results : std::vector(proposal->changes.size(), decided);
   }
   if (request.fresh) {
     // A replica must not drop records on the strength of chunks that the journal may no longer name.
@@ -375,6 +326,49 @@ env::Task<Status> ActiveJournal::Answer(CatalogRequest request, CatalogResponse*
     feed_.SetCheckpoint(id, std::move(bytes));
   }
   co_return OkStatus();
+}
+
+env::Task<Status> ActiveJournal::Propose(std::shared_ptr<Proposal> proposal, env::MonotonicTime deadline) {
+  if (commit_failures_.lasting.ok() && queued_.size() < kMaxQueuedProposals) queued_.push_back(proposal);
+  wake_.Notify();
+  const auto is_done = [&] { return proposal->done; };
+  co_await WaitUntil(is_done, deadline);
+  if (proposal->done) co_return OkStatus();
+  co_return UnavailableError("{}", Health().ok() ? "The journal was not written in time." : Health().message);
+}
+
+StatusOr<Catalog> ActiveJournal::SettledCatalog() const {
+  DOHLE_RETURN_IF_ERROR(CheckServing());
+  if (!commit_failures_.lasting.ok()) return UnavailableError("{}", Health().message);
+  const auto is_round = [](const auto& proposal) { return proposal->round.has_value(); };
+  if (std::ranges::any_of(staged_, is_round) || std::ranges::any_of(queued_, is_round) ||
+      (options_.backup_retention && !window_->has_base()))
+    return UnavailableError("The controller is still writing the journal at {}.", options_.url);
+  return writer_.state().catalog;
+}
+
+env::Task<StatusOr<RestorePoint>> ActiveJournal::CommitRound(RoundCommit round) {
+  Status status = co_await ConfirmLeadership();
+  if (!status.ok()) co_return status;
+  DOHLE_CO_ASSIGN_OR_RETURN(const Catalog catalog, SettledCatalog());
+  if (!options_.backup_retention || options_.restore_demands(*round.image).metadata_incomplete)
+    co_return UnavailableError("The backup is disabled, or the cluster's metadata is still being restored.");
+  if (round.catalog_sequence < takeover_sequence_ ||
+      (catalog.point && round.catalog_sequence < catalog.point->sequence))
+    co_return MakeStatus(StatusCode::kAborted, "The round is based on an outdated catalog.");
+  const auto proposal = std::make_shared<Proposal>(Proposal{.round = std::move(round)});
+  status = co_await Propose(proposal, env_.clock.Now() + kMaxRequestWait);
+  co_return status.ok() ? proposal->point : status;
+}
+
+StatusOr<RestorablePeriod> ActiveJournal::Restorable() const {
+  DOHLE_RETURN_IF_ERROR(CheckServing());
+  return writer_.state().window.Restorable();
+}
+
+StatusOr<PointHold> ActiveJournal::Hold(int64_t point) {
+  DOHLE_RETURN_IF_ERROR(CheckServing());
+  return window_->Hold(point);
 }
 
 env::Task<void> ActiveJournal::WaitUntil(std::function<bool()> condition, env::MonotonicTime deadline) {

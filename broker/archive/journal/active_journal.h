@@ -10,7 +10,9 @@
 #include <vector>
 
 #include "broker/archive/journal/catalog_feed.h"
-#include "broker/archive/journal/garbage_collector.h"
+#include "broker/archive/journal/proposals.h"
+#include "broker/archive/journal/takeover.h"
+#include "broker/archive/journal/window_keeper.h"
 #include "broker/metadata/metadata_log.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/stop_signal.h"
@@ -27,7 +29,8 @@ class ActiveJournal {
         store_(store),
         log_(log),
         env_(env),
-        writer_(store, env.blocking_pool, options.rules) {}
+        writer_(store, env.blocking_pool, options.rules),
+        takeover_(options, store, env) {}
 
   // The owner runs both loops. The second one writes checkpoints and collects garbage, so that commits never
   // wait for that.
@@ -40,14 +43,14 @@ class ActiveJournal {
   env::Task<CatalogResponse> Serve(CatalogRequest request);
   void OnMetadataChange() { wake_.Notify(); }
 
+  // See BackupJournal.
+  StatusOr<Catalog> SettledCatalog() const;
+  env::Task<StatusOr<RestorePoint>> CommitRound(RoundCommit round);
+  StatusOr<RestorablePeriod> Restorable() const;
+  std::shared_ptr<const RestorePoint> LastPoint() const { return writer_.state().catalog.point; }
+  StatusOr<PointHold> Hold(int64_t point);
+
  private:
-  // The changes of one request.
-  struct Proposal {
-    NodeId broker;
-    std::vector<LogChange> changes;
-    std::vector<Status> results;
-    bool done = false;
-  };
   // The recent results of a loop.
   struct Failures {
     int count = 0;
@@ -66,11 +69,8 @@ class ActiveJournal {
   env::Task<Status> TakeOver();
   // Returns the header of the next commit.
   CommitHeader NextHeader() const;
-  // Moves the queued proposals to `staged_`, and fails the changes whose chunks this controller's bucket lacks.
-  // A leader with another URL would otherwise make all replicas drop records that the archive does not have.
-  env::Task<void> TakeProposals();
-  // Stages those proposals and the removal of deleted topics, if there are any.
-  Status StageChanges();
+  // Moves the queued proposals to `staged_`, and stages a commit if they, deleted topics or the window need one.
+  env::Task<Status> StageProposals();
   // Writes one commit, or else checks the store if that is due.
   env::Task<Status> CommitOrProbe();
   // Updates the health after an attempt that started at `began`, and backs off after a failure.
@@ -78,6 +78,8 @@ class ActiveJournal {
   bool MayDelete(const PartitionId* partition) const;
 
   env::Task<Status> Answer(CatalogRequest request, CatalogResponse* response);
+  // Queues `proposal`, and succeeds once it has its results.
+  env::Task<Status> Propose(std::shared_ptr<Proposal> proposal, env::MonotonicTime deadline);
   // Returns why brokers must not rely on the catalog now, or OK.
   Status CheckServing() const;
   bool TruncationInDoubt() const;
@@ -92,18 +94,21 @@ class ActiveJournal {
   metadata::MetadataLog& log_;
   env::Env& env_;
   JournalWriter writer_;
+  Takeover takeover_;
+  std::optional<WindowKeeper> window_;
   std::optional<GarbageCollector> collector_;
   CatalogFeed feed_;
   int64_t takeover_sequence_ = -1;
   bool ready_ = false;  // True once the takeover is durable and the metadata names the archive.
-  std::vector<std::shared_ptr<Proposal>> queued_;
-  std::vector<std::shared_ptr<Proposal>> staged_;
+  Proposals queued_;
+  Proposals staged_;
   // The highest sequence of each archive that a broker has received from an earlier controller.
   std::map<Uuid, int64_t> witnessed_;
   std::map<NodeId, bool> records_missing_;  // The last report of each broker that has this term's catalog.
   env::MonotonicTime next_probe_;
   Failures commit_failures_;
   Failures maintenance_failures_;
+  ArchiveProblem logged_problem_ = ArchiveProblem::kNone;
   Status halted_;  // The reason why this controller must not use the archive for the rest of its term.
   env::AutoResetEvent wake_;
   std::shared_ptr<env::StopSignal> changed_ = std::make_shared<env::StopSignal>();

@@ -26,30 +26,6 @@ static void Fields(auto& codec, MaybeConst<CatalogResponse> auto& response) {
         response.results, response.commits, response.page);
 }
 
-namespace {
-
-constexpr int64_t kMessageVersion = 0;
-
-std::string EncodeMessage(const auto& message) {
-  FieldEncoder encode;
-  encode(kMessageVersion, message);
-  return encode.Finish();
-}
-
-// Trailing bytes are ignored, so that a later release can append fields without breaking a rolling upgrade.
-template <typename T>
-StatusOr<T> DecodeMessage(std::string_view bytes) {
-  FieldDecoder decode(bytes);
-  int64_t version = 0;
-  T message;
-  decode(version, message);
-  if (version == kMessageVersion && decode.ok()) return message;
-  return InvalidArgumentError(
-      "A message about the catalog cannot be decoded. Run the same version on all nodes.");
-}
-
-}  // namespace
-
 std::string Encode(const CatalogRequest& request) { return EncodeMessage(request); }
 std::string Encode(const CatalogResponse& response) { return EncodeMessage(response); }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/archive/catalog/backup_change.h"
 #include "lib/env/for_each_bounded.h"
 
 namespace dohle::archive {
@@ -12,6 +13,7 @@ namespace {
 constexpr size_t kMaxGarbage = 500'000;
 constexpr size_t kMaxCondemned = 10'000;
 constexpr size_t kParallelDeletes = 8;
+constexpr int kMaxFruitlessPasses = 3;
 // However short the delay is, a leader gets this much time to commit a chunk, or to report that it relies on
 // one.
 constexpr absl::Duration kMinOrphanAge = absl::Seconds(10);
@@ -20,82 +22,170 @@ constexpr absl::Duration kMinIdleInterval = absl::Minutes(5);
 // An idle cluster lists at most two pages of 1,000 chunks a minute, on average.
 constexpr absl::Duration kIdleIntervalPerChunk = absl::Milliseconds(30);
 
+// The user may delete the objects of stray topics, and no reader needs the chunks that are set aside.
+void ForEachNeededChunk(const JournalState& state,
+                        const std::function<void(PartitionId, const Chunk&)>& visit) {
+  for (const auto& [id, partitions] : state.catalog.topics) {
+    if (state.stray_topics.contains(id)) continue;
+    for (const auto& [index, log] : partitions) {
+      for (const Chunk& chunk : log->chunks) visit({id, index}, chunk);
+    }
+  }
+}
+
+std::set<PackId> NeededUploads(const JournalState& state) {
+  std::set<PackId> ids = PacksOf(state.catalog);
+  ForEachNeededChunk(state,
+                     [&](PartitionId, const Chunk& chunk) { ids.insert({chunk.sequence, chunk.nonce}); });
+  return ids;
+}
+
 }  // namespace
 
+struct GarbageCollector::Pass {
+  JournalState before;                           // The durable state when the pass began.
+  StatusOr<JournalState> base = JournalState();  // The first base of that state's window.
+  std::set<PackId> base_packs;
+  std::set<PackId> unlisted;  // The chunks and packs of `before` that no listing has shown yet.
+};
+
 GarbageCollector::GarbageCollector(const JournalOptions& options, object_store::ObjectStore& store,
-                                   JournalWriter& writer, const env::Clock& clock, MayDelete may_delete)
+                                   JournalWriter& writer, env::Env& env, MayDelete may_delete)
     : options_(options),
       store_(store),
       writer_(writer),
-      clock_(clock),
+      clock_(env.clock),
+      pool_(env.blocking_pool),
       may_delete_(std::move(may_delete)),
       min_sequence_(writer.state().last.sequence),
-      last_pass_(clock.Now()) {}
+      last_pass_(env.clock.Now()) {}
 
-Status GarbageCollector::Admit(const PartitionId& partition, const Chunk& chunk) {
-  const bool collected = chunk.sequence < min_sequence_ || condemned_.contains({chunk.sequence, chunk.nonce});
-  if ((collected && options_.rules.refuse_collected_chunks) || chunk.sequence > writer_.state().last.sequence)
+Status GarbageCollector::Admit(const std::string& key, PackId id) {
+  const bool collected = id.sequence < min_sequence_ || condemned_.contains(id);
+  if ((collected && options_.rules.refuse_collected_chunks) || id.sequence > writer_.state().last.sequence)
     return MakeStatus(StatusCode::kAborted,
-                      "The chunk may have been collected, so it must be uploaded again.");
-  garbage_since_.erase(ChunkKey(partition, chunk));
+                      "The object may have been collected, so it must be uploaded again.");
+  garbage_since_.erase(key);
   return OkStatus();
 }
 
 env::MonotonicTime GarbageCollector::next_pass() const {
   if (last_pass_checkpoint_ < 0) return last_pass_;
-  const bool busy = last_pass_checkpoint_ != writer_.state().last.sequence || !garbage_since_.empty();
+  const bool busy =
+      last_pass_checkpoint_ != writer_.state().last.sequence || !garbage_since_.empty() || !damage_.ok();
   if (busy) return last_pass_ + std::max(options_.delete_delay / 2, kMinBusyInterval);
   return last_pass_ +
-         std::max({options_.delete_delay, kMinIdleInterval, kIdleIntervalPerChunk * listed_chunks_});
+         std::max({options_.delete_delay, kMinIdleInterval, kIdleIntervalPerChunk * listed_uploads_});
 }
 
 void GarbageCollector::NoteGarbage(const std::string& key) {
   if (garbage_since_.size() < kMaxGarbage) garbage_since_.try_emplace(key, clock_.Now());
 }
 
-env::Task<Status> GarbageCollector::FindGarbage() {
-  static constexpr std::string_view kPrefixes[] = {kCommitPrefix, kCheckpointPrefix};
-  for (const std::string_view prefix : kPrefixes) {
-    DOHLE_CO_ASSIGN_OR_RETURN(const auto sequences, co_await ListSequences(store_, prefix));
-    for (const int64_t sequence : sequences) {
-      if (sequence >= writer_.checkpoint()) break;
-      NoteGarbage(JournalKey(prefix, sequence));
-      NoteGarbage(JournalKey(prefix, sequence, true));
-    }
-  }
-  listed_chunks_ = 0;
+int64_t GarbageCollector::KeepFrom(const Pass& pass) const {
+  const Window& window = writer_.staged_state().window;
+  const bool began_during_pass = !window.spans.empty() && window.start() > pass.before.last.sequence;
+  if (!pass.base.ok() || began_during_pass) return 0;
+  if (!options_.rules.collect_outside_window) return kEndlessSequence;
+  // Even orphans stay while they are in the window, because a leader can upload packs for hours before it commits them.
+  return std::min({pass.before.window.start(), pass.before.window.OldestUpload(), window.OldestUpload()});
+}
+
+env::Task<Status> GarbageCollector::ListUploads(std::string_view prefix, Pass& pass) {
   object_store::ObjectPage page;
   do {
-    DOHLE_CO_ASSIGN_OR_RETURN(page, co_await store_.List(std::string(kChunkPrefix), page.next_token));
-    listed_chunks_ += page.objects.size();
+    DOHLE_CO_ASSIGN_OR_RETURN(page, co_await store_.List(std::string(prefix), page.next_token));
+    listed_uploads_ += page.objects.size();
+    const int64_t keep_from = KeepFrom(pass);
     for (const object_store::ObjectInfo& object : page.objects) {
-      const std::optional<ChunkName> name = ParseChunkKey(object.key);
-      if (!name || writer_.Needs(*name)) continue;
-      if (name->sequence > writer_.state().last.sequence) {
+      const std::optional<ChunkName> chunk = ParseChunkKey(object.key);
+      const std::optional<PackId> id =
+          chunk ? PackId{chunk->sequence, chunk->nonce} : ParsePackKey(object.key);
+      if (!id) continue;
+      const bool was_needed = pass.unlisted.erase(*id) > 0;
+      if (chunk ? writer_.Needs(*chunk) : was_needed) continue;
+      if (id->sequence > writer_.state().last.sequence) {
         co_return DataLossError(
             "The object {} is newer than the journal, which has therefore lost commits. Restore "
             "the journal, or move that object out of the prefix.",
             object.key);
       }
-      if (options_.rules.collect_orphans) NoteGarbage(object.key);
+      if (id->sequence >= keep_from || !options_.rules.collect_orphans) continue;
+      if (!(chunk ? RefersTo(pass.base->catalog, *chunk) : pass.base_packs.contains(*id)))
+        NoteGarbage(object.key);
     }
   } while (!page.next_token.empty());
   co_return OkStatus();
 }
 
+void GarbageCollector::ReportMissing(const Pass& pass) {
+  damage_ = pass.before.catalog.point == nullptr ? OkStatus() : pass.base.status();
+  lost_packs_.clear();
+  if (pass.unlisted.empty()) return;
+  std::string example;
+  for (const PackId& pack : PacksOf(writer_.state().catalog)) {
+    if (pass.unlisted.contains(pack)) lost_packs_.insert(pack);
+  }
+  size_t count = lost_packs_.size();
+  if (count > 0) example = PackKey(*lost_packs_.begin());
+  ForEachNeededChunk(writer_.state(), [&](PartitionId partition, const Chunk& chunk) {
+    if (pass.unlisted.contains({chunk.sequence, chunk.nonce}) && ++count == 1)
+      example = ChunkKey(partition, chunk);
+  });
+  if (count == 0) return;
+  damage_ = DataLossError(
+      "The bucket lacks {} of the objects that the catalog names, including {}. Restore them, and make sure "
+      "that no lifecycle rule or other program changes the bucket.",
+      count, example);
+}
+
+env::Task<Status> GarbageCollector::FindGarbage() {
+  Pass pass{writer_.state()};
+  const int64_t start = pass.before.window.start();
+  static constexpr std::string_view kPrefixes[] = {kCommitPrefix, kCheckpointPrefix, kBasePrefix};
+  for (const std::string_view prefix : kPrefixes) {
+    const int64_t end =
+        std::min(writer_.checkpoint(), prefix == kCheckpointPrefix ? kEndlessSequence : start);
+    DOHLE_CO_ASSIGN_OR_RETURN(const auto sequences, co_await ListSequences(store_, prefix, end));
+    for (const int64_t sequence : sequences) {
+      NoteGarbage(JournalKey(prefix, sequence));
+      NoteGarbage(JournalKey(prefix, sequence, true));
+    }
+  }
+  if (start != kEndlessSequence) pass.base = co_await ReadState(store_, &pool_, kBasePrefix, start);
+  if (pass.base.ok()) {
+    auto packs = [catalog = pass.base->catalog] { return PacksOf(catalog); };
+    pass.base_packs = co_await env::RunBlocking<std::set<PackId>>(pool_, std::move(packs));
+  } else if (!IsUnreadable(pass.base.status())) {
+    co_return pass.base.status();
+  }
+  auto needed = [state = pass.before] { return NeededUploads(state); };
+  pass.unlisted = co_await env::RunBlocking<std::set<PackId>>(pool_, std::move(needed));
+  listed_uploads_ = 0;
+  Status status = co_await ListUploads(kChunkPrefix, pass);
+  if (status.ok()) status = co_await ListUploads(kPackPrefix, pass);
+  // A successor may have collected the objects that seem to be missing.
+  if (status.ok() && !(garbage_since_.empty() && pass.unlisted.empty() && pass.base.ok()))
+    status = co_await writer_.CheckOwnership();
+  if (status.ok()) ReportMissing(pass);
+  co_return status;
+}
+
 bool GarbageCollector::Condemn(const std::string& key) {
   const auto found = garbage_since_.find(key);
-  if (found == garbage_since_.end()) return false;  // The chunk has been admitted since the listing.
+  if (found == garbage_since_.end()) return false;  // The object has been admitted since the listing.
   const absl::Duration age = clock_.Now() - found->second;
   if (age < options_.delete_delay || !may_delete_(nullptr)) return false;
-  const std::optional<ChunkName> name = ParseChunkKey(key);
-  if (!name) return true;
-  const auto log = writer_.state().catalog.Find(name->partition);
-  const bool extends_log = log == nullptr || name->base_offset >= log->end_offset();
-  if (extends_log && (age < kMinOrphanAge || !may_delete_(&name->partition))) return false;
-  condemned_.emplace(name->sequence, name->nonce);
+  if (const std::optional<ChunkName> name = ParseChunkKey(key)) {
+    const auto log = writer_.state().catalog.Find(name->partition);
+    const bool extends_log = log == nullptr || name->base_offset >= log->end_offset();
+    if (extends_log && (age < kMinOrphanAge || !may_delete_(&name->partition))) return false;
+    condemned_.insert({name->sequence, name->nonce});
+  } else if (const std::optional<PackId> pack = ParsePackKey(key)) {
+    condemned_.insert(*pack);
+  }
   if (condemned_.size() > kMaxCondemned) {
-    min_sequence_ = std::max(min_sequence_, condemned_.begin()->first + 1);
+    min_sequence_ = std::max(min_sequence_, condemned_.begin()->sequence + 1);
     condemned_.erase(condemned_.begin());
   }
   return true;
@@ -110,14 +200,20 @@ env::Task<void> GarbageCollector::DeleteIfDue(std::string key, Status* result) {
 
 env::Task<Status> GarbageCollector::RunPass() {
   Status status = co_await FindGarbage();
-  if (status.ok() && !garbage_since_.empty()) status = co_await writer_.CheckOwnership();
   if (!status.ok()) co_return status;
   std::vector<std::string> keys;
   keys.reserve(garbage_since_.size());
   for (const auto& [key, since] : garbage_since_) keys.push_back(key);
-  const auto remove = [&](size_t i) { return DeleteIfDue(std::move(keys[i]), &status); };
+  // An error ends only its own directory, because a bucket can lock young checkpoints while old packs are free.
+  std::map<std::string, Status> results;
+  const auto remove = [&](size_t i) {
+    return DeleteIfDue(keys[i], &results[keys[i].substr(0, keys[i].find('/'))]);
+  };
   co_await env::ForEachBounded(keys.size(), kParallelDeletes, remove);
-  if (!status.ok()) co_return status;
+  for (const auto& [directory, result] : results) status.Update(result);
+  fruitless_passes_ = status.ok() || garbage_since_.size() < keys.size() ? 0 : fruitless_passes_ + 1;
+  if (!status.ok() && fruitless_passes_ < kMaxFruitlessPasses) co_return status;
+  deletion_error_ = status;
   last_pass_ = clock_.Now();
   last_pass_checkpoint_ = writer_.checkpoint();
   co_return OkStatus();

@@ -1,9 +1,9 @@
-// Deletes the chunks that the catalog does not name, and the commits and checkpoints before the last
-// checkpoint. An object is deleted once listings have shown it to be garbage for the whole delay. An upload
-// only appears in a listing when it is complete, so its duration does not matter.
+// Deletes the chunks and packs that neither the catalog nor a state in the window names, and the journal's objects
+// before the last checkpoint and before the window. An object is deleted once listings have shown it to be garbage for
+// the whole delay. An upload only appears in a listing when it is complete, so its duration does not matter.
 //
-// A Delete can take effect at any later time, so the chunk must never be committed afterwards. The collector
-// remembers its own deletions, and refuses all chunks that are old enough for a predecessor to have deleted
+// A Delete can take effect at any later time, so the object must never be committed afterwards. The collector
+// remembers its own deletions, and refuses all uploads that are old enough for a predecessor to have deleted
 // them.
 //
 // The object lives for one term of a controller, and belongs to the executor of its JournalWriter.
@@ -13,11 +13,10 @@
 #include <map>
 #include <set>
 #include <string>
-#include <utility>
 
 #include "broker/archive/journal/journal_rules.h"
 #include "broker/archive/journal/journal_writer.h"
-#include "lib/env/clock.h"
+#include "lib/env/env.h"
 
 namespace dohle::archive {
 
@@ -29,10 +28,11 @@ class GarbageCollector {
 
   // The last commit of `writer` must be its takeover. The references must outlive this object.
   GarbageCollector(const JournalOptions& options, object_store::ObjectStore& store, JournalWriter& writer,
-                   const env::Clock& clock, MayDelete may_delete);
+                   env::Env& env, MayDelete may_delete);
 
-  // Returns kAborted if the chunk may have been deleted. The caller must stage its commit without suspending.
-  Status Admit(const PartitionId& partition, const Chunk& chunk);
+  // Returns kAborted if the chunk or pack may have been deleted. `id` has its sequence and nonce. The caller must
+  // stage its commit without suspending.
+  Status Admit(const std::string& key, PackId id);
   // Returns whether no upload can be admitted until another commit has raised the sequence.
   bool needs_commit() const { return min_sequence_ > writer_.state().last.sequence; }
 
@@ -41,9 +41,21 @@ class GarbageCollector {
   // Lists the bucket, and deletes the garbage that is old enough. A failed read ends the pass before any
   // deletion. Returns kDataLoss if a chunk proves that the journal has lost commits.
   env::Task<Status> RunPass();
+  // If deletions keep failing, RunPass() returns OK, so that the bucket is not listed again before the next regular
+  // pass. This method then returns their error.
+  const Status& deletion_error() const { return deletion_error_; }
+  // These report the needed objects that the last pass has found to be missing.
+  const Status& damage() const { return damage_; }
+  const std::set<PackId>& lost_packs() const { return lost_packs_; }
 
  private:
+  struct Pass;
+
   env::Task<Status> FindGarbage();
+  env::Task<Status> ListUploads(std::string_view prefix, Pass& pass);
+  // Returns the sequence from which on the window may need objects that the base of `pass` does not name.
+  int64_t KeepFrom(const Pass& pass) const;
+  void ReportMissing(const Pass& pass);
   void NoteGarbage(const std::string& key);
   // Returns whether the object is to be deleted now. If so, Admit() refuses it from then on.
   bool Condemn(const std::string& key);
@@ -54,13 +66,18 @@ class GarbageCollector {
   object_store::ObjectStore& store_;
   JournalWriter& writer_;
   const env::Clock& clock_;
+  env::BlockingPool& pool_;
   const MayDelete may_delete_;
   std::map<std::string, env::MonotonicTime> garbage_since_;
-  std::set<std::pair<int64_t, uint64_t>> condemned_;  // The sequences and nonces of recently deleted chunks.
-  int64_t min_sequence_;  // Any chunk with a lower sequence may have been deleted.
+  std::set<PackId> condemned_;  // The recently deleted chunks and packs.
+  int64_t min_sequence_;        // Any upload with a lower sequence may have been deleted.
   env::MonotonicTime last_pass_;
   int64_t last_pass_checkpoint_ = -1;
-  size_t listed_chunks_ = 0;
+  size_t listed_uploads_ = 0;
+  int fruitless_passes_ = 0;  // The number of consecutive passes in which all deletions have failed.
+  Status deletion_error_;
+  Status damage_;
+  std::set<PackId> lost_packs_;
 };
 
 }  // namespace dohle::archive

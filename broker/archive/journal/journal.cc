@@ -12,6 +12,8 @@ env::Task<void> RunLoop(env::RunningTasks::Hold, std::shared_ptr<ActiveJournal> 
   co_await (*journal.*loop)();
 }
 
+Status NotActiveError() { return UnavailableError("The active controller is changing."); }
+
 }  // namespace
 
 env::Task<std::string> Journal::Serve(std::string request) {
@@ -19,11 +21,31 @@ env::Task<std::string> Journal::Serve(std::string request) {
   const std::shared_ptr<ActiveJournal> active = active_;
   StatusOr<CatalogRequest> decoded = DecodeCatalogRequest(request);
   CatalogResponse response;
-  response.status =
-      active == nullptr ? UnavailableError("The active controller is changing.") : decoded.status();
+  response.status = active == nullptr ? NotActiveError() : decoded.status();
   if (response.status.ok()) response = co_await active->Serve(*std::move(decoded));
   co_return Encode(response);
 }
+
+StatusOr<Catalog> Journal::SettledCatalog() const {
+  return active_ ? active_->SettledCatalog() : NotActiveError();
+}
+
+env::Task<StatusOr<RestorePoint>> Journal::CommitRound(RoundCommit round) {
+  const env::RunningTasks::Hold hold = running_.Take();
+  const std::shared_ptr<ActiveJournal> active = active_;
+  if (active == nullptr) co_return NotActiveError();
+  co_return co_await active->CommitRound(std::move(round));
+}
+
+StatusOr<RestorablePeriod> Journal::Restorable() const {
+  return active_ ? active_->Restorable() : NotActiveError();
+}
+
+std::shared_ptr<const RestorePoint> Journal::LastPoint() const {
+  return active_ ? active_->LastPoint() : nullptr;
+}
+
+StatusOr<PointHold> Journal::Hold(int64_t point) { return active_ ? active_->Hold(point) : NotActiveError(); }
 
 env::Task<void> Journal::OnLeaderChange(metadata::QuorumLeader leader) {
   if (leader.is_local && leader.epoch == active_epoch_) co_return;  // Only the endpoints have changed.

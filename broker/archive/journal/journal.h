@@ -15,7 +15,7 @@ namespace dohle::archive {
 
 class ActiveJournal;
 
-class Journal : public metadata::QuorumListener, public metadata::MetadataPublisher {
+class Journal : public BackupJournal, public metadata::QuorumListener, public metadata::MetadataPublisher {
  public:
   // The references must outlive this object.
   Journal(JournalOptions options, object_store::ObjectStore& store, metadata::MetadataLog& log, env::Env& env)
@@ -24,6 +24,12 @@ class Journal : public metadata::QuorumListener, public metadata::MetadataPublis
   // Returns the encoded response to an encoded request (catalog_messages.h). Errors are a part of the
   // response.
   env::Task<std::string> Serve(std::string request);
+
+  StatusOr<Catalog> SettledCatalog() const override;
+  env::Task<StatusOr<RestorePoint>> CommitRound(RoundCommit round) override;
+  StatusOr<RestorablePeriod> Restorable() const override;
+  std::shared_ptr<const RestorePoint> LastPoint() const override;
+  StatusOr<PointHold> Hold(int64_t point) override;
 
   env::Task<void> OnLeaderChange(metadata::QuorumLeader leader) override;
   std::string_view name() const override { return "journal"; }

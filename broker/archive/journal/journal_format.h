@@ -9,12 +9,14 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "broker/archive/catalog/catalog.h"
+#include "broker/archive/journal/window.h"
 
 namespace dohle::archive {
 
@@ -30,6 +32,10 @@ struct CommitHeader {
   LeaderEpoch controller_epoch{0};
   Offset metadata_offset{0};  // The end of the committed metadata.
   int64_t time_ms = 0;
+  // The time for which controllers have written this archive, according to their monotonic clocks.
+  int64_t age_ms = 0;
+  // The age at which a point of this commit expires. A controller without a backup repeats the previous value.
+  int64_t expiry_age_ms = 0;
 };
 
 struct JournalCommit {
@@ -37,6 +43,15 @@ struct JournalCommit {
   std::vector<LogChange> changes;
   std::vector<TopicId> removed_topics;
   std::vector<TopicId> stray_topics;  // They are added to JournalState::stray_topics.
+  std::vector<BackupChange> backups;
+  std::vector<PartitionId> lost_backups;  // They are removed after `backups` have been applied.
+  std::optional<RestorePoint> point;
+  std::vector<TopicLife> topic_lives;   // The topics that `point` has gained or lost.
+  bool is_base = false;                 // If it is true, a new span of the window follows this commit.
+  std::optional<int64_t> window_start;  // kEndlessSequence also removes all backups.
+  // A reset replaces all logs and backups with those of `reset_catalog`, and forgets the earlier stray topics.
+  std::optional<CatalogReset> reset;
+  Catalog reset_catalog;
 };
 
 // The result of all commits up to `last`.
@@ -46,6 +61,7 @@ struct JournalState {
   // The topics that the metadata has lost in a recovery or a restore. They were not deleted, so their logs
   // are kept.
   std::set<TopicId> stray_topics;
+  Window window;
 };
 
 std::string EncodeCommit(const JournalCommit& commit);
@@ -57,6 +73,8 @@ StatusOr<std::string> EncodeCheckpoint(const JournalState& state);
 
 // Verifies the checksum of a commit or a checkpoint, and returns its header.
 StatusOr<CommitHeader> DecodeCommitHeader(std::string_view object);
+// Returns the point of a commit, which must have one.
+StatusOr<RestorePoint> DecodePoint(std::string_view object);
 // Returns the state after `object`, which is any checkpoint or the commit that follows `state`.
 StatusOr<JournalState> Replay(JournalState state, std::string_view object);
 

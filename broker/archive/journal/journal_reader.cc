@@ -15,6 +15,7 @@ constexpr size_t kSequenceDigits = 20;
 constexpr size_t kBytesPerRead = 8 << 20;
 constexpr size_t kMaxObjectBytes = size_t{2} << 30;
 constexpr int64_t kParallelReads = 16;
+constexpr int64_t kCommitsPerGroup = 500;  // With their copies, they fill one page of a listing.
 
 // Adds the key and the remedy to an error of the format.
 Status InObject(const Status& status, std::string_view key) {
@@ -28,57 +29,93 @@ env::Task<void> ReadCommitInto(ObjectStore& store, int64_t sequence, StatusOr<Jo
   *out = co_await ReadEitherCopy(store, kCommitPrefix, sequence);
 }
 
-// A `checkpoint` of -1 stands for the empty state before the first commit.
-env::Task<StatusOr<LoadedJournal>> LoadFrom(ObjectStore& store, env::BlockingPool* pool, int64_t checkpoint,
-                                            int64_t last) {
-  StatusOr<JournalState> state = JournalState();
-  if (checkpoint >= 0) {
-    DOHLE_CO_ASSIGN_OR_RETURN(JournalObject object,
-                              co_await ReadEitherCopy(store, kCheckpointPrefix, checkpoint));
-    auto decode = [bytes = std::move(object.bytes)] { return Replay(JournalState(), bytes); };
-    if (pool == nullptr) {
-      state = decode();
-    } else {
-      state = co_await env::RunBlocking<StatusOr<JournalState>>(*pool, std::move(decode));
-    }
-    if (!state.ok()) co_return InObject(state.status(), JournalKey(kCheckpointPrefix, checkpoint));
-  }
-  LoadedJournal loaded;
-  while (state->last.sequence < last) {
-    const int64_t first = state->last.sequence + 1;
+std::string GroupDirectory(int64_t group) { return fmt::format("{}{:010}/", kCommitPrefix, group); }
+
+env::Task<StatusOr<JournalState>> ReplayIn(env::BlockingPool* pool, JournalState state, std::string bytes) {
+  auto replay = [state = std::move(state), bytes = std::move(bytes)]() mutable {
+    return Replay(std::move(state), bytes);
+  };
+  if (pool == nullptr) co_return replay();
+  co_return co_await env::RunBlocking<StatusOr<JournalState>>(*pool, std::move(replay));
+}
+
+// Advances `loaded` to the commit `last`, or to the first damage.
+env::Task<StatusOr<LoadedJournal>> ReplayCommits(ObjectStore& store, env::BlockingPool* pool,
+                                                 LoadedJournal loaded, int64_t last) {
+  while (loaded.state.last.sequence < last) {
+    const int64_t first = loaded.state.last.sequence + 1;
     std::vector<StatusOr<JournalObject>> commits(std::min(last - first, kParallelReads - 1) + 1);
     const auto read = [&](size_t i) {
       return ReadCommitInto(store, first + static_cast<int64_t>(i), &commits[i]);
     };
     co_await env::ForEachBounded(commits.size(), commits.size(), read);
     for (StatusOr<JournalObject>& commit : commits) {
+      if (IsUnreadable(commit.status())) {
+        loaded.damage.Update(commit.status());
+        co_return loaded;
+      }
       if (!commit.ok()) co_return commit.status();
-      state = Replay(*std::move(state), commit->bytes);
-      if (!state.ok()) co_return InObject(state.status(), JournalKey(kCommitPrefix, commit->header.sequence));
+      StatusOr<JournalState> next = co_await ReplayIn(pool, std::move(loaded.state), commit->bytes);
+      if (!next.ok()) co_return InObject(next.status(), JournalKey(kCommitPrefix, commit->header.sequence));
+      loaded.state = *std::move(next);
       if (last - first < 2 * kParallelReads) loaded.last_commits.push_back(*std::move(commit));
     }
   }
-  loaded.state = *std::move(state);
+  loaded.damage = OkStatus();
   co_return loaded;
+}
+
+// Returns the highest sequence of any commit, which is at least `checkpoint`.
+env::Task<StatusOr<int64_t>> FindLastCommit(ObjectStore& store, int64_t checkpoint) {
+  int64_t last = checkpoint;
+  for (int64_t group = checkpoint / kCommitsPerGroup; group <= last / kCommitsPerGroup + 1; ++group) {
+    const std::string directory = checkpoint < 0 ? std::string(kCommitPrefix) : GroupDirectory(group);
+    DOHLE_CO_ASSIGN_OR_RETURN(const auto commits, co_await ListSequences(store, directory));
+    last = std::max(last, Newest(commits));
+    if (checkpoint < 0) break;
+  }
+  co_return last;
+}
+
+// Begins at the newest readable one of `checkpoints` and the bases, or else before the first commit.
+env::Task<StatusOr<LoadedJournal>> LoadFrom(ObjectStore& store, env::BlockingPool* pool,
+                                            std::multiset<int64_t> checkpoints, int64_t last) {
+  DOHLE_CO_ASSIGN_OR_RETURN(auto bases, co_await ListSequences(store, kBasePrefix, last + 1));
+  LoadedJournal loaded;
+  while (loaded.state.last.sequence < 0 && !(checkpoints.empty() && bases.empty())) {
+    const int64_t sequence = std::max(Newest(checkpoints), Newest(bases));
+    const std::string_view prefix = checkpoints.contains(sequence) ? kCheckpointPrefix : kBasePrefix;
+    (prefix == kBasePrefix ? bases : checkpoints).erase(sequence);
+    StatusOr<JournalState> state = co_await ReadState(store, pool, prefix, sequence);
+    if (!state.ok() && !absl::IsDataLoss(state.status())) co_return state.status();
+    loaded.damage.Update(state.status());
+    if (state.ok()) loaded.state = *std::move(state);
+  }
+  co_return co_await ReplayCommits(store, pool, std::move(loaded), last);
 }
 
 }  // namespace
 
 std::string JournalKey(std::string_view prefix, int64_t sequence, bool copy) {
-  return fmt::format("{}{:0{}}{}", prefix, sequence, kSequenceDigits, copy ? ".copy" : "");
+  const std::string directory =
+      prefix == kCommitPrefix ? GroupDirectory(sequence / kCommitsPerGroup) : std::string(prefix);
+  return fmt::format("{}{:0{}}{}", directory, sequence, kSequenceDigits, copy ? ".copy" : "");
 }
 
-env::Task<StatusOr<std::multiset<int64_t>>> ListSequences(ObjectStore& store, std::string_view prefix) {
+env::Task<StatusOr<std::multiset<int64_t>>> ListSequences(ObjectStore& store, std::string_view directory,
+                                                          int64_t end) {
+  const std::string_view prefix = directory.substr(0, directory.find('/') + 1);
   std::multiset<int64_t> sequences;
   object_store::ObjectPage page;
   do {
-    DOHLE_CO_ASSIGN_OR_RETURN(page, co_await store.List(std::string(prefix), page.next_token));
+    DOHLE_CO_ASSIGN_OR_RETURN(page, co_await store.List(std::string(directory), page.next_token));
     for (const object_store::ObjectInfo& object : page.objects) {
       const std::string_view key = object.key;
-      if (!key.starts_with(prefix)) continue;
-      const int64_t sequence = ParseNumber<int64_t>(key.substr(prefix.size(), kSequenceDigits)).value_or(-1);
-      if (sequence >= 0 && (key == JournalKey(prefix, sequence) || key == JournalKey(prefix, sequence, true)))
-        sequences.insert(sequence);
+      const int64_t sequence =
+          ParseNumber<int64_t>(key.substr(key.rfind('/') + 1, kSequenceDigits)).value_or(-1);
+      if (sequence < 0 || key != JournalKey(prefix, sequence, key.ends_with(".copy"))) continue;
+      if (sequence >= end) co_return sequences;
+      sequences.insert(sequence);
     }
   } while (!page.next_token.empty());
   co_return sequences;
@@ -89,7 +126,7 @@ env::Task<StatusOr<JournalObject>> ReadJournalObject(ObjectStore& store, std::st
   for (bool more = true; more && bytes.size() <= kMaxObjectBytes;) {
     const StatusOr<std::string> piece = co_await store.Get(key, bytes.size(), kBytesPerRead);
     if (absl::IsNotFound(piece.status())) co_return InObject(DataLossError("The object is missing."), key);
-    if (!piece.ok()) co_return piece.status();
+    if (!piece.ok()) co_return InObject(piece.status(), key);
     bytes += *piece;
     more = piece->size() == kBytesPerRead;
   }
@@ -108,22 +145,50 @@ env::Task<StatusOr<JournalObject>> ReadEitherCopy(ObjectStore& store, std::strin
   co_return co_await ReadJournalObject(store, JournalKey(prefix, sequence));
 }
 
-env::Task<StatusOr<LoadedJournal>> LoadJournal(ObjectStore& store, env::BlockingPool* pool) {
-  // With this order, every commit that is deleted during the first listing has a checkpoint in the second.
-  DOHLE_CO_ASSIGN_OR_RETURN(const auto commits, co_await ListSequences(store, kCommitPrefix));
+env::Task<StatusOr<JournalState>> ReadState(ObjectStore& store, env::BlockingPool* pool,
+                                            std::string_view prefix, int64_t sequence) {
+  DOHLE_CO_ASSIGN_OR_RETURN(JournalObject object, co_await ReadEitherCopy(store, prefix, sequence));
+  const JournalState empty;
+  StatusOr<JournalState> state = co_await ReplayIn(pool, empty, std::move(object.bytes));
+  if (!state.ok()) co_return InObject(state.status(), JournalKey(prefix, sequence));
+  co_return state;
+}
+
+env::Task<StatusOr<LoadedJournal>> LoadJournalAt(ObjectStore& store, env::BlockingPool* pool,
+                                                 int64_t sequence) {
+  DOHLE_CO_ASSIGN_OR_RETURN(auto checkpoints, co_await ListSequences(store, kCheckpointPrefix, sequence + 1));
+  co_return co_await LoadFrom(store, pool, std::move(checkpoints), sequence);
+}
+
+env::Task<StatusOr<LoadedJournal>> SalvageJournal(ObjectStore& store, env::BlockingPool* pool,
+                                                  JournalState known) {
   DOHLE_CO_ASSIGN_OR_RETURN(auto checkpoints, co_await ListSequences(store, kCheckpointPrefix));
-  const int64_t newest_checkpoint = Newest(checkpoints);
-  const int64_t last = std::max(Newest(commits), newest_checkpoint);
-  Status damage;
+  int64_t last = -1;
+  // With this order, every commit that is deleted during the first listing has a checkpoint in the second.
   do {
-    StatusOr<LoadedJournal> loaded = co_await LoadFrom(store, pool, Newest(checkpoints), last);
-    if (!absl::IsDataLoss(loaded.status())) co_return loaded;
-    damage.Update(loaded.status());
-  } while (checkpoints.erase(Newest(checkpoints)) > 0);
+    DOHLE_CO_ASSIGN_OR_RETURN(last, co_await FindLastCommit(store, Newest(checkpoints)));
+    DOHLE_CO_ASSIGN_OR_RETURN(checkpoints, co_await ListSequences(store, kCheckpointPrefix));
+  } while (Newest(checkpoints) / kCommitsPerGroup > last / kCommitsPerGroup);
+  const int64_t checkpoint = Newest(checkpoints);
+  last = std::max(last, checkpoint);
+  LoadedJournal loaded{std::move(known)};
+  if (loaded.state.last.sequence >= std::max<int64_t>(checkpoint, 0)) {
+    DOHLE_CO_ASSIGN_OR_RETURN(loaded, co_await ReplayCommits(store, pool, std::move(loaded), last));
+  } else {
+    DOHLE_CO_ASSIGN_OR_RETURN(loaded, co_await LoadFrom(store, pool, checkpoints, last));
+  }
+  if (loaded.damage.ok()) co_return loaded;
   DOHLE_CO_ASSIGN_OR_RETURN(checkpoints, co_await ListSequences(store, kCheckpointPrefix));
-  if (Newest(checkpoints) > newest_checkpoint)
+  if (Newest(checkpoints) > checkpoint)
     co_return UnavailableError("The journal changed while it was being read.");
-  co_return damage;
+  co_return loaded;
+}
+
+env::Task<StatusOr<LoadedJournal>> LoadJournal(ObjectStore& store, env::BlockingPool* pool) {
+  const JournalState empty;
+  StatusOr<LoadedJournal> loaded = co_await SalvageJournal(store, pool, empty);
+  if (loaded.ok() && !loaded->damage.ok()) co_return loaded->damage;
+  co_return loaded;
 }
 
 env::Task<StatusOr<Catalog>> ReadCatalog(ObjectStore& store) {

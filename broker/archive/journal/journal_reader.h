@@ -1,7 +1,9 @@
 // Reads the journal from an object store, without writing to it. The journal consists of these objects:
 //
-//   journal/SEQUENCE       A commit. The writer whose Create succeeds has won that sequence.
-//   checkpoints/SEQUENCE   The state after that commit. Only objects before a checkpoint are ever deleted.
+//   journal/GROUP/SEQUENCE  A commit. The writer whose Create succeeds has won that sequence. The groups let a
+//                           reader list only the newest commits.
+//   checkpoints/SEQUENCE    The state after that commit. Only objects before a checkpoint are ever deleted.
+//   bases/SEQUENCE          A checkpoint that is kept for restores (see window.h).
 //
 // Each of them is stored a second time with the suffix ".copy", and either copy suffices.
 //
@@ -22,15 +24,23 @@ namespace dohle::archive {
 
 inline constexpr std::string_view kCommitPrefix = "journal/";
 inline constexpr std::string_view kCheckpointPrefix = "checkpoints/";
+inline constexpr std::string_view kBasePrefix = "bases/";
 
-// `prefix` is one of the two constants above.
+// `prefix` is one of the constants above.
 std::string JournalKey(std::string_view prefix, int64_t sequence, bool copy = false);
 
-// Returns the sequences of the objects below `prefix`, once for each copy. Other keys are ignored.
+// Returns the sequences below `end` of the objects in `directory`, once for each copy. `directory` is one of the
+// prefixes or a group. Other keys are ignored.
 env::Task<StatusOr<std::multiset<int64_t>>> ListSequences(object_store::ObjectStore& store,
-                                                          std::string_view prefix);
+                                                          std::string_view directory,
+                                                          int64_t end = kEndlessSequence);
 inline int64_t Newest(const std::multiset<int64_t>& sequences) {
   return sequences.empty() ? -1 : *sequences.rbegin();
+}
+
+// Returns whether an object is missing, damaged or encrypted with an unknown key, so that a retry cannot help.
+inline bool IsUnreadable(const Status& status) {
+  return absl::IsDataLoss(status) || absl::IsUnauthenticated(status);
 }
 
 struct JournalObject {
@@ -47,10 +57,22 @@ struct LoadedJournal {
   JournalState state;  // Its sequence is -1 if the store has no journal.
   // Some of the commits that have led to `state`, ending with the last one.
   std::vector<JournalObject> last_commits;
+  Status damage;  // If it is an error, `state` is only the last one that could be reached.
 };
 
-// Replays the journal from its newest readable checkpoint, which it decodes in `pool` unless that is null.
-// Returns kDataLoss unless it reaches the highest sequence of any commit or checkpoint.
+// The following functions decode in `pool` unless that is null.
+
+// Reads one checkpoint or base.
+env::Task<StatusOr<JournalState>> ReadState(object_store::ObjectStore& store, env::BlockingPool* pool,
+                                            std::string_view prefix, int64_t sequence);
+// Replays the journal up to `sequence`, which must be in the window.
+env::Task<StatusOr<LoadedJournal>> LoadJournalAt(object_store::ObjectStore& store, env::BlockingPool* pool,
+                                                 int64_t sequence);
+// Replays the journal up to the highest sequence of any commit or checkpoint. It continues from `known`, unless a
+// checkpoint is newer.
+env::Task<StatusOr<LoadedJournal>> SalvageJournal(object_store::ObjectStore& store, env::BlockingPool* pool,
+                                                  JournalState known);
+// Like SalvageJournal(), but returns any damage as an error.
 env::Task<StatusOr<LoadedJournal>> LoadJournal(object_store::ObjectStore& store, env::BlockingPool* pool);
 // Returns only the catalog of LoadJournal().
 env::Task<StatusOr<Catalog>> ReadCatalog(object_store::ObjectStore& store);

@@ -1,14 +1,19 @@
 #include "broker/archive/journal/journal_rules.h"
 
+#include "broker/archive/catalog/log_change.h"
 #include "broker/controller/tiered_topics.h"
+#include "lib/backup/messages.h"
 #include "lib/recovery/messages.h"
 
 namespace dohle::archive {
 namespace {
 
+constexpr int64_t kOwnerSilenceMs = 120'000;  // An idle owner commits once a minute.
+
 ArchiveProblem ProblemOf(StatusCode code) {
   switch (code) {
     case StatusCode::kPermissionDenied:
+    case StatusCode::kUnauthenticated:
       return ArchiveProblem::kAccessDenied;
     case StatusCode::kFailedPrecondition:
       return ArchiveProblem::kBucketMissing;
@@ -71,7 +76,8 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
   if (exists && last.cluster_id != options.cluster_id) {
     return MakeStatus(
         kForeignOwnerCode,
-        "It belongs to another cluster, which has the id {} and the owner {}. Use another prefix.",
+        "It belongs to another cluster, which has the id {} and the owner {}. Use another prefix. "
+        "If you meant to restore its backup, start again on empty volumes, and request the restore.",
         last.cluster_id, last.owner);
   }
   const std::string anchor = AnchoredArchiveId(image);
@@ -98,13 +104,82 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
   }
   DOHLE_RETURN_IF_ERROR(CheckArchivedTopicsAreTiered(state.catalog, image));
   takeover.stray_topics = DeletedTopics(state, image);
+  // The window keeps the backups of lost topics, like those of deleted ones.
+  std::erase_if(takeover.stray_topics, [&](const TopicId& id) { return !state.catalog.topics.Contains(id); });
   return takeover;
+}
+
+Status CheckInWindow(const Window& window, int64_t point) {
+  if (window.HasPoint(point)) return OkStatus();
+  const PointSummary first = window.Restorable().first_complete;
+  return MakeStatus(StatusCode::kOutOfRange, "The restore point {} has expired or has never existed.{}",
+                    point,
+                    first.sequence < 0 ? ""
+                                       : fmt::format(" The oldest complete point is {} at {}.",
+                                                     first.sequence, backup::FormatTime(first.time_ms)));
+}
+
+Status CheckReset(const JournalState& state, const ResetRequest& request, int64_t now_ms) {
+  for (const CatalogReset& earlier : state.window.resets) {
+    if (!request.requested_time_ms || earlier.requested_time_ms != request.requested_time_ms) continue;
+    return MakeStatus(
+        kForeignOwnerCode,
+        "The archive has already been restored to {}, and doing so again would discard everything since. "
+        "Remove the time to restore the latest point, or add a millisecond to repeat that restore.",
+        backup::FormatTime(*request.requested_time_ms));
+  }
+  if (const Status kept = CheckInWindow(state.window, request.point); !kept.ok())
+    return MakeStatus(kForeignOwnerCode, "{}", Message(kept));
+  if (state.last.time_ms <= now_ms - kOwnerSilenceMs || state.last.owner == request.take_over_from)
+    return OkStatus();
+  return MakeStatus(
+      kForeignOwnerCode,
+      "The owner {0} has written to the archive at {1}, so it may still be running. Wait until it has been "
+      "silent for two minutes, restore to another prefix, or set dohle.restore.take.over.from={0}.",
+      state.last.owner, backup::FormatTime(state.last.time_ms));
+}
+
+StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset, const ArchiveRules& rules) {
+  JournalCommit commit{.stray_topics = {source.stray_topics.begin(), source.stray_topics.end()},
+                       .reset = std::move(reset),
+                       .reset_catalog = source.catalog};
+  Catalog& catalog = commit.reset_catalog;
+  catalog.sequence = commit.reset->sequence;
+  for (const auto& [id, partitions] : source.catalog.topics) {
+    if (source.stray_topics.contains(id) || !rules.reset_cuts_chunks) continue;
+    for (const auto& [index, log] : partitions) {
+      // Later chunks can hold records from after the point.
+      LogChange cut{.partition = {id, index}, .expected_sequence = log->sequence, .truncate_to = Offset(0)};
+      const auto backup = catalog.FindBackup(cut.partition);
+      if (backup != nullptr && backup->start_offset < backup->chunks_end) {
+        cut.truncate_to = backup->chunks_end;
+        cut.advance_start_to = backup->start_offset;
+      }
+      DOHLE_RETURN_IF_ERROR(ApplyChange(catalog, cut));
+      ArchivedLog shortened = *catalog.Find(cut.partition);
+      shortened.highest_end_offset = shortened.end_offset();
+      DOHLE_RETURN_IF_ERROR(SetLog(catalog, cut.partition, std::move(shortened)));
+    }
+  }
+  return commit;
+}
+
+Status CheckAllBrokersRead(const metadata::MetadataImage& image) {
+  const std::optional<NodeId> broker = controller::BrokerWithoutObjectStorage(image);
+  if (!broker) return OkStatus();
+  return UnavailableError(
+      "Broker {} cannot read remote records. Run Dohle with dohle.object.storage.url on it, or unregister "
+      "it.",
+      broker->value());
 }
 
 std::vector<TopicId> DeletedTopics(const JournalState& state, const metadata::MetadataImage& image) {
   std::vector<TopicId> deleted;
   for (const auto& [id, partitions] : state.catalog.topics) {
     if (image.topics.Find(id) == nullptr && !state.stray_topics.contains(id)) deleted.push_back(id);
+  }
+  for (const auto& [id, partitions] : state.catalog.backups) {
+    if (image.topics.Find(id) == nullptr && !state.catalog.topics.Contains(id)) deleted.push_back(id);
   }
   return deleted;
 }

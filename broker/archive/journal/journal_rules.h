@@ -1,6 +1,8 @@
 // Decides which controller may write the journal, and which changes it accepts. The functions are pure.
 #pragma once
 
+#include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -8,6 +10,7 @@
 #include "absl/time/time.h"
 #include "broker/archive/catalog/health.h"
 #include "broker/archive/catalog/rules.h"
+#include "broker/archive/journal/backup_journal.h"
 #include "broker/archive/journal/journal_format.h"
 #include "broker/metadata/image.h"
 
@@ -20,7 +23,7 @@ inline constexpr StatusCode kForeignOwnerCode = StatusCode::kAlreadyExists;
 inline constexpr StatusCode kWrongArchiveCode = StatusCode::kNotFound;
 inline constexpr StatusCode kUnsafeStoreCode = StatusCode::kOutOfRange;
 
-// Except for `cluster_id` and `rules`, the fields are the settings dohle.object.storage.*.
+// The URL, the owners and the delay are the settings dohle.object.storage.*.
 struct JournalOptions {
   std::string url;  // It only appears in messages.
   std::string cluster_id;
@@ -28,6 +31,9 @@ struct JournalOptions {
   std::string previous_owner;
   absl::Duration delete_delay = absl::Hours(1);
   ArchiveRules rules;
+  std::optional<absl::Duration> backup_retention;  // It is absent if the backup is disabled.
+  std::function<RestoreDemands(const metadata::MetadataImage&)> restore_demands =
+      [](const metadata::MetadataImage&) { return RestoreDemands(); };
 };
 
 // The period in which one node is the active controller.
@@ -49,6 +55,19 @@ Status WrongArchiveError(std::string_view archive_id);
 // it must not. That controller must have proved that it is still active after it has read `state`.
 StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOptions& options,
                                      ControllerTerm term, const metadata::MetadataImage& image);
+
+// Returns kOutOfRange, and names the oldest complete point, unless `window` has `point`.
+Status CheckInWindow(const Window& window, int64_t point);
+
+// Returns kForeignOwnerCode if the owner of `state` seems to be running, if the requested time has been used
+// before, or if the point has expired. `now_ms` is the wall time.
+Status CheckReset(const JournalState& state, const ResetRequest& request, int64_t now_ms);
+
+// Returns the records of the takeover that resets the catalog to `source`, which is the state at the point.
+StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset, const ArchiveRules& rules);
+
+// Returns kUnavailable if a registered broker cannot read the archive.
+Status CheckAllBrokersRead(const metadata::MetadataImage& image);
 
 // Returns the topics in the catalog that are neither in `image` nor stray. They have been deleted, provided
 // that `image` is at least as new as every commit in `state`.

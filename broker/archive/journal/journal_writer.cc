@@ -114,6 +114,16 @@ bool JournalWriter::needs_checkpoint() const {
          (damaged_sequence_ >= checkpoint_ || state_.last.sequence - checkpoint_ >= kMaxCommitsPerCheckpoint);
 }
 
+env::Task<Status> JournalWriter::WriteState(std::string_view prefix, JournalState state) {
+  auto encode = [state] { return EncodeCheckpoint(state); };
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::string bytes,
+                            co_await env::RunBlocking<StatusOr<std::string>>(pool_, std::move(encode)));
+  Status status = co_await CheckOwnership();
+  for (int copy = 0; copy < kCopies && status.ok(); ++copy)
+    status = co_await CreateOnce(JournalKey(prefix, state.last.sequence, copy > 0), bytes, state.last.id);
+  co_return status;
+}
+
 env::Task<Status> JournalWriter::Checkpoint() {
   const CommitHeader last = state_.last;
   if (last.sequence == checkpoint_) {
@@ -128,12 +138,7 @@ env::Task<Status> JournalWriter::Checkpoint() {
     }
     co_return OkStatus();
   }
-  auto encode = [state = state_] { return EncodeCheckpoint(state); };
-  DOHLE_CO_ASSIGN_OR_RETURN(const std::string bytes,
-                            co_await env::RunBlocking<StatusOr<std::string>>(pool_, std::move(encode)));
-  Status status = co_await CheckOwnership();
-  for (int copy = 0; copy < kCopies && status.ok(); ++copy)
-    status = co_await CreateOnce(JournalKey(kCheckpointPrefix, last.sequence, copy > 0), bytes, last.id);
+  const Status status = co_await WriteState(kCheckpointPrefix, state_);
   if (status.ok()) checkpoint_ = last.sequence;
   co_return RepairIfDamaged(status, last.sequence);
 }

@@ -28,6 +28,8 @@ class JournalWriter {
   void Reset(JournalState state);
   // Returns the state after the last commit that is known to be durable.
   const JournalState& state() const { return state_; }
+  // Returns the state after the staged commit, or else state().
+  const JournalState& staged_state() const { return staged_ ? staged_->result : state_; }
   // Returns whether state() or the staged commit refers to the chunk.
   bool Needs(const ChunkName& name) const;
 
@@ -43,6 +45,8 @@ class JournalWriter {
   // successor's commit is only noticed by the next Flush().
   env::Task<Status> CheckOwnership() { return CheckJournal(/*read_last_commit=*/true); }
 
+  // Stores a durable state as a checkpoint or as a base.
+  env::Task<Status> WriteState(std::string_view prefix, JournalState state);
   // Writes a checkpoint of state(). If it has already been written, it is read back to detect damage.
   env::Task<Status> Checkpoint();
   // Returns the sequence of this writer's last checkpoint, or -1.

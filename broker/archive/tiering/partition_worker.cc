@@ -187,6 +187,9 @@ env::Task<StatusOr<bool>> PartitionWorker::Advance() {
   const StatusOr<bool> outdated = co_await Synchronize(*log, *archived);
   if (outdated.value_or(true)) co_return outdated;
   plan_options_.now_ms = context_.env.clock.WallTimeMs();
+  const auto backup =
+      context_.options.backup_enabled && catalog != nullptr ? catalog->FindBackup(id_) : nullptr;
+  plan_options_.backup_start = backup == nullptr ? Offset(INT64_MAX) : backup->start_offset;
   const TieringStep step = PlanTiering(*log, *archived, plan_options_);
   report_.missing_records = step.action == StepAction::kReportMissing ? step.end - step.offset : 0;
   auto problem = ProblemOfPlan(step, *log, *archived, report_.name, context_.options.url);

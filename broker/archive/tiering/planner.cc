@@ -67,8 +67,7 @@ int64_t RetentionTimestampMs(const Chunk& chunk) {
 }
 
 bool IsTooOld(const Chunk& chunk, const storage::LogConfig& config, int64_t now_ms) {
-  return config.cleanup_delete && config.retention_ms >= 0 &&
-         RetentionTimestampMs(chunk) < now_ms - config.retention_ms;
+  return config.expires_by_time(now_ms) && RetentionTimestampMs(chunk) < now_ms - config.retention_ms;
 }
 
 // Returns the log start offset that retention.ms and retention.bytes call for. Only committed chunks count
@@ -94,7 +93,7 @@ Offset StartAfterRetention(const ObservedLog& log, const ArchivedLog& archived, 
 
 // Returns the step that makes the archive and the leader's log describe one sequence of records without a gap.
 std::optional<TieringStep> PlanReconciliation(const ObservedLog& log, const ArchivedLog& archived,
-                                              const ArchiveRules& rules) {
+                                              const PlanOptions& options) {
   const Offset end = archived.end_offset();
   const bool has_chunks = !archived.chunks.empty();
   const bool has_remote = log.log_start < log.local_start;
@@ -102,9 +101,11 @@ std::optional<TieringStep> PlanReconciliation(const ObservedLog& log, const Arch
   if (has_gap && (!log.start_is_certain || (has_remote && archived.highest_end_offset < log.local_start)))
     return TieringStep{Action::kReportMissing, has_remote ? std::max(end, log.log_start) : end,
                        log.local_start};
-  if (const Offset agreed = CommonEnd(log, archived); has_chunks && agreed < end && rules.truncate_diverged)
+  if (const Offset agreed = CommonEnd(log, archived);
+      has_chunks && agreed < end && options.rules.truncate_diverged)
     return TieringStep{log.start_is_certain ? Action::kTruncateArchive : Action::kReportConflict, agreed};
   if (has_gap && has_chunks && log.log_start < end) return TieringStep{Action::kFill, end, log.local_start};
+  if (has_gap && has_chunks && options.backup_start < end) return TieringStep();
   // The catalog's start moves first, because only a commit proves that this broker is still the leader.
   if (has_gap) return TieringStep{Action::kTrimArchive, log.local_start};
   const Offset adopted = std::min({archived.start_offset, log.local_start, log.high_watermark});
@@ -114,13 +115,13 @@ std::optional<TieringStep> PlanReconciliation(const ObservedLog& log, const Arch
 
 std::optional<TieringStep> PlanExpiry(const ObservedLog& log, const ArchivedLog& archived,
                                       const PlanOptions& options) {
-  if (!options.retention_due) return std::nullopt;
+  if (!options.retention_due || log.config->restoring()) return std::nullopt;
   const auto expired = [&](const Chunk& chunk) { return IsTooOld(chunk, *log.config, options.now_ms); };
   if (std::ranges::any_of(archived.set_aside, expired)) return TieringStep{Action::kReleaseSetAside};
   if (archived.chunks.empty()) return std::nullopt;
   const Offset start = StartAfterRetention(log, archived, options.now_ms);
   if (start > log.log_start) return TieringStep{Action::kRaiseLogStart, start};
-  Offset settled = std::min(options.settled_start, log.log_start);
+  Offset settled = std::min({options.settled_start, options.backup_start, log.log_start});
   // A commit that frees no object is not worth its requests.
   if (const Chunk* first_kept = archived.Find(settled)) settled = first_kept->base_offset;
   if (log.start_is_certain && settled > archived.start_offset)
@@ -151,6 +152,10 @@ TieringStep PlanRecall(const ObservedLog& log, const ArchivedLog& archived) {
 }  // namespace
 
 TieringStep PlanTiering(const ObservedLog& log, const ArchivedLog& archived, const PlanOptions& options) {
+  // A log that is being restored has not diverged from a longer archive. It is going to have the same records.
+  if (log.config->restoring() && options.rules.tiering_waits_for_restore &&
+      (log.log_end < archived.end_offset() || !log.config->remote_storage_enable))
+    return {};
   if (!log.config->remote_storage_enable) {
     // Restored metadata can lack the setting too. The controller refuses the commit in that case, so only
     // a cleared archive proves that the user has given up the records.
@@ -160,7 +165,7 @@ TieringStep PlanTiering(const ObservedLog& log, const ArchivedLog& archived, con
     return {};
   }
   if (log.leader) {
-    if (const auto step = PlanReconciliation(log, archived, options.rules)) return *step;
+    if (const auto step = PlanReconciliation(log, archived, options)) return *step;
     if (const auto step = PlanExpiry(log, archived, options)) return *step;
     if (log.config->uploads()) return PlanUpload(log, archived, options.rules);
   }
@@ -211,13 +216,14 @@ TieredSizes MeasureSizes(const ObservedLog& log, const ArchivedLog& archived) {
 storage::RetentionHeadroom MeasureRemoteHeadroom(const ObservedLog& log, const ArchivedLog& archived) {
   const storage::LogConfig& config = *log.config;
   storage::RetentionHeadroom headroom;
-  if (!config.cleanup_delete) return headroom;
+  if (!config.cleanup_delete || config.restoring()) return headroom;
   if (config.retention_ms >= 0) headroom.limit_seconds = static_cast<double>(config.retention_ms) / 1000;
   const Chunk* oldest = archived.Find(log.log_start);
   if (oldest == nullptr) return headroom;
   if (headroom.limit_seconds)
     headroom.expiry_time_seconds =
-        static_cast<double>(RetentionTimestampMs(*oldest)) / 1000 + *headroom.limit_seconds;
+        std::max(static_cast<double>(RetentionTimestampMs(*oldest)) / 1000 + *headroom.limit_seconds,
+                 static_cast<double>(config.dohle_retention_hold_until_ms) / 1000);
   const auto bytes =
       static_cast<double>(FindRetained(log, archived).bytes + LocalBytesFrom(log, archived.end_offset()));
   if (config.retention_bytes < 0 || bytes == 0) return headroom;

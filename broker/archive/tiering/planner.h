@@ -41,6 +41,9 @@ struct PlanOptions {
   // the next leader finds the records that it expects.
   Offset settled_start{0};
   ArchiveRules rules;
+  // The start of the partition's backup, which follows the log start offset in each round. A point that was
+  // sampled before a deletion still needs the chunks above it.
+  Offset backup_start{INT64_MAX};
 };
 
 // Returns the next step. `archived` is a default value if the catalog lacks the partition. It must come from a catalog

@@ -40,6 +40,9 @@ struct PlanInput {
   int64_t retention_bytes = -1;
   bool due = true;
   int settled = INT32_MAX;
+  int backup_start = INT32_MAX;
+  bool restoring = false;
+  int64_t hold_until_ms = 0;
   ArchiveRules rules;
 };
 
@@ -69,6 +72,8 @@ replica::ObservedLog LogOfInput(const PlanInput& in) {
   config->cleanup_delete = in.deletes;
   config->retention_ms = in.retention_ms;
   config->retention_bytes = in.retention_bytes;
+  config->dohle_restore_source = in.restoring ? "{}" : "";
+  config->dohle_retention_hold_until_ms = in.hold_until_ms;
   const Offset end(RecordCount(in.log));
   replica::ObservedLog log{.config = config,
                            .leader = in.leader,
@@ -100,7 +105,8 @@ ArchivedLog ArchiveOfInput(const PlanInput& in) {
 }
 
 TieringStep PlanOfInput(const PlanInput& in, const ArchivedLog& archived) {
-  return PlanTiering(LogOfInput(in), archived, {100, in.due, Offset(in.settled), in.rules});
+  return PlanTiering(LogOfInput(in), archived,
+                     {100, in.due, Offset(in.settled), in.rules, Offset(in.backup_start)});
 }
 
 struct PlanCase {
@@ -116,6 +122,21 @@ void ExpectPlans(std::initializer_list<PlanCase> cases) {
     EXPECT_EQ(PlanOfInput(c.input, ArchiveOfInput(c.input)),
               (TieringStep{c.action, Offset(c.offset), Offset(c.end)}))
         << c.name;
+}
+
+TEST(TieringPlanner, TrimsOnlyWhatTheBackupHasReleased) {
+  ExpectPlans({
+      {"nothing", {.log_start = 4, .local_start = 4, .archive = "000000", .backup_start = 1}},
+      {"one chunk",
+       {.log_start = 4, .local_start = 4, .archive = "000000", .backup_start = 3},
+       kTrimArchive,
+       2},
+      {"gap", {.log_start = 4, .local_start = 4, .archive = "00", .backup_start = 1}},
+      {"released gap",
+       {.log_start = 4, .local_start = 4, .archive = "00", .backup_start = 2},
+       kTrimArchive,
+       4},
+  });
 }
 
 TEST(TieringPlanner, UploadsClosedAndStableSegments) {
@@ -161,6 +182,17 @@ TEST(TieringPlanner, AppliesTotalRetention) {
       {"lost file", {.log_start = 4, .local_start = 4, .archive = "000000", .certain = false}},
       {"young chunk set aside", {.archive = "000000", .set_aside = true, .retention_ms = 99}},
       {"old chunk set aside", {.set_aside = true, .retention_ms = 49}, kReleaseSetAside},
+  });
+}
+
+TEST(TieringPlanner, RemovesNothingDuringARestoreOrAHold) {
+  ExpectPlans({
+      {"empty log", {.log = "", .archive = "0000", .restoring = true}},
+      {"short log", {.log = "00", .archive = "0000", .restoring = true}},
+      {"short log without a restore", {.log = "00", .archive = "0000"}, kTruncateArchive, 2},
+      {"uploads", {.archive = "00", .retention_bytes = 0, .restoring = true}, kUpload, 2, 4},
+      {"hold", {.archive = "000000", .retention_ms = 1, .hold_until_ms = 101}},
+      {"ended hold", {.archive = "000000", .retention_ms = 1, .hold_until_ms = 100}, kRaiseLogStart, 6},
   });
 }
 

@@ -40,6 +40,9 @@ TieringProblem StoreProblem(StatusCode code, std::string_view action, const Tier
                      fmt::format("access is denied. Check the credentials from {}, and their permissions",
                                  options.credentials_dir.empty() ? "the environment or the workload identity"
                                                                  : options.credentials_dir));
+    case StatusCode::kUnauthenticated:
+      return problem(ProblemKind::kAccessDenied,
+                     "an encryption key is missing, wrong or weak. The broker's log names it");
     case StatusCode::kFailedPrecondition:
       return problem(ProblemKind::kWrongBucket,
                      "the bucket is missing or is not the controller's. Check the URL, the endpoint, the "

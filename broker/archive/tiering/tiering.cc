@@ -98,6 +98,10 @@ env::Task<void> Tiering::Publish(const metadata::MetadataUpdate& update) {
   co_return;
 }
 
+env::Task<bool> Tiering::ConsumeCopyQuota(uint64_t bytes) {
+  return driver_->context.transfers.ConsumeQuota(bytes);
+}
+
 void Tiering::WriteMetrics(metrics::Exposition& out) const {
   WorkerContext& context = driver_->context;
   const ReaderStats reads = context.reader.stats();

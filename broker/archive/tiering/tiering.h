@@ -35,6 +35,10 @@ class Tiering : public metadata::MetadataPublisher {
   // Wakes the work for the changed partitions, which first connects them to the reader. It does not wait.
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
 
+  // Charges another upload to the copy quota, and waits until the quota allows it. Returns false after Stop().
+  // It must be called on the first executor.
+  env::Task<bool> ConsumeCopyQuota(uint64_t bytes);
+
   // Writes the metrics of tiered storage. It may be called on any thread.
   void WriteMetrics(metrics::Exposition& out) const;
   // Makes the retention headroom of `summary` include the remote records. It may be called on any thread.

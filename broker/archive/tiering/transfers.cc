@@ -85,7 +85,7 @@ env::Task<StatusOr<PreparedChunk>> Transfers::Prepare(replica::Partition& partit
   StatusOr<storage::SegmentExport> segment = co_await replica::ExportSegment(
       partition, transfer.leader_epoch, step.offset, options_.rules.upload_only_stable);
   if (!segment.ok()) co_return AsLocalError(segment.status());
-  const bool allowed = co_await quota_users_.Run(quota_.Consume(segment->records.length));
+  const bool allowed = co_await ConsumeQuota(segment->records.length);
   if (!allowed) co_return absl::AbortedError("the broker is stopping");
   co_return co_await verifications_.Run(VerifyExport(partition, *std::move(segment)));
 }

@@ -37,6 +37,9 @@ class Transfers {
   //   kInternal           The local log has failed. If it is damaged, its repair has been requested.
   env::Task<Status> Run(replica::Partition& partition, Transfer& transfer, const std::atomic<bool>& urgent);
 
+  // Waits until the quota of the uploads allows `bytes`. Returns false after Stop().
+  env::Task<bool> ConsumeQuota(uint64_t bytes) { return quota_users_.Run(quota_.Consume(bytes)); }
+
   // Makes the waiting and all later transfers fail.
   void Stop();
   // Returns the quota of the uploads. It may be called on any thread.

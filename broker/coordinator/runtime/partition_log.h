@@ -2,6 +2,7 @@
 // broker/replica.
 #pragma once
 
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +17,8 @@
 #include "lib/kafka/error_code.h"
 
 namespace dohle::coordinator {
+
+class CommitGate;
 
 // Provides access to the partitions of the internal topic that this broker leads. The methods are called from
 // any thread. Append() and Read() are never called from inside a lane.
@@ -90,6 +93,7 @@ struct ShardParts {
   // does not need it. If a batch reaches its log despite an error, the sender repeats the marker or the offsets,
   // or aborts the transaction, so the state in memory catches up with the log.
   bool reload_on_divergence = false;
+  std::shared_ptr<const CommitGate> gate = nullptr;  // If it is null, the shards are never paused.
 };
 
 }  // namespace dohle::coordinator

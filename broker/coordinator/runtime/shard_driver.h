@@ -18,6 +18,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
+#include "broker/coordinator/runtime/commit_gate.h"
 #include "broker/coordinator/runtime/shard_loader.h"
 #include "broker/coordinator/runtime/write_queue.h"
 #include "lib/base/backoff.h"
@@ -255,9 +256,13 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
         if (!all.ok()) appended = all.status();
       }
       DeferredActions deferred;
-      {
+      for (bool paused = false;;) {
+        if (paused) co_await self->parts_.gate->Wait();
         env::LaneGuard in_lane = co_await self->lane_.Enter();
         if (self->stopped_ || self->incarnation_ != incarnation) co_return;
+        // The gate is checked in the lane, so no result takes effect after an Inspect() of the same pause.
+        paused = self->parts_.gate != nullptr && self->parts_.gate->closed();
+        if (paused) continue;
         DOHLE_CHECK(self->appending_);
         self->appending_ = false;
         if (appended.ok() && !next->positions.empty()) {
@@ -269,6 +274,7 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
           deferred = self->OnAppendFailed(appended.status());
         }
         next = std::exchange(deferred.batch, std::nullopt);
+        break;
       }
       self->Perform(std::move(deferred));
     }

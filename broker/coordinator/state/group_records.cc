@@ -4,6 +4,8 @@
 
 #include "lib/base/status.h"
 #include "lib/kafka/codec.h"
+#include "lib/kafka/messages/legacy_offset_commit_key.h"
+#include "lib/kafka/messages/legacy_offset_commit_value.h"
 #include "lib/kafka/messages/offset_commit_key.h"
 #include "lib/kafka/messages/offset_commit_value.h"
 
@@ -21,7 +23,44 @@ StatusOr<std::string> OffsetKeyBytes(std::string_view group_id, std::string_view
   return kafka::TryEncodeCoordinatorKey(key);
 }
 
+template <typename Key, typename Value>
+StatusOr<DecodedOffset> DecodeOffsetAs(Offset offset, std::string_view key_bytes,
+                                       std::optional<std::string_view> value_bytes) {
+  Key key;
+  DOHLE_RETURN_IF_ERROR(kafka::DecodeCoordinatorKey(key_bytes, &key));
+  DecodedOffset record{{std::string(key.group.view()), std::string(key.topic.view()), key.partition},
+                       std::nullopt};
+  if (!value_bytes) return record;
+  Value value;
+  if (const Status decoded = kafka::DecodeVersionPrefixed(*value_bytes, &value); !decoded.ok())
+    return MakeStatus(decoded.code(), "group {:.256}: {}", record.key.group, Message(decoded));
+  CommittedOffset& committed = record.value.emplace();
+  committed.offset = value.offset;
+  committed.metadata = value.metadata.view();
+  committed.commit_timestamp_ms = value.commit_timestamp;
+  committed.record_offset = offset.value();
+  if constexpr (std::is_same_v<Value, kafka::OffsetCommitValue>) {
+    committed.leader_epoch = value.leader_epoch;
+    committed.expire_timestamp_ms = value.expire_timestamp;
+    committed.topic_id = value.topic_id;
+  }
+  return record;
+}
+
 }  // namespace
+
+bool IsOffsetRecord(std::string_view key) {
+  const int16_t type = kafka::CoordinatorRecordType(key);
+  return type == kafka::OffsetCommitKey::kCoordinatorRecordType ||
+         type == kafka::LegacyOffsetCommitKey::kCoordinatorRecordType;
+}
+
+StatusOr<DecodedOffset> DecodeOffsetRecord(Offset offset, std::string_view key,
+                                           std::optional<std::string_view> value) {
+  if (kafka::CoordinatorRecordType(key) == kafka::OffsetCommitKey::kCoordinatorRecordType)
+    return DecodeOffsetAs<kafka::OffsetCommitKey, kafka::OffsetCommitValue>(offset, key, value);
+  return DecodeOffsetAs<kafka::LegacyOffsetCommitKey, kafka::LegacyOffsetCommitValue>(offset, key, value);
+}
 
 Record MakeTombstone(StatusOr<std::string> key) {
   if (!key.ok()) return {"", std::nullopt, /*encoding_failed=*/true};

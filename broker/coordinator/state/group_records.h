@@ -1,4 +1,4 @@
-// Encodes the offsets in __consumer_offsets like GroupCoordinatorRecordHelpers in Kafka 4.3.1.
+// Encodes and decodes the offsets in __consumer_offsets like GroupCoordinatorRecordHelpers in Kafka 4.3.1.
 // They use version 4 of OffsetCommitValue, or version 1 if the commit
 // specified its own retention time. The functions are pure. If a field is too long to be encoded, they set
 // Record::encoding_failed.
@@ -18,6 +18,16 @@ namespace dohle::coordinator {
 Record OffsetRecord(std::string_view group_id, std::string_view topic, int32_t partition,
                     const CommittedOffset& offset);
 Record OffsetTombstone(std::string_view group_id, std::string_view topic, int32_t partition);
+
+// Returns true if `key` belongs to a committed offset or to its tombstone.
+bool IsOffsetRecord(std::string_view key);
+struct DecodedOffset {
+  OffsetKey key;
+  std::optional<CommittedOffset> value;  // It is absent for a tombstone.
+};
+// Decodes such a record, which is at `offset` in its log. Returns an error if it is malformed or has an unknown version.
+StatusOr<DecodedOffset> DecodeOffsetRecord(Offset offset, std::string_view key,
+                                           std::optional<std::string_view> value);
 
 // These functions build a record from the results of the encoders.
 Record MakeRecord(StatusOr<std::string> key, StatusOr<std::string> value);

@@ -20,6 +20,7 @@ class TopicLookup {
   struct Topic {
     Uuid id;
     int32_t partition_count = 0;
+    bool restoring = false;  // True while a restore may still import offsets for the topic.
   };
   virtual std::optional<Topic> Find(std::string_view name) const = 0;
   virtual std::optional<std::string> NameOf(const Uuid& id) const = 0;

@@ -16,12 +16,14 @@ class FakeTopics : public TopicLookup {
  public:
   std::optional<Topic> Find(std::string_view name) const override {
     if (name != "t") return std::nullopt;
-    return Topic{Uuid(1, 2), 3};
+    return Topic{Uuid(1, 2), 3, restoring};
   }
   std::optional<std::string> NameOf(const Uuid& id) const override {
     if (id != Uuid(1, 2)) return std::nullopt;
     return "t";
   }
+
+  bool restoring = false;
 };
 
 class CoordinatorFixture : public testing::Test {

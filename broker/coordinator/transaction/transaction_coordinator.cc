@@ -247,6 +247,19 @@ env::Task<kafka::DescribeTransactionsResponse::TransactionState> TransactionCoor
   co_return described;
 }
 
+env::Task<std::vector<ShardProducers>> TransactionCoordinator::Producers(ProducerSelection selection) const {
+  std::vector<ShardProducers> shards;
+  const auto all = runtime_->shards().All();
+  for (TransactionRuntime::Driver* driver : *all) {
+    absl::AnyInvocable<void(const TransactionShard&)> add = [&](const TransactionShard& shard) {
+      shards.push_back(shard.Producers(selection));
+    };
+    co_await driver->Inspect(std::move(add));
+    if (selection == ProducerSelection::kAll) co_await env::Yield();
+  }
+  co_return shards;
+}
+
 env::Task<kafka::ListTransactionsResponse> TransactionCoordinator::List(
     const kafka::ListTransactionsRequest& request, ResponseGate may_hold) {
   kafka::ListTransactionsResponse response;

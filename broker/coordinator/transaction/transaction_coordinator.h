@@ -23,6 +23,7 @@
 #include <vector>
 
 #include "broker/coordinator/state/request_origin.h"
+#include "broker/coordinator/transaction/shard_producers.h"
 #include "broker/coordinator/transaction/transaction_config.h"
 #include "lib/base/ids.h"
 #include "lib/base/status.h"
@@ -40,6 +41,7 @@ struct DescribeTransactionsResponse_TransactionState;
 
 namespace dohle::coordinator {
 
+class CommitGate;
 class MarkerTransport;
 class PartitionLog;
 class TopicLookup;
@@ -76,6 +78,7 @@ class TransactionCoordinator {
     std::function<int16_t()> transaction_version;
     // The timers of shard i run on executors[i % executors.size()]. The list must not be empty.
     std::vector<env::Executor*> executors;
+    std::shared_ptr<const CommitGate> gate = nullptr;  // If it is null, the coordinator is never paused.
   };
   TransactionCoordinator(const TransactionConfig& config, Parts parts);
   // Stop() must have returned, unless the executors no longer run.
@@ -122,6 +125,9 @@ class TransactionCoordinator {
 
   // Visits every loaded shard. The time that it takes is proportional to the number of open transactions.
   env::Task<TransactionStats> Stats() const;
+  // Returns the selected producers of every loaded shard. For kCommitting, the time is proportional to the
+  // number of open transactions, and no producer joins the selection while the gate is closed.
+  env::Task<std::vector<ShardProducers>> Producers(ProducerSelection selection) const;
 
  private:
   const std::unique_ptr<TransactionRuntime> runtime_;

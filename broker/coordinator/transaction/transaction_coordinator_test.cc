@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/coordinator/runtime/commit_gate.h"
 #include "broker/coordinator/runtime/write_queue.h"
 #include "broker/coordinator/testing/coordinator_fixture.h"
 #include "broker/coordinator/transaction/marker_sender.h"
@@ -51,9 +52,9 @@ class TransactionCoordinatorTest : public testing::Test {
     config.transaction_state_log_num_partitions = 1;
     env::Env& env = node_.env();
     coordinator_ = std::make_unique<TransactionCoordinator>(
-        config,
-        TransactionCoordinator::Parts{env.clock, env.blocking_pool, log_, topics_, markers_,
-                                      [this] { return NextId(); }, [] { return int16_t{2}; }, env.executors});
+        config, TransactionCoordinator::Parts{env.clock, env.blocking_pool, log_, topics_, markers_,
+                                              [this] { return NextId(); }, [] { return int16_t{2}; },
+                                              env.executors, gate_});
     Elect(0);
   }
   ~TransactionCoordinatorTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
@@ -118,6 +119,7 @@ class TransactionCoordinatorTest : public testing::Test {
   int64_t next_id_ = 100;
   env::SimWorld world_{seed_};
   env::SimNode& node_ = world_.AddNode("a", 2);
+  std::shared_ptr<CommitGate> gate_ = std::make_shared<CommitGate>(node_.env().clock);
   std::unique_ptr<TransactionCoordinator> coordinator_;
 };
 
@@ -150,6 +152,32 @@ TEST_F(TransactionCoordinatorTest, BackToBackTransactionsNeedTwoAppendsEach) {
   EXPECT_EQ(stats.commits, 10U);
   EXPECT_EQ(stats.open_transactions, 1U);
   EXPECT_TRUE(stats.oldest_start_ms.has_value());
+}
+
+TEST_F(TransactionCoordinatorTest, ClosedGateWithholdsADecisionEvenFromAShardThatLoadsLater) {
+  const auto committing = [&] {
+    return Do(coordinator_->Producers(ProducerSelection::kCommitting)).at(0).producers;
+  };
+  Open({0});
+  gate_->CloseUntil(node_.env().clock.Now() + absl::Hours(1));
+  Elect(2);
+  EXPECT_EQ(End(true), ErrorCode::kCoordinatorNotAvailable);
+  EXPECT_EQ(markers_.attempts, 0);
+  EXPECT_TRUE(committing().empty());
+  EXPECT_EQ(Do(coordinator_->Producers(ProducerSelection::kAll)).at(0).producers.size(), 1U);
+  markers_.leaders[0] = kNoNode;
+  gate_->Open();
+  EXPECT_EQ(StateAfter(absl::Seconds(1)), "PrepareCommit");
+  EXPECT_EQ(committing(), std::vector{ProducerId(100)});
+}
+
+TEST_F(TransactionCoordinatorTest, NextTransactionBeginsOnlyWhenThePauseHasExpired) {
+  Open({0});
+  EXPECT_EQ(End(true), ErrorCode::kNone);
+  const env::MonotonicTime expiry = node_.env().clock.Now() + absl::Seconds(1);
+  gate_->CloseUntil(expiry);
+  EXPECT_EQ(Add({0}, 1), Names{"NONE"});
+  EXPECT_GE(node_.env().clock.Now(), expiry);
 }
 
 TEST_F(TransactionCoordinatorTest, RetriesEachMarkerUntilItIsWrittenOrItsPartitionIsDeleted) {

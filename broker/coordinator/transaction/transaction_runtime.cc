@@ -37,7 +37,7 @@ TransactionRuntime::TransactionRuntime(const TransactionConfig& config, Transact
       shards_(
           ShardParts{parts_.clock, parts_.blocking_pool, parts_.log, "__transaction_state",
                      kafka::Codec::kNone, static_cast<size_t>(config.transaction_state_log_load_buffer_size),
-                     /*reload_on_divergence=*/true},
+                     /*reload_on_divergence=*/true, parts_.gate},
           parts_.executors, [config, this, budget = budget_] {
             return std::make_unique<TransactionShard>(config, *this, budget);
           }) {

@@ -344,6 +344,23 @@ env::MonotonicTime TransactionShard::WriteDeadline(Instant now) const {
   return now.monotonic + absl::Milliseconds(config_.write_timeout_ms);
 }
 
+ShardProducers TransactionShard::Producers(ProducerSelection selection) const {
+  ShardProducers result{partition_, coordinator_epoch_, {}};
+  if (selection == ProducerSelection::kAll) {
+    for (const auto& [id, entry] : table_.entries()) {
+      if (const TransactionState* state = Committed(entry)) result.producers.push_back(state->producer_id);
+    }
+    return result;
+  }
+  // An uncommitted write is either the decision, which has had no effect yet, or follows the last marker.
+  for (const std::string_view id : table_.open_ids()) {
+    const TransactionState& state = *table_.Latest(id);
+    if (state.status == TransactionStatus::kPrepareCommit && table_.UncommittedWrites(id) == 0)
+      result.producers.push_back(state.producer_id);
+  }
+  return result;
+}
+
 std::string TransactionShard::Summary() const {
   return fmt::format("{} transactional ids and {} open transactions", table_.entries().size(),
                      table_.open_ids().size());

@@ -22,6 +22,7 @@
 #include "broker/coordinator/runtime/pending_writes.h"
 #include "broker/coordinator/runtime/shard_loader.h"
 #include "broker/coordinator/transaction/marker_job.h"
+#include "broker/coordinator/transaction/shard_producers.h"
 #include "broker/coordinator/transaction/transaction_config.h"
 #include "broker/coordinator/transaction/transaction_table.h"
 #include "broker/coordinator/transaction/waiting_requests.h"
@@ -94,6 +95,7 @@ class TransactionShard final : public ReplayTarget {
   const TransactionState* Committed(const TransactionTable::Entry& entry) const {
     return entry.state.Committed(writes_.committed());
   }
+  ShardProducers Producers(ProducerSelection selection) const;
   std::string Summary() const;
 
  private:

@@ -27,6 +27,11 @@ Status LocalLog::UnusableError() const {
   return FailedPreconditionError("{} is no longer on this broker", ToString(name_));
 }
 
+Status LocalLog::CheckNotRestoring() const {
+  if (!log().config().restoring()) return OkStatus();
+  return FailedPreconditionError("{} is being restored from a backup", ToString(name_));
+}
+
 Offset LocalLog::LastStableOffset() const {
   DOHLE_CHECK(high_watermark_ <= log().log_end_offset());
   return std::min(log_->first_unstable_offset().value_or(high_watermark_), high_watermark_);
@@ -101,6 +106,7 @@ void LocalLog::OnTruncation() {
 void LocalLog::OnCompaction(Offset cleaned_to) {
   // The log may have been truncated since the last segment was installed.
   cleaned_to_ = std::min(cleaned_to, log().log_end_offset());
+  MarkChanged();
 }
 
 void LocalLog::PublishDamage() {

@@ -70,6 +70,9 @@ class LocalLog {
   uint32_t repair_count() const { return repair_count_.load(std::memory_order_relaxed); }
   // Sets PartitionCheckpoint::compacting for the following checkpoints.
   void set_compacting(bool compacting) { compacting_ = compacting; }
+  // A new round of compaction ignores the records from this offset on, because the backup still needs them.
+  Offset compaction_limit() const { return Offset(compaction_limit_.load()); }
+  void set_compaction_limit(Offset limit) { compaction_limit_ = limit.value(); }
   // Returns the number of producers that the log remembers. The value may be out of date.
   size_t producer_count() const { return producer_count_.load(std::memory_order_relaxed); }
   // Requests space for `bytes` of records. Returns kResourceExhausted if the caller must not write them.
@@ -89,6 +92,9 @@ class LocalLog {
   // log. The error is offline_cause() if the log is offline, and kFailedPrecondition otherwise.
   Status NotLeaderError() const;
   Status UnusableError() const;
+  // Returns kFailedPrecondition, which all clients retry, while the log is being restored from a backup. The log
+  // must be present.
+  Status CheckNotRestoring() const;
 
   // Returns the log, which must be present. A caller that changes it reports that with the methods below.
   storage::Log& log() const {
@@ -154,6 +160,7 @@ class LocalLog {
   std::atomic<uint64_t> unflushed_bytes_{0};
   std::atomic<int64_t> unflushed_since_ms_{0};
   std::atomic<bool> compacting_{false};
+  std::atomic<int64_t> compaction_limit_{INT64_MAX};
   std::atomic<bool> damaged_{false};
   std::atomic<bool> needs_repair_{false};
   std::atomic<uint32_t> repair_count_{0};

@@ -50,7 +50,13 @@ env::Task<void> Partition::SetConfig(std::shared_ptr<const storage::LogConfig> c
   config_.store(config);
   Notifications notifications;
   env::LaneGuard in_lane = co_await local_.EnterLane();
+  const bool restored = local_.usable() && local_.log().config().restoring() && !config->restoring();
   if (local_.has_log()) local_.log().set_config(std::move(config));
+  if (restored) local_.MarkChanged();
+  if (restored && role_.leads())
+    local_.log()
+        .AssignEpochStart(role_.leadership().leader_epoch, local_.log().log_end_offset())
+        .IgnoreError();
   if (is_current && local_.usable() && local_.log().has_remote_prefix() &&
       !local_.log().config().remote_storage_enable && local_.log().config().remote_log_delete_on_disable) {
     const Offset start = local_.log().local_start_offset();
@@ -201,7 +207,7 @@ env::Task<StatusOr<Appended>> Partition::AppendMarker(kafka::TransactionMarker m
 env::Task<StatusOr<Partition::VerificationStart>> Partition::BeginVerification(ProducerSequence batch) {
   VerificationStart start;
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  if (!role_.leads()) {
+  if (!role_.leads() || local_.log().config().restoring()) {
     rejected_producers_.RecordRejection(batch, local_.NotLeaderError());
     co_return local_.NotLeaderError();
   }
@@ -284,6 +290,7 @@ env::Task<Status> Partition::WaitUntilCommitted(Offset end, LeaderEpoch appended
 env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::Duration timeout) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   if (!role_.leads()) co_return local_.NotLeaderError();
+  DOHLE_CO_RETURN_IF_ERROR(local_.CheckNotRestoring());
   const Offset target = offset == kNoOffset ? local_.high_watermark() : offset;
   if (target > local_.high_watermark() || target < Offset(0)) {
     co_return MakeStatus(StatusCode::kOutOfRange, "offset {} is beyond the high watermark {} of {}",
@@ -324,6 +331,8 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
   fetched.reassigning = role_.leadership().reassigning();
   fetched.status = CheckLeaderEpoch(local_, role_, options.current_leader_epoch, options.only_from_leader);
   const auto ok = [&fetched] { return fetched.status.ok(); };
+  if (ok() && !options.follower && !options.from_debugging_replica)
+    fetched.status = local_.CheckNotRestoring();
   LeaderState* leader = role_.leader_state();
   if (options.follower && ok() &&
       (leader == nullptr || !leader->replication().HasReplica(options.follower->fetch.follower))) {
@@ -386,9 +395,10 @@ env::Task<std::vector<ReadReplica>> Partition::ReadReplicas(Offset offset) {
 }
 
 env::Task<StatusOr<PartitionBounds>> Partition::CheckEpochAndBounds(LeaderEpoch current_leader_epoch,
-                                                                    bool only_from_leader) {
+                                                                    bool only_from_leader, bool for_broker) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   DOHLE_CO_RETURN_IF_ERROR(CheckLeaderEpoch(local_, role_, current_leader_epoch, only_from_leader));
+  if (!for_broker) DOHLE_CO_RETURN_IF_ERROR(local_.CheckNotRestoring());
   co_return PartitionBounds{.high_watermark = local_.high_watermark(),
                             .last_stable_offset = local_.LastStableOffset(),
                             .log_start_offset = local_.log().log_start_offset(),
@@ -446,7 +456,9 @@ env::Task<PartitionSummary> Partition::Summarize() {
   summary.has_keys = log.HasKeys();
   summary.segment_count = log.segment_count();
   summary.producer_ids = log.producer_count();
-  summary.oldest_transaction_timestamp_ms = log.producers().oldest_transaction_timestamp_ms();
+  // An archived transaction whose marker has not been restored yet is not hanging.
+  if (!log.config().restoring())
+    summary.oldest_transaction_timestamp_ms = log.producers().oldest_transaction_timestamp_ms();
   if (summary.leader) {
     summary.retention = storage::MeasureRetentionHeadroom(log.segments(), log.log_start_offset(),
                                                           log.log_end_offset(), log.config());

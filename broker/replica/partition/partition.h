@@ -11,6 +11,9 @@
 // called from any thread. Requests hold the partition by shared_ptr, so it can outlive its deletion. It then
 // returns kFailedPrecondition.
 //
+// While the topic is being restored, the requests of clients fail with kFailedPrecondition too, and only
+// restored_log.h writes to the leader's log.
+//
 // errors.h describes the errors of all methods. The comments below name refusals by their Kafka error.
 #pragma once
 
@@ -115,7 +118,9 @@ class Partition : public std::enable_shared_from_this<Partition> {
   FutureReplica& future_replica() { return future_replica_; }
   const FutureReplica& future_replica() const { return future_replica_; }
   ReplicaFollower& follower() { return follower_; }
-  const ReplicaRole& role() const { return role_; }  // It must be used in the lane.
+  // The role must be used in the lane.
+  ReplicaRole& role() { return role_; }
+  const ReplicaRole& role() const { return role_; }
 
   const TopicPartition& name() const { return local_.name(); }
   TopicId topic_id() const { return topic_id_; }
@@ -194,9 +199,10 @@ class Partition : public std::enable_shared_from_this<Partition> {
 
   // Compares `current_leader_epoch` with the epoch of this replica, and returns the offsets of the log. The
   // comparison is skipped for kNoLeaderEpoch. If `only_from_leader` is false, a follower passes the check
-  // too.
+  // too. If `for_broker` is true, so does a log that is being restored.
   env::Task<StatusOr<PartitionBounds>> CheckEpochAndBounds(LeaderEpoch current_leader_epoch,
-                                                           bool only_from_leader = true);
+                                                           bool only_from_leader = true,
+                                                           bool for_broker = false);
 
   // Runs `query` in the lane with access to the log and the high watermark, and returns its result. It fails
   // on a follower, unless `only_from_leader` is false. `query` must not keep references or read files.

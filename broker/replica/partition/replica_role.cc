@@ -13,6 +13,7 @@ auto EpochsOf(const Leadership& leadership) {
 
 Status ReplicaRole::CheckAppend(bool acks_all) const {
   if (!leads() || deposed() || resigning_) return local_.NotLeaderError();
+  DOHLE_RETURN_IF_ERROR(local_.CheckNotRestoring());
   // Without the leader's state, an append would be committed before the followers have it.
   DOHLE_CHECK((leader_ != nullptr) == (leadership_.replicas.size() > 1));
   if (!acks_all || leader_ == nullptr || leader_->replication().EnoughInSync(leader_->View()))
@@ -39,14 +40,17 @@ StatusOr<LeadershipChange> ReplicaRole::Apply(Leadership leadership, Notificatio
     const auto kind = elected ? LeadershipChange::Kind::kLeader : LeadershipChange::Kind::kFollower;
     change = {kind, leadership.leader, leadership.leader_epoch, copying_};
     notifications.to_wake = local_.consumers().Live();
-    if (elected) DOHLE_RETURN_IF_ERROR(log.AssignEpochStart(leadership.leader_epoch, log.log_end_offset()));
+    // The archived batches have lower epochs. Partition::SetConfig() starts the epoch when the restore ends.
+    if (elected && !log.config().restoring())
+      DOHLE_RETURN_IF_ERROR(log.AssignEpochStart(leadership.leader_epoch, log.log_end_offset()));
     resigning_ = false;
   }
   TakeRole(std::move(leadership), notifications);
   has_followers_.store(leader_ != nullptr, std::memory_order_relaxed);
   DOHLE_CHECK((leader_ != nullptr) == (leads() && leadership_.replicas.size() > 1));
   DOHLE_CHECK(leading_since_ <= leadership_.leader_epoch);
-  DOHLE_CHECK(!leads() || epoch_start_ <= local_.log().log_end_offset());
+  // A restore moves the end of an empty log back if its first batch begins below the log start offset.
+  DOHLE_CHECK(!leads() || local_.log().config().restoring() || epoch_start_ <= local_.log().log_end_offset());
   return change;
 }
 

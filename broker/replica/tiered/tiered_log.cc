@@ -32,6 +32,12 @@ env::Task<Status> DownloadInto(storage::SegmentImport& segment, const LocalLog& 
 
 }  // namespace
 
+bool StartIsCertain(const storage::Log& log) {
+  const bool has_first_batch = !log.has_remote_prefix() && !log.segments().at(0).lost_from();
+  return has_first_batch || log.archived_end() >= log.local_start_offset() ||
+         log.EpochForOffset(log.log_start_offset()) != kNoLeaderEpoch;
+}
+
 env::Task<StatusOr<ObservedLog>> ObserveLog(Partition& partition) {
   LocalLog& local = partition.local_log();
   env::LaneGuard in_lane = co_await local.EnterLane();
@@ -39,7 +45,6 @@ env::Task<StatusOr<ObservedLog>> ObserveLog(Partition& partition) {
   const storage::Log& log = local.log();
   const storage::SegmentList& segments = log.segments();
   const LeaderEpoch epoch = partition.role().leadership().leader_epoch;
-  const bool has_first_batch = !log.has_remote_prefix() && !segments.at(0).lost_from();
   ObservedLog observed{.config = log.shared_config(),
                        .leader = LeadsIn(partition, epoch),
                        .leader_epoch = epoch,
@@ -48,9 +53,7 @@ env::Task<StatusOr<ObservedLog>> ObserveLog(Partition& partition) {
                        .last_stable = local.LastStableOffset(),
                        .high_watermark = local.high_watermark(),
                        .log_end = log.log_end_offset(),
-                       .start_is_certain = has_first_batch ||
-                                           log.archived_end() >= log.local_start_offset() ||
-                                           log.EpochForOffset(log.log_start_offset()) != kNoLeaderEpoch,
+                       .start_is_certain = StartIsCertain(log),
                        .agreed_end = log.archived_end(),
                        .attached = log.remote() != nullptr,
                        .epochs = log.epochs().entries()};

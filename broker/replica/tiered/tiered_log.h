@@ -49,6 +49,9 @@ struct ObservedLog {
   std::vector<ObservedSegment> segments;
 };
 
+// Returns ObservedLog::start_is_certain. Unlike the other functions, it must be called in the lane.
+bool StartIsCertain(const storage::Log& log);
+
 // Describes the replica without any I/O.
 env::Task<StatusOr<ObservedLog>> ObserveLog(Partition& partition);
 

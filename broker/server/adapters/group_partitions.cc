@@ -5,6 +5,7 @@
 
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/coordinator/group_offsets.h"
+#include "lib/kafka/restore_properties.h"
 
 namespace dohle::server {
 
@@ -12,7 +13,8 @@ std::optional<coordinator::TopicLookup::Topic> ImageTopicLookup::Find(std::strin
   const metadata::ImagePtr image = metadata_.Current();
   const metadata::TopicImage* topic = image->topics.Find(name);
   if (topic == nullptr) return std::nullopt;
-  return Topic{topic->id, topic->partition_count()};
+  return Topic{topic->id, topic->partition_count(),
+               image->configs.Topic(name).contains(kafka::kRestoreSourceProperty)};
 }
 
 std::optional<std::string> ImageTopicLookup::NameOf(const Uuid& id) const {

@@ -7,6 +7,7 @@
 #include "broker/server/config/setting_effect.h"
 #include "broker/server/config/topic_config.h"
 #include "lib/base/check.h"
+#include "lib/kafka/restore_properties.h"
 
 namespace dohle::server {
 namespace {
@@ -49,11 +50,11 @@ ConfigEntry WithStoredValue(ConfigEntry entry, const ConfigKey& key, const Confi
   return entry;
 }
 
-// Returns the dynamic settings without the invalid and the refused ones.
+// Returns the dynamic settings without the invalid and the refused ones, and without the state of a restore.
 ConfigMap Allowed(const ConfigMap& static_values, const ConfigMap& dynamic) {
   ConfigMap allowed;
   for (const auto& [name, value] : dynamic) {
-    if (!StoredSettingError(ConfigResource::kBroker, name, value) &&
+    if (!kafka::IsRestoreRecord(name) && !StoredSettingError(ConfigResource::kBroker, name, value) &&
         !DynamicSettingRefusal(static_values, name))
       allowed.emplace(name, value);
   }
@@ -169,6 +170,8 @@ std::vector<ConfigEntry> ConfigView::DescribeClusterDefault() const {
 std::vector<ConfigEntry> ConfigView::DescribeTopic(const ConfigMap& overrides) const {
   std::vector<ConfigEntry> entries;
   for (const ConfigKey& key : KeysOf(ConfigResource::kTopic)) {
+    // Tools copy or delete the settings that they see, which the controller would refuse for its own records.
+    if (key.Has(ConfigKey::kStoredOnly)) continue;
     if (key.Has(ConfigKey::kInternal) && !overrides.contains(key.name)) continue;
     ConfigEntry entry = Described(&key, key.name);
     if (const auto found = topic_defaults_.find(key.name); found != topic_defaults_.end())

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "lib/backup/messages.h"
 #include "lib/object_store/url.h"
 
 namespace dohle::server {
@@ -18,6 +19,11 @@ void CheckWithoutStore(const BrokerConfig& config, std::vector<ConfigIssue>& err
          "remote.log.storage.system.enable=true requires dohle.object.storage.url. Dohle loads no "
          "storage plugin, and cannot read the records that Apache Kafka has tiered. Set the URL, "
          "or remove the key."});
+  }
+  if (config.dohle_backup_enable) {
+    errors.push_back(
+        {{"dohle.backup.enable"},
+         "dohle.backup.enable=true requires dohle.object.storage.url. Set the URL, or remove the key."});
   }
   if (config.dohle_object_storage_tier_by_default) {
     errors.push_back(
@@ -44,9 +50,30 @@ void CheckDirectoryStore(const BrokerConfig& config, const std::string& path,
   }
 }
 
+void CheckParsed(const std::string& key, const Status& status, std::vector<ConfigIssue>& errors) {
+  if (!status.ok())
+    errors.push_back({{key}, fmt::format("Invalid value for configuration {}: {}", key, Message(status))});
+}
+
+void CheckRestore(const BrokerConfig& config, std::vector<ConfigIssue>& errors) {
+  if (!config.dohle_restore_time.empty())
+    CheckParsed("dohle.restore.time", backup::ParseTime(config.dohle_restore_time).status(), errors);
+  if (!config.dohle_restore_endpoint.empty())
+    CheckParsed("dohle.restore.endpoint", object_store::ParseEndpoint(config.dohle_restore_endpoint).status(),
+                errors);
+  if (!config.dohle_restore_url.empty()) {
+    CheckParsed("dohle.restore.url", object_store::ParseUrl(config.dohle_restore_url).status(), errors);
+  } else if (!config.dohle_restore_time.empty() || config.dohle_restore_point >= 0) {
+    errors.push_back({{"dohle.restore.time", "dohle.restore.point"},
+                      "dohle.restore.time and dohle.restore.point require dohle.restore.url. Set the URL, or "
+                      "remove these keys."});
+  }
+}
+
 }  // namespace
 
 void CheckObjectStorage(const BrokerConfig& config, std::vector<ConfigIssue>& errors) {
+  CheckRestore(config, errors);
   if (config.dohle_object_storage_url.empty()) return CheckWithoutStore(config, errors);
   if (!config.remote_log_storage_system_enable) {
     errors.push_back(
@@ -54,16 +81,13 @@ void CheckObjectStorage(const BrokerConfig& config, std::vector<ConfigIssue>& er
          "remote.log.storage.system.enable=false contradicts dohle.object.storage.url, which enables "
          "tiered storage. Remove one of the keys."});
   }
-  const auto check = [&](const std::string& key, const Status& status) {
-    if (!status.ok())
-      errors.push_back({{key}, fmt::format("Invalid value for configuration {}: {}", key, Message(status))});
-  };
   const StatusOr<object_store::Url> url = object_store::ParseUrl(config.dohle_object_storage_url);
-  check(kStoreUrlKey, url.status());
+  CheckParsed(kStoreUrlKey, url.status(), errors);
   if (url.ok() && url->scheme == object_store::Scheme::kFile)
     return CheckDirectoryStore(config, url->bucket, errors);
   if (!config.dohle_object_storage_endpoint.empty())
-    check(kStoreEndpointKey, object_store::ParseEndpoint(config.dohle_object_storage_endpoint).status());
+    CheckParsed(kStoreEndpointKey, object_store::ParseEndpoint(config.dohle_object_storage_endpoint).status(),
+                errors);
 }
 
 }  // namespace dohle::server

@@ -143,6 +143,22 @@ env::Task<kafka::AlterPartitionResponse> HandleAlterPartition(RequestContext& co
   co_return response;
 }
 
+// Serves ListPartitionReassignments (key 46, KIP-455). Dohle's tools also use it to carry their requests about
+// the backup.
+env::Task<kafka::ListPartitionReassignmentsResponse> HandleListReassignments(
+    RequestContext& context, const kafka::ListPartitionReassignmentsRequest& request, Controller& controller,
+    BackupHandler backup) {
+  const bool may_alter = request.backup_request && IsAllowedOnCluster(context, AclOperation::kAlter);
+  context.AllowNext();
+  auto response = ResponseOrError(
+      co_await controller.runner().ServeClient(&controller::ListPartitionReassignments, request));
+  if (request.backup_request && response.error_code == 0) {
+    std::string bytes = co_await backup(std::string(request.backup_request->view()), may_alter);
+    response.backup_response = kafka::Text(std::move(bytes));
+  }
+  co_return response;
+}
+
 // Serves DescribeQuorum (key 55), which returns the leader, the voters and the observers of the metadata
 // quorum (KIP-595).
 env::Task<kafka::DescribeQuorumResponse> HandleDescribeQuorum(RequestContext&,
@@ -260,7 +276,8 @@ env::Task<EnvelopeResponse> HandleEnvelope(RequestContext& context, const kafka:
 }  // namespace
 
 void AddControllerApis(ApiTable& table, controller::Controller& controller, FailureDetector& failures,
-                       const metadata::MetadataCache& metadata, CatalogService catalog) {
+                       const metadata::MetadataCache& metadata, CatalogService catalog,
+                       BackupHandler backup) {
   // Brokers and standby controllers send these requests.
   const OnCluster node(AclOperation::kClusterAction);
   table.Add(Route::kLocal, {0, 0}, {node, &RefuseSender}, &HandleEnvelope, controller);
@@ -279,8 +296,8 @@ void AddControllerApis(ApiTable& table, controller::Controller& controller, Fail
                     &controller::ElectLeaders, controller);
   AddControllerCall(table, Route::kActiveController, {0, 1}, {alter, &RefuseReassignments},
                     &controller::AlterPartitionReassignments, controller);
-  AddControllerCall(table, Route::kActiveController, {0, 0}, {describe, &RefuseReassignmentList},
-                    &controller::ListPartitionReassignments, controller);
+  table.Add(Route::kActiveController, {0, 0}, {describe, &RefuseReassignmentList}, &HandleListReassignments,
+            controller, backup);
   AddControllerCall(table, Route::kActiveController, {0, 0}, alter, &Controller::UnregisterBroker,
                     controller);
   AddControllerCall(table, Route::kActiveController, {0, 2}, alter, &Controller::UpdateFeatures, controller);

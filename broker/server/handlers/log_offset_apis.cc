@@ -189,9 +189,13 @@ env::Task<std::optional<OffsetResult>> ListOffset(RequestContext& context, const
     result.error_code = Code(ErrorCode::kKafkaStorageError);
     co_return result;
   }
+  // A replica id alone does not identify a follower, because any client can send one.
+  const bool for_broker = partition->config()->restoring() && request.replica_id >= 0 &&
+                          requested.current_leader_epoch >= 0 &&
+                          IsAllowedOnCluster(context, AclOperation::kClusterAction);
   // This checks the leadership and the leader epoch as a fetch does, and returns the bounds for the lookup.
-  const auto check =
-      co_await partition->CheckEpochAndBounds(LeaderEpoch(requested.current_leader_epoch), only_from_leader);
+  const auto check = co_await partition->CheckEpochAndBounds(LeaderEpoch(requested.current_leader_epoch),
+                                                             only_from_leader, for_broker);
   if (!check.ok()) {
     result.error_code = Code(replica::ErrorCodeOf(check.status()));
     co_return result;

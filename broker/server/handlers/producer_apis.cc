@@ -90,7 +90,8 @@ env::Task<ProducersResponse::PartitionResponse> DescribeProducersOf(const LocalP
       result.error_message = "This server does not host this topic-partition.";
     co_return result;
   }
-  auto inspect = [&](storage::Log& log, Offset) {
+  auto inspect = [&](storage::Log& log, Offset) -> Status {
+    DOHLE_RETURN_IF_ERROR(partition->local_log().CheckNotRestoring());
     const auto producers = log.DescribeProducers();
     result.active_producers.reserve(producers.size());
     for (const auto& producer : producers) result.active_producers.push_back(ToProducerState(producer));

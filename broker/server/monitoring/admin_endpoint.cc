@@ -5,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "lib/kafka/restore_properties.h"
+
 namespace dohle::server {
 namespace {
 
@@ -25,6 +27,7 @@ StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, co
   routes.push_back({"/version", [line = std::move(version) + "\n"] { return RespondWith(line); }});
   routes.push_back({"/certificates", [self] { return self->Certificates(); }});
   routes.push_back({"/quorum", [self] { return self->Quorum(); }});
+  routes.push_back({"/restore", [self] { return self->Restore(); }});
   auto http = http::HttpServer::Listen(env, endpoint, std::move(routes), limits);
   if (!http.ok()) {
     return MakeStatus(http.status().code(),
@@ -76,6 +79,16 @@ env::Task<http::HttpResponse> AdminEndpoint::Quorum() {
   if (quorum_ != nullptr) report = co_await metadata::ReportLog(*quorum_.load());
   if (!report) co_return Text(503, "The metadata log is not open.\n");
   co_return Text(200, Encode(*report));
+}
+
+env::Task<http::HttpResponse> AdminEndpoint::Restore() {
+  const metadata::ImagePtr image = metadata_ == nullptr ? nullptr : metadata_.load()->Current();
+  if (image == nullptr || image->features.metadata_version() == 0)
+    co_return Text(503, "This node has no metadata yet.\n");
+  const metadata::ConfigMap& defaults = image->configs.Find(metadata::ConfigResourceType::kBroker, "");
+  const auto state = defaults.find(kafka::kRestoreStateProperty);
+  if (state == defaults.end()) co_return Text(404, "This cluster was not restored from a backup.\n");
+  co_return Text(200, state->second);
 }
 
 env::Task<http::HttpResponse> AdminEndpoint::Metrics() {

@@ -1,5 +1,6 @@
-// The broker's HTTP endpoint, which serves /metrics, /healthz, /readyz, /version, /certificates and /quorum. It
-// starts listening before log recovery and stops last, so that liveness probes succeed for the whole life of the process.
+// The broker's HTTP endpoint, which serves /metrics, /healthz, /readyz, /version, /certificates, /quorum and
+// /restore. It starts listening before log recovery and stops last, so that liveness probes succeed for the
+// whole life of the process.
 //
 // The broker creates the endpoint at startup and notifies it of state changes with Ready() and NotReady().
 // HTTP requests are served on any executor.
@@ -10,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "broker/metadata/publisher.h"
 #include "broker/metadata/quorum_api.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
@@ -32,6 +34,9 @@ class AdminEndpoint {
   // Makes /quorum return the report of `quorum` instead of 503. `quorum` must stay alive until the environment has
   // stopped.
   void ServeQuorum(metadata::QuorumMember* quorum) { quorum_ = quorum; }
+  // Makes /restore return the backup::ClusterRestore in `metadata`, or 404 if there is none. `metadata` must stay
+  // alive until the environment has stopped.
+  void ServeRestore(const metadata::MetadataCache* metadata) { metadata_ = metadata; }
   // Marks the broker as ready, so that /readyz and /metrics return 200. Must be called at most once.
   // `scrape` returns the body of /metrics. Its calls never overlap. While `check` returns an error, /readyz
   // returns 503 with its message. `check` may be empty. Both functions are called on any executor until the
@@ -52,8 +57,10 @@ class AdminEndpoint {
   env::Task<http::HttpResponse> Readiness();
   env::Task<http::HttpResponse> Certificates();
   env::Task<http::HttpResponse> Quorum();
+  env::Task<http::HttpResponse> Restore();
 
   std::atomic<metadata::QuorumMember*> quorum_{nullptr};
+  std::atomic<const metadata::MetadataCache*> metadata_{nullptr};
   std::function<std::string()> certificates_page_;  // It may be read once `has_certificates_` is true.
   std::atomic<bool> has_certificates_{false};
   // These two functions may be read once `ready_` is true.

@@ -327,6 +327,7 @@ TEST_F(BrokerMetricsSourceTest, ServesTheWholeCatalogue) {
   }
   for (const MetricInfo& info : MetricCatalogue()) {
     if (info.name.starts_with("kafka_server_kafkaserver_linux_disk")) continue;  // Some kernels lack these.
+    if (info.name.starts_with("dohle_backup_")) continue;                        // BackupMetrics adds these.
     if (info.name.starts_with("dohle_authorizer_")) continue;              // NodeAuthorization adds these.
     if (info.labels == "user,client_id" || info.labels == "ip") continue;  // ClientQuotas adds these.
     if (info.name.starts_with("kafka_server_addpartitionstotxn"))

@@ -138,6 +138,10 @@ env::Task<Status> Registration::RegisterOnce() {
     request.features.push_back(
         {.name = metadata::kObjectStorageFeature, .min_supported_version = 0, .max_supported_version = 1});
   }
+  if (options_.restore_source) {
+    request.features.push_back(
+        {.name = metadata::kRestoreSourceFeature, .min_supported_version = 0, .max_supported_version = 1});
+  }
   request.rack.reset();
   if (options_.rack) request.rack = *options_.rack;
   request.log_dirs = options_.log_dirs;

@@ -49,6 +49,7 @@ struct RegistrationOptions {
   // If this is false, Stop() does not ask the controller to move the leaders (controlled.shutdown.enable).
   bool controlled_shutdown = true;
   bool object_storage = false;  // Whether the broker can serve tiered topics.
+  bool restore_source = false;  // Whether the broker can take part in the restore of a cluster.
   // Returns the log directories that currently accept no new replicas (cordoned.log.dirs, KIP-1066). If the
   // function is empty, no directory is cordoned.
   std::function<std::vector<DirectoryId>()> cordoned_log_dirs;

@@ -237,6 +237,8 @@ std::optional<AbortedTransactionEntry> ProducerStates::Apply(
     const BatchHeader& batch, const std::optional<EndTransactionMarker>& marker) {
   DOHLE_CHECK(batch.plausible() && (!marker || batch.control()));
   end_offset_ = batch.next_offset();
+  if (IsRestoreBoundary(last_leader_epoch_, batch.leader_epoch)) EvictIdleProducers(0);
+  last_leader_epoch_ = batch.leader_epoch;
   if (!batch.has_producer()) return std::nullopt;
   if (!batch.control()) {
     ProducerEntry& entry = EntryFor(batch.producer_id, batch.transactional());
@@ -253,6 +255,11 @@ std::optional<AbortedTransactionEntry> ProducerStates::Apply(
   }
   // A control batch has no marker if compaction has emptied it or if it does not belong to a transaction.
   if (!marker) return std::nullopt;
+  // The transaction may have written to the deleted topic that this restored log replaces. An entry would demand
+  // the sequence number 0 from its producer, which is fatal for librdkafka. An abort must still fence late batches.
+  if (!marker->abort && batch.leader_epoch.value() >= kRestoreEpochGap &&
+      !producers_.contains(batch.producer_id))
+    return std::nullopt;
   ProducerEntry& entry = EntryFor(batch.producer_id, /*transactional=*/true);
   const Offset first = entry.current_transaction_first_offset;
   SetEpoch(entry, batch.producer_epoch);
@@ -334,6 +341,7 @@ void ProducerStates::Clear() {
   producers_.clear();
   ongoing_.clear();
   unreplicated_.clear();
+  last_leader_epoch_ = kNoLeaderEpoch;
 }
 
 }  // namespace dohle::storage

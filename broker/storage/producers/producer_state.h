@@ -24,6 +24,14 @@ namespace dohle::storage {
 // recent batches are close to each other.
 bool SequencePrecedes(int32_t one, int32_t other);
 
+// A restore raises the leader epochs by at least this much. The restored records can come from producers that are
+// still running, and whose new batches must not be taken for duplicates. Every replica therefore forgets the
+// producers without an open transaction where the epochs of consecutive batches are this far apart.
+inline constexpr int32_t kRestoreEpochGap = 1 << 20;
+inline bool IsRestoreBoundary(LeaderEpoch previous, LeaderEpoch next) {
+  return previous.value() >= 0 && int64_t{next.value()} - previous.value() >= kRestoreEpochGap;
+}
+
 // The sequence numbers and offsets of one appended batch.
 struct ProducerBatch {
   int32_t last_sequence = -1;
@@ -129,6 +137,8 @@ class ProducerStates {
   // Returns the offset below which all batches have been applied.
   Offset end_offset() const { return end_offset_; }
   void set_end_offset(Offset offset) { end_offset_ = offset; }
+  // Returns the leader epoch of the last applied batch, or kNoLeaderEpoch if there was none since Clear().
+  LeaderEpoch last_leader_epoch() const { return last_leader_epoch_; }
 
  private:
   struct Transaction {
@@ -145,6 +155,7 @@ class ProducerStates {
   // The completed transactions whose markers are not yet below the high watermark, by first offset.
   std::map<Offset, Transaction> unreplicated_;
   Offset end_offset_{0};
+  LeaderEpoch last_leader_epoch_ = kNoLeaderEpoch;
 };
 
 }  // namespace dohle::storage

@@ -104,19 +104,40 @@ struct ScramApi {
   }
 };
 
+void AddRegistryChange(std::string_view resource, const std::string& key, std::optional<std::string> value,
+                       IncrementalAlterConfigsRequest& request) {
+  constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
+  if (request.resources.empty()) request.resources.push_back({kUserRegistryResourceType, resource, {}});
+  auto& config = request.resources[0].configs.emplace_back();
+  config.name = key;
+  config.config_operation = value ? kSet : kDelete;
+  config.value.reset();
+  if (value) config.value = Text(*std::move(value));
+}
+
+env::Task<StatusOr<std::map<std::string, std::string>>> DescribeRegistry(ClusterClient* client,
+                                                                         std::string resource) {
+  DescribeConfigsRequest request;
+  request.resources.push_back({kUserRegistryResourceType, resource, std::nullopt});
+  auto response = co_await client->Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
+  if (!response.ok()) co_return response.status();
+  if (response->message.results.size() != 1) co_return MissingSecurityResult();
+  const Status status = StatusOfEntry(response->message.results[0]);
+  if (!status.ok()) co_return status;
+  std::map<std::string, std::string> values;
+  for (const auto& config : response->message.results[0].configs)
+    values.emplace(config.name.view(), View(config.value));
+  co_return values;
+}
+
 struct UserRegistryApi {
   using Request = IncrementalAlterConfigsRequest;
   using Response = IncrementalAlterConfigsResponse;
 
   static void Add(const UserRecordChange& change, Request& request) {
-    constexpr int8_t kSet = 0, kDelete = 1;  // AlterConfigOp.OpType
-    if (request.resources.empty())
-      request.resources.push_back({kUserRegistryResourceType, kUserRegistryResourceName, {}});
-    auto& config = request.resources[0].configs.emplace_back();
-    config.name = change.user;
-    config.config_operation = change.record ? kSet : kDelete;
-    config.value.reset();
-    if (change.record) config.value = Text(FormatUserRecord(*change.record));
+    AddRegistryChange(kUserRegistryResourceName, change.user,
+                      change.record ? std::optional(FormatUserRecord(*change.record)) : std::nullopt,
+                      request);
   }
   static Status StatusOf(const Response& response, const UserRecordChange&, size_t) {
     return response.responses.size() == 1 ? StatusOfEntry(response.responses[0]) : MissingSecurityResult();
@@ -216,25 +237,32 @@ env::Task<std::vector<Status>> SecurityAdmin::AlterScramUsers(std::vector<ScramC
 }
 
 env::Task<StatusOr<std::map<std::string, UserRecord>>> SecurityAdmin::DescribeUserRecords() {
-  DescribeConfigsRequest request;
-  request.resources.push_back({kUserRegistryResourceType, kUserRegistryResourceName, std::nullopt});
-  auto response = co_await client_.Call<DescribeConfigsResponse>(Route::Any(), std::move(request));
-  if (!response.ok()) co_return response.status();
-  if (response->message.results.size() != 1) co_return MissingSecurityResult();
-  const Status status = StatusOfEntry(response->message.results[0]);
-  if (KafkaError(status) == ErrorCode::kInvalidRequest)
+  const auto values = co_await DescribeRegistry(&client_, std::string(kUserRegistryResourceName));
+  if (KafkaError(values.status()) == ErrorCode::kInvalidRequest)
     co_return absl::UnimplementedError("the brokers are too old to support Users");
-  if (!status.ok()) co_return status;
+  if (!values.ok()) co_return values.status();
   std::map<std::string, UserRecord> records;
-  for (const auto& config : response->message.results[0].configs) {
-    if (std::optional<UserRecord> record = ParseUserRecord(View(config.value)))
-      records.emplace(config.name.view(), *std::move(record));
+  for (const auto& [user, text] : *values) {
+    if (std::optional<UserRecord> record = ParseUserRecord(text)) records.emplace(user, *std::move(record));
   }
   co_return records;
 }
 
 env::Task<std::vector<Status>> SecurityAdmin::AlterUserRecords(std::vector<UserRecordChange> changes) {
   return AlterInSlices<UserRegistryApi>(&client_, std::move(changes));
+}
+
+env::Task<StatusOr<Attachments>> SecurityAdmin::DescribeAttachments() {
+  return DescribeRegistry(&client_, std::string(kAttachmentsResourceName));
+}
+
+env::Task<Status> SecurityAdmin::AlterAttachments(std::vector<AttachmentChange> changes) {
+  IncrementalAlterConfigsRequest request;
+  for (const AttachmentChange& change : changes)
+    AddRegistryChange(kAttachmentsResourceName, change.key, change.value, request);
+  auto response =
+      co_await client_.Call<IncrementalAlterConfigsResponse>(Route::Controller(), std::move(request));
+  co_return response.ok() ? UserRegistryApi::StatusOf(response->message, {}, 0) : response.status();
 }
 
 }  // namespace dohle::kafka::client

@@ -1,5 +1,5 @@
 // SecurityAdmin provides batched admin operations for ACLs (KIP-140), the quotas of users (KIP-546), SCRAM
-// credentials (KIP-554) and Dohle's user registry. The class is not thread-safe, and must be used on the
+// credentials (KIP-554), and Dohle's user registry and attachments. The class is not thread-safe, and must be used on the
 // executor of its ClusterClient.
 //
 // A method that takes a list returns one status for each item, in the same order, as admin.h describes. Reads
@@ -14,6 +14,7 @@
 
 #include "lib/base/status.h"
 #include "lib/kafka/acl.h"
+#include "lib/kafka/attachments.h"
 #include "lib/kafka/client/cluster_client.h"
 #include "lib/kafka/scram.h"
 #include "lib/kafka/user_registry.h"
@@ -36,6 +37,11 @@ struct ScramChange {
   int32_t iterations = 0;  // The value 0 deletes the credential.
   std::string salt = {};
   std::string salted_password = {};
+};
+
+struct AttachmentChange {
+  std::string key;
+  std::optional<std::string> value;  // A missing value removes the attachment.
 };
 
 struct UserRecordChange {
@@ -67,6 +73,10 @@ class SecurityAdmin {
   // Returns the user registry without any malformed records, or kUnimplemented if the broker has no registry.
   env::Task<StatusOr<std::map<std::string, UserRecord>>> DescribeUserRecords();
   env::Task<std::vector<Status>> AlterUserRecords(std::vector<UserRecordChange> changes);
+
+  env::Task<StatusOr<Attachments>> DescribeAttachments();
+  // Makes all changes in one atomic request. The caller limits their total size.
+  env::Task<Status> AlterAttachments(std::vector<AttachmentChange> changes);
 
  private:
   ClusterClient& client_;

@@ -84,3 +84,37 @@ DOHLE_SETTING(dohle_object_storage_delete_delay_ms, kLong, "3600000", kMedium, k
  "How long an object is kept after retention or a deletion has removed its records.")
 DOHLE_KEY(dohle_object_storage_archive_id, kString, "", kLow, kClusterWide, Any(), kHonoured, kStoredOnly,
  "The id of the cluster's archive. The controller stores it, and then refuses a bucket that lacks this archive.")
+DOHLE_SETTING(dohle_object_storage_encryption_keys_dir, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "A directory with one file for each named encryption key. If it is empty, the backup omits all secrets.")
+DOHLE_SETTING(dohle_object_storage_encryption_key, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "The name of the key that encrypts new objects. If it is empty, the file active-key-name or the only key applies.")
+DOHLE_SETTING(dohle_backup_enable, kBoolean, "false", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "Whether the cluster continuously backs up its topics and metadata to dohle.object.storage.url. All nodes need it.")
+DOHLE_SETTING(dohle_backup_interval_ms, kLong, "5000", kMedium, kReadOnly, Between("100", "60000"), kHonoured, kPlain,
+ "The time between two restore points of a cluster that is not idle.")
+DOHLE_SETTING(dohle_backup_retention_ms, kLong, "604800000", kMedium, kReadOnly, AtLeast("1000"), kHonoured, kPlain,
+ "How long a restore point is kept.")
+DOHLE_SETTING(dohle_restore_url, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "The backup from which a new cluster is restored. All nodes need it. It has no effect on an existing cluster.")
+DOHLE_SETTING(dohle_restore_endpoint, kString, "", kLow, kReadOnly, Any(), kHonoured, kPlain,
+ "The endpoint for dohle.restore.url. Unless it is set, dohle.object.storage.endpoint applies.")
+DOHLE_SETTING(dohle_restore_region, kString, "", kLow, kReadOnly, Any(), kHonoured, kPlain,
+ "The region for dohle.restore.url. Unless it is set, dohle.object.storage.region applies.")
+DOHLE_SETTING(dohle_restore_credentials_dir, kString, "", kLow, kReadOnly, Any(), kHonoured, kPlain,
+ "The credentials for dohle.restore.url. Unless it is set, dohle.object.storage.credentials.dir applies.")
+DOHLE_SETTING(dohle_restore_ca_file, kString, "", kLow, kReadOnly, Any(), kHonoured, kPlain,
+ "The authorities for dohle.restore.url. Unless it is set, dohle.object.storage.ca.file applies.")
+DOHLE_SETTING(dohle_restore_encryption_keys_dir, kString, "", kLow, kReadOnly, Any(), kHonoured, kPlain,
+ "The keys for dohle.restore.url. Unless it is set, dohle.object.storage.encryption.keys.dir applies.")
+DOHLE_SETTING(dohle_restore_time, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "The time to which the cluster is restored, such as 2027-01-05T09:30:00Z. If it is empty, the latest point is used.")
+DOHLE_SETTING(dohle_restore_point, kLong, "-1", kLow, kReadOnly, AtLeast("-1"), kHonoured, kPlain,
+ "The number of the point to which the cluster is restored. Unless it is -1, it takes precedence over the time.")
+DOHLE_SETTING(dohle_restore_brokers, kInt, "0", kMedium, kReadOnly, AtLeast("0"), kHonoured, kPlain,
+ "The number of brokers for which a restore waits. Use 0 for the highest replication factor in the backup.")
+DOHLE_SETTING(dohle_restore_allow_partial, kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPlain,
+ "Whether the cluster may be restored to a point that lacks the newest records of some partitions.")
+DOHLE_SETTING(dohle_restore_take_over_from, kString, "", kLow, kReadOnly, Any(), kHonoured, kPlain,
+ "The owner whose archive the restored cluster may take over, although that owner has written to it recently.")
+DOHLE_KEY(dohle_restore_state, kString, "", kLow, kClusterWide, Any(), kHonoured, kStoredOnly,
+ "The point from which this cluster was restored, and the phase of that restore. Only the controller can change it.")

@@ -20,6 +20,12 @@ DOHLE_SETTING(delete_retention_ms, kLong, "86400000", kMedium, kDynamic, AtLeast
  .synonyms = "log.cleaner.delete.retention.ms")
 DOHLE_SETTING(dohle_remote_log_recall, kBoolean, "false", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal,
  "Whether every replica of a tiered topic downloads the remote records and keeps them. Uploads stop meanwhile.")
+DOHLE_KEY(dohle_restore_result, kString, "", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal | kStoredOnly,
+ "The point from which the topic was restored, and its stale partitions. Only the controller can change it.")
+DOHLE_SETTING(dohle_restore_source, kString, "", kLow, kDynamic, Any(), kHonoured, kDohleOnly | kInternal,
+ "The point from which the topic is being restored. Only the controller can change it.")
+DOHLE_SETTING(dohle_retention_hold_until_ms, kLong, "0", kLow, kDynamic, AtLeast("0"), kHonoured, kDohleOnly | kInternal,
+ "The time, in milliseconds since the epoch, before which retention.ms deletes nothing. A restore sets it.")
 DOHLE_SETTING(file_delete_delay_ms, kLong, "60000", kMedium, kDynamic, AtLeast("0"), kHonoured, kPlain,
  "How long a deleted segment stays on disk.",
  .synonyms = "log.segment.delete.delay.ms", .synonym_importance = kHigh)

@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "lib/kafka/messages/create_partitions_request.h"
-#include "lib/kafka/messages/create_partitions_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 #include "tests/sim/admin.h"
@@ -15,13 +13,7 @@ env::Task<void> RequestSize(Client* client, std::string name, bool exists, int32
   if (partitions == 0) {
     (void)co_await DeleteTopic(client, name);
   } else if (exists) {
-    kafka::CreatePartitionsRequest request;
-    request.timeout_ms = 5000;
-    auto& topic = request.topics.emplace_back();
-    topic.name = kafka::Text::Copy(name);
-    topic.count = partitions;
-    topic.assignments.reset();
-    (void)co_await client->Call<kafka::CreatePartitionsResponse>(RequestTarget::Any(), std::move(request), 3);
+    co_await GrowTopic(client, name, partitions);
   } else {
     NewTopic topic;
     topic.name = name;

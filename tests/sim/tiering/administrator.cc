@@ -4,8 +4,6 @@
 #include <utility>
 
 #include "broker/archive/journal/journal_reader.h"
-#include "lib/kafka/messages/delete_records_request.h"
-#include "lib/kafka/messages/delete_records_response.h"
 #include "lib/kafka/messages/metadata_request.h"
 #include "lib/kafka/messages/metadata_response.h"
 #include "tests/sim/admin.h"
@@ -92,21 +90,10 @@ env::Task<void> Toggle(Workload* workload, Client* client) {
   workload->deletable[kToggled] = workload->SentTo(kToggled);
 }
 
-env::Task<void> DeleteRecords(Client* client, std::string name, int64_t offset) {
-  kafka::DeleteRecordsRequest request;
-  request.timeout_ms = 3000;
-  auto& topic = request.topics.emplace_back();
-  topic.name = kafka::Text::Copy(name);
-  topic.partitions.emplace_back().offset = offset;
-  const RequestTarget leader = RequestTarget::LeaderOf(PartitionOf(name));
-  (void)co_await client->Call<kafka::DeleteRecordsResponse>(leader, std::move(request), 2);
-  client->Forget(leader);
-}
-
 env::Task<void> Trim(Workload* workload, Client* client) {
   int64_t& offset = workload->deletable[kTrimmed];
   offset += workload->UpTo(workload->SentTo(kTrimmed) - offset);
-  return DeleteRecords(client, kTrimmed, offset);
+  return DeleteRecords(client, PartitionOf(kTrimmed), offset);
 }
 
 env::Task<void> Recreate(Workload* workload, Client* client) {
@@ -142,7 +129,7 @@ env::Task<void> TrimToArchive(Workload* workload, Client* client, std::string to
   const StatusOr<archive::Catalog> catalog = co_await archive::ReadCatalog(*store);
   const auto log = catalog.ok() ? catalog->Find({workload->topic_ids[topic]}) : nullptr;
   if (log != nullptr && !log->chunks.empty())
-    co_await DeleteRecords(client, topic, log->start_offset.value());
+    co_await DeleteRecords(client, PartitionOf(topic), log->start_offset.value());
 }
 
 void StartAdministrators(Workload* workload) {

@@ -34,9 +34,22 @@ std::string ToValue(RecordId id);
 // Reverses ToValue(). Returns the default id for any other text.
 RecordId ParseValue(std::string_view value);
 
+// The wall times at which a client first sent a request, and at which it learned of the success.
+struct RequestTimes {
+  static constexpr int64_t kNever = INT64_MAX;
+
+  int64_t sent_ms = kNever;
+  int64_t acknowledged_ms = kNever;
+};
+
 struct WrittenRecord {
   TopicPartition partition;
   int64_t source_offset = -1;  // The offset of the input record if this record is a copy.
+  std::string key;             // If it is empty, the key equals the value.
+  bool tombstone = false;      // A tombstone has a header whose key is the text of ToValue().
+  RequestTimes times;          // The record's timestamp is `times.sent_ms`.
+  int64_t offset = -1;         // It is -1 if no broker has reported it.
+  uint32_t batch_crc = 0;
 };
 
 // The position of a group member in one partition. The offset is -1 if none was committed.
@@ -44,6 +57,7 @@ struct GroupPosition {
   TopicPartition partition;
   int64_t offset = -1;
   int32_t generation = -1;
+  std::string group;  // If it is empty, the group is that of the copiers.
 };
 
 // A producer's knowledge of the commit of its transaction.
@@ -64,6 +78,7 @@ struct Transaction {
   std::optional<GroupPosition> consumed;  // The offset that the transaction commits for the group.
   CommitState commit = CommitState::kNotRequested;
   env::MonotonicTime commit_requested_at;
+  RequestTimes commit_times;
 };
 
 // A successful InitProducerId request.

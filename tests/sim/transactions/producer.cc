@@ -79,10 +79,39 @@ Request RequestOfProducer(const std::string& transactional_id, int64_t producer_
 
 }  // namespace
 
+kafka::ProduceRequest RecordBatch(const ClientContext& context, int number,
+                                  const kafka::BatchOptions& options, std::vector<WrittenRecord> records) {
+  std::vector<WrittenRecord>& recorded = context.history.transactions[static_cast<size_t>(number)].records;
+  const size_t first = recorded.size();
+  kafka::RecordBatchBuilder builder(options);
+  for (WrittenRecord& record : records) {
+    const std::string value = ToValue({number, static_cast<int>(recorded.size())});
+    record.times.sent_ms = context.env.clock.WallTimeMs();
+    if (record.partition.topic != kScratchTopic) recorded.push_back(record);
+    if (record.tombstone) {
+      builder.Append(record.times.sent_ms, record.key, std::nullopt, std::array{kafka::RecordHeader{value}});
+    } else {
+      builder.Append(record.times.sent_ms, record.key.empty() ? value : record.key, value);
+    }
+  }
+  kafka::ProduceRequest request = ProduceRequestOf(records.front().partition, builder);
+  const kafka::RecordBatchView batch(request.topic_data[0].partition_data[0].records->contiguous());
+  for (size_t i = first; i < recorded.size(); ++i) recorded[i].batch_crc = batch.crc();
+  return request;
+}
+
+void RecordAcknowledgement(Transaction& transaction, size_t count, int64_t base_offset, int64_t now_ms) {
+  for (WrittenRecord& record : std::span(transaction.records).last(count)) {
+    record.times.acknowledged_ms = now_ms;
+    if (base_offset >= 0) record.offset = base_offset++;
+  }
+}
+
 struct TransactionalProducer::Reply {
   ErrorCode error = ErrorCode::kNetworkException;
   int64_t producer_id = -1;
   int16_t epoch = -1;
+  int64_t base_offset = -1;
   int requests = 0;  // The number of times that the request was sent, including duplicates.
 
   bool ok() const { return error == ErrorCode::kNone; }
@@ -128,6 +157,9 @@ env::Task<TransactionalProducer::Reply> TransactionalProducer::Exchange(RequestT
         reply.producer_id = response->message.producer_id;
         reply.epoch = response->message.producer_epoch;
       }
+    }
+    if constexpr (std::is_same_v<Response, kafka::ProduceResponse>) {
+      if (reply.ok()) reply.base_offset = response->message.responses[0].partition_responses[0].base_offset;
     }
     if (!reply.retriable() || reply.error == ErrorCode::kConcurrentTransactions) continue;
     has_delayed_request_ = true;
@@ -196,35 +228,37 @@ env::Task<bool> TransactionalProducer::AddPartition(TopicPartition partition) {
   co_return reply.ok();
 }
 
-kafka::ProduceRequest TransactionalProducer::NextBatch(const TopicPartition& partition,
-                                                       const std::vector<int64_t>& source_offsets) {
+kafka::ProduceRequest TransactionalProducer::NextBatch(std::vector<WrittenRecord> records) {
+  const TopicPartition partition = records.front().partition;
   kafka::BatchOptions options;
   options.producer_id = ProducerId(producer_id_);
   options.producer_epoch = ProducerEpoch(epoch_);
   options.base_sequence = sequences_[partition];
   options.transactional = true;
-  sequences_[partition] += static_cast<int32_t>(source_offsets.size());
-  kafka::RecordBatchBuilder builder(options);
-  for (const int64_t source_offset : source_offsets) {
-    std::vector<WrittenRecord>& records = transaction().records;
-    const std::string value = ToValue({number_, static_cast<int>(records.size())});
-    if (partition.topic != kScratchTopic) records.push_back({partition, source_offset});
-    builder.Append(client_.wall_ms(), value, value);
-  }
-  kafka::ProduceRequest request = ProduceRequestOf(partition, builder);
+  sequences_[partition] += static_cast<int32_t>(records.size());
+  kafka::ProduceRequest request = RecordBatch(context_, number_, options, std::move(records));
   request.transactional_id = kafka::Text::Copy(options_.transactional_id);
   return request;
 }
 
 env::Task<bool> TransactionalProducer::Send(TopicPartition partition, std::vector<int64_t> source_offsets) {
+  std::vector<WrittenRecord> records;
+  for (const int64_t source_offset : source_offsets) records.push_back({partition, source_offset});
+  return SendRecords(std::move(records));
+}
+
+env::Task<bool> TransactionalProducer::SendRecords(std::vector<WrittenRecord> records) {
+  const TopicPartition partition = records.front().partition;
   const bool added = co_await AddPartition(partition);
   if (!added) co_return false;
   const RequestTarget leader = RequestTarget::LeaderOf(partition);
-  kafka::ProduceRequest request = NextBatch(partition, source_offsets);
+  kafka::ProduceRequest request = NextBatch(records);
   const Reply reply =
       co_await Exchange<kafka::ProduceResponse>(leader, std::move(request), VersionsOf(options_).produce);
   // After a failure, the leader's next sequence number is unknown.
   if (!reply.ok()) needs_epoch_ = true;
+  if (reply.ok() && partition.topic != kScratchTopic)
+    RecordAcknowledgement(transaction(), records.size(), reply.base_offset, client_.wall_ms());
   co_return reply.ok();
 }
 
@@ -233,22 +267,24 @@ env::Task<void> TransactionalProducer::SendLate(TopicPartition partition) {
   if (!added) co_return;
   const RequestTarget leader = RequestTarget::LeaderOf(partition);
   has_delayed_request_ = true;
-  env::Spawn(client_.executor(), SendDelayed<kafka::ProduceResponse>(leader, NextBatch(partition, {-1}),
-                                                                     VersionsOf(options_).produce));
+  env::Spawn(client_.executor(),
+             SendDelayed<kafka::ProduceResponse>(leader, NextBatch({WrittenRecord{partition}}),
+                                                 VersionsOf(options_).produce));
   co_await env::Sleep(context_.Below(absl::Milliseconds(20)));
 }
 
 env::Task<bool> TransactionalProducer::SendOffset(std::string member_id, GroupPosition position) {
   transaction().consumed = position;
+  if (position.group.empty()) position.group = kCopierGroup;
   const std::string& id = options_.transactional_id;
   if (!options_.version2) {
     auto add = RequestOfProducer<kafka::AddOffsetsToTxnRequest>(id, producer_id_, epoch_);
-    add.group_id = kafka::Text::Copy(kCopierGroup);
+    add.group_id = kafka::Text::Copy(position.group);
     const Reply added = co_await Exchange<kafka::AddOffsetsToTxnResponse>(coordinator_, std::move(add), 4);
     if (!added.ok()) co_return false;
   }
   auto request = RequestOfProducer<kafka::TxnOffsetCommitRequest>(id, producer_id_, epoch_);
-  request.group_id = kafka::Text::Copy(kCopierGroup);
+  request.group_id = kafka::Text::Copy(position.group);
   request.generation_id = position.generation;
   request.member_id = kafka::Text::Copy(member_id);
   auto& topic = request.topics.emplace_back();
@@ -256,7 +292,8 @@ env::Task<bool> TransactionalProducer::SendOffset(std::string member_id, GroupPo
   auto& partition = topic.partitions.emplace_back();
   partition.partition_index = position.partition.partition.value();
   partition.committed_offset = position.offset;
-  const RequestTarget group = RequestTarget::CoordinatorOf(kCopierGroup);
+  partition.committed_metadata = kafka::Text::Copy(std::to_string(number_));
+  const RequestTarget group = RequestTarget::CoordinatorOf(position.group);
   const Reply reply = co_await Exchange<kafka::TxnOffsetCommitResponse>(group, std::move(request),
                                                                         VersionsOf(options_).offset_commit);
   co_return reply.ok();
@@ -279,9 +316,11 @@ env::Task<bool> TransactionalProducer::Commit() {
   DOHLE_CHECK(!transaction().records.empty());
   transaction().commit = CommitState::kUnknown;
   transaction().commit_requested_at = client_.now();
+  transaction().commit_times.sent_ms = client_.wall_ms();
   const Reply reply = co_await End(true);
   if (reply.ok()) {
     transaction().commit = CommitState::kAcknowledged;
+    transaction().commit_times.acknowledged_ms = client_.wall_ms();
   } else if (reply.requests == 1 && !reply.retriable()) {
     transaction().commit = CommitState::kRefused;
   }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "lib/kafka/messages/produce_request.h"
+#include "lib/kafka/record_batch_builder.h"
 #include "tests/sim/client.h"
 #include "tests/sim/transactions/workload.h"
 
@@ -29,6 +30,13 @@ struct TransactionalOptions {
 // The transaction timeout of all producers.
 inline constexpr int32_t kTransactionTimeoutMs = 6000;
 
+// Adds `records`, which belong to one partition, to the transaction `number` of the history, and returns a
+// request with their batch.
+kafka::ProduceRequest RecordBatch(const ClientContext& context, int number,
+                                  const kafka::BatchOptions& options, std::vector<WrittenRecord> records);
+// Records that the batch with the last `count` records of `transaction` has been acknowledged.
+void RecordAcknowledgement(Transaction& transaction, size_t count, int64_t base_offset, int64_t now_ms);
+
 // Only one of the coroutines may run at a time. All but Begin() require that Begin() has returned true, and
 // that the transaction has not been ended or abandoned since.
 class TransactionalProducer {
@@ -40,9 +48,11 @@ class TransactionalProducer {
   // Writes one batch with a record for each of `source_offsets` (see WrittenRecord). If it returns false, the
   // transaction must not be committed.
   env::Task<bool> Send(TopicPartition partition, std::vector<int64_t> source_offsets);
+  // Works like Send() for records of one partition, which may have keys or be tombstones.
+  env::Task<bool> SendRecords(std::vector<WrittenRecord> records);
   // Sends a batch that races with the end of the transaction, which must not be committed.
   env::Task<void> SendLate(TopicPartition partition);
-  // Adds the offset of a member of kCopierGroup. If it returns false, the transaction must not be committed.
+  // Adds the offset of a group's member, with the transaction's number as its metadata. If it returns false, the transaction must not be committed.
   env::Task<bool> SendOffset(std::string member_id, GroupPosition position);
   // These two functions end the transaction, and return whether the coordinator has confirmed that.
   env::Task<bool> Commit();
@@ -61,8 +71,7 @@ class TransactionalProducer {
   env::Task<bool> InitProducerId();
   env::Task<bool> AddPartition(TopicPartition partition);
   env::Task<Reply> End(bool commit);
-  kafka::ProduceRequest NextBatch(const TopicPartition& partition,
-                                  const std::vector<int64_t>& source_offsets);
+  kafka::ProduceRequest NextBatch(std::vector<WrittenRecord> records);
   void AdoptEpoch(const Reply& reply);
   // Sends `request` until it succeeds, gets a fatal error, or has been tried too often.
   template <typename Response, typename Request>

@@ -1,0 +1,214 @@
+#include "broker/archive/backup/planner.h"
+
+#include <algorithm>
+
+#include "broker/storage/tiered/archived_range.h"
+
+namespace dohle::archive {
+namespace {
+
+using RequestKind = UploadRequest::Kind;
+
+// The controller refuses some packs forever, so a report is repeated only if the upload was expensive.
+constexpr int kReportsOfLargeSnapshot = 4;
+
+// Returns the first offset that the extents must provide.
+Offset FloorOf(const BackupLog& log) { return std::max(log.start_offset, log.chunks_end); }
+
+bool HasExtent(const BackupLog& log, const Extent& extent) {
+  const auto found = std::ranges::lower_bound(log.extents, extent.base_offset, {}, &Extent::base_offset);
+  return found != log.extents.end() && *found == extent;
+}
+
+// Returns BackupLog::chunks_end for a backup that begins at `start`.
+Offset UsableChunksEnd(const ArchivedLog& archived, const LogSample& sample, Offset start) {
+  if (archived.start_offset > start) return Offset(0);
+  // A chunk beyond the last stable offset can know the outcome of a transaction that is open at the cut.
+  const Offset stable = std::min(std::max(sample.last_stable, sample.local_start), sample.high_watermark);
+  const Offset agreed = storage::AgreedEnd({archived.start_offset, archived.end_offset(), archived.epochs},
+                                           sample.epochs, sample.log_start, stable);
+  const auto next = std::ranges::upper_bound(archived.chunks, agreed, {}, &Chunk::end_offset);
+  return next == archived.chunks.begin() || next[-1].end_offset <= start ? Offset(0) : next[-1].end_offset;
+}
+
+// Returns the part of `log` that still describes the sampled log. `archived` may be null.
+BackupLog Reconcile(BackupLog log, const LogSample& sample, const ArchivedLog* archived,
+                    const ArchiveRules& rules) {
+  const Offset agreed = rules.truncate_diverged_backup
+                            ? storage::AgreedEnd({log.start_offset, log.end_offset, log.epochs},
+                                                 sample.epochs, sample.log_start, sample.high_watermark)
+                            : std::min(log.end_offset, sample.high_watermark);
+  // A new leader can still have records that its predecessor has deleted. They are left out, unless an unclean
+  // election may have replaced them.
+  if (agreed <= log.start_offset || log.start_offset < sample.log_start) log.start_offset = sample.log_start;
+  log.chunks_end = Offset(0);
+  if (sample.tiered && archived != nullptr) {
+    log.start_offset = std::max(log.start_offset, std::min(archived->start_offset, sample.local_start));
+    log.chunks_end = UsableChunksEnd(*archived, sample, log.start_offset);
+  }
+  const Offset floor = FloorOf(log);
+  std::erase_if(log.extents, [&](const Extent& e) { return e.end_offset <= floor || e.end_offset > agreed; });
+  // Compaction may have removed values in favor of the records that are lost now.
+  const bool incomplete = agreed < log.end_offset && !std::ranges::all_of(log.extents, &Extent::dense);
+  if (incomplete || log.extents.empty() || log.extents.front().base_offset > floor) {
+    log.extents.clear();
+    log.epochs.clear();
+  }
+  log.end_offset = log.extents.empty() ? floor : log.extents.back().end_offset;
+  log.epochs = storage::EpochsBetween(log.epochs, log.start_offset, log.end_offset);
+  return log;
+}
+
+std::optional<BackupChange> Difference(const BackupLog& committed, const BackupLog& draft, PartitionId id,
+                                       LeaderEpoch leader_epoch) {
+  if (draft == committed) return std::nullopt;
+  BackupChange change{
+      id, leader_epoch, committed.sequence, draft.start_offset, draft.chunks_end, draft.end_offset};
+  for (auto it = std::ranges::mismatch(draft.extents, committed.extents).in1; it != draft.extents.end();
+       ++it) {
+    if (!HasExtent(committed, *it)) change.extents.push_back(*it);
+  }
+  if (draft.epochs != committed.epochs) change.epochs = draft.epochs;
+  return change;
+}
+
+}  // namespace
+
+void BackupPlanner::BeginRound(const Catalog& catalog) {
+  std::erase_if(uncommitted_, [&](const Uncommitted& each) {
+    if (!each.snapshot || each.upload.extents.size() == 1) return each.reports > 0;
+    const auto committed = catalog.FindBackup(id_);
+    return each.reports >= kReportsOfLargeSnapshot ||
+           (committed != nullptr && HasExtent(*committed, each.upload.extents.back()));
+  });
+}
+
+void BackupPlanner::OnReported() {
+  for (Uncommitted& each : uncommitted_) each.reports += each.waits ? 0 : 1;
+}
+
+void BackupPlanner::OnUploaded(const UploadRequest& request, UploadResult result) {
+  const bool append = request.kind == RequestKind::kAppend;
+  if (append || request.end == kNoOffset) failure_ = result.failure;
+  if (append && result.sparse)
+    sparse_at_ = result.extents.empty() ? request.from : result.extents.back().end_offset;
+  if (request.kind == RequestKind::kMerge && (result.sparse || result.failure == StaleCause::kDamaged))
+    mergeable_from_ = request.end;
+  if (result.extents.empty() || (!append && (result.sparse || result.failure))) return;
+  uncommitted_.push_back({std::move(result), request.kind == RequestKind::kSnapshot});
+}
+
+BackupPlan BackupPlanner::Plan(const LogSample& sample, const Catalog& catalog, int64_t now_ms) {
+  if (sample.unusable) return {.stale = sample.unusable};
+  const auto found = catalog.FindBackup(id_);
+  const BackupLog none;
+  const BackupLog& committed = found == nullptr ? none : *found;
+  BackupLog draft = Reconcile(committed, sample, catalog.Find(id_).get(), options_.rules);
+  const Offset kept_end = draft.end_offset;
+  bool has_snapshot = false;
+  bool awaits_next_cut = false;
+  for (Uncommitted& each : uncommitted_) {
+    Apply(each, sample, draft);
+    has_snapshot |= each.snapshot;
+    awaits_next_cut |= each.upload.extents.back().end_offset > sample.high_watermark;
+  }
+  // The old extents keep their epochs, because a replica that has copied a compacted log knows fewer of them.
+  const Offset epochs_from = draft.epochs.empty() ? draft.start_offset : kept_end;
+  for (const storage::EpochStart& entry :
+       storage::EpochsBetween(sample.epochs, epochs_from, draft.end_offset)) {
+    if (draft.epochs.empty() || draft.epochs.back().epoch < entry.epoch) draft.epochs.push_back(entry);
+  }
+
+  BackupPlan plan{Difference(committed, draft, id_, sample.leader_epoch)};
+  if (draft.end_offset < sample.high_watermark) {
+    // Records that are neither local nor in a usable chunk must wait until the tiering has repaired the archive.
+    const bool readable = draft.end_offset >= sample.local_start;
+    plan.stale = readable ? failure_.value_or(StaleCause::kUploading) : StaleCause::kDamaged;
+    if (!readable || awaits_next_cut) return plan;
+    if (draft.end_offset == sparse_at_) {
+      plan.rewrite = UploadRequest{RequestKind::kSnapshot, FloorOf(draft), kNoOffset};
+    } else {
+      plan.append = UploadRequest{RequestKind::kAppend, draft.end_offset, sample.high_watermark};
+    }
+  }
+  if (has_snapshot || plan.rewrite) return plan;
+  plan.rewrite = PlanMerge(draft, sample, now_ms);
+  if (!plan.rewrite && !plan.stale && SnapshotIsDue(draft, sample, now_ms))
+    plan.rewrite = UploadRequest{RequestKind::kSnapshot, FloorOf(draft), draft.end_offset};
+  return plan;
+}
+
+void BackupPlanner::Apply(Uncommitted& uncommitted, const LogSample& sample, BackupLog& draft) const {
+  const std::vector<Extent>& added = uncommitted.upload.extents;
+  const Offset floor = FloorOf(draft);
+  const Offset base = added.front().base_offset;
+  const Offset end = added.back().end_offset;
+  const Offset new_end = std::max(end, draft.end_offset);
+  uncommitted.waits =
+      end > sample.high_watermark || (uncommitted.snapshot && options_.rules.snapshot_waits_for_cut &&
+                                      new_end < uncommitted.upload.high_watermark);
+  if (uncommitted.waits || end <= floor) return;
+
+  std::vector<Extent>& extents = draft.extents;
+  const auto first = std::ranges::upper_bound(extents, base, {}, &Extent::end_offset);
+  const auto last = std::ranges::upper_bound(extents, end, {}, &Extent::end_offset);
+  if (base > floor && base != (first == extents.end() ? draft.end_offset : first->base_offset)) return;
+  if (last != extents.end() && last->base_offset != end) return;
+  const bool unmixed = uncommitted.snapshot
+                           ? base <= floor && std::ranges::all_of(last, extents.end(), &Extent::dense)
+                           : std::ranges::all_of(first, last, &Extent::dense);
+  if (!unmixed) return;
+  extents.insert(extents.erase(first, last), std::ranges::upper_bound(added, floor, {}, &Extent::end_offset),
+                 added.end());
+  draft.end_offset = new_end;
+  if (uncommitted.snapshot) draft.epochs.clear();
+}
+
+std::optional<UploadRequest> BackupPlanner::PlanMerge(const BackupLog& draft, const LogSample& sample,
+                                                      int64_t now_ms) const {
+  const std::vector<Extent>& extents = draft.extents;
+  const Offset floor = FloorOf(draft);
+  const auto mergeable = [&](const Extent& extent) {
+    return extent.dense && !options_.IsLarge(extent.range.bytes) &&
+           std::max(extent.base_offset, floor) >= std::max(mergeable_from_, sample.local_start);
+  };
+  auto first = std::ranges::find_if(extents, [&](const Extent& e) { return e.shared && mergeable(e); });
+  if (first == extents.end()) return std::nullopt;
+  auto last = first;
+  uint64_t bytes = 0;
+  const auto fits = [&](const Extent& e) {
+    return mergeable(e) && bytes + e.range.bytes <= options_.pack_bytes;
+  };
+  while (last != extents.end() && fits(*last)) bytes += (last++)->range.bytes;
+  // A chunk will soon supersede the extents of a busy tiered log.
+  const bool full = last != extents.end() && !sample.tiered;
+  const auto shared = static_cast<double>(std::ranges::count_if(first, extents.end(), &Extent::shared));
+  if (!full && shared < options_.max_shared_extents * jitter_ &&
+      !IsOlder(*first, options_.max_shared_age, now_ms))
+    return std::nullopt;
+  // Each small extent remains more than twice as large as the next one. Both their number and the number of
+  // uploads of a record are therefore logarithmic.
+  while (first != extents.begin() && fits(first[-1]) && first[-1].range.bytes <= 2 * bytes)
+    bytes += (--first)->range.bytes;
+  return UploadRequest{RequestKind::kMerge, std::max(first->base_offset, floor), last[-1].end_offset};
+}
+
+bool BackupPlanner::SnapshotIsDue(const BackupLog& draft, const LogSample& sample, int64_t now_ms) const {
+  if (!sample.compacted_bytes && mergeable_from_ <= FloorOf(draft)) return false;
+  if (draft.extents.empty() || FloorOf(draft) < sample.local_start) return false;
+  uint64_t bytes = 0;
+  uint64_t unmergeable = 0;
+  for (const Extent& extent : draft.extents) {
+    // Retention, and not compaction, explains why the log lacks a part of the first extent.
+    if (extent.base_offset >= sample.local_start) bytes += extent.range.bytes;
+    if (extent.shared && extent.base_offset < mergeable_from_) ++unmergeable;
+  }
+  const uint64_t local_bytes = sample.compacted_bytes.value_or(bytes);
+  // A large log has many extents anyway, and is expensive to replace.
+  const uint64_t tolerated = static_cast<uint64_t>(options_.max_shared_extents) + bytes / options_.pack_bytes;
+  return bytes > 2 * local_bytes || unmergeable > tolerated ||
+         ((bytes > local_bytes || unmergeable > 0) &&
+          IsOlder(draft.extents.front(), options_.max_prefix_age, now_ms));
+}
+
+}  // namespace dohle::archive

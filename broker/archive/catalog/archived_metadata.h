@@ -1,0 +1,40 @@
+// Converts the metadata of a cluster to and from the form in which a restore point holds it.
+//
+// That form has the topics with their ids, partition counts and replication factors, the settings, ACLs,
+// quotas, credentials, users, attachments, feature levels and the next producer id. It lacks the nodes, their
+// own settings, the placement, leaders, throttles and the id of the archive. The functions are pure.
+#pragma once
+
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "broker/metadata/image.h"
+#include "lib/base/status.h"
+
+namespace dohle::archive {
+
+struct ArchivedTopic {
+  TopicId id;
+  int32_t partitions = 0;
+  int16_t replication_factor = 0;
+};
+
+struct ArchivedMetadata {
+  bool secrets_omitted = false;
+  std::map<std::string, ArchivedTopic, std::less<>> topics;
+  metadata::MetadataImage image;  // It has neither nodes nor topics, but it has the settings of the topics.
+};
+
+// Equal metadata yields equal bytes, on every node. Unless `with_secrets` is true, the result lacks SCRAM
+// credentials, delegation tokens, and the brokers' sensitive and unknown settings. The time is linear in the
+// size of the metadata, so call it on the blocking pool.
+std::string EncodeArchivedMetadata(const metadata::MetadataImage& image, bool with_secrets);
+// Returns kDataLoss if `bytes` are malformed. It is safe for untrusted input.
+StatusOr<ArchivedMetadata> DecodeArchivedMetadata(std::string_view bytes);
+
+// Returns false only if both images have the same archived form. It takes constant time. If it returns true,
+// as it does after an election, compare the encoded bytes. `before` must have been kept unchanged.
+bool ArchivedMetadataMayDiffer(const metadata::MetadataImage& before, const metadata::MetadataImage& after);
+
+}  // namespace dohle::archive

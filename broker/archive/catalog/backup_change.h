@@ -1,0 +1,31 @@
+// Changes the backups in a catalog, and relates the packs in a listing to it. The functions are pure.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string_view>
+
+#include "broker/archive/catalog/catalog.h"
+
+namespace dohle::archive {
+
+inline constexpr std::string_view kPackPrefix = "packs/";
+
+// Reverses PackKey(). Returns nothing for a key that PackKey() cannot have produced.
+std::optional<PackId> ParsePackKey(std::string_view key);
+
+// Returns the packs of all backups and of the last point's metadata.
+std::set<PackId> PacksOf(const Catalog& catalog);
+
+// Applies `change` as a part of the commit `catalog.sequence`. Returns kAborted if the change is based on another
+// state of the log, and kInvalidArgument if the result has a gap or does not end exactly at the end offset. After an
+// error, the catalog is unchanged.
+Status ApplyBackupChange(Catalog& catalog, const BackupChange& change);
+
+// Adds or replaces a whole backup. Returns kInvalidArgument if it is inconsistent.
+Status SetBackup(Catalog& catalog, const PartitionId& partition, BackupLog log);
+
+// Returns whether the partition's chunks still hold the records that `log` expects in them.
+bool ChunksCover(const Catalog& catalog, const PartitionId& partition, const BackupLog& log);
+
+}  // namespace dohle::archive

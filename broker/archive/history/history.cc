@@ -1,0 +1,280 @@
+#include "broker/archive/history/history.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <tuple>
+#include <utility>
+
+#include "broker/archive/catalog/backup_change.h"
+#include "broker/archive/catalog/log_change.h"
+#include "broker/archive/journal/journal_reader.h"
+#include "broker/archive/journal/journal_rules.h"
+#include "lib/backup/messages.h"
+#include "lib/base/crc32c.h"
+#include "lib/kafka/internal_topics.h"
+
+namespace dohle::archive {
+namespace {
+
+constexpr int64_t kMaxPointGapMs = 120'000;
+constexpr int64_t kMaxFallbackMs = 60'000;
+
+std::string DescribePoint(const PointSummary& point) {
+  return fmt::format("{} at {}", point.sequence, backup::FormatTime(point.time_ms));
+}
+
+bool HasResetBetween(const Window& window, const PointSummary& earlier, const PointSummary& later) {
+  return std::ranges::any_of(window.resets, [&](const CatalogReset& reset) {
+    return earlier.sequence < reset.sequence && reset.sequence < later.sequence;
+  });
+}
+
+// Returns whether a cluster restore has removed `point` from the past of the commit `seen_from`.
+bool IsUndone(const Window& window, const PointSummary& point, int64_t seen_from) {
+  for (auto reset = window.resets.rbegin(); reset != window.resets.rend(); ++reset) {
+    if (reset->sequence > seen_from) continue;
+    if (point.sequence > reset->point) return point.sequence < reset->sequence;
+    seen_from = reset->point;
+  }
+  return false;
+}
+
+// Finds the topics that have had one name. The empty name stands for the cluster, which all points have.
+class NamedTopic {
+ public:
+  NamedTopic(const History& history, std::string_view name) : lives_(1) {
+    if (name.empty()) return;
+    lives_ = history.Topics();
+    std::erase_if(lives_, [&](const TopicLife& life) { return life.name != name; });
+  }
+
+  std::optional<TopicId> At(const PointSummary& point) const {
+    for (const TopicLife& life : lives_) {
+      if (life.Contains(point.sequence)) return life.id;
+    }
+    return std::nullopt;
+  }
+
+ private:
+  std::vector<TopicLife> lives_;
+};
+
+bool NeedsAny(const Catalog& catalog, const std::set<std::string>& keys) {
+  const std::set<PackId> packs = PacksOf(catalog);
+  return std::ranges::any_of(keys, [&](const std::string& key) {
+    if (const std::optional<PackId> pack = ParsePackKey(key)) return packs.contains(*pack);
+    const std::optional<ChunkName> chunk = ParseChunkKey(key);
+    const auto log = chunk ? catalog.FindBackup(chunk->partition) : nullptr;
+    return log != nullptr && chunk->base_offset < log->chunks_end && RefersTo(catalog, *chunk);
+  });
+}
+
+}  // namespace
+
+env::Task<StatusOr<History>> History::Open(object_store::ObjectStore& store, env::BlockingPool* pool) {
+  History history;
+  DOHLE_CO_ASSIGN_OR_RETURN(LoadedJournal loaded, co_await SalvageJournal(store, pool, history.state_));
+  if (loaded.state.last.sequence < 0) {
+    DOHLE_CO_RETURN_IF_ERROR(loaded.damage);
+    co_return MakeStatus(StatusCode::kNotFound, "The prefix holds no backup. Check the URL.");
+  }
+  history.store_ = &store;
+  history.pool_ = pool;
+  history.state_ = std::move(loaded.state);
+  history.damage_ = loaded.damage;
+  for (const auto& span : history.state_.window.spans)
+    history.points_.insert(history.points_.end(), span->points.begin(), span->points.end());
+  co_return history;
+}
+
+std::vector<Period> History::Periods() const {
+  const auto continues = [&](const PointSummary& last, const PointSummary& next) {
+    return last.complete() == next.complete() && std::abs(next.time_ms - last.time_ms) <= kMaxPointGapMs &&
+           !HasResetBetween(state_.window, last, next);
+  };
+  std::vector<Period> periods;
+  for (const PointSummary& point : points_) {
+    if (periods.empty() || !continues(periods.back().last, point)) periods.push_back({point});
+    periods.back().last = point;
+    ++periods.back().points;
+  }
+  return periods;
+}
+
+std::vector<TopicLife> History::Topics() const {
+  std::vector<TopicLife> topics;
+  for (const auto& span : state_.window.spans)
+    topics.insert(topics.end(), span->deleted_topics.begin(), span->deleted_topics.end());
+  for (const auto& [id, life] : state_.window.topics) topics.push_back(life);
+  std::erase_if(
+      topics, [&](const TopicLife& life) { return points_.empty() || life.end <= points_.front().sequence; });
+  return topics;
+}
+
+Status History::WithNearest(const Status& error, int64_t time_ms, const std::string& topic) const {
+  const NamedTopic named(*this, topic);
+  int64_t seen_from = -1;
+  for (const PointSummary& point : points_) {
+    if (point.time_ms <= time_ms) seen_from = point.sequence;
+  }
+  if (state_.last.time_ms <= time_ms) seen_from = state_.last.sequence;
+  const auto rank = [&](const PointSummary& point) {
+    return std::tuple(!point.complete(), IsUndone(state_.window, point, seen_from),
+                      std::abs(point.time_ms - std::max<int64_t>(time_ms, 0)));
+  };
+  const PointSummary* nearest = nullptr;
+  for (const PointSummary& point : points_) {
+    if (named.At(point) && (nearest == nullptr || rank(point) < rank(*nearest))) nearest = &point;
+  }
+  if (nearest == nullptr) return error;
+  return MakeStatus(
+      error.code(), "{} {} point{} is {}.", Message(error),
+      nearest->complete() ? "The nearest complete" : "No point is complete. The nearest partial",
+      topic.empty() ? "" : " with that topic", DescribePoint(*nearest));
+}
+
+StatusOr<PointSummary> History::Locate(const PointQuery& query) const {
+  const NamedTopic named(*this, query.topic);
+  const auto is_undone = [&](const PointSummary& point) {
+    return IsUndone(state_.window, point, state_.last.sequence);
+  };
+  const PointSummary* found = nullptr;
+  for (const PointSummary& point : points_) {
+    if (query.point) {
+      if (point.sequence == *query.point) found = &point;
+    } else if (query.time_ms) {
+      // The times are out of order if a controller had a wrong clock.
+      if (point.time_ms <= *query.time_ms && (found == nullptr || point.time_ms >= found->time_ms))
+        found = &point;
+    } else if (named.At(point) && (found == nullptr || !is_undone(point) || is_undone(*found))) {
+      found = &point;
+    }
+  }
+  const int64_t time_ms = query.time_ms.value_or(query.now_ms);
+  // A better match may be among the unreadable commits.
+  const bool is_past_end =
+      points_.empty() || (query.point ? *query.point > state_.last.sequence
+                                      : !query.time_ms || time_ms > points_.back().time_ms);
+  if (is_past_end && !damage_.ok()) return WithNearest(damage_, time_ms, query.topic);
+  if (points_.empty())
+    return MakeStatus(
+        StatusCode::kOutOfRange,
+        "The archive has no restore point. Check the URL, and that its cluster has the backup enabled.");
+  if (query.point) {
+    if (found == nullptr) return CheckInWindow(state_.window, *query.point);
+  } else if (query.time_ms) {
+    std::string_view problem;
+    if (found == nullptr) problem = "is before the oldest restore point";
+    if (found != nullptr && time_ms - found->time_ms > kMaxPointGapMs)
+      problem = "has no restore point in the two minutes before it";
+    if (time_ms > query.now_ms) problem = "is in the future";
+    if (!problem.empty()) {
+      return WithNearest(
+          MakeStatus(StatusCode::kOutOfRange, "The time {} {}.", backup::FormatTime(time_ms), problem),
+          time_ms, query.topic);
+    }
+  }
+  if (found == nullptr)
+    return MakeStatus(StatusCode::kNotFound, "No restore point has a topic {}. Check the name.", query.topic);
+  if (named.At(*found)) return *found;
+  return WithNearest(MakeStatus(StatusCode::kNotFound, "The restore point {} has no topic {}.",
+                                DescribePoint(*found), query.topic),
+                     found->time_ms, query.topic);
+}
+
+env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
+  DOHLE_CO_ASSIGN_OR_RETURN(const PointSummary located, Locate(query));
+  const NamedTopic named(*this, query.topic);
+  const NamedTopic offsets(*this, query.group_offsets ? kafka::kConsumerOffsetsTopic : query.topic);
+  std::optional<SelectedPoint> partial;
+  for (auto point = points_.rbegin(); point != points_.rend(); ++point) {
+    if (!partial && point->sequence != located.sequence) continue;
+    if (partial) {
+      if (query.point || std::abs(located.time_ms - point->time_ms) > kMaxFallbackMs ||
+          named.At(*point) != named.At(located) || HasResetBetween(state_.window, *point, located))
+        break;
+      if (query.topic.empty() && !point->complete()) continue;
+    }
+    const StatusOr<JournalObject> commit = co_await ReadEitherCopy(*store_, kCommitPrefix, point->sequence);
+    if (!commit.ok())
+      co_return co_await WithUsable(commit.status(), point->sequence, point->sequence - 1, {});
+    SelectedPoint selected{.topic_id = named.At(*point).value_or(TopicId())};
+    DOHLE_CO_ASSIGN_OR_RETURN(selected.point, DecodePoint(commit->bytes));
+    for (const StalePartition& stale : selected.point.stale) {
+      const TopicId& id = stale.partition.topic_id;
+      if (query.topic.empty() || id == selected.topic_id || id == offsets.At(*point))
+        selected.stale.push_back(stale);
+    }
+    if (selected.stale.empty()) co_return selected;
+    if (!partial) partial = std::move(selected);
+  }
+  if (query.allow_partial) co_return *partial;
+  co_return WithNearest(FailedPreconditionError(
+                            "The restore point {} lacks the newest records of {} of the selected partitions. "
+                            "Choose another point, or allow a partial restore.",
+                            DescribePoint(located), partial->stale.size()),
+                        located.time_ms, query.topic);
+}
+
+env::Task<StatusOr<Catalog>> History::Load(int64_t point) const {
+  DOHLE_CO_RETURN_IF_ERROR(CheckInWindow(state_.window, point));
+  StatusOr<LoadedJournal> loaded = LoadedJournal{state_};
+  if (point != state_.last.sequence) loaded = co_await LoadJournalAt(*store_, pool_, point);
+  if (!loaded.ok()) co_return co_await WithUsable(loaded.status(), point, -1, {});
+  if (!loaded->damage.ok())
+    co_return co_await WithUsable(loaded->damage, point, loaded->state.last.sequence, {});
+  const Catalog& catalog = loaded->state.catalog;
+  if (catalog.point == nullptr || catalog.point->sequence != point ||
+      loaded->state.last.archive_id != state_.last.archive_id)
+    co_return DataLossError("The commit {} is not the expected restore point. Choose another point.", point);
+  co_return catalog;
+}
+
+env::Task<Status> History::ExplainDamage(Status error, int64_t point, std::set<std::string> keys) const {
+  int64_t intact = point - 1;
+  for (const std::string& key : keys) {
+    if (const std::optional<PackId> pack = ParsePackKey(key)) intact = std::min(intact, pack->sequence);
+    if (const std::optional<ChunkName> chunk = ParseChunkKey(key)) intact = std::min(intact, chunk->sequence);
+  }
+  return WithUsable(std::move(error), point, intact, std::move(keys));
+}
+
+// Each candidate costs a replay, so only three are tried: the last point before the damage, the first one after the
+// next base, and the latest one.
+env::Task<Status> History::WithUsable(Status error, int64_t point, int64_t intact,
+                                      std::set<std::string> keys) const {
+  if (!IsUnreadable(error)) co_return error;
+  int64_t next_base = kEndlessSequence;
+  for (const auto& span : state_.window.spans) {
+    if (span->base >= point) next_base = std::min(next_base, span->base);
+  }
+  std::vector<PointSummary> candidates(3);
+  for (const PointSummary& other : points_) {
+    if (!other.complete() || IsUndone(state_.window, other, point)) continue;
+    if (other.sequence <= intact) candidates[0] = other;
+    if (other.sequence > point)
+      candidates[other.sequence >= next_base && candidates[1].sequence < 0 ? 1 : 2] = other;
+  }
+  std::ranges::sort(candidates, {},
+                    [&](const PointSummary& other) { return std::abs(other.sequence - point); });
+  for (const PointSummary& other : candidates) {
+    if (other.sequence < 0) continue;
+    const StatusOr<LoadedJournal> loaded = co_await LoadJournalAt(*store_, pool_, other.sequence);
+    if (!loaded.ok() || !loaded->damage.ok() || NeedsAny(loaded->state.catalog, keys)) continue;
+    co_return MakeStatus(error.code(), "{} The nearest point that is known to be unaffected is {}.",
+                         Message(error), DescribePoint(other));
+  }
+  co_return MakeStatus(error.code(), "{} No complete point is known to be unaffected.", Message(error));
+}
+
+env::Task<StatusOr<std::string>> ReadPackRange(object_store::ObjectStore& store, PackRange range) {
+  if (range.bytes == 0) co_return std::string();
+  const std::string key = PackKey(range.pack);
+  StatusOr<std::string> bytes = co_await store.Get(key, range.position, range.bytes);
+  if (absl::IsNotFound(bytes.status())) co_return DataLossError("The object {} is missing.", key);
+  if (bytes.ok() && (bytes->size() != range.bytes || Crc32c(*bytes) != range.crc))
+    co_return DataLossError("The object {} does not match its checksum.", key);
+  co_return bytes;
+}
+
+}  // namespace dohle::archive

@@ -1,0 +1,92 @@
+// Lists, selects and loads the restore points of an archive. It only reads the store, so the owner of the
+// archive may be running. The methods may run on any executor, and may overlap.
+//
+// Besides the errors of the store, the methods return kDataLoss for a missing or damaged object, and
+// kUnauthenticated for a wrong key. The messages name the nearest usable point, if one is known.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "broker/archive/journal/journal_format.h"
+#include "lib/env/blocking_pool.h"
+#include "lib/object_store/object_store.h"
+
+namespace dohle::archive {
+
+// Consecutive points that are all complete or all partial, with no gap of two minutes and no cluster restore
+// between them.
+struct Period {
+  PointSummary first;
+  PointSummary last;
+  int64_t points = 0;
+};
+
+// Without `point` and `time_ms`, a query selects the latest point, or the last one that had `topic`. It skips
+// the points that a cluster restore to an earlier time has undone, unless only they have the topic.
+struct PointQuery {
+  std::optional<int64_t> point;  // The sequence of exactly one point. It takes precedence over the time.
+  std::optional<int64_t> time_ms;
+  std::string topic;           // If it is empty, all topics are selected.
+  bool group_offsets = false;  // If it is true, __consumer_offsets is selected together with `topic`.
+  bool allow_partial = false;
+  int64_t now_ms = 0;  // The caller's wall time.
+};
+
+struct SelectedPoint {
+  RestorePoint point;
+  TopicId topic_id;                   // The id that PointQuery::topic had at the point.
+  std::vector<StalePartition> stale;  // Those of the selected topics. It is empty without `allow_partial`.
+};
+
+class History {
+ public:
+  // Reads the newest state of the journal. The object does not see later points. `store` and `pool` must
+  // outlive it. Objects are decoded in `pool` unless that is null. Returns kNotFound if there is no journal.
+  static env::Task<StatusOr<History>> Open(object_store::ObjectStore& store, env::BlockingPool* pool);
+
+  object_store::ObjectStore& store() const { return *store_; }
+  // The state names the archive, its owner and the earlier cluster restores.
+  const JournalState& state() const { return state_; }
+  // It is an error if the end of the journal is unreadable. The points before the damage remain usable.
+  const Status& damage() const { return damage_; }
+  // These lists are in the order of the sequences, and need no request to the store.
+  const std::vector<PointSummary>& points() const { return points_; }
+  std::vector<Period> Periods() const;
+  // Returns the topics of all points, including deleted topics, in the order of their last points.
+  std::vector<TopicLife> Topics() const;
+
+  // Takes the last point at or before the time. If that is stale for a selected topic, it takes one from the
+  // preceding minute that is not. Returns kOutOfRange if no point matches the time or the sequence, kNotFound
+  // if the point lacks the topic, and kFailedPrecondition if the point needs `allow_partial`.
+  env::Task<StatusOr<SelectedPoint>> Select(PointQuery query) const;
+  // Returns the catalog at a point, whose `point` is never null, or kOutOfRange if there is no such point.
+  env::Task<StatusOr<Catalog>> Load(int64_t point) const;
+  // `error` has occurred while the chunks and packs in `keys` were read for `point`. Returns it with a further
+  // sentence, which names a nearby point that needs none of these objects.
+  env::Task<Status> ExplainDamage(Status error, int64_t point, std::set<std::string> keys) const;
+
+ private:
+  History() = default;
+
+  // Returns the point that `query` asks for, whether or not it is stale.
+  StatusOr<PointSummary> Locate(const PointQuery& query) const;
+  // Adds the complete point that is nearest to `time_ms`, and that has `topic` unless that is empty.
+  Status WithNearest(const Status& error, int64_t time_ms, const std::string& topic) const;
+  // Implements ExplainDamage(). The points up to the sequence `intact` predate the damaged objects.
+  env::Task<Status> WithUsable(Status error, int64_t point, int64_t intact, std::set<std::string> keys) const;
+
+  object_store::ObjectStore* store_ = nullptr;
+  env::BlockingPool* pool_ = nullptr;
+  JournalState state_;
+  Status damage_;
+  std::vector<PointSummary> points_;
+};
+
+// Returns the verified bytes of `range`, or kDataLoss if its pack is missing or damaged.
+env::Task<StatusOr<std::string>> ReadPackRange(object_store::ObjectStore& store, PackRange range);
+
+}  // namespace dohle::archive

@@ -1,0 +1,207 @@
+#include "broker/archive/journal/proposals.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/archive/catalog/backup_change.h"
+#include "lib/env/for_each_bounded.h"
+
+namespace dohle::archive {
+namespace {
+
+constexpr size_t kParallelUploadChecks = 32;
+
+// The checks of one commit share an error of the store, so that they do not time out one after the other.
+env::Task<void> CheckUpload(object_store::ObjectStore& store, std::string key, uint64_t bytes,
+                            UploadChecks* checks) {
+  if (!checks->store_error.ok()) {
+    checks->failures[key] = checks->store_error;
+    co_return;
+  }
+  const StatusOr<std::string> last = co_await store.Get(key, std::max<uint64_t>(bytes, 1) - 1, 1);
+  if (absl::IsNotFound(last.status())) {
+    checks->failures[key] = FailedPreconditionError(
+        "The controller's bucket lacks the uploaded object {}. Give all nodes the same URL and endpoint.",
+        key);
+  } else if (!last.ok() && !absl::IsDataLoss(last.status())) {
+    checks->failures[key] = checks->store_error = UnavailableError("{}", Message(last.status()));
+  } else if (!last.ok() || last->empty()) {
+    checks->failures[key] =
+        MakeStatus(StatusCode::kAborted, "The object {} is incomplete, so it must be replaced.", key);
+  }
+}
+
+bool HasNewMetadata(const Catalog& catalog, const RestorePoint& point) {
+  return catalog.point == nullptr || catalog.point->metadata != point.metadata;
+}
+
+// Applies each accepted change to `catalog`, so that the later ones are checked against it.
+struct CommitBuilder {
+  Status Uploaded(const std::string& key) const {
+    const auto failure = checks.failures.find(key);
+    return failure == checks.failures.end() ? OkStatus() : failure->second;
+  }
+
+  Status AddChange(NodeId broker, const LogChange& change) {
+    DOHLE_RETURN_IF_ERROR(CheckProposer(image, broker, change));
+    if (change.append) {
+      DOHLE_RETURN_IF_ERROR(CheckAllBrokersRead(image));
+      const std::string key = ChunkKey(change.partition, *change.append);
+      DOHLE_RETURN_IF_ERROR(collector.Admit(key, {change.append->sequence, change.append->nonce}));
+      DOHLE_RETURN_IF_ERROR(Uploaded(key));
+    }
+    DOHLE_RETURN_IF_ERROR(ApplyChange(catalog, change));
+    commit.changes.push_back(change);
+    return OkStatus();
+  }
+
+  // A pack that `log` already names cannot have been collected. `log` may be null.
+  bool AdmitPack(const PackRange& range, const BackupLog* log) {
+    if (range.bytes == 0) return true;
+    const std::string key = PackKey(range.pack);
+    const auto names_it = [&](const Extent& old) {
+      return old.range.bytes > 0 && old.range.pack == range.pack;
+    };
+    return Uploaded(key).ok() && (collector.Admit(key, range.pack).ok() ||
+                                  (log != nullptr && std::ranges::any_of(log->extents, names_it)));
+  }
+
+  // Returns the cause if the change is refused.
+  std::optional<StaleCause> AddBackup(const metadata::MetadataImage& at_point,
+                                      const ProposedBackup& proposed) {
+    const BackupChange& change = proposed.change;
+    // A topic that has been deleted during the round is still a part of its point.
+    const auto& leaders = image.topics.Find(change.partition.topic_id) == nullptr ? at_point : image;
+    if (!CheckProposer(leaders, proposed.broker, {change.partition, change.leader_epoch}).ok())
+      return StaleCause::kLeaderChanging;
+    const auto before = catalog.FindBackup(change.partition);
+    for (const Extent& extent : change.extents) {
+      if (!AdmitPack(extent.range, before.get())) return StaleCause::kUploadFailed;
+    }
+    if (!ApplyBackupChange(catalog, change).ok()) return StaleCause::kUploading;
+    commit.backups.push_back(change);
+    return std::nullopt;
+  }
+
+  void AlignTopics(const metadata::MetadataImage& at_point) {
+    commit.removed_topics = DeletedTopics(state, at_point);
+    // A topic that is newer than the point can already have chunks.
+    std::erase_if(commit.removed_topics, [&](const TopicId& id) { return image.topics.Find(id) != nullptr; });
+    for (const auto& [id, topic] : at_point.topics.by_id) {
+      if (!state.window.topics.Contains(id)) commit.topic_lives.push_back({id, topic.name, catalog.sequence});
+    }
+    for (const auto& [id, life] : state.window.topics) {
+      if (at_point.topics.Find(id) == nullptr)
+        commit.topic_lives.push_back({id, life.name, life.begin, catalog.sequence});
+    }
+  }
+
+  // Returns whether all objects of the backup exist. Otherwise the leader must begin anew, because
+  // even a partial restore could never finish with it.
+  bool KeepIfIntact(const PartitionId& partition, const BackupLog& log) {
+    const auto is_lost = [&](const Extent& extent) {
+      return collector.lost_packs().contains(extent.range.pack);
+    };
+    const bool covered = ChunksCover(catalog, partition, log) || !rules.uncovered_backup_is_stale;
+    if (covered && (collector.lost_packs().empty() || std::ranges::none_of(log.extents, is_lost)))
+      return true;
+    commit.lost_backups.push_back(partition);
+    return false;
+  }
+
+  StatusOr<RestorePoint> AddRound(const RoundCommit& round) {
+    DOHLE_RETURN_IF_ERROR(checks.store_error);
+    RestorePoint point = round.point;
+    if (collector.lost_packs().contains(point.metadata.pack) ||
+        (HasNewMetadata(catalog, point) && !AdmitPack(point.metadata, nullptr)))
+      return MakeStatus(StatusCode::kAborted,
+                        "The metadata may have been deleted, so it must be uploaded again.");
+    std::map<PartitionId, StaleCause> stale;
+    for (const StalePartition& entry : std::exchange(point.stale, {}))
+      stale.emplace(entry.partition, entry.cause);
+    const auto in_point = [&](const PartitionId& id) {
+      const metadata::TopicImage* topic = round.image->topics.Find(id.topic_id);
+      return topic != nullptr && topic->Partition(id.index) != nullptr;
+    };
+    for (const ProposedBackup& proposed : round.changes) {
+      if (!in_point(proposed.change.partition)) continue;
+      const std::optional<StaleCause> refused = AddBackup(*round.image, proposed);
+      // This cause must replace kTransactionsUnknown, which promises that the backup ends at the cut.
+      if (refused && rules.refused_backup_is_stale) stale[proposed.change.partition] = *refused;
+    }
+    for (const auto& [id, partitions] : catalog.backups) {
+      for (const auto& [index, log] : partitions) {
+        if (!KeepIfIntact({id, index}, *log)) stale[{id, index}] = StaleCause::kUploading;
+      }
+    }
+    for (const auto& [partition, cause] : stale) {
+      if (in_point(partition)) point.stale.push_back({partition, cause});
+    }
+    AlignTopics(*round.image);
+    std::ranges::sort(point.committing);
+    point.sequence = catalog.sequence;
+    commit.point = point;
+    return point;
+  }
+
+  const UploadChecks& checks;
+  const JournalState& state;
+  const metadata::MetadataImage& image;
+  const ArchiveRules& rules;
+  GarbageCollector& collector;
+  JournalCommit& commit;
+  Catalog catalog;
+};
+
+// Returns the key and the least size of each distinct object.
+std::vector<std::pair<std::string, uint64_t>> UploadsOf(const Catalog& catalog, const Proposals& proposals) {
+  std::vector<std::pair<std::string, uint64_t>> uploads;
+  std::map<PackId, uint64_t> packs;
+  const auto add = [&](const PackRange& range) {
+    if (range.bytes > 0)
+      packs[range.pack] = std::max(packs[range.pack], uint64_t{range.position} + range.bytes);
+  };
+  for (const auto& proposal : proposals) {
+    for (const LogChange& change : proposal->changes) {
+      if (const auto& chunk = change.append)
+        uploads.emplace_back(ChunkKey(change.partition, *chunk),
+                             uint64_t{chunk->record_bytes} + chunk->footer_bytes);
+    }
+    if (!proposal->round) continue;
+    if (HasNewMetadata(catalog, proposal->round->point)) add(proposal->round->point.metadata);
+    for (const ProposedBackup& proposed : proposal->round->changes) {
+      for (const Extent& extent : proposed.change.extents) add(extent.range);
+    }
+  }
+  for (const auto& [pack, bytes] : packs) uploads.emplace_back(PackKey(pack), bytes);
+  return uploads;
+}
+
+}  // namespace
+
+env::Task<UploadChecks> CheckUploads(object_store::ObjectStore& store, Catalog catalog, Proposals proposals) {
+  const auto uploads = UploadsOf(catalog, proposals);
+  UploadChecks checks;
+  const auto check = [&](size_t i) {
+    return CheckUpload(store, uploads[i].first, uploads[i].second, &checks);
+  };
+  if (!uploads.empty()) co_await env::ForEachBounded(uploads.size(), kParallelUploadChecks, check);
+  co_return checks;
+}
+
+void AcceptProposals(const Proposals& proposals, const UploadChecks& checks, const JournalState& state,
+                     const metadata::MetadataImage& image, const ArchiveRules& rules,
+                     GarbageCollector& collector, JournalCommit& commit) {
+  CommitBuilder builder{checks, state, image, rules, collector, commit, state.catalog};
+  builder.catalog.sequence = commit.header.sequence;
+  for (const auto& proposal : proposals) {
+    for (const LogChange& change : proposal->changes)
+      proposal->results.push_back(builder.AddChange(proposal->broker, change));
+  }
+  // The round comes last, because the changes above can remove chunks on which a backup relies.
+  for (const auto& proposal : proposals) {
+    if (proposal->round) proposal->point = builder.AddRound(*proposal->round);
+  }
+}
+
+}  // namespace dohle::archive

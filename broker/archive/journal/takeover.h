@@ -1,0 +1,44 @@
+// Prepares the first commit of a controller's term. For a cluster restore on the same prefix, that commit resets the
+// catalog to a point. The object belongs to one executor, and only reads the store.
+#pragma once
+
+#include <memory>
+#include <optional>
+
+#include "broker/archive/journal/journal_reader.h"
+#include "broker/archive/journal/journal_rules.h"
+#include "lib/env/env.h"
+
+namespace dohle::archive {
+
+class Takeover {
+ public:
+  // The references must outlive this object.
+  Takeover(const JournalOptions& options, object_store::ObjectStore& store, env::Env& env)
+      : options_(options), store_(store), env_(env) {}
+
+  // Returns whether a cluster restore has yet to decide how the archive is taken over.
+  bool MustWait(const metadata::MetadataImage& image) const;
+  // Reads the journal, and the source of a reset if `image` demands one.
+  env::Task<StatusOr<LoadedJournal>> Load(std::shared_ptr<const metadata::MetadataImage> image);
+  // Like PlanTakeover(), for the state that Load() has returned.
+  StatusOr<JournalCommit> Plan(const JournalState& state, ControllerTerm term,
+                               const metadata::MetadataImage& image) const;
+  // Returns kDataLoss if chunks or packs exist, because a new journal would make garbage of them.
+  env::Task<Status> CheckPrefixIsEmpty();
+  // Frees the states that are kept between attempts.
+  void Finish() { source_ = known_ = JournalState(); }
+
+ private:
+  std::optional<ResetRequest> DueReset(const JournalState& state, const metadata::MetadataImage& image) const;
+
+  const JournalOptions& options_;
+  object_store::ObjectStore& store_;
+  env::Env& env_;
+  // A reset may have to win a sequence against an owner that commits every few seconds, so a retry reads only the
+  // commits after `known_`.
+  JournalState known_;
+  JournalState source_;
+};
+
+}  // namespace dohle::archive

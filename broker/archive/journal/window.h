@@ -1,0 +1,86 @@
+// The window is the part of the journal that is kept for restores. Each state of the journal has an index of
+// it, so that no reader has to search the commits. These types are plain values, and the functions are pure.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "broker/archive/catalog/rules.h"
+#include "broker/metadata/persistent_map.h"
+
+namespace dohle::archive {
+
+inline constexpr int64_t kEndlessSequence = INT64_MAX;
+
+struct PointSummary {
+  bool complete() const { return stale_partitions == 0; }
+
+  int64_t sequence = -1;
+  int64_t time_ms = 0;
+  int32_t stale_partitions = 0;
+};
+
+// States that the points with sequences in [begin, end) have a topic.
+struct TopicLife {
+  bool Contains(int64_t point) const { return begin <= point && point < end; }
+
+  TopicId id;
+  std::string name;
+  int64_t begin = 0;
+  int64_t end = kEndlessSequence;
+};
+
+// The commits after one base, up to and including the next one. A base is a checkpoint that is kept for
+// restores. If its controller has failed before writing it, readers begin at an earlier one.
+struct WindowSpan {
+  int64_t base = 0;
+  // These times are values of CommitHeader::age_ms.
+  int64_t begin_age_ms = 0;
+  int64_t expiry_age_ms = 0;
+  int64_t oldest_upload = kEndlessSequence;  // The lowest sequence of a chunk or pack that these commits add.
+  std::vector<PointSummary> points;
+  std::vector<TopicLife> deleted_topics;
+};
+
+// Records that a cluster restore has reset the catalog.
+struct CatalogReset {
+  int64_t sequence = 0;
+  int64_t point = 0;
+  std::optional<int64_t> requested_time_ms;
+  std::string cluster_id;  // The id of the restored cluster.
+};
+
+// A point has the sequence -1 and the time 0 if there is none.
+struct RestorablePeriod {
+  PointSummary first_complete;
+  PointSummary last_complete;
+  PointSummary last;
+};
+
+struct Window {
+  // Returns the sequence of the first base, or kEndlessSequence if nothing is kept.
+  int64_t start() const { return spans.empty() ? kEndlessSequence : spans.front()->base; }
+  bool HasPoint(int64_t sequence) const;
+  RestorablePeriod Restorable() const;
+  // An object with a lower sequence belongs to a state in the window only if the first base names it.
+  int64_t OldestUpload() const;
+
+  std::vector<std::shared_ptr<const WindowSpan>> spans;
+  metadata::PersistentMap<TopicId, TopicLife> topics;  // The topics of the last point.
+  std::vector<CatalogReset> resets;                    // They never expire.
+};
+
+struct WindowLimits {
+  int64_t age_ms = 0;
+  int64_t oldest_held_point = kEndlessSequence;
+  bool backup_has_ended = false;  // True if no controller has had the backup enabled for a whole retention.
+};
+
+// Returns the later values that Window::start() may take now, in ascending order.
+std::vector<int64_t> PossibleStarts(const Window& window, const WindowLimits& limits,
+                                    const ArchiveRules& rules);
+
+}  // namespace dohle::archive

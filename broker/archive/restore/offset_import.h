@@ -1,0 +1,38 @@
+// Turns the backup of __consumer_offsets into the commits that give the groups their offsets of a restored topic.
+#pragma once
+
+#include <map>
+#include <string>
+#include <vector>
+
+#include "broker/archive/catalog/rules.h"
+#include "broker/archive/restore/backup_reader.h"
+#include "broker/coordinator/state/committed_offset.h"
+#include "lib/backup/messages.h"
+#include "lib/kafka/messages/offset_commit_request.h"
+
+namespace dohle::archive {
+
+// The committed offsets at a restore point, by topic name, group and partition.
+using ArchivedOffsets =
+    std::map<std::string, std::map<std::string, std::map<int32_t, coordinator::CommittedOffset>>>;
+
+// Reads the offsets of the source topic of `restore`, or those of all topics if it is part of a cluster restore. It
+// fails like BackupReader::Next(). The references must outlive the task.
+env::Task<Status> ReadArchivedOffsets(const DownloadContext& downloads, const Catalog& catalog,
+                                      const backup::TopicRestore& restore, ArchivedOffsets& offsets);
+
+struct RestoredTopic {
+  std::string name;
+  TopicId id;
+  int32_t partitions = 0;
+  backup::TopicRestore origin;
+};
+
+// Returns the commits for the groups that belong to `shard` if __consumer_offsets has `shards` partitions. They borrow
+// from `offsets` and `topic`. The function is pure.
+std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offsets, const Catalog& catalog,
+                                                   const RestoredTopic& topic, PartitionIndex shard,
+                                                   int32_t shards, const ArchiveRules& rules);
+
+}  // namespace dohle::archive

@@ -1,0 +1,204 @@
+#include "broker/archive/restore/partition_fill.h"
+
+#include "broker/archive/chunk/chunk_writer.h"
+#include "broker/replica/partition/restored_log.h"
+#include "broker/storage/tiered/archived_range.h"
+#include "broker/storage/tiered/remote_prefix.h"
+#include "lib/kafka/control_record.h"
+
+namespace dohle::archive {
+namespace {
+
+constexpr int32_t kMaxAppendBytes = 1 << 20;
+// A follower stays in sync only if it regularly reaches the log end, so the leader pauses after this many bytes.
+constexpr size_t kMaxUnreplicatedBytes = 8 << 20;
+constexpr absl::Duration kFollowerTimeout = absl::Seconds(15);
+constexpr absl::Duration kFollowerPollInterval = absl::Milliseconds(50);
+
+struct LogTail {
+  Offset end{0};
+  LeaderEpoch epoch = kNoLeaderEpoch;
+};
+
+// Removes the batches of one append from `batches`, returns them with their gaps filled, and advances `tail`. If
+// `batches` is empty, it fills the gap at the end of the backup. The result may point into `buffer`.
+std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, size_t max_bytes,
+                            LogTail& tail, std::string& buffer) {
+  const Offset base = tail.end;
+  std::string_view taken = batches.substr(0, 0);
+  buffer.clear();
+  do {
+    const kafka::RecordBatchView archived(batches);
+    const Offset gap_end = batches.empty() ? backup.end_offset : archived.base_offset();
+    std::string filler;
+    if (tail.end < gap_end) {
+      filler = EmptyBatch(tail.end, gap_end, backup.epochs);
+      LeaderEpoch epoch = std::max(kafka::RecordBatchView(filler).partition_leader_epoch(), tail.epoch);
+      if (!batches.empty() && (epoch == kNoLeaderEpoch || epoch > archived.partition_leader_epoch()))
+        epoch = archived.partition_leader_epoch();
+      kafka::SetPartitionLeaderEpoch(filler.data(), epoch);
+    }
+    const kafka::RecordBatchView next = filler.empty() ? archived : kafka::RecordBatchView(filler);
+    // An append goes into one segment, whose relative offsets have 32 bits.
+    if (!taken.empty() && (taken.size() + next.size() > max_bytes || next.next_offset() - base > INT32_MAX))
+      break;
+    if (filler.empty() && buffer.empty()) {
+      taken = {taken.data(), taken.size() + next.size()};
+    } else {
+      if (buffer.empty()) buffer = taken;
+      taken = buffer.append(next.bytes());
+    }
+    tail = {next.next_offset(), next.partition_leader_epoch()};
+    if (filler.empty()) batches.remove_prefix(next.size());
+  } while (!batches.empty());
+  return taken;
+}
+
+// One call of FillPartition().
+struct PartitionFill {
+  env::Task<Status> Run() {
+    DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
+    if (!state.replicated) DOHLE_CO_RETURN_IF_ERROR(co_await FlushAndReplicate());
+    if (options.adopts_chunks && std::max(start, tail.end) < backup.log->chunks_end)
+      DOHLE_CO_RETURN_IF_ERROR(co_await AdoptChunks());
+    DOHLE_CO_RETURN_IF_ERROR(co_await CopyBatches());
+    if (options.rules.restore_ends_transactions) DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions());
+    // A crash can have lost the log start offset, or the files of a log without records.
+    if (start > Offset(0)) DOHLE_CO_RETURN_IF_ERROR(co_await restored.Append("", start, clock.WallTimeMs()));
+    co_return co_await FlushAndReplicate();
+  }
+
+  env::Task<Status> Observe() {
+    StatusOr<replica::RestoredLog::State> observed = co_await restored.Observe();
+    if (!observed.ok()) co_return observed.status();
+    state = *std::move(observed);
+    tail = {state.end_offset, state.last_epoch};
+    log_end = tail.end;
+    co_return OkStatus();
+  }
+
+  env::Task<Status> AdoptChunks() {
+    const Offset end = backup.log->chunks_end;
+    const Chunk* last = backup.archived->Find(end - 1);
+    if (last == nullptr || backup.archived->Find(start) == nullptr)
+      co_return DataLossError("The restore point lacks chunks below offset {}. Restore another point.",
+                              end.value());
+    StatusOr<ChunkFooter> footer =
+        co_await DownloadFooter(downloads.store, backup.id, *last, /*with_snapshot=*/true);
+    if (!footer.ok()) co_return footer.status();
+    storage::RemotePrefix prefix{start, end};
+    prefix.epochs = storage::EpochsBetween(backup.archived->epochs, start, end);
+    if (footer->end_offset == end) prefix.producer_snapshot = std::move(footer->producer_snapshot);
+    DOHLE_CO_RETURN_IF_ERROR(co_await restored.Restart(prefix));
+    co_return co_await Observe();
+  }
+
+  env::Task<Status> CopyBatches() {
+    BackupReader reader(downloads, backup, tail.end);
+    for (;;) {
+      const StatusOr<std::string_view> batches = co_await reader.Next();
+      if (!batches.ok()) co_return batches.status();
+      // The log start offset can be within the first batch.
+      const Offset base =
+          batches->empty() ? start : std::min(start, kafka::RecordBatchView(*batches).base_offset());
+      if (tail.end <= start && tail.end != base) {
+        const storage::RemotePrefix nothing{base, base};
+        DOHLE_CO_RETURN_IF_ERROR(co_await restored.Restart(nothing));
+        tail = {base};
+      }
+      if (batches->empty() && tail.end >= backup.log->end_offset) co_return OkStatus();
+      DOHLE_CO_RETURN_IF_ERROR(co_await Append(*batches));
+    }
+  }
+
+  env::Task<Status> EndTransactions() {
+    DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
+    kafka::BatchOptions marker{.base_offset = tail.end, .partition_leader_epoch = tail.epoch};
+    std::string markers;
+    for (const storage::ProducerDescription& producer : state.open_transactions) {
+      marker.producer_id = producer.producer_id;
+      marker.producer_epoch = producer.epoch;
+      const bool commit = options.rules.restore_commits_decided &&
+                          std::ranges::binary_search(backup.Committing(), producer.producer_id);
+      markers += kafka::EndTransactionBatch(marker, commit, /*coordinator_epoch=*/0, backup.point->time_ms);
+      ++marker.base_offset;
+    }
+    if (markers.empty()) co_return OkStatus();
+    co_return co_await Append(markers);
+  }
+
+  env::Task<Status> Append(std::string_view batches) {
+    const auto config = partition.config();
+    const int32_t max_bytes =
+        std::min({kMaxAppendBytes, config->segment_bytes, config->tiered_segment_bytes});
+    std::string buffer;
+    do {
+      if (stop.stopped()) co_return absl::CancelledError("The restore was stopped.");
+      const std::string_view taken =
+          TakeAppend(batches, *backup.log, static_cast<size_t>(max_bytes), tail, buffer);
+      DOHLE_CO_RETURN_IF_ERROR(co_await restored.Append(taken, start, clock.WallTimeMs()));
+      log_end = tail.end;
+      unreplicated_bytes += taken.size();
+      if (unreplicated_bytes >= kMaxUnreplicatedBytes) DOHLE_CO_RETURN_IF_ERROR(co_await Replicate());
+    } while (!batches.empty());
+    co_return OkStatus();
+  }
+
+  env::Task<Status> FlushAndReplicate() {
+    DOHLE_CO_RETURN_IF_ERROR(co_await partition.flusher().Flush(clock.WallTimeMs()));
+    co_return co_await Replicate();
+  }
+
+  env::Task<Status> Replicate() {
+    unreplicated_bytes = 0;
+    for (const env::MonotonicTime began = clock.Now();
+         clock.Now() - began < kFollowerTimeout && !stop.stopped();) {
+      (co_await partition.WaitUntilCommitted(tail.end, options.leader_epoch, absl::Seconds(1))).IgnoreError();
+      DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
+      if (state.replicated) co_return OkStatus();
+      co_await stop.SleepFor(kFollowerPollInterval);
+    }
+    co_return UnavailableError(
+        "Too few replicas are copying the restored records. Check that their brokers are "
+        "running and have free disk space.");
+  }
+
+  replica::Partition& partition;
+  const PartitionBackup& backup;
+  const DownloadContext& downloads;
+  const FillOptions options;
+  env::StopSignal& stop;
+  Offset& log_end;
+
+  const env::Clock& clock = downloads.executor.clock();
+  const Offset start = backup.log->start_offset;
+  replica::RestoredLog restored{partition, options.leader_epoch};
+  replica::RestoredLog::State state;
+  LogTail tail;
+  size_t unreplicated_bytes = 0;
+};
+
+}  // namespace
+
+FillProgress MeasureFill(const PartitionBackup& backup, bool adopts_chunks, Offset log_end) {
+  FillProgress progress;
+  const auto add = [&](Offset end, int64_t bytes) {
+    progress.total_bytes += bytes;
+    if (std::min(end, backup.log->end_offset) <= log_end) progress.done_bytes += bytes;
+  };
+  for (const Chunk& chunk : backup.archived->chunks) {
+    if (adopts_chunks || chunk.base_offset >= backup.log->chunks_end) break;
+    if (chunk.end_offset > backup.log->start_offset) add(chunk.end_offset, chunk.record_bytes);
+  }
+  for (const Extent& extent : backup.log->extents) add(extent.end_offset, extent.range.bytes);
+  return progress;
+}
+
+env::Task<Status> FillPartition(replica::Partition& partition, const PartitionBackup& backup,
+                                const DownloadContext& downloads, FillOptions options, env::StopSignal& stop,
+                                Offset& log_end) {
+  PartitionFill fill{partition, backup, downloads, options, stop, log_end};
+  co_return co_await fill.Run();
+}
+
+}  // namespace dohle::archive

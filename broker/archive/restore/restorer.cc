@@ -1,0 +1,284 @@
+#include "broker/archive/restore/restorer.h"
+
+#include <tuple>
+
+#include "broker/archive/catalog/restore_state.h"
+#include "broker/archive/history/history.h"
+#include "broker/archive/restore/offset_import.h"
+#include "broker/archive/restore/partition_fill.h"
+#include "broker/archive/tiering/transfer_slots.h"
+#include "lib/base/backoff.h"
+#include "lib/env/auto_reset_event.h"
+#include "lib/env/limited_log.h"
+#include "lib/kafka/internal_topics.h"
+
+namespace dohle::archive {
+namespace {
+
+constexpr int kMaxConcurrentJobs = 32;  // The limit applies to fills and to imports separately.
+constexpr Backoff kRestoreBackoff{absl::Milliseconds(100), absl::Seconds(5)};
+// Elections and loading coordinators cause shorter failures, which are not reported.
+constexpr absl::Duration kFailureTolerance = absl::Seconds(5);
+constexpr absl::Duration kMinReportInterval = absl::Milliseconds(50);
+constexpr absl::Duration kReportPausePerJob = absl::Microseconds(100);
+constexpr absl::Duration kReportInterval = absl::Seconds(1);
+
+// A step whose result many jobs need.
+class SharedStep {
+ public:
+  // Runs `step`, unless it has succeeded, is in progress, or has just failed. Returns its latest result.
+  env::Task<Status> Run(env::Task<Status> step, const env::Clock& clock) {
+    if (const std::shared_ptr<env::StopSignal> ended = ended_) {
+      co_await ended->SleepFor(absl::InfiniteDuration());
+    } else if (!result_ || (!result_->ok() && clock.Now() >= retry_at_)) {
+      ended_ = std::make_shared<env::StopSignal>();
+      result_ = co_await std::move(step);
+      retry_at_ = clock.Now() + kRestoreBackoff.Delay(attempts_++);
+      std::exchange(ended_, nullptr)->Stop();
+    }
+    co_return *result_;
+  }
+
+ private:
+  std::shared_ptr<env::StopSignal> ended_;
+  std::optional<Status> result_;
+  env::MonotonicTime retry_at_;
+  int64_t attempts_ = 0;
+};
+
+// The restore point of one topic restore, or of all topics of a cluster restore.
+struct RestoreSource {
+  env::Task<Status> Load(int64_t point) {
+    if (!downloads)
+      co_return FailedPreconditionError(
+          "The broker has no access to the backup. Give it the same dohle.object.storage.url and "
+          "dohle.restore.url as the controllers.");
+    StatusOr<History> opened = co_await History::Open(downloads->store, &downloads->pool);
+    if (!opened.ok()) co_return opened.status();
+    history = *std::move(opened);
+    StatusOr<Catalog> loaded = co_await history->Load(point);
+    if (loaded.ok()) catalog = *loaded;
+    co_return loaded.status();
+  }
+
+  // Adds the nearest usable point to the error about an object. That search runs only once for each object.
+  env::Task<Status> Explain(Status error) {
+    const std::optional<std::string> key = UnusableObjectOf(error);
+    if (!key) co_return error;
+    if (explained.emplace(*key, error).second) {
+      const std::set<std::string> keys{*key};
+      error = co_await history->ExplainDamage(error, catalog.point->sequence, keys);
+      explained[*key] = error;
+    }
+    co_return explained[*key];
+  }
+
+  std::optional<DownloadContext> downloads;  // It is absent if the store is not configured.
+  SharedStep loading;
+  std::optional<History> history;
+  Catalog catalog;
+  SharedStep folding;
+  ArchivedOffsets offsets;
+  std::map<std::string, Status> explained;
+};
+
+// The work of one leader in one epoch. It fills a partition of the topic, or imports the topic's offsets into a
+// partition of __consumer_offsets.
+struct RestoreJob {
+  std::shared_ptr<const RestoredTopic> topic;
+  std::shared_ptr<RestoreSource> source;
+  int32_t shards = 0;  // For an import, the number of partitions of __consumer_offsets.
+  backup::PartitionReport report;
+  env::StopSignal stop;
+  // Only a fill uses the remaining members.
+  std::optional<PartitionBackup> backup;
+  bool adopts_chunks = false;
+  Offset log_end{0};
+  Offset failed_at =
+      kNoOffset;  // The error in the report is out of date once the log has grown beyond this offset.
+};
+
+}  // namespace
+
+struct Restorer::Driver {
+  using JobKey = std::tuple<TopicId, bool, PartitionIndex, LeaderEpoch>;
+
+  env::Task<void> Run(env::RunningTasks::Hold) {
+    while (!stop.stopped()) {
+      const bool reconfigured = settings_changed.exchange(false);
+      if ((metadata_changed.exchange(false) && !sources.empty()) || reconfigured)
+        Reconcile(*latest_metadata.Current());
+      if (!jobs.empty()) {
+        backup::BrokerReport report = MakeReport();
+        if (std::exchange(checkpoints_due, false) && options.write_checkpoints)
+          co_await options.write_checkpoints();
+        co_await options.report(std::move(report));
+        co_await stop.SleepFor(kMinReportInterval + kReportPausePerJob * std::ssize(jobs));
+      }
+      const absl::Duration timeout = jobs.empty() ? absl::InfiniteDuration() : kReportInterval;
+      co_await wake.WaitFor(timeout);
+    }
+    for (const auto& entry : jobs) entry.second->stop.Stop();
+  }
+
+  // Starts the jobs that `image` calls for, and stops all others.
+  void Reconcile(const metadata::MetadataImage& image) {
+    if (IsRestoreBefore(image, RestorePhase::kFilling)) return;
+    auto old_jobs = std::exchange(jobs, {});
+    auto old_sources = std::exchange(sources, {});
+    const metadata::TopicImage* offsets_topic = image.topics.Find(kafka::kConsumerOffsetsTopic);
+    for (const auto& [name, id] : image.topics.ids) {
+      const std::optional<backup::TopicRestore> origin = TopicRestoreOf(image, name);
+      if (!origin) continue;
+      const metadata::TopicImage* target = image.topics.Find(id);
+      const auto topic =
+          std::make_shared<const RestoredTopic>(RestoredTopic{name, id, target->partition_count(), *origin});
+      const TopicId source_key = origin->with_cluster ? TopicId() : id;
+      sources.insert(old_sources.extract(source_key));
+      std::shared_ptr<RestoreSource>& source = sources[source_key];
+      if (source == nullptr)
+        source = NewSource(origin->with_cluster ? options.restore_store : options.own_store);
+      for (const metadata::TopicImage* led : {target, origin->imports_offsets() ? offsets_topic : nullptr}) {
+        for (PartitionIndex index(0); led != nullptr && index.value() < led->partition_count(); ++index) {
+          const metadata::PartitionRegistration* partition = led->Partition(index);
+          if (partition == nullptr || partition->leader != options.node_id) continue;
+          const JobKey key{id, led != target, index, partition->leader_epoch};
+          if (jobs.insert(old_jobs.extract(key)).inserted) continue;
+          jobs[key].reset(
+              new RestoreJob{topic,
+                             source,
+                             led->partition_count(),
+                             {id, led != target, index.value(), partition->leader_epoch.value()}});
+          env::Spawn(*env.executors.front(), RunJob(jobs[key], running.Take()));
+        }
+      }
+    }
+    for (const auto& entry : old_jobs) entry.second->stop.Stop();
+  }
+
+  std::shared_ptr<RestoreSource> NewSource(object_store::ObjectStore* store) {
+    auto source = std::make_shared<RestoreSource>();
+    if (store != nullptr)
+      source->downloads.emplace(DownloadContext{*store, *env.executors.front(), env.blocking_pool, running,
+                                                budget, options.rules.verify_downloads});
+    return source;
+  }
+
+  backup::BrokerReport MakeReport() const {
+    backup::BrokerReport all;
+    for (const auto& [key, job] : jobs) {
+      backup::PartitionReport& report = all.partitions.emplace_back(job->report);
+      if (report.done || job->log_end != job->failed_at) report.error.clear();
+      if (!job->backup) continue;
+      const FillProgress progress = MeasureFill(*job->backup, job->adopts_chunks, job->log_end);
+      report.bytes = progress.done_bytes;
+      report.total_bytes = progress.total_bytes;
+    }
+    return all;
+  }
+
+  env::Task<void> RunJob(std::shared_ptr<RestoreJob> job, env::RunningTasks::Hold) {
+    env::MonotonicTime failing_since;
+    for (int64_t failures = 0; !job->stop.stopped(); ++failures) {
+      Status status = co_await Attempt(*job);
+      job->report.done = status.ok();
+      if (status.ok() || job->stop.stopped() || stop.stopped()) break;
+      if (std::exchange(job->failed_at, job->log_end) != job->log_end) {
+        failures = 0;
+        failing_since = env.clock.Now();
+        job->report.error.clear();
+      }
+      // A second attempt shows whether the object is damaged, or only its transfer was.
+      if (env.clock.Now() - failing_since >= kFailureTolerance ||
+          (absl::IsDataLoss(status) && failures > 0)) {
+        status = co_await job->source->Explain(status);
+        job->report.error = Message(status);
+        log::LimitedWarning("restore", "The restore of {} has failed, and will be retried: {}",
+                            job->topic->name, job->report.error);
+      }
+      co_await job->stop.SleepFor(kRestoreBackoff.JitteredDelay(failures, env.random.Next()));
+    }
+    if (job->backup && job->backup->log->start_offset > Offset(0)) checkpoints_due = true;
+    wake.Notify();
+  }
+
+  env::Task<Status> Attempt(RestoreJob& job) {
+    RestoreSource& source = *job.source;
+    const backup::TopicRestore& origin = job.topic->origin;
+    DOHLE_CO_RETURN_IF_ERROR(co_await source.loading.Run(source.Load(origin.point), env.clock));
+    if (job.report.offsets) {
+      DOHLE_CO_RETURN_IF_ERROR(co_await source.folding.Run(
+          ReadArchivedOffsets(*source.downloads, source.catalog, origin, source.offsets), env.clock));
+      co_return co_await import_slots.Run(Import(job));
+    }
+    const PartitionIndex index(job.report.partition);
+    const std::shared_ptr<replica::Partition> partition = partitions.Find(job.topic->id, index);
+    if (partition == nullptr)
+      co_return UnavailableError("The leader has no usable log. Check the log directories of broker {}.",
+                                 options.node_id.value());
+    job.backup.emplace(source.catalog, PartitionId{origin.source_topic_id, index});
+    job.adopts_chunks = origin.adopts_chunks && partition->config()->remote_storage_enable;
+    const FillOptions fill{LeaderEpoch(job.report.leader_epoch), job.adopts_chunks, options.rules};
+    co_return co_await fill_slots.Run(
+        FillPartition(*partition, *job.backup, *source.downloads, fill, job.stop, job.log_end));
+  }
+
+  env::Task<Status> Import(const RestoreJob& job) {
+    const std::vector<kafka::OffsetCommitRequest> commits =
+        PlanImport(job.source->offsets, job.source->catalog, *job.topic, PartitionIndex(job.report.partition),
+                   job.shards, options.rules);
+    for (const kafka::OffsetCommitRequest& commit : commits) {
+      if (job.stop.stopped()) co_return absl::CancelledError("The restore was stopped.");
+      const kafka::ErrorCode error = co_await offsets.Import(commit);
+      if (error != kafka::ErrorCode::kNone)
+        co_return UnavailableError(
+            "The offsets of the group {:.256} were refused with {}. Check the replicas of "
+            "__consumer_offsets and the log of broker {}.",
+            commit.group_id.view(), kafka::Name(error), options.node_id.value());
+    }
+    co_return OkStatus();
+  }
+
+  const RestorerOptions options;
+  env::Env& env;
+  const replica::PartitionRegistry& partitions;
+  const coordinator::OffsetRequests& offsets;
+
+  metadata::MetadataCache latest_metadata;
+  std::atomic<bool> metadata_changed{false};
+  std::atomic<bool> settings_changed{false};  // Only a change of the settings can begin a restore.
+  env::AutoResetEvent wake;
+  env::StopSignal stop;
+  env::RunningTasks running;
+  const std::shared_ptr<DownloadBudget> budget =
+      std::make_shared<DownloadBudget>(DownloadBudget{options.memory_bytes});
+  TransferSlots fill_slots{kMaxConcurrentJobs};
+  TransferSlots import_slots{kMaxConcurrentJobs};
+  std::map<TopicId, std::shared_ptr<RestoreSource>> sources;  // The key of a cluster restore is zero.
+  std::map<JobKey, std::shared_ptr<RestoreJob>> jobs;
+  bool checkpoints_due = false;
+};
+
+Restorer::Restorer(RestorerOptions options, env::Env& env, const replica::PartitionRegistry& partitions,
+                   const coordinator::OffsetRequests& offsets)
+    : driver_(new Driver{std::move(options), env, partitions, offsets}) {}
+
+Restorer::~Restorer() = default;
+
+void Restorer::Start() { env::Spawn(*driver_->env.executors.front(), driver_->Run(driver_->running.Take())); }
+
+env::Task<void> Restorer::Stop() {
+  driver_->stop.Stop();
+  driver_->wake.Notify();
+  co_await driver_->running.WaitUntilIdle();
+}
+
+env::Task<void> Restorer::Publish(const metadata::MetadataUpdate& update) {
+  driver_->latest_metadata.Set(update.after);
+  driver_->metadata_changed = true;
+  if (update.changes.everything || !update.changes.configs.empty()) driver_->settings_changed = true;
+  driver_->wake.Notify();
+  co_return;
+}
+
+}  // namespace dohle::archive

@@ -1,0 +1,249 @@
+#include "broker/archive/restore_control/backup_service.h"
+
+#include <algorithm>
+
+#include "broker/archive/catalog/restore_state.h"
+#include "broker/archive/history/verify.h"
+#include "lib/base/log.h"
+#include "lib/kafka/internal_topics.h"
+
+namespace dohle::archive {
+namespace {
+
+using backup::Operation;
+
+constexpr size_t kMaxBackupRequestBytes = 16 << 10;
+constexpr absl::Duration kJobWait = absl::Milliseconds(50);
+constexpr absl::Duration kJobResultLifetime = absl::Minutes(2);
+// These limits apply to each operation, so that listing cannot prevent a restore. A job holds a whole catalog.
+constexpr int kMaxRunningJobs = 2;
+constexpr int kMaxKeptJobs = 64;
+constexpr size_t kCompletionBatchRecords = 200;
+
+}  // namespace
+
+env::Task<std::string> BackupService::Serve(std::string text, bool may_alter) {
+  const env::RunningTasks::Hold hold = running_.Take();
+  std::optional<backup::Request> request;
+  if (text.size() <= kMaxBackupRequestBytes) request = backup::Parse<backup::Request>(text);
+  StatusOr<backup::Response> response;
+  if (!request) {
+    response = InvalidArgumentError("The request about the backup is malformed or too large.");
+  } else if (request->operation < Operation::kStatus || request->operation > Operation::kRestoreTopic) {
+    response = MakeStatus(StatusCode::kUnimplemented,
+                          "The active controller does not know this operation. Upgrade it.");
+  } else if (request->operation > Operation::kList && !may_alter) {
+    response = MakeStatus(StatusCode::kPermissionDenied,
+                          "Verifying and restoring need the permission ALTER on the cluster.");
+  } else {
+    response = co_await Answer(*std::move(request));
+  }
+  co_return backup::Encode(response.ok() ? *response : backup::ErrorResponse(response.status()));
+}
+
+env::Task<StatusOr<backup::Response>> BackupService::Answer(backup::Request request) {
+  backup::Response response;
+  if (request.operation == Operation::kStatus) {
+    response.status = CurrentStatus();
+    co_return response;
+  }
+  if (request.operation >= Operation::kPlanTopic && request.topic.empty())
+    co_return InvalidArgumentError("The request names no topic.");
+  const metadata::ImagePtr image = context_.metadata.Current();
+  if (request.operation == Operation::kRestoreTopic) {
+    if (request.target_topic.empty()) request.target_topic = request.topic;
+    response.restore = Progress(*image, request.target_topic);
+    if (response.restore && StemsFrom(response.restore->origin, request)) co_return response;
+  }
+  if (context_.stores.own == nullptr)
+    co_return FailedPreconditionError(
+        "This cluster has no backup. Set dohle.object.storage.url and dohle.backup.enable on all nodes.");
+  if (request.operation == Operation::kRestoreTopic)
+    DOHLE_CO_RETURN_IF_ERROR(CheckTopicRestore(*image, request));
+  co_return co_await Poll(std::move(request));
+}
+
+std::optional<backup::RestoreProgress> BackupService::Progress(const metadata::MetadataImage& image,
+                                                               std::string_view topic) const {
+  const metadata::TopicImage* found = image.topics.Find(topic);
+  if (found == nullptr) return std::nullopt;
+  const TopicReports none;
+  const auto reports = reports_.find(found->id);
+  return ProgressOf(image, *found, reports == reports_.end() ? none : reports->second);
+}
+
+backup::BackupStatus BackupService::CurrentStatus() const {
+  const metadata::ImagePtr image = context_.metadata.Current();
+  backup::BackupStatus status;
+  status.cluster_restore = ClusterRestoreOf(*image);
+  std::map<TopicId, std::string> names;
+  for (const auto& [name, id] : image->topics.ids) {
+    names[id] = name;
+    if (auto progress = Progress(*image, name)) status.restores.push_back(*std::move(progress));
+  }
+  std::ranges::sort(status.restores, {}, &backup::RestoreProgress::topic);
+  if (context_.journal == nullptr) return status;
+  status.enabled = context_.settings.dohle_backup_enable;
+  status.url = context_.settings.dohle_object_storage_url;
+  status.owner = context_.settings.dohle_object_storage_owner;
+  if (status.owner.empty()) status.owner = context_.cluster_id;
+  status.secrets_omitted = context_.settings.dohle_object_storage_encryption_keys_dir.empty();
+  const StatusOr<RestorablePeriod> period = context_.journal->Restorable();
+  status.error = Message(period.status());
+  if (!period.ok()) return status;
+  const auto time_of = [](const PointSummary& point) { return point.sequence < 0 ? -1 : point.time_ms; };
+  status.first_time_ms = time_of(period->first_complete);
+  status.last_time_ms = time_of(period->last_complete);
+  status.last_point_time_ms = time_of(period->last);
+  if (const auto point = context_.journal->LastPoint()) status.stale = DescribeStale(point->stale, names);
+  return status;
+}
+
+env::Task<backup::Response> BackupService::Poll(backup::Request request) {
+  // The metadata shows a restore that has begun. Its old result would conceal that the topic was deleted since.
+  std::erase_if(jobs_, [now = context_.env.clock.Now()](const auto& entry) {
+    return entry.second->done.stopped() && (now >= entry.second->expiry || entry.second->response.restore);
+  });
+  backup::Response pending;
+  pending.pending = true;
+  const std::string key = backup::Encode(request);
+  if (!jobs_.contains(key)) {
+    int kept = 0;
+    int running = 0;
+    for (const auto& [other_key, other] : jobs_) {
+      if (other->request.operation == request.operation) ++(other->done.stopped() ? kept : running);
+    }
+    if (running >= kMaxRunningJobs || kept >= kMaxKeptJobs) co_return pending;
+    const auto started = jobs_[key] = std::make_shared<Job>();
+    started->request = request;
+    env::Spawn(*context_.env.executors.front(), RunJob(running_.Take(), started));
+  }
+  const std::shared_ptr<Job> job = jobs_.at(key);
+  const bool done = co_await job->done.SleepFor(kJobWait);
+  // A verification can take hours, so its result must survive a lost response.
+  if (job->response.verification) co_return job->response;
+  if (!done) co_return pending;
+  std::erase_if(jobs_, [&job](const auto& entry) { return entry.second == job; });
+  co_return job->response;
+}
+
+env::Task<void> BackupService::RunJob(env::RunningTasks::Hold, std::shared_ptr<Job> job) {
+  const Status status = co_await Perform(*job);
+  if (!status.ok()) job->response = backup::ErrorResponse(status);
+  job->expiry = context_.env.clock.Now() + kJobResultLifetime;
+  job->done.Stop();
+}
+
+env::Task<Status> BackupService::Perform(Job& job) {
+  const backup::Request& request = job.request;
+  const StatusOr<History> opened = co_await History::Open(*context_.stores.own, &context_.env.blocking_pool);
+  // Callers take kNotFound to mean that the topic is unknown.
+  if (absl::IsNotFound(opened.status())) co_return FailedPreconditionError("{}", Message(opened.status()));
+  if (!opened.ok()) co_return opened.status();
+  const History& history = *opened;
+  if (request.operation == Operation::kList) {
+    DOHLE_CO_ASSIGN_OR_RETURN(job.response, co_await ListPoints(context_.env, history, request));
+    co_return OkStatus();
+  }
+  const StatusOr<LoadedPoint> loaded = co_await LoadPoint(context_.env, history, request);
+  if (!loaded.ok()) co_return loaded.status();
+  // This also proves that the archive is this cluster's own.
+  DOHLE_CO_ASSIGN_OR_RETURN(const PointHold hold, context_.journal->Hold(loaded->point().sequence));
+  if (request.operation == Operation::kVerify) co_return co_await Verify(history, *loaded, job);
+  if (request.operation == Operation::kRestoreTopic) co_return co_await RestoreTopic(history, *loaded, job);
+  job.response.plan = DescribePoint(*loaded, request.topic);
+  backup::TextMap attachments = AttachmentsOf(*loaded);
+  for (const std::string& key : request.attachment_keys)
+    job.response.plan->attachments.insert(attachments.extract(key));
+  co_return OkStatus();
+}
+
+env::Task<Status> BackupService::Verify(const History& history, const LoadedPoint& loaded, Job& job) {
+  backup::Verification& result = job.response.verification.emplace();
+  result.point = loaded.point().sequence;
+  result.time_ms = loaded.point().time_ms;
+  VerifyOptions options;
+  options.full = job.request.read_data;
+  if (!job.request.topic.empty()) options.topic = loaded.metadata.topics.at(job.request.topic).id;
+  options.progress = [&result](const VerifyProgress& progress) {
+    result.objects = progress.objects;
+    result.total_objects = progress.total_objects;
+    result.bytes = static_cast<int64_t>(progress.bytes);
+    result.total_bytes = static_cast<int64_t>(progress.total_bytes);
+  };
+  const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, loaded.catalog, options);
+  if (!verified.ok() && !absl::IsDataLoss(verified.status())) co_return verified.status();
+  result.error = Message(verified.status());
+  result.done = true;
+  co_return OkStatus();
+}
+
+env::Task<Status> BackupService::RestoreTopic(const History& history, const LoadedPoint& loaded, Job& job) {
+  const backup::Request& request = job.request;
+  for (const auto& [name, topic] : loaded.metadata.topics) {
+    if (name != request.topic && !(request.group_offsets && name == kafka::kConsumerOffsetsTopic)) continue;
+    VerifyOptions quick;
+    quick.topic = topic.id;
+    const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, loaded.catalog, quick);
+    if (!verified.ok()) co_return verified.status();
+  }
+  Status refusal;
+  controller::ResponseDecision<bool> decide = [&](const controller::DecisionContext& context) {
+    StatusOr<metadata::RecordList> records = BeginTopicRestore(context, loaded, request);
+    refusal = records.status();
+    return controller::Decision<bool>{{std::move(records).value_or(metadata::RecordList())}, true};
+  };
+  const StatusOr<bool> written = co_await context_.runner.Run<bool>(std::move(decide), /*client_elements=*/1);
+  if (!written.ok()) co_return written.status();
+  if (refusal.ok()) {
+    log::Info("restore", "Restoring the topic {} as {} from point {} of {}.", request.topic,
+              request.target_topic, loaded.point().sequence, backup::FormatTime(loaded.point().time_ms));
+  }
+  job.response.restore = Progress(*context_.metadata.Current(), request.target_topic);
+  if (job.response.restore && StemsFrom(job.response.restore->origin, request)) co_return OkStatus();
+  refusal.Update(MakeStatus(StatusCode::kAborted, "The topic {} was deleted, which cancels its restore.",
+                            request.target_topic));
+  co_return refusal;
+}
+
+env::Task<std::string> BackupService::ServeReport(std::string text) {
+  const metadata::ImagePtr image = context_.metadata.Current();
+  const backup::BrokerReport report =
+      backup::Parse<backup::BrokerReport>(text).value_or(backup::BrokerReport());
+  for (const backup::PartitionReport& partition : report.partitions)
+    AddReport(*image, partition, &reports_[partition.topic_id]);
+  std::erase_if(reports_, [&image](const auto& entry) {
+    const metadata::TopicImage* topic = image->topics.Find(entry.first);
+    return topic == nullptr || !image->configs.Topic(topic->name).contains(kafka::kRestoreSourceProperty);
+  });
+  // The response must not wait for the quorum, because a stopping broker waits for its own report.
+  if (!std::exchange(completing_, true))
+    env::Spawn(*context_.env.executors.front(), CompleteRestores(running_.Take()));
+  co_return "{}";
+}
+
+env::Task<void> BackupService::CompleteRestores(env::RunningTasks::Hold) {
+  const metadata::ImagePtr image = context_.metadata.Current();
+  // The decision gets a copy, because it runs in the metadata lane.
+  std::vector<std::pair<TopicId, TopicReports>> ready;
+  for (const auto& [id, reports] : reports_) {
+    if (IsReadyToComplete(*image, id, reports)) ready.emplace_back(id, reports);
+  }
+  controller::DecisionRunner::Decide decide = [&ready](const controller::DecisionContext& context) {
+    controller::Changes changes;
+    for (; !ready.empty() && changes.records.size() < kCompletionBatchRecords; ready.pop_back()) {
+      metadata::RecordList records = CompleteTopicRestore(context, ready.back().first, ready.back().second);
+      if (records.empty()) continue;
+      log::Info("restore", "Completing the restore of the topic {}.",
+                context.image.topics.Find(ready.back().first)->name);
+      controller::AppendAll(std::move(records), &changes.records);
+    }
+    changes.more = !ready.empty();
+    return changes;
+  };
+  if (!ready.empty())
+    (void)co_await context_.runner.Write(std::move(decide));  // The next report retries a failure.
+  completing_ = false;
+}
+
+}  // namespace dohle::archive

@@ -1,0 +1,326 @@
+#include <gmock/gmock.h>
+
+#include "broker/archive/catalog/restore_state.h"
+#include "broker/archive/restore_control/backup_service.h"
+#include "broker/archive/restore_control/cluster_decisions.h"
+#include "broker/controller/configs.h"
+#include "broker/controller/create_topics.h"
+#include "broker/controller/testing/test_cluster.h"
+#include "broker/metadata/object_storage_feature.h"
+#include "broker/storage/producers/producer_state.h"
+#include "lib/env/sim/run_in_world.h"
+
+namespace dohle::archive {
+namespace {
+
+using controller::testing::Ids;
+using controller::testing::TestCluster;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::Not;
+using Type = metadata::ConfigResourceType;
+
+constexpr char kOffsets[] = "__consumer_offsets";
+constexpr int32_t kArchivedEpoch = 70;
+
+class RestoreControlTest : public ::testing::Test {
+ protected:
+  RestoreControlTest() {
+    source_.AddBrokers({1, 2, 3});
+    orders_ = source_.AddTopic("orders", {Ids({1, 2, 3}), Ids({2, 3, 1})});
+    offsets_ = source_.AddTopic(kOffsets, {Ids({1, 2, 3})});
+    source_.SetConfig(Type::kTopic, "orders", "retention.ms", "7200000");
+    source_.SetConfig(Type::kTopic, "orders", "remote.storage.enable", "true");
+    source_.SetConfig(Type::kBroker, "", "min.insync.replicas", "2");
+    source_.SetConfig(Type::kUserRegistry, "attachments", "topic/orders", "manifest");
+    target_.random = controller::testing::SeededRandom(2);
+    target_.config.dohle_object_storage_url = "s3://bucket";
+    request_.topic = "orders";
+    request_.target_topic = "copy";
+  }
+
+  void AddTargetBrokers(std::initializer_list<int> ids) {
+    for (const int id : ids) {
+      target_.AddBroker(id);
+      metadata::BrokerRegistration broker = *target_.image().cluster.Broker(NodeId(id));
+      for (const auto feature : {metadata::kObjectStorageFeature, metadata::kRestoreSourceFeature})
+        broker.features[std::string(feature)] = {0, 1};
+      target_.Set(broker);
+    }
+  }
+  static void AddUser(TestCluster& cluster, std::string name, std::string salt) {
+    kafka::UserScramCredentialRecord record;
+    record.name = std::move(name);
+    record.salt = kafka::Text(std::move(salt));
+    cluster.Replay(metadata::VersionedRecord{std::move(record), 0});
+  }
+  std::string Encoded(bool with_secrets = true) const {
+    return EncodeArchivedMetadata(source_.image(), with_secrets);
+  }
+  LoadedPoint Point() const {
+    LoadedPoint loaded;
+    loaded.metadata = *DecodeArchivedMetadata(Encoded());
+    loaded.catalog.point = std::make_shared<RestorePoint>(RestorePoint{.sequence = 9, .time_ms = 900'000});
+    Catalog::BackupPartitions logs;
+    logs.Set(PartitionIndex(1),
+             std::make_shared<BackupLog>(BackupLog{.epochs = {{LeaderEpoch(kArchivedEpoch), Offset(0)}}}));
+    loaded.catalog.backups.Set(orders_, logs);
+    loaded.stale = stale_;
+    return loaded;
+  }
+  StatusCode Begin() {
+    const auto records = BeginTopicRestore(target_.Context(), Point(), request_);
+    if (records.ok()) target_.Replay(*records);
+    return records.status().code();
+  }
+  // Acts as one controller, and returns the number of batches that it has written.
+  int WriteCluster(TestCluster& cluster, int max_batches = 1000) {
+    const LoadedPoint loaded = Point();
+    RestoreBatches batches(loaded, /*same_archive=*/!cluster.config.dohle_object_storage_url.empty());
+    for (int i = 0; i < max_batches; ++i) {
+      const metadata::RecordList records = batches.Next(cluster.Context()).value();
+      if (records.empty()) return i;
+      cluster.Replay(records);
+    }
+    return max_batches;
+  }
+  const metadata::TopicImage& Copy() const { return *target_.image().topics.Find("copy"); }
+  void ReportDone(std::string_view topic, int index) {
+    AddReport(
+        target_.image(),
+        {Copy().id, topic == kOffsets, index, target_.Partition(topic, index).leader_epoch.value(), true},
+        &reports_);
+  }
+  bool Complete() {
+    const metadata::RecordList records = CompleteTopicRestore(target_.Context(), Copy().id, reports_);
+    target_.Replay(records);
+    return !records.empty();
+  }
+  static void Elect(TestCluster& cluster, std::string_view topic) {
+    metadata::PartitionRegistration partition = cluster.Partition(topic);
+    partition.leader = partition.replicas.back();
+    ++partition.leader_epoch;
+    cluster.SetPartition(topic, 0, partition);
+  }
+
+  TestCluster source_;
+  TestCluster target_;
+  TopicId orders_;
+  TopicId offsets_;
+  std::vector<StalePartition> stale_;
+  backup::Request request_;
+  TopicReports reports_;
+};
+
+TEST_F(RestoreControlTest, OperatingTheClusterDoesNotChangeTheArchivedMetadata) {
+  const std::string before = Encoded();
+  Elect(source_, "orders");
+  metadata::PartitionRegistration moving = source_.Partition("orders");
+  moving.replicas = Ids({1, 2, 4, 3});
+  moving.directories.resize(4);
+  moving.removing_replicas = Ids({3});
+  source_.SetPartition("orders", 0, moving);
+  source_.AddBroker(4);
+  source_.SetConfig(Type::kTopic, "orders", "leader.replication.throttled.replicas", "*");
+  source_.SetConfig(Type::kBroker, "1", "num.io.threads", "3");
+  for (const char* key :
+       {"leader.replication.throttled.rate", "dohle.object.storage.archive.id", "dohle.restore.state"})
+    source_.SetConfig(Type::kBroker, "", key, "1");
+  EXPECT_EQ(Encoded(), before);
+}
+
+TEST_F(RestoreControlTest, TheArchivedMetadataDoesNotDependOnTheOrderOfChanges) {
+  TestCluster other;
+  for (const char* name : {"a", "b"}) AddUser(target_, name, "salt");
+  for (const char* name : {"b", "a"}) AddUser(other, name, "salt");
+  EXPECT_EQ(EncodeArchivedMetadata(target_.image(), true), EncodeArchivedMetadata(other.image(), true));
+}
+
+TEST_F(RestoreControlTest, TheCheapComparisonNoticesChanges) {
+  metadata::ImagePtr before = source_.Publish();
+  const auto changed = [&] {
+    return ArchivedMetadataMayDiffer(*std::exchange(before, source_.Publish()), source_.image());
+  };
+  source_.SetFenced(1, true);
+  EXPECT_FALSE(changed());
+  AddUser(source_, "alice", "salt");
+  EXPECT_TRUE(changed());
+  source_.SetConfig(Type::kTopic, "orders", "retention.ms", "1");
+  EXPECT_TRUE(changed());
+  source_.SetPartition("orders", 2, source_.Partition("orders"));
+  EXPECT_TRUE(changed());
+}
+
+TEST_F(RestoreControlTest, SecretsNeedAKey) {
+  AddUser(source_, "alice", "SECRET1");
+  source_.SetConfig(Type::kBroker, "", "listener.name.a.ssl.key.password", "SECRET2");
+  source_.SetConfig(Type::kBroker, "", "plugin.token", "SECRET3");
+  for (const char* secret : {"SECRET1", "SECRET2", "SECRET3"}) EXPECT_THAT(Encoded(), HasSubstr(secret));
+  EXPECT_THAT(Encoded(false), Not(HasSubstr("SECRET")));
+  EXPECT_TRUE(DecodeArchivedMetadata(Encoded(false))->secrets_omitted);
+}
+
+TEST_F(RestoreControlTest, TruncatedMetadataIsRefused) {
+  const std::string bytes = Encoded();
+  for (size_t size = 0; size < bytes.size(); ++size)
+    EXPECT_FALSE(DecodeArchivedMetadata(bytes.substr(0, size)).ok()) << size;
+}
+
+TEST_F(RestoreControlTest, ATopicGetsANewIdAndIsNeverOverwritten) {
+  AddTargetBrokers({1, 2, 3});
+  ASSERT_EQ(Begin(), StatusCode::kOk);
+  EXPECT_NE(Copy().id, orders_);
+  EXPECT_GE(target_.Partition("copy", 1).leader_epoch.value(), kArchivedEpoch + storage::kRestoreEpochGap);
+  EXPECT_FALSE(target_.image().topics.ids.Contains(std::string_view(kOffsets)));
+  EXPECT_EQ(OldestPointInUse(target_.image()), 9);
+  EXPECT_EQ(Begin(), StatusCode::kAlreadyExists);
+  const backup::TopicRestore origin = *TopicRestoreOf(target_.image(), "copy");
+  EXPECT_EQ(origin.source_topic_id, orders_);
+  EXPECT_TRUE(StemsFrom(origin, request_));
+  request_.time_ms = 5;
+  EXPECT_FALSE(StemsFrom(origin, request_));
+}
+
+TEST_F(RestoreControlTest, RefusesReservedNamesAndBrokersWithoutAStore) {
+  target_.AddBroker(1);
+  EXPECT_EQ(Begin(), StatusCode::kFailedPrecondition);
+  for (const char* name : {kOffsets, "__cluster_metadata", "../a"}) {
+    request_.target_topic = name;
+    EXPECT_EQ(Begin(), StatusCode::kInvalidArgument) << name;
+  }
+}
+
+TEST_F(RestoreControlTest, CompletesOnlyWhenAllCurrentLeadersHaveFinished) {
+  AddTargetBrokers({1, 2, 3});
+  request_.group_offsets = true;
+  stale_ = {{{orders_, PartitionIndex(1)}}};
+  ASSERT_EQ(Begin(), StatusCode::kOk);
+  ReportDone("copy", 0);
+  ReportDone("copy", 1);
+  EXPECT_FALSE(Complete());
+  ReportDone(kOffsets, 0);
+  for (const char* topic : {"copy", kOffsets}) {
+    Elect(target_, topic);
+    EXPECT_FALSE(Complete());
+    ReportDone(topic, 0);
+  }
+  const metadata::PartitionRegistration before = target_.Partition("copy");
+  ASSERT_TRUE(Complete());
+  EXPECT_EQ(target_.Partition("copy").leader, before.leader);
+  EXPECT_GT(target_.Partition("copy").leader_epoch, before.leader_epoch);
+  EXPECT_EQ(target_.image().configs.Topic("copy").at("dohle.retention.hold.until.ms"), "8200000");
+  const backup::RestoreProgress progress = *ProgressOf(target_.image(), Copy(), {});
+  EXPECT_TRUE(progress.complete);
+  EXPECT_EQ(progress.origin.stale_partitions, "1");
+  EXPECT_FALSE(OldestPointInUse(target_.image()));
+}
+
+TEST_F(RestoreControlTest, ClientsCannotInterfereWithARestore) {
+  AddTargetBrokers({1, 2, 3});
+  source_.SetConfig(Type::kTopic, "orders", "remote.storage.enable", "false");
+  ASSERT_EQ(Begin(), StatusCode::kOk);
+  using Operation = controller::ConfigOperation::Type;
+  for (const Operation type : {Operation::kSet, Operation::kDelete}) {
+    metadata::RecordList records;
+    EXPECT_FALSE(controller::AlterResource(target_.Context(), {Type::kTopic, "copy"},
+                                           {{"dohle.restore.source", type, ""}}, false, &records)
+                     .ok());
+  }
+  kafka::AlterConfigsRequest replace;
+  replace.resources.push_back({.resource_type = 2, .resource_name = "copy"});
+  target_.Replay(controller::AlterConfigs(target_.Context(), replace).records);
+  EXPECT_THAT(target_.image().configs.Topic("copy"), ElementsAre(::testing::Key("dohle.restore.source")));
+  kafka::CreatePartitionsRequest grow;
+  grow.topics.push_back({.name = "copy", .count = 3, .assignments = std::nullopt});
+  EXPECT_TRUE(controller::CreatePartitions(target_.Context(), grow).records.empty());
+}
+
+TEST_F(RestoreControlTest, AClusterWaitsForItsBrokers) {
+  const auto check = [&] {
+    return CheckRestoreBrokers(target_.image(), target_.config, Point().metadata).code();
+  };
+  AddTargetBrokers({1, 2});
+  EXPECT_EQ(check(), StatusCode::kUnavailable);
+  target_.config.dohle_restore_brokers = 2;
+  EXPECT_EQ(check(), StatusCode::kOk);
+  target_.AddBroker(3);
+  EXPECT_EQ(check(), StatusCode::kFailedPrecondition);
+}
+
+TEST_F(RestoreControlTest, AnotherControllerContinuesAfterAnyBatch) {
+  AddTargetBrokers({4, 5, 6});
+  for (int i = 0; i < 900; ++i) source_.AddTopic(fmt::format("t{}", i), {Ids({1})});
+  source_.SetFeature(metadata::kGroupVersion, 1);
+  source_.Replay(metadata::VersionedRecord{kafka::AccessControlEntryRecord{.id = Uuid(1, 1)}, 0});
+  AddUser(source_, "alice", "ALICE");
+  AddUser(source_, "broker", "FORMER");
+  AddUser(target_, "broker", "CURRENT");
+  int batches = 1;
+  while (WriteCluster(target_, batches) == batches) ++batches;
+  EXPECT_GT(batches, 2);
+  const metadata::MetadataImage& image = target_.image();
+  EXPECT_EQ(image.topics.by_id.size(), 902U);
+  EXPECT_EQ(image.topics.Find("orders")->id, orders_);
+  EXPECT_NE(image.topics.Find(kOffsets)->id, offsets_);
+  EXPECT_FALSE(TopicRestoreOf(image, kOffsets));
+  EXPECT_EQ(TopicRestoreOf(image, "orders")->offsets_topic_id, offsets_);
+  EXPECT_TRUE(TopicRestoreOf(image, "orders")->adopts_chunks);
+  EXPECT_FALSE(TopicRestoreOf(image, "t0")->adopts_chunks);
+  EXPECT_EQ(image.acls.size(), 1U);
+  for (const char* text : {"ALICE", "CURRENT", "manifest"})
+    EXPECT_THAT(EncodeArchivedMetadata(image, true), HasSubstr(text));
+  EXPECT_THAT(DescribeDifferences(Point(), image), ElementsAre());
+}
+
+TEST_F(RestoreControlTest, ASmallerClusterWithoutAStoreReportsItsDifferences) {
+  AddTargetBrokers({1});
+  target_.config.dohle_object_storage_url.clear();
+  WriteCluster(target_);
+  EXPECT_EQ(target_.image().configs.Topic("orders").at("min.insync.replicas"), "1");
+  EXPECT_THAT(DescribeDifferences(Point(), target_.image()),
+              ElementsAre(HasSubstr("factor of 2 topic"), HasSubstr("1 tiered topic")));
+}
+
+TEST_F(RestoreControlTest, ASecondRestoreOfAPointUsesHigherEpochsAndProducerIds) {
+  AddTargetBrokers({1});
+  WriteCluster(target_);
+  TestCluster later;
+  later.random = controller::testing::SeededRandom(3);
+  later.AddBroker(1);
+  later.wall_ms += 60'000;
+  WriteCluster(later);
+  EXPECT_GE(later.Partition("orders").leader_epoch, target_.Partition("orders").leader_epoch + 60);
+  EXPECT_GT(later.image().next_producer_id, target_.image().next_producer_id + 1'000'000);
+}
+
+TEST_F(RestoreControlTest, ALongListOfStalePartitionsStillCoversAll) {
+  for (const int index : {0, 1, 2, 7}) stale_.push_back({{orders_, PartitionIndex(index)}});
+  EXPECT_EQ(StaleRanges(stale_, orders_), "0-2,7");
+  EXPECT_EQ(StaleRanges(stale_, offsets_), "");
+  for (int index = 10; index <= 20'000; index += 2) stale_.push_back({{orders_, PartitionIndex(index)}});
+  EXPECT_THAT(StaleRanges(stale_, orders_), ::testing::EndsWith("-20000"));
+}
+
+TEST_F(RestoreControlTest, TheServiceChecksPermissionsAndRecognisesARepeatedRequest) {
+  AddTargetBrokers({1});
+  ASSERT_EQ(Begin(), StatusCode::kOk);
+  env::SimWorld world(1);
+  env::Env& env = world.AddNode("controller").env();
+  controller::testing::FakeMetadataLog log(target_);
+  controller::DecisionRunner runner(target_.config, log, target_.validator, env);
+  BackupService service({env, target_.config, log.cache(), runner});
+  using backup::Operation;
+  const auto call = [&](Operation operation, bool may_alter) {
+    request_.operation = operation;
+    return backup::ParseResponse(
+        *env::RunInWorld(world, *env.executors.front(), service.Serve(backup::Encode(request_), may_alter)));
+  };
+  for (const Operation operation : {Operation::kVerify, Operation::kPlanTopic, Operation::kRestoreTopic})
+    EXPECT_TRUE(absl::IsPermissionDenied(call(operation, false).status()));
+  EXPECT_TRUE(absl::IsUnimplemented(call(static_cast<Operation>(-1), false).status()));
+  EXPECT_EQ(call(Operation::kStatus, false)->status->restores.size(), 1U);
+  EXPECT_EQ(call(Operation::kRestoreTopic, true)->restore->origin.point, 9);
+}
+
+}  // namespace
+}  // namespace dohle::archive

@@ -1,0 +1,222 @@
+#include "broker/archive/restore_control/restore_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/archive/history/verify.h"
+#include "broker/archive/journal/backup_journal.h"
+#include "broker/archive/journal/journal_rules.h"
+#include "lib/kafka/attachments.h"
+#include "lib/kafka/internal_topics.h"
+#include "lib/kafka/restore_properties.h"
+
+namespace dohle::archive {
+namespace {
+
+// Two lists must fit into the value of one setting.
+constexpr size_t kMaxStaleRangesBytes = 12'000;
+
+std::string DescribeCause(StaleCause cause) {
+  switch (cause) {
+    case StaleCause::kOffline:
+      return "offline";
+    case StaleCause::kLeaderChanging:
+      return "leader changing";
+    case StaleCause::kBrokerSilent:
+      return "leader not responding";
+    case StaleCause::kUploading:
+      return "still uploading";
+    case StaleCause::kUploadFailed:
+      return "upload failed";
+    case StaleCause::kDamaged:
+      return "log damaged";
+    case StaleCause::kRestoring:
+      return "being restored";
+    case StaleCause::kTransactionsUnknown:
+      return "transaction coordinator unavailable";
+  }
+  return "unknown";
+}
+
+int64_t BytesAtPoint(const Catalog& catalog, const TopicId& topic) {
+  const Catalog::BackupPartitions* partitions = catalog.backups.Find(topic);
+  if (partitions == nullptr) return 0;
+  int64_t bytes = 0;
+  for (const auto& [index, log] : *partitions) {
+    for (const Extent& extent : log->extents) bytes += extent.range.bytes;
+    const auto tiered = FindOrEmpty(&catalog, {topic, index});
+    for (const Chunk& chunk : tiered->chunks)
+      bytes += chunk.end_offset <= log->chunks_end ? chunk.record_bytes : 0;
+  }
+  return bytes;
+}
+
+env::Task<Status> CheckTargetIsEmpty(env::Env& env, object_store::ObjectStore& store, std::string url) {
+  const StatusOr<History> existing = co_await History::Open(store, &env.blocking_pool);
+  if (absl::IsNotFound(existing.status())) co_return OkStatus();
+  if (!existing.ok())
+    co_return MakeStatus(existing.status().code(), "Cannot check that {} is empty: {}", url,
+                         Message(existing.status()));
+  co_return FailedPreconditionError(
+      "The prefix {} already holds the archive of {}. Set dohle.object.storage.url to an empty prefix, or to "
+      "the "
+      "one from which the cluster is restored.",
+      url, existing->state().last.owner);
+}
+
+}  // namespace
+
+env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history, backup::Request request) {
+  PointQuery query;
+  if (request.point >= 0) query.point = request.point;
+  if (request.time_ms != -1) query.time_ms = request.time_ms;
+  query.topic = request.topic;
+  query.group_offsets = request.group_offsets;
+  query.allow_partial = request.allow_partial;
+  query.now_ms = env.clock.WallTimeMs();
+  DOHLE_CO_ASSIGN_OR_RETURN(SelectedPoint selected, co_await history.Select(query));
+  LoadedPoint loaded;
+  loaded.archive_id = history.state().last.archive_id;
+  loaded.owner = history.state().last.owner;
+  loaded.stale = std::move(selected.stale);
+  const RestorePoint& point = selected.point;
+  DOHLE_CO_ASSIGN_OR_RETURN(loaded.catalog, co_await history.Load(point.sequence));
+  const StatusOr<std::string> bytes = co_await ReadPackRange(history.store(), point.metadata);
+  if (absl::IsDataLoss(bytes.status())) {
+    const std::set<std::string> keys{PackKey(point.metadata.pack)};
+    co_return co_await history.ExplainDamage(bytes.status(), point.sequence, keys);
+  }
+  if (!bytes.ok()) co_return bytes.status();
+  auto decode = [&bytes] { return DecodeArchivedMetadata(*bytes); };
+  DOHLE_CO_ASSIGN_OR_RETURN(loaded.metadata,
+                            co_await env::RunBlocking<StatusOr<ArchivedMetadata>>(env.blocking_pool, decode));
+  if (!request.topic.empty() && !loaded.metadata.topics.contains(request.topic))
+    co_return DataLossError("The metadata of point {} lacks the topic {}. Choose another point.",
+                            point.sequence, request.topic);
+  co_return loaded;
+}
+
+env::Task<StatusOr<backup::Response>> ListPoints(env::Env& env, const History& history,
+                                                 backup::Request request) {
+  backup::Response response;
+  if (history.points().empty() && history.damage().ok()) co_return response;
+  for (const auto& [first, last, points] : history.Periods())
+    response.periods.push_back(
+        {first.sequence, last.sequence, first.time_ms, last.time_ms, first.complete()});
+  request.allow_partial = true;
+  // The list must show the points that remain usable when the end of the journal is damaged.
+  if (!history.damage().ok() && !history.points().empty() && request.point < 0 && request.time_ms < 0)
+    request.point = history.points().back().sequence;
+  DOHLE_CO_ASSIGN_OR_RETURN(const LoadedPoint loaded, co_await LoadPoint(env, history, request));
+  response.plan = DescribePoint(loaded);
+  co_return response;
+}
+
+std::optional<int64_t> RequestedRestoreTime(const kafka::BrokerSettings& settings) {
+  const StatusOr<int64_t> time = backup::ParseTime(settings.dohle_restore_time);
+  return time.ok() ? std::optional(*time) : std::nullopt;
+}
+
+env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::BrokerSettings& settings,
+                                                    RestoreStores stores, std::string cluster_id) {
+  // The owner's silence counts only up to the moment before its journal was read.
+  const int64_t opened_ms = env.clock.WallTimeMs();
+  DOHLE_CO_ASSIGN_OR_RETURN(const History history,
+                            co_await History::Open(*stores.source, &env.blocking_pool));
+  backup::Request request;
+  request.point = settings.dohle_restore_point;
+  request.time_ms = RequestedRestoreTime(settings).value_or(-1);
+  request.allow_partial = settings.dohle_restore_allow_partial;
+  DOHLE_CO_ASSIGN_OR_RETURN(LoadedPoint loaded, co_await LoadPoint(env, history, request));
+  Status target;
+  if (stores.own == stores.source) {
+    if (!history.damage().ok())
+      co_return DataLossError("{} Restore into a cluster that has another prefix.",
+                              Message(history.damage()));
+    // The journal recognises its own reset by the cluster id.
+    if (history.state().last.cluster_id == cluster_id ||
+        std::ranges::count(history.state().window.resets, cluster_id, &CatalogReset::cluster_id) > 0) {
+      co_return FailedPreconditionError(
+          "The cluster id {} has already been used with this archive. Format the nodes again with a new id "
+          "from `dohle-broker storage random-uuid`.",
+          cluster_id);
+    }
+    const ResetRequest reset{loaded.archive_id, loaded.point().sequence, RequestedRestoreTime(settings),
+                             settings.dohle_restore_take_over_from};
+    target = CheckReset(history.state(), reset, opened_ms);
+    const bool passes_later = CheckReset(history.state(), reset, INT64_MAX / 2).ok();
+    if (!target.ok() && passes_later) target = UnavailableError("{}", Message(target));
+  } else if (stores.own != nullptr) {
+    target = co_await CheckTargetIsEmpty(env, *stores.own, settings.dohle_object_storage_url);
+  }
+  if (!target.ok()) co_return target;
+  const VerifyOptions quick;
+  const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, loaded.catalog, quick);
+  if (!verified.ok()) co_return verified.status();
+  co_return loaded;
+}
+
+backup::Plan DescribePoint(const LoadedPoint& loaded, std::string_view topic) {
+  backup::Plan plan;
+  plan.point = loaded.point().sequence;
+  plan.time_ms = loaded.point().time_ms;
+  plan.owner = loaded.owner;
+  plan.metadata_version = loaded.metadata.image.features.metadata_version();
+  plan.secrets_omitted = loaded.metadata.secrets_omitted;
+  std::map<TopicId, std::string> names;
+  for (const auto& [name, archived] : loaded.metadata.topics) {
+    names[archived.id] = name;
+    if (topic.empty() ? kafka::IsInternalTopic(name) : name != topic) continue;
+    plan.topics.push_back({name,
+                           archived.id,
+                           archived.partitions,
+                           archived.replication_factor,
+                           BytesAtPoint(loaded.catalog, archived.id),
+                           {}});
+    for (const auto& [key, value] : loaded.metadata.image.configs.Topic(topic)) {
+      if (!kafka::IsRestoreRecord(key)) plan.topics.back().settings[key] = value;
+    }
+  }
+  plan.stale = DescribeStale(loaded.stale, names);
+  return plan;
+}
+
+backup::TextMap AttachmentsOf(const LoadedPoint& loaded) {
+  const metadata::ConfigMap& attachments = loaded.metadata.image.configs.Find(
+      metadata::ConfigResourceType::kUserRegistry, kafka::kAttachmentsResourceName);
+  return {attachments.begin(), attachments.end()};
+}
+
+std::string StaleRanges(const std::vector<StalePartition>& stale, const TopicId& topic) {
+  const auto entries = std::ranges::equal_range(
+      stale, topic, {}, [](const StalePartition& entry) { return entry.partition.topic_id; });
+  std::string text;
+  for (auto next = entries.begin(); next != entries.end();) {
+    const int64_t first = next->partition.index.value();
+    int64_t last = first;
+    // The last range of a very long list covers all remaining entries, so no stale partition is concealed.
+    const bool full = text.size() > kMaxStaleRangesBytes;
+    while (++next != entries.end() && (full || next->partition.index.value() == last + 1))
+      last = next->partition.index.value();
+    text += fmt::format("{}{}", text.empty() ? "" : ",", first);
+    if (last > first) text += fmt::format("-{}", last);
+  }
+  return text;
+}
+
+std::vector<backup::StalePartitions> DescribeStale(const std::vector<StalePartition>& stale,
+                                                   const std::map<TopicId, std::string>& names) {
+  std::map<std::pair<std::string, StaleCause>, std::vector<StalePartition>> groups;
+  for (const StalePartition& entry : stale) {
+    const auto name = names.find(entry.partition.topic_id);
+    groups[{name == names.end() ? ToString(entry.partition.topic_id) : name->second, entry.cause}].push_back(
+        entry);
+  }
+  std::vector<backup::StalePartitions> described;
+  for (const auto& [key, entries] : groups)
+    described.push_back(
+        {key.first, StaleRanges(entries, entries.front().partition.topic_id), DescribeCause(key.second)});
+  return described;
+}
+
+}  // namespace dohle::archive

@@ -1,0 +1,234 @@
+#include "broker/archive/restore_control/topic_decisions.h"
+
+#include <algorithm>
+
+#include "broker/archive/catalog/restore_state.h"
+#include "broker/controller/create_topics.h"
+#include "broker/controller/partition_change.h"
+#include "broker/controller/tiered_topics.h"
+#include "broker/storage/producers/producer_state.h"
+#include "lib/base/parse_number.h"
+#include "lib/kafka/internal_topics.h"
+
+namespace dohle::archive {
+namespace {
+
+using controller::ConfigChange;
+using controller::DecisionContext;
+using metadata::ConfigResourceType;
+using metadata::MetadataImage;
+using metadata::RecordList;
+
+constexpr int64_t kMinRetentionHoldMs = 3'600'000;
+constexpr int64_t kEpochClockStartSeconds = 1'767'225'600;  // The start of the year 2026.
+
+int64_t NumberSetting(const metadata::ConfigMap& settings, std::string_view name, int64_t otherwise) {
+  const auto found = settings.find(name);
+  return found == settings.end() ? otherwise : ParseNumber<int64_t>(found->second).value_or(otherwise);
+}
+
+// Clients ignore a leader whose epoch is below one that they have seen. They may have seen elections after the
+// point, or an earlier restore of the same point, so the result also grows by one each second.
+StatusOr<LeaderEpoch> RestoredLeaderEpoch(const LoadedPoint& loaded, const TopicId& topic, int64_t now_ms) {
+  const int64_t point_seconds = loaded.point().time_ms / 1000;
+  int64_t epoch = std::max<int64_t>(0, point_seconds - kEpochClockStartSeconds);
+  const auto raise = [&epoch](const auto* logs) {
+    if (logs == nullptr) return;
+    for (const auto& [index, log] : *logs) {
+      for (const storage::EpochStart& start : log->epochs)
+        epoch = std::max<int64_t>(epoch, start.epoch.value());
+    }
+  };
+  raise(loaded.catalog.backups.Find(topic));
+  raise(loaded.catalog.topics.Find(topic));
+  epoch += storage::kRestoreEpochGap;
+  if (epoch >= INT32_MAX)
+    return FailedPreconditionError(
+        "The topic with the id {} has no leader epochs left. Choose an earlier point.", ToString(topic));
+  // Half of the remaining epochs are always left for later elections.
+  epoch += std::clamp<int64_t>(now_ms / 1000 - point_seconds, 0, (INT32_MAX - epoch) / 2);
+  return LeaderEpoch(static_cast<int32_t>(epoch));
+}
+
+// The settings are not validated again, because an obsolete one must not prevent a restore.
+metadata::ConfigMap RestoredSettings(const DecisionContext& context, const LoadedPoint& loaded,
+                                     const backup::TopicRestore& origin) {
+  metadata::ConfigMap settings = loaded.metadata.image.configs.Topic(origin.source_topic);
+  if (!origin.with_cluster) settings.erase(std::string(kafka::kRestoreResultProperty));
+  if (context.config.dohle_object_storage_url.empty()) {
+    settings.erase(std::string(controller::kRemoteStorageProperty));
+    settings.erase("dohle.remote.log.recall");
+  }
+  const int32_t replicas = origin.lowered_replication_factor;
+  const int64_t inherited =
+      NumberSetting(context.image.configs.Find(ConfigResourceType::kBroker, ""), controller::kMinIsrProperty,
+                    context.config.topic_defaults.min_insync_replicas);
+  if (replicas > 0 && NumberSetting(settings, controller::kMinIsrProperty, inherited) > replicas)
+    settings[std::string(controller::kMinIsrProperty)] = std::to_string(replicas);
+  if (!kafka::IsInternalTopic(origin.source_topic))
+    settings[std::string(kafka::kRestoreSourceProperty)] = backup::Encode(origin);
+  return settings;
+}
+
+Status CheckRestoredName(const MetadataImage& image, const std::string& name) {
+  if (image.topics.Find(name) != nullptr) {
+    return MakeStatus(StatusCode::kAlreadyExists,
+                      "The topic {} exists, and a restore never overwrites a topic. Choose another name, or "
+                      "delete it first.",
+                      name);
+  }
+  const controller::ApiError error = controller::CheckNewTopicName(image, name);
+  return error.ok() ? OkStatus() : InvalidArgumentError("{}", error.message.value_or(""));
+}
+
+bool IsFromCurrentLeader(const MetadataImage& image, const backup::PartitionReport& report) {
+  const metadata::TopicImage* topic =
+      report.offsets ? image.topics.Find(kafka::kConsumerOffsetsTopic) : image.topics.Find(report.topic_id);
+  const auto* partition = topic == nullptr ? nullptr : topic->Partition(PartitionIndex(report.partition));
+  return partition != nullptr && partition->leader_epoch.value() == report.leader_epoch;
+}
+
+int32_t CountFinished(const MetadataImage& image, const TopicReports& reports, bool offsets) {
+  return static_cast<int32_t>(std::ranges::count_if(reports, [&](const auto& entry) {
+    return entry.second.offsets == offsets && entry.second.done && IsFromCurrentLeader(image, entry.second);
+  }));
+}
+
+}  // namespace
+
+Status CheckTopicRestore(const MetadataImage& image, const backup::Request& request) {
+  if (kafka::IsInternalTopic(request.topic) || kafka::IsInternalTopic(request.target_topic))
+    return InvalidArgumentError(
+        "An internal topic cannot be restored. Restore a topic with its groups' offsets instead.");
+  DOHLE_RETURN_IF_ERROR(CheckRestoredName(image, request.target_topic));
+  if (const std::optional<NodeId> broker = controller::BrokerWithoutObjectStorage(image)) {
+    return FailedPreconditionError(
+        "Broker {} cannot read the backup. Run Dohle with dohle.object.storage.url on it, or unregister it.",
+        broker->value());
+  }
+  return OkStatus();
+}
+
+bool StemsFrom(const backup::TopicRestore& origin, const backup::Request& request) {
+  return !origin.with_cluster && origin.source_topic == request.topic &&
+         origin.group_offsets == request.group_offsets && (request.allow_partial || !origin.partial()) &&
+         (request.point >= 0 ? origin.point == request.point : origin.requested_time_ms == request.time_ms);
+}
+
+Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& loaded, const std::string& name,
+                           backup::TopicRestore origin, RecordList* records) {
+  DOHLE_RETURN_IF_ERROR(CheckRestoredName(context.image, name));
+  const auto& topics = loaded.metadata.topics;
+  const ArchivedTopic& source = topics.at(origin.source_topic);
+  origin.point = loaded.point().sequence;
+  origin.time_ms = loaded.point().time_ms;
+  origin.source_topic_id = source.id;
+  origin.stale_partitions = StaleRanges(loaded.stale, source.id);
+  if (const auto offsets = topics.find(kafka::kConsumerOffsetsTopic);
+      origin.group_offsets && offsets != topics.end()) {
+    origin.offsets_topic_id = offsets->second.id;
+    origin.stale_offsets_partitions = StaleRanges(loaded.stale, offsets->second.id);
+    // If the topic was itself being restored at the point, its offsets may not have been imported yet.
+    if (std::ranges::count(loaded.stale, StalePartition{{source.id}, StaleCause::kRestoring}) > 0) {
+      const int32_t last = offsets->second.partitions - 1;
+      origin.stale_offsets_partitions = last == 0 ? "0" : fmt::format("0-{}", last);
+    }
+  }
+  // Fenced brokers count too, so that a restart does not cost the topic a replica.
+  const auto replicas = static_cast<int16_t>(
+      std::clamp<int64_t>(std::ssize(context.image.cluster.brokers), 1, source.replication_factor));
+  if (replicas < source.replication_factor) origin.lowered_replication_factor = replicas;
+
+  const bool internal = kafka::IsInternalTopic(name);
+  const TopicId id = origin.with_cluster && !internal ? source.id : context.random.NextUuid();
+  DOHLE_ASSIGN_OR_RETURN(const LeaderEpoch epoch, RestoredLeaderEpoch(loaded, source.id, context.wall_ms));
+  records->push_back({kafka::TopicRecord{.name = std::string(name), .topic_id = id}, 0});
+  for (const auto& [key, value] : RestoredSettings(context, loaded, origin))
+    records->push_back(ConfigChange({ConfigResourceType::kTopic, name}, key, value));
+  const controller::ApiError error = controller::AppendPlacedPartitions(
+      context, id, source.partitions, replicas, internal ? LeaderEpoch(0) : epoch, records);
+  if (error.ok()) return OkStatus();
+  return UnavailableError("Cannot place the replicas of {} at present: {}", name, error.message.value_or(""));
+}
+
+StatusOr<RecordList> BeginTopicRestore(const DecisionContext& context, const LoadedPoint& loaded,
+                                       const backup::Request& request) {
+  DOHLE_RETURN_IF_ERROR(CheckTopicRestore(context.image, request));
+  RecordList records;
+  backup::TopicRestore origin;
+  const std::string offsets(kafka::kConsumerOffsetsTopic);
+  if (request.group_offsets && loaded.metadata.topics.contains(offsets) &&
+      !context.image.topics.ids.Contains(offsets)) {
+    origin.source_topic = offsets;
+    DOHLE_RETURN_IF_ERROR(AppendRestoredTopic(context, loaded, offsets, origin, &records));
+  }
+  origin.source_topic = request.topic;
+  origin.group_offsets = request.group_offsets;
+  origin.requested_time_ms = request.time_ms;
+  DOHLE_RETURN_IF_ERROR(AppendRestoredTopic(context, loaded, request.target_topic, origin, &records));
+  return records;
+}
+
+void AddReport(const MetadataImage& image, const backup::PartitionReport& report, TopicReports* reports) {
+  if (IsFromCurrentLeader(image, report)) (*reports)[{report.offsets, report.partition}] = report;
+}
+
+std::optional<backup::RestoreProgress> ProgressOf(const MetadataImage& image,
+                                                  const metadata::TopicImage& topic,
+                                                  const TopicReports& reports) {
+  backup::RestoreProgress progress;
+  std::optional<backup::TopicRestore> origin = TopicRestoreOf(image, topic.name);
+  progress.complete = !origin;
+  if (!origin) origin = TopicRestoreOf(image, topic.name, kafka::kRestoreResultProperty);
+  if (!origin) return std::nullopt;
+  progress.topic = topic.name;
+  progress.origin = *std::move(origin);
+  progress.complete_partitions = progress.partitions = topic.partition_count();
+  if (progress.complete) return progress;
+  progress.complete_partitions = CountFinished(image, reports, /*offsets=*/false);
+  for (const auto& [key, report] : reports) {
+    if (!IsFromCurrentLeader(image, report)) continue;
+    if (progress.error.empty()) progress.error = report.error;
+    if (report.offsets) continue;
+    progress.bytes += std::clamp<int64_t>(report.bytes, 0, INT64_MAX - progress.bytes);
+    progress.total_bytes += std::clamp<int64_t>(report.total_bytes, 0, INT64_MAX - progress.total_bytes);
+  }
+  return progress;
+}
+
+bool IsReadyToComplete(const MetadataImage& image, const TopicId& id, const TopicReports& reports) {
+  const metadata::TopicImage* topic = image.topics.Find(id);
+  if (topic == nullptr || CountFinished(image, reports, /*offsets=*/false) < topic->partition_count())
+    return false;
+  const std::optional<backup::TopicRestore> origin = TopicRestoreOf(image, topic->name);
+  if (!origin || !origin->imports_offsets()) return origin.has_value();
+  const metadata::TopicImage* offsets = image.topics.Find(kafka::kConsumerOffsetsTopic);
+  return offsets != nullptr && CountFinished(image, reports, /*offsets=*/true) == offsets->partition_count();
+}
+
+RecordList CompleteTopicRestore(const DecisionContext& context, const TopicId& id,
+                                const TopicReports& reports) {
+  RecordList records;
+  if (!IsReadyToComplete(context.image, id, reports)) return records;
+  const metadata::TopicImage& topic = *context.image.topics.Find(id);
+  const metadata::ConfigResource resource{ConfigResourceType::kTopic, topic.name};
+  const int64_t hold_ms = std::clamp(controller::RetentionMsOf(context, topic.name), kMinRetentionHoldMs,
+                                     INT64_MAX - context.wall_ms);
+  const int64_t chosen_ms =
+      NumberSetting(context.image.configs.Topic(topic.name), kafka::kRetentionHoldProperty, 0);
+  records.push_back(ConfigChange(resource, kafka::kRetentionHoldProperty,
+                                 std::to_string(std::max(chosen_ms, context.wall_ms + hold_ms))));
+  // The record of a cluster restore already names the point of all its topics.
+  if (const backup::TopicRestore origin = *TopicRestoreOf(context.image, topic.name);
+      !origin.with_cluster || origin.partial())
+    records.push_back(ConfigChange(resource, kafka::kRestoreResultProperty, backup::Encode(origin)));
+  records.push_back(ConfigChange(resource, kafka::kRestoreSourceProperty, std::nullopt));
+  const controller::ElectionSettings settings = controller::ElectionSettingsOf(context, topic);
+  controller::PartitionChange change;
+  change.raise_leader_epoch = true;
+  for (const auto& [index, partition] : topic.partitions)
+    controller::AppendPartitionChange(context, {topic, index, partition, settings}, change, &records);
+  return records;
+}
+
+}  // namespace dohle::archive

@@ -1,0 +1,49 @@
+// Decides how the restore of a topic begins and ends. The functions are pure, except that they draw topic ids and
+// placements from the context's random generator.
+#pragma once
+
+#include <map>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "broker/archive/restore_control/restore_plan.h"
+#include "broker/controller/decision.h"
+
+namespace dohle::archive {
+
+// The newest reports for one topic, by PartitionReport::offsets and PartitionReport::partition.
+using TopicReports = std::map<std::pair<bool, int32_t>, backup::PartitionReport>;
+
+// Returns an error unless `request` may create its target topic, which must be named. If that topic exists, the
+// code is kAlreadyExists.
+Status CheckTopicRestore(const metadata::MetadataImage& image, const backup::Request& request);
+// Returns whether `request` repeats the one that has created `origin`. Two requests for the latest point count as
+// equal, even if there are newer points by now.
+bool StemsFrom(const backup::TopicRestore& origin, const backup::Request& request);
+
+// Returns the batch that creates the target topic with a new id, and __consumer_offsets if the import needs it.
+StatusOr<metadata::RecordList> BeginTopicRestore(const controller::DecisionContext& context,
+                                                 const LoadedPoint& loaded, const backup::Request& request);
+
+// Appends the records that create the topic `name` from `origin.source_topic`, which the point must have. The
+// caller sets `source_topic`, `requested_time_ms` and the flags of `origin`, and this function sets the rest. An
+// internal topic gets a new id and stays empty. After an error, `records` must be discarded.
+Status AppendRestoredTopic(const controller::DecisionContext& context, const LoadedPoint& loaded,
+                           const std::string& name, backup::TopicRestore origin,
+                           metadata::RecordList* records);
+
+// Adds `report`, unless its partition does not exist, or a later leader has been elected.
+void AddReport(const metadata::MetadataImage& image, const backup::PartitionReport& report,
+               TopicReports* reports);
+// Returns nothing if `topic` has no record of a restore. Only the reports of the current leaders count.
+std::optional<backup::RestoreProgress> ProgressOf(const metadata::MetadataImage& image,
+                                                  const metadata::TopicImage& topic,
+                                                  const TopicReports& reports);
+// Returns whether the topic is being restored, and all current leaders have finished.
+bool IsReadyToComplete(const metadata::MetadataImage& image, const TopicId& id, const TopicReports& reports);
+// Returns the batch that opens the topic to clients, or no records unless IsReadyToComplete().
+metadata::RecordList CompleteTopicRestore(const controller::DecisionContext& context, const TopicId& id,
+                                          const TopicReports& reports);
+
+}  // namespace dohle::archive

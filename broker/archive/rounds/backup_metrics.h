@@ -1,0 +1,29 @@
+// Publishes a broker's view of the backup. The class is thread-safe.
+#pragma once
+
+#include <mutex>
+
+#include "absl/time/time.h"
+#include "broker/archive/catalog/catalog_client.h"
+#include "broker/archive/rounds/round_messages.h"
+#include "lib/base/metrics.h"
+
+namespace dohle::archive {
+
+class BackupMetrics {
+ public:
+  // Keeps the last known period if `status` has none.
+  void Update(const RoundStatus& status);
+  void CountPause(absl::Duration duration, bool expired);
+  // Omits the metrics of the restore points until the controller has sent them.
+  void Write(const CatalogClient& client, metrics::Exposition& out) const;
+
+ private:
+  mutable std::mutex mutex_;
+  RoundStatus status_;
+  int64_t pauses_ = 0;
+  int64_t expired_pauses_ = 0;
+  absl::Duration paused_;
+};
+
+}  // namespace dohle::archive

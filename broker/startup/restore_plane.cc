@@ -1,0 +1,145 @@
+#include "broker/startup/restore_plane.h"
+
+#include <functional>
+#include <utility>
+
+#include "broker/archive/catalog/restore_state.h"
+#include "broker/archive/restore_control/cluster_restorer.h"
+#include "lib/base/log.h"
+#include "lib/env/run_on.h"
+#include "lib/object_store/url.h"
+
+namespace dohle {
+namespace {
+
+constexpr absl::Duration kRestoreGateInterval = absl::Milliseconds(50);
+
+// An empty value that is set explicitly is not inherited.
+std::string RestoreSetting(const server::LoadedConfig& config, const std::string& suffix) {
+  const bool is_set = config.values.Set("dohle.restore." + suffix) != nullptr;
+  return std::string(config.values.String((is_set ? "dohle.restore." : "dohle.object.storage.") + suffix));
+}
+
+archive::RestoreContext ToRestoreContext(env::Env& env, const RestorePlane::Components& components,
+                                         const std::string& cluster_id) {
+  const server::BrokerConfig& config = components.config.config;
+  archive::RestoreContext context{env, config, components.metadata_log.cache(), components.runner};
+  context.cluster_id = cluster_id;
+  if (components.archive != nullptr) {
+    context.stores.own = &components.archive->store();
+    context.journal = &components.archive->journal();
+  }
+  if (!config.dohle_restore_url.empty())
+    context.stores.source =
+        HasSeparateRestoreStore(components.config) ? components.separate_store : context.stores.own;
+  return context;
+}
+
+}  // namespace
+
+bool HasSeparateRestoreStore(const server::LoadedConfig& config) {
+  const server::BrokerConfig& own = config.config;
+  return !own.dohle_restore_url.empty() &&
+         (object_store::ParseUrl(own.dohle_restore_url) !=
+              object_store::ParseUrl(own.dohle_object_storage_url) ||
+          RestoreSetting(config, "endpoint") != own.dohle_object_storage_endpoint);
+}
+
+StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenRestoreStore(env::Env& env,
+                                                                      const server::LoadedConfig& config,
+                                                                      object_store::Variables environment) {
+  const std::string& url = config.config.dohle_restore_url;
+  return object_store::Open(env,
+                            {.url = url,
+                             .endpoint = url.starts_with("file:") ? "" : RestoreSetting(config, "endpoint"),
+                             .region = RestoreSetting(config, "region"),
+                             .credentials_dir = RestoreSetting(config, "credentials.dir"),
+                             .ca_file = RestoreSetting(config, "ca.file"),
+                             .encryption_keys_dir = RestoreSetting(config, "encryption.keys.dir"),
+                             .environment = std::move(environment)});
+}
+
+RestorePlane::RestorePlane(env::Env& env, Components components, const std::string& cluster_id,
+                           archive::ArchiveRules rules)
+    : metadata_log_(components.metadata_log),
+      context_(ToRestoreContext(env, components, cluster_id)),
+      service_(context_) {
+  components.services.Register(ArchiveService::kRestore,
+                               std::bind_front(&archive::BackupService::ServeReport, &service_));
+  const server::BrokerConfig& config = components.config.config;
+  if (!config.broker_role || (context_.stores.own == nullptr && context_.stores.source == nullptr)) return;
+  link_.emplace(ArchiveService::kRestore, components.services, config, env);
+  archive::RestorerOptions options;
+  options.node_id = config.node_id;
+  options.own_store = context_.stores.own;
+  options.restore_store = context_.stores.source;
+  options.memory_bytes = static_cast<uint64_t>(config.dohle_object_storage_cache_bytes);
+  options.write_checkpoints =
+      std::bind_front(&replica::LogDirectories::TryWriteCheckpoints, &components.directories);
+  options.report = std::bind_front(&RestorePlane::SendReport, this);
+  options.rules = rules;
+  restorer_.emplace(std::move(options), env, components.partitions, components.offsets);
+}
+
+void RestorePlane::Start() {
+  if (context_.stores.source != nullptr)
+    env::Spawn(*context_.env.executors.front(), RestoreCluster(running_.Take()));
+  if (!restorer_) return;
+  metadata_log_.AddPublisher(&*restorer_);
+  metadata_log_.AddQuorumListener(&*link_);
+  restorer_->Start();
+}
+
+env::Task<void> RestorePlane::RestoreCluster(env::RunningTasks::Hold) {
+  archive::ClusterRestorer restorer(context_);
+  co_await restorer.Run(stop_);
+  if (stop_.stopped()) co_return;
+  const bool restored = archive::ClusterRestoreOf(*context_.metadata.Current()).has_value();
+  log::Info("restore", "The settings dohle.restore.* are ignored{}.",
+            restored ? " from now on, because the cluster has been restored"
+                     : ", because this cluster is not new. A restore needs empty volumes on all nodes");
+}
+
+env::Task<void> RestorePlane::AwaitRestoredMetadata() {
+  std::string explained;
+  while (!stop_.stopped()) {
+    const std::optional<backup::ClusterRestore> restore =
+        archive::ClusterRestoreOf(*context_.metadata.Current());
+    if (!restore) co_return;
+    if (restore->phase >= archive::RestorePhase::kFilling) break;
+    std::string reason = restore->error + restore->waiting_for;
+    if (reason.empty())
+      reason = "The active controller, which needs dohle.restore.url, is reading the backup.";
+    if (std::exchange(explained, reason) != reason)
+      log::Info("restore", "This broker serves no clients until the metadata is restored. {}", reason);
+    co_await stop_.SleepFor(kRestoreGateInterval);
+  }
+  // The authorizer and the other publishers can be behind the cache.
+  const Offset restored = context_.metadata.Current()->provenance.last_contained_offset;
+  while (!stop_.stopped() && metadata_log_.applied_offset() < restored)
+    co_await stop_.SleepFor(kRestoreGateInterval);
+}
+
+env::Task<void> RestorePlane::Stop() {
+  Interrupt();
+  if (context_.stores.source != context_.stores.own && context_.stores.source != nullptr)
+    context_.stores.source->Stop();
+  if (!restorer_) co_return;
+  link_->Stop();
+  co_await restorer_->Stop();
+}
+
+env::Task<void> RestorePlane::Join() {
+  co_await running_.WaitUntilIdle();
+  co_await service_.Join();
+}
+
+env::Task<std::string> RestorePlane::ServeClient(std::string request, bool may_alter) {
+  return env::RunOn(*context_.env.executors.front(), service_.Serve(std::move(request), may_alter));
+}
+
+env::Task<void> RestorePlane::SendReport(backup::BrokerReport report) {
+  (void)co_await link_->Send(backup::Encode(report));
+}
+
+}  // namespace dohle

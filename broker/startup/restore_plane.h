@@ -1,0 +1,67 @@
+// Creates and owns the components that restore topics and clusters. Every node has a RestorePlane, but it runs
+// nothing without a store. Unless noted otherwise, the methods must run on the first executor.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "broker/archive/restore/restorer.h"
+#include "broker/archive/restore_control/backup_service.h"
+#include "broker/startup/archive_plane.h"
+
+namespace dohle {
+
+// Returns whether dohle.restore.url names a prefix other than that of dohle.object.storage.url.
+bool HasSeparateRestoreStore(const server::LoadedConfig& config);
+// Returns the store of dohle.restore.url, without contacting it.
+StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenRestoreStore(env::Env& env,
+                                                                      const server::LoadedConfig& config,
+                                                                      object_store::Variables environment);
+
+class RestorePlane {
+ public:
+  // The components that the restore plane uses. They must outlive it.
+  struct Components {
+    const server::LoadedConfig& config;
+    metadata::MetadataLog& metadata_log;
+    controller::DecisionRunner& runner;
+    const replica::PartitionRegistry& partitions;
+    replica::LogDirectories& directories;
+    const coordinator::OffsetRequests& offsets;
+    ArchiveServices& services;
+    ArchivePlane* archive;                      // It is null without object storage.
+    object_store::ObjectStore* separate_store;  // It is used only if HasSeparateRestoreStore().
+  };
+
+  // `env` connects to the controllers, and must outlive this object.
+  RestorePlane(env::Env& env, Components components, const std::string& cluster_id,
+               archive::ArchiveRules rules);
+
+  // Registers with the metadata log, and starts the components. Call it after the ReplicaSet has registered.
+  void Start();
+  // Returns once a registered broker may serve clients, or Interrupt() has been called.
+  env::Task<void> AwaitRestoredMetadata();
+  void Interrupt() { stop_.Stop(); }
+  // Stops all components, after the ArchivePlane has stopped. They then no longer use the partitions.
+  env::Task<void> Stop();
+  // Waits for the tasks that use the metadata log. Call it after Stop(), once that log has been stopped too.
+  env::Task<void> Join();
+
+  // See BackupService::Serve(). It may be called on any executor.
+  env::Task<std::string> ServeClient(std::string request, bool may_alter);
+
+ private:
+  env::Task<void> RestoreCluster(env::RunningTasks::Hold);
+  env::Task<void> SendReport(backup::BrokerReport report);
+
+  metadata::MetadataLog& metadata_log_;
+  const archive::RestoreContext context_;
+  archive::BackupService service_;
+  std::optional<ArchiveLink> link_;
+  std::optional<archive::Restorer> restorer_;
+  env::StopSignal stop_;
+  env::RunningTasks running_;
+};
+
+}  // namespace dohle

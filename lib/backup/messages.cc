@@ -1,0 +1,169 @@
+#include "lib/backup/messages.h"
+
+#include <nlohmann/json.hpp>
+#include <type_traits>
+#include <utility>
+
+#include "absl/time/time.h"
+
+namespace dohle::backup {
+namespace {
+
+using Json = nlohmann::json;
+
+// Defines VisitMembers(), which calls `visit` with the name and the value of each member. The JSON library's
+// own conversions cannot be used, because they throw on malformed input.
+#define DOHLE_JSON_MEMBER(member) visit(#member, message.member);
+#define DOHLE_JSON_MEMBERS(Type, ...)                                         \
+  template <typename T>                                                       \
+    requires std::is_same_v<const T, const Type>                              \
+  void VisitMembers(T& message, auto visit) {                                 \
+    NLOHMANN_JSON_EXPAND(NLOHMANN_JSON_PASTE(DOHLE_JSON_MEMBER, __VA_ARGS__)) \
+  }
+DOHLE_JSON_MEMBERS(TopicRestore, point, time_ms, requested_time_ms, source_topic, source_topic_id,
+                   offsets_topic_id, group_offsets, with_cluster, adopts_chunks, stale_partitions,
+                   stale_offsets_partitions, lowered_replication_factor)
+DOHLE_JSON_MEMBERS(ClusterRestore, phase, point, time_ms, archive_id, same_archive, secrets_omitted, partial,
+                   notes, waiting_for, error)
+DOHLE_JSON_MEMBERS(Request, operation, point, time_ms, allow_partial, topic, target_topic, group_offsets,
+                   attachment_keys, verification_id, read_data)
+DOHLE_JSON_MEMBERS(StalePartitions, topic, partitions, cause)
+DOHLE_JSON_MEMBERS(RestoreProgress, topic, origin, complete, partitions, complete_partitions, bytes,
+                   total_bytes, error)
+DOHLE_JSON_MEMBERS(BackupStatus, enabled, url, owner, first_time_ms, last_time_ms, last_point_time_ms, stale,
+                   secrets_omitted, error, cluster_restore, restores)
+DOHLE_JSON_MEMBERS(Period, first_point, last_point, first_time_ms, last_time_ms, complete)
+DOHLE_JSON_MEMBERS(PlannedTopic, name, id, partitions, replication_factor, bytes, settings)
+DOHLE_JSON_MEMBERS(Plan, point, time_ms, owner, metadata_version, secrets_omitted, topics, stale, attachments)
+DOHLE_JSON_MEMBERS(Verification, point, time_ms, done, objects, total_objects, bytes, total_bytes, error)
+DOHLE_JSON_MEMBERS(Response, error_code, error, pending, status, periods, plan, verification, restore)
+DOHLE_JSON_MEMBERS(PartitionReport, topic_id, offsets, partition, leader_epoch, done, bytes, total_bytes,
+                   error)
+DOHLE_JSON_MEMBERS(BrokerReport, partitions)
+#undef DOHLE_JSON_MEMBERS
+#undef DOHLE_JSON_MEMBER
+
+template <typename T>
+concept OptionalMember = std::is_same_v<T, std::optional<typename T::value_type>>;
+template <typename T>
+concept ListMember = std::is_same_v<T, std::vector<typename T::value_type>>;
+
+template <typename T>
+Json ToJson(const T& value) {
+  if constexpr (std::is_same_v<T, Uuid>) {
+    return ToString(value);
+  } else if constexpr (std::is_scalar_v<T> || std::is_same_v<T, std::string> || std::is_same_v<T, TextMap>) {
+    return value;
+  } else if constexpr (OptionalMember<T>) {
+    return value ? ToJson(*value) : Json();
+  } else if constexpr (ListMember<T>) {
+    Json list = Json::array();
+    for (const auto& item : value) list.push_back(ToJson(item));
+    return list;
+  } else {
+    Json object = Json::object();
+    VisitMembers(value, [&](const char* name, const auto& member) {
+      if (Json json = ToJson(member); !json.empty()) object[name] = std::move(json);
+    });
+    return object;
+  }
+}
+
+bool FromJson(const Json& json, bool& value) {
+  if (json.is_boolean()) value = json.get<bool>();
+  return json.is_boolean();
+}
+
+bool FromJson(const Json& json, std::string& value) {
+  if (json.is_string()) value = json.get<std::string>();
+  return json.is_string();
+}
+
+bool FromJson(const Json& json, Uuid& value) {
+  if (!json.is_string()) return false;
+  const auto id = Uuid::Parse(json.get<std::string>());
+  if (id) value = *id;
+  return id.has_value();
+}
+
+bool FromJson(const Json& json, TextMap& values) {
+  bool ok = json.is_object();
+  for (auto item = json.begin(); ok && item != json.end(); ++item) ok = FromJson(*item, values[item.key()]);
+  return ok;
+}
+
+template <typename T>
+bool FromJson(const Json& json, T& value) {
+  if constexpr (std::is_scalar_v<T>) {
+    if (!json.is_number_integer()) return false;
+    const auto number = json.get<int64_t>();
+    value = static_cast<T>(number);
+    return static_cast<int64_t>(value) == number && (number >= 0 || !json.is_number_unsigned());
+  } else if constexpr (OptionalMember<T>) {
+    return FromJson(json, value.emplace());
+  } else if constexpr (ListMember<T>) {
+    bool ok = json.is_array();
+    for (const Json& item : json) ok = ok && FromJson(item, value.emplace_back());
+    return ok;
+  } else {
+    bool ok = json.is_object();
+    VisitMembers(value, [&](const char* name, auto& member) {
+      if (const auto found = json.find(name); found != json.end()) ok = ok && FromJson(*found, member);
+    });
+    return ok;
+  }
+}
+
+}  // namespace
+
+template <typename Message>
+std::string Encode(const Message& message) {
+  return ToJson(message).dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace);
+}
+
+template <typename Message>
+std::optional<Message> Parse(std::string_view text) {
+  Message message;
+  if (!FromJson(Json::parse(text, nullptr, /*allow_exceptions=*/false), message)) return std::nullopt;
+  return message;
+}
+
+template std::string Encode(const TopicRestore&);
+template std::string Encode(const ClusterRestore&);
+template std::string Encode(const Request&);
+template std::string Encode(const Response&);
+template std::string Encode(const BrokerReport&);
+template std::optional<TopicRestore> Parse(std::string_view);
+template std::optional<ClusterRestore> Parse(std::string_view);
+template std::optional<Request> Parse(std::string_view);
+template std::optional<Response> Parse(std::string_view);
+template std::optional<BrokerReport> Parse(std::string_view);
+
+Response ErrorResponse(const Status& error) {
+  Response response;
+  response.error_code = static_cast<int32_t>(error.code());
+  response.error = Message(error);
+  return response;
+}
+
+StatusOr<Response> ParseResponse(std::string_view text) {
+  std::optional<Response> response = Parse<Response>(text);
+  if (!response) return MakeStatus(StatusCode::kInternal, "The response about the backup is malformed.");
+  if (response->error_code != 0)
+    return Status(static_cast<StatusCode>(response->error_code), response->error);
+  return *std::move(response);
+}
+
+StatusOr<int64_t> ParseTime(std::string_view text) {
+  absl::Time time;
+  if (absl::ParseTime(absl::RFC3339_full, std::string(text), &time, nullptr) && time >= absl::UnixEpoch() &&
+      absl::ToUnixMillis(time) < INT64_MAX)
+    return absl::ToUnixMillis(time);
+  return InvalidArgumentError("'{}' is not a time with a time zone, such as 2027-01-05T09:30:00Z.", text);
+}
+
+std::string FormatTime(int64_t time_ms) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMillis(time_ms), absl::UTCTimeZone());
+}
+
+}  // namespace dohle::backup
