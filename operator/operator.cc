@@ -11,6 +11,7 @@
 #include "operator/k8s/event_recorder.h"
 #include "operator/metering/autoscaler_metrics.h"
 #include "operator/metering/measurements.h"
+#include "operator/reconcile/backup/backup_controller.h"
 #include "operator/reconcile/balancing/copy_permits.h"
 #include "operator/reconcile/cluster/cluster_controller.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
@@ -101,6 +102,8 @@ struct Operator::Parts {
                          .own_ns = options.own_ns,
                          .on_deletions_changed = [this] { PublishDeletions(); }}),
         users(context, kafka, Lookup()),
+        backups(context, {kafka, control, topics.topics(), users.users(), Lookup(),
+                          std::bind_front(&ClusterController::Wake, &clusters)}),
         measurements({.env = environment,
                       .executor = executor,
                       .kafka = kafka,
@@ -137,6 +140,7 @@ struct Operator::Parts {
     clusters.credentials().AddHandler(std::bind_front(&UserController::ClusterChanged, &users));
     clusters.credentials().SetOutdatedUsers(std::bind_front(&UserController::CountOutdated, &users));
     clusters.reconciler().SetStatusHook([this](const auto& cluster, api::ClusterStatus& status) {
+      backups.Report(cluster, status);
       status.pending_topic_deletions = topics.deletions().current()
                                            ? topics.PendingDeletionsOf(cluster.meta.name, status.cluster_id)
                                            : cluster.status.pending_topic_deletions;
@@ -224,7 +228,8 @@ struct Operator::Parts {
   ClusterController clusters;
   TopicController topics;
   UserController users;
-  const std::vector<ResourceController*> controllers = {&clusters, &topics, &users};
+  reconcile::BackupController backups;
+  const std::vector<ResourceController*> controllers = {&clusters, &topics, &users, &backups};
   Measurements measurements;
   PartitionScaler partition_scaler;
   reconcile::autoscaling::BrokerScaler broker_scaler;

@@ -21,6 +21,10 @@ spec:
   # authorization: {superUsers: [admin]}
   # docs/how-to/tiered-storage.md explains how topics keep their older records in a bucket. For example:
   # objectStorage: {url: "s3://BUCKET/PREFIX", credentialsSecretName: store, tierByDefault: true}
+  # docs/how-to/disaster-recovery.md explains the backup. To enable it, add these fields to objectStorage:
+  #   encryption: {secretName: backup-keys}, backup: {retentionDays: 7}
+  # To create the cluster from that backup, add:
+  # restore: {}
 
 # The Topics of the Cluster. Each key is the name of a Topic, and its value is the spec without `cluster`. If a
 # topic's name has capital letters or underscores, use another key and set topicName. For example:

@@ -227,6 +227,13 @@ std::string StatusText(const Json& stored, int64_t now_ms) {
     fact("Object storage", fmt::format("{}, {} remote, {} waiting for upload", FindString(*store, "url"),
                                        SizeAt(*store, "remoteBytes"), SizeAt(*store, "uploadBacklogBytes")));
   }
+  if (const Json* backup = Find(cluster, "status.backup")) {
+    fact("Backup", fmt::format("restorable from {} to {}", FindString(*backup, "firstRestorePoint"),
+                               FindString(*backup, "lastRestorePoint")));
+  }
+  for (const Json& omission : k8s::FindList(cluster, "status.restore.omissions")) {
+    if (omission.is_string()) fact("Not restored", omission.get<std::string>());
+  }
   AddVersion(cluster, fact);
   for (const Json& listener : k8s::FindList(cluster, "status.listeners")) {
     const std::string protocol = FindString(listener, "protocol", "PLAINTEXT");

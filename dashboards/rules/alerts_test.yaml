@@ -100,6 +100,34 @@ tests:
         eval_time: 12m
         exp_samples:
           - {labels: 'ALERTS{alertname="DohleDamagedReplicas", alertstate="firing", severity="critical", namespace="n", dohle_cluster="c", dohle_broker="0"}', value: 1}
+  # One isolated broker of a healthy cluster raises no alert. A cause need not be reported at every scrape.
+  - name: DohleBackupTooOld
+    interval: 1m
+    input_series:
+      - {series: 'dohle_backup_pauses_total{namespace="n", dohle_cluster="healthy"}', values: "0x12"}
+      - {series: 'dohle_backup_pauses_total{namespace="n", dohle_cluster="old"}', values: "0x12"}
+      - {series: 'dohle_backup_pauses_total{namespace="n", dohle_cluster="never"}', values: "0x12"}
+      - {series: 'dohle_backup_pauses_total{namespace="n", dohle_cluster="unknown"}', values: "0x12"}
+      - {series: 'dohle_backup_last_restore_point_timestamp_seconds{namespace="n", dohle_cluster="healthy", dohle_broker="0"}', values: "1+60x12"}
+      - {series: 'dohle_backup_last_restore_point_timestamp_seconds{namespace="n", dohle_cluster="healthy", dohle_broker="1"}', values: "1x12"}
+      - {series: 'dohle_backup_problem{namespace="n", dohle_cluster="healthy", cause="NoController"}', values: "1x12"}
+      - {series: 'dohle_backup_last_restore_point_timestamp_seconds{namespace="n", dohle_cluster="old"}', values: "1x12"}
+      - {series: 'dohle_backup_problem{namespace="n", dohle_cluster="old", cause="Offline"}', values: "1 stale 1 stale 1 stale 1 stale 1 stale 1"}
+      - {series: 'dohle_backup_last_restore_point_timestamp_seconds{namespace="n", dohle_cluster="never"}', values: "0x12"}
+      - {series: 'dohle_backup_problem{namespace="n", dohle_cluster="never", cause="AccessDenied"}', values: "1x12"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleBackupTooOld", alertstate="firing"}', eval_time: 2m}
+      - expr: ALERTS{alertname="DohleBackupTooOld", alertstate="firing"}
+        eval_time: 7m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleBackupTooOld", alertstate="firing", severity="critical", namespace="n", dohle_cluster="never", cause="AccessDenied"}', value: 1}
+          - {labels: 'ALERTS{alertname="DohleBackupTooOld", alertstate="firing", severity="critical", namespace="n", dohle_cluster="unknown", cause="Unknown"}', value: 1}
+      - expr: ALERTS{alertname="DohleBackupTooOld", alertstate="firing"}
+        eval_time: 10m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="DohleBackupTooOld", alertstate="firing", severity="critical", namespace="n", dohle_cluster="never", cause="AccessDenied"}', value: 1}
+          - {labels: 'ALERTS{alertname="DohleBackupTooOld", alertstate="firing", severity="critical", namespace="n", dohle_cluster="unknown", cause="Unknown"}', value: 1}
+          - {labels: 'ALERTS{alertname="DohleBackupTooOld", alertstate="firing", severity="critical", namespace="n", dohle_cluster="old", cause="Offline"}', value: 1}
   # The lasting problem changes its message, a short outage passes, and missing records have their own alert.
   - name: DohleObjectStorageFailing
     interval: 1m

@@ -294,6 +294,51 @@ def _transactions():
     ]
 
 
+def _backup():
+    first, last = (
+        largest(f"dohle_backup_{end}_restore_point_timestamp_seconds") for end in ("first", "last")
+    )
+    partial = largest("dohle_backup_last_point_timestamp_seconds")
+    paused, pauses = (rate(f"dohle_backup_{name}_total") for name in ("pause_seconds", "pauses"))
+    optional = {"missing": "Off or no data", "width": 5, "height": 6}
+    return [
+        "What can be restored?",
+        stat(
+            "Restorable period",
+            "The first and the last complete restore point. An outage can leave a gap between them, which "
+            "`dohle backup list` shows.",
+            styles.RESTORE_POINT,
+            Series(f"1000 * {first}", "From"),
+            Series(f"1000 * {last}", "Until"),
+            **optional | {"width": 9},
+        ),
+        graph(
+            "Age of the last restore point",
+            "Newer records would be lost with the cluster. An idle cluster makes one point a minute. If the "
+            "lines differ, the newer points lack some partitions, but can restore all other topics.",
+            styles.RESTORE_POINT_AGE,
+            Series(f"time() - ({last} > 0)", "Complete", color="blue"),
+            Series(f"time() - ({partial} > 0)", "Complete or partial", color="purple"),
+            **optional,
+        ),
+        graph(
+            "Stale partitions",
+            "The partitions that the last restore point does not cover. The runbook DohleBackupTooOld "
+            "explains the causes.",
+            styles.COUNT,
+            Series(largest("dohle_backup_stale_partitions", by="cause"), "{{cause}}"),
+            **optional,
+        ),
+        graph(
+            "Pause of the coordinators",
+            "The average time for which a restore point delays transactions and offset commits.",
+            styles.SECONDS,
+            Series(f"{paused} / ({pauses} > 0)", "Average", color="blue"),
+            **optional,
+        ),
+    ]
+
+
 def build():
     return board(
         "dohle-overview",
@@ -313,4 +358,5 @@ def build():
         ],
         ["Which topics cause the load?", shared.topic_table(USER_TOPICS)],
         _transactions(),
+        _backup(),
     )

@@ -71,6 +71,8 @@ PROGRESS = Style("percentunit", BUSY, decimals=0, maximum=1)
 SHARE_OF_TARGET = Style("percentunit", GOOD, ((1.1, WARNING),), decimals=0)
 
 LAG = Style("s", GOOD, ((300, WARNING), (HOUR, CRITICAL)))
+RESTORE_POINT = Style("dateTimeAsIso", words={0: ("None", CRITICAL)})
+RESTORE_POINT_AGE = Style("s", GOOD, ((300, CRITICAL),))
 LOST = Style("short", GOOD, ((1, CRITICAL),))
 TIME_TO_CATCH_UP = Style(
     "s", BUSY, ((HOUR, WARNING),), {0: ("Caught up", GOOD), NEVER_SECONDS: ("Not gaining", WARNING)}

@@ -3270,8 +3270,25 @@ spec:
                       type: array
                   type: object
                 objectStorage:
-                  description: The object store in which tiered topics keep their older records. If omitted, the previous value stays in effect for as long as a topic is tiered. A change causes a rolling restart.
+                  description: The object store for the older records of tiered topics and for the backup. If omitted, the previous value stays in effect for as long as a topic is tiered. A change causes a rolling restart.
                   properties:
+                    backup:
+                      description: Backs up all topics, group offsets, settings, Topics and Users continuously. If omitted, the cluster makes no restore points.
+                      properties:
+                        intervalSeconds:
+                          default: 5
+                          description: The time between two restore points.
+                          format: int32
+                          maximum: 60
+                          minimum: 1
+                          type: integer
+                        retentionDays:
+                          description: The time for which restore points are kept. If omitted, the previous value stays in effect, and a new backup keeps them for 7 days.
+                          format: int32
+                          maximum: 3650
+                          minimum: 1
+                          type: integer
+                      type: object
                     caSecretName:
                       description: A Secret whose key `ca.crt` holds the authorities of `endpoint`. If omitted, the nodes trust the public authorities.
                       maxLength: 253
@@ -3286,6 +3303,23 @@ spec:
                       x-kubernetes-validations:
                         - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
                           rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                    encryption:
+                      description: The keys with which the nodes encrypt and decrypt objects. If omitted, they encrypt nothing, and a backup contains neither passwords nor Secrets. A running Cluster keeps its previous keys, however, unless the URL changes.
+                      properties:
+                        key:
+                          description: The name of the key for new objects. If omitted, the Secret must have a single key, or name one in its entry `active-key-name`.
+                          maxLength: 64
+                          type: string
+                        secretName:
+                          description: A Secret with one entry for each named key. A key is the output of `openssl rand -base64 32`. Keep a copy outside Kubernetes, because nothing can be restored without it.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                            - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                              rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                      required:
+                        - secretName
+                      type: object
                     endpoint:
                       description: The URL of the server. If omitted, the nodes use the cloud provider's endpoint.
                       maxLength: 1024
@@ -3316,7 +3350,7 @@ spec:
                       description: If true, all new and existing topics are tiered, unless they are internal or compacted, or set `remote.storage.enable` to false.
                       type: boolean
                     url:
-                      description: "A location that only this Cluster uses: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `azure://ACCOUNT/CONTAINER/PREFIX` or `file:///DIRECTORY`. On Kubernetes, a directory must be on a volume that all nodes share."
+                      description: "A location to which only one Cluster writes: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `azure://ACCOUNT/CONTAINER/PREFIX` or `file:///DIRECTORY`. On Kubernetes, a directory must be on a volume that all nodes share."
                       maxLength: 1024
                       minLength: 1
                       type: string
@@ -5642,6 +5676,81 @@ spec:
                         x-kubernetes-preserve-unknown-fields: true
                       type: object
                   type: object
+                restore:
+                  description: Creates the cluster from a backup, with its Topics, Users and authorities. It applies only to a Cluster without volumes, so it can stay in the manifest. If omitted, a new cluster is empty.
+                  properties:
+                    allowPartial:
+                      default: false
+                      description: If true, the restore accepts a point that lacks the latest records of some partitions, so that transactions may be incomplete. `status.restore.omissions` reports that.
+                      type: boolean
+                    from:
+                      description: The backup to restore. It is only read, unless `objectStorage` has the same location. If omitted, it is `objectStorage`. Omitted fields have their value in `objectStorage`.
+                      properties:
+                        caSecretName:
+                          description: A Secret whose key `ca.crt` holds the authorities of `endpoint`. If omitted, the nodes trust the public authorities.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                            - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                              rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                        credentialsSecretName:
+                          description: A Secret with the keys `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`, or for Azure with `AZURE_STORAGE_KEY` or `AZURE_STORAGE_SAS_TOKEN`. The nodes follow changes of its content without a restart. If omitted, they use the platform's workload identity.
+                          maxLength: 253
+                          type: string
+                          x-kubernetes-validations:
+                            - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                              rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                        encryption:
+                          description: The keys with which the nodes encrypt and decrypt objects. If omitted, they encrypt nothing, and a backup contains neither passwords nor Secrets. A running Cluster keeps its previous keys, however, unless the URL changes.
+                          properties:
+                            key:
+                              description: The name of the key for new objects. If omitted, the Secret must have a single key, or name one in its entry `active-key-name`.
+                              maxLength: 64
+                              type: string
+                            secretName:
+                              description: A Secret with one entry for each named key. A key is the output of `openssl rand -base64 32`. Keep a copy outside Kubernetes, because nothing can be restored without it.
+                              maxLength: 253
+                              type: string
+                              x-kubernetes-validations:
+                                - message: must be the name of a Secret, which consists of lower case letters, digits, dashes and dots
+                                  rule: self.matches('^[a-z0-9]([-.a-z0-9]*[a-z0-9])?$')
+                          required:
+                            - secretName
+                          type: object
+                        endpoint:
+                          description: The URL of the server. If omitted, the nodes use the cloud provider's endpoint.
+                          maxLength: 1024
+                          type: string
+                          x-kubernetes-validations:
+                            - message: must be a URL that begins with https:// or http://
+                              rule: self.matches('^https?://[!-~]+$')
+                        region:
+                          description: The region of an S3 bucket. If omitted, the nodes use `AWS_REGION`, or else `us-east-1`.
+                          maxLength: 64
+                          type: string
+                        serviceAccountAnnotations:
+                          additionalProperties:
+                            type: string
+                          description: The annotations that give the nodes' ServiceAccount a workload identity. Each key must begin with `eks.amazonaws.com/`, `iam.gke.io/` or `azure.workload.identity/`. If omitted, the operator adds none.
+                          maxProperties: 16
+                          type: object
+                        url:
+                          description: "A location to which only one Cluster writes: `s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `azure://ACCOUNT/CONTAINER/PREFIX` or `file:///DIRECTORY`. On Kubernetes, a directory must be on a volume that all nodes share."
+                          maxLength: 1024
+                          minLength: 1
+                          type: string
+                      required:
+                        - url
+                      type: object
+                    takeOverFrom:
+                      description: The previous owner of the archive in `objectStorage`, which the condition `Restored` names. Set it only if that Cluster is gone for good. If omitted, the restore waits while that owner may still be writing.
+                      maxLength: 253
+                      type: string
+                    time:
+                      description: A time such as `2027-01-05T09:30:00Z`. The restore uses the last restore point at or before it. If omitted, it uses the latest point.
+                      maxLength: 40
+                      type: string
+                  type: object
                 roll:
                   default: {}
                   description: Configures the rolling restart that follows a change to the brokers' settings.
@@ -5853,6 +5962,21 @@ spec:
                     since:
                       description: The time at which the autoscaler first made this decision.
                       format: date-time
+                      type: string
+                  type: object
+                backup:
+                  description: The period to which the cluster can be restored.
+                  properties:
+                    firstRestorePoint:
+                      description: The earliest time to which the whole cluster can be restored.
+                      format: date-time
+                      type: string
+                    lastRestorePoint:
+                      description: The time of a recent complete restore point. It is updated about once a minute.
+                      format: date-time
+                      type: string
+                    owner:
+                      description: The value for `restore.takeOverFrom` in a successor of this Cluster.
                       type: string
                   type: object
                 balance:
@@ -6224,6 +6348,27 @@ spec:
                   description: The number of brokers that have a Pod.
                   format: int32
                   type: integer
+                restore:
+                  description: The result of `spec.restore`.
+                  properties:
+                    complete:
+                      description: True once the restore has finished.
+                      type: boolean
+                    omissions:
+                      description: Describes what was not restored, and why.
+                      items:
+                        type: string
+                      maxItems: 50
+                      type: array
+                    point:
+                      description: The number of the restore point, or -1 if none has been selected.
+                      format: int64
+                      type: integer
+                    time:
+                      description: The time of the restore point.
+                      format: date-time
+                      type: string
+                  type: object
                 selector:
                   description: The label selector of the broker Pods, for the scale subresource.
                   type: string

@@ -189,6 +189,29 @@ spec:
                   maximum: 1000
                   minimum: 1
                   type: integer
+                restore:
+                  description: Creates the topic from the backup of its cluster. It never changes an existing topic and applies only once, so it can stay in the manifest. If omitted, a new topic is empty.
+                  properties:
+                    allowPartial:
+                      default: false
+                      description: If true, the restore accepts a point that lacks the latest records of some partitions, so that transactions may be incomplete. `status.restore.omissions` reports that.
+                      type: boolean
+                    groupOffsets:
+                      default: false
+                      description: If true, the consumer groups get the offsets that they had at the restore point.
+                      type: boolean
+                    time:
+                      description: A time such as `2027-01-05T09:30:00Z`. The restore uses the last restore point at or before it. If omitted, it uses the latest point.
+                      maxLength: 40
+                      type: string
+                    topicName:
+                      description: The name of the topic in the backup. If omitted, it is the name of this topic.
+                      maxLength: 249
+                      type: string
+                      x-kubernetes-validations:
+                        - message: must consist of letters, digits, dots, underscores and dashes
+                          rule: self.matches('^[-._a-zA-Z0-9]+$')
+                  type: object
                 tls:
                   description: Encrypts the connections to `bootstrapServers`. If omitted, they are plaintext.
                   properties:
@@ -351,6 +374,27 @@ spec:
                   description: The lowest number of replicas that any partition has.
                   format: int32
                   type: integer
+                restore:
+                  description: The result of `spec.restore`.
+                  properties:
+                    complete:
+                      description: True once the restore has finished.
+                      type: boolean
+                    omissions:
+                      description: Describes what was not restored, and why.
+                      items:
+                        type: string
+                      maxItems: 50
+                      type: array
+                    point:
+                      description: The number of the restore point, or -1 if none has been selected.
+                      format: int64
+                      type: integer
+                    time:
+                      description: The time of the restore point.
+                      format: date-time
+                      type: string
+                  type: object
                 summary:
                   description: The texts that `kubectl get` shows. Programs should not parse them.
                   properties:

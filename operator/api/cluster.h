@@ -192,6 +192,7 @@ struct ClusterSpec {
   std::string image_pull_policy = "IfNotPresent";
   Storage storage;
   std::optional<ObjectStorage> object_storage;  // If unset, no topic can be tiered.
+  std::optional<ClusterRestore> restore;        // It applies only while the Cluster has no volumes.
   std::vector<Listener> listeners = {Listener{}};
   std::optional<Authorization> authorization;  // If unset, every client may do everything.
   // If unset, a new cluster uses internal TLS, and an existing cluster keeps what it has.
@@ -357,6 +358,8 @@ struct ClusterStatus {
   std::vector<int32_t> last_known_voters;
   FaultToleranceStatus fault_tolerance;
   std::optional<ObjectStorageStatus> object_storage;
+  std::optional<BackupStatus> backup;
+  std::optional<RestoreStatus> restore;
   std::vector<PlanStep> plan;  // The next steps in order. EncodeStatus() writes at most kMaxPlanSteps.
   BalanceStatus balance;
   UpgradeStatus upgrade;

@@ -368,6 +368,7 @@ void DescribeSpecFields(FieldVisitor& v, ClusterSpec& s) {
            .doc = "Configures the volumes of the brokers. If omitted, the brokers keep their volumes."},
           s.storage, DescribeStorage);
   DescribeObjectStorage(v, s.object_storage);
+  DescribeRestore(v, s.restore);
   v.ListOf({.name = "listeners",
             .doc = "The listeners that clients connect to. At least one must have the type `Internal`. If "
                    "omitted, there is one such listener with the name `internal` and the port 9092.",

@@ -181,6 +181,8 @@ void DescribeStatus(FieldVisitor& v, ClusterStatus& s) {
   v.Group({.name = "faultTolerance", .doc = "Reports which topics depend on a single broker."},
           s.fault_tolerance, DescribeFaultTolerance);
   DescribeObjectStorageStatus(v, s.object_storage);
+  DescribeBackupStatus(v, s.backup);
+  DescribeRestoreStatus(v, s.restore);
   v.ListOf({.name = "plan", .doc = "The operator's next steps, in order."}, s.plan, DescribePlanStep);
   v.Group({.name = "balance", .doc = "The ids of balancing plans, for `balance.mode: Approve`."},
           [&](FieldVisitor& w) {

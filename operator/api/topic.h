@@ -70,6 +70,7 @@ struct TopicSpec {
   std::optional<int32_t> deletion_grace_period_seconds;  // Defaults to kDefaultDeletionGraceSeconds.
   AdoptionPolicy adoption_policy = AdoptionPolicy::kAdopt;
   std::optional<TopicAutoscaling> autoscaling;
+  std::optional<TopicRestore> restore;  // It applies only with `cluster`.
   // These two fields apply only with `bootstrap_servers`.
   std::optional<TopicTls> tls;
   std::optional<TopicAuthentication> authentication;
@@ -111,6 +112,7 @@ struct TopicStatus : TopicMetrics {
   // the JSON form, until the topic has been observed.
   int32_t partitions = 0, replicas = 0;
   std::optional<AutoscalingStatus> autoscaling;
+  std::optional<RestoreStatus> restore;
 };
 
 }  // namespace dohle::api

@@ -200,6 +200,7 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
                            "removes partitions. If omitted, the topic keeps the partitions that it has.",
                     .rules = kAutoscalingRules},
                    s.autoscaling, DescribeSpecAutoscaling);
+  DescribeRestore(v, s.restore);
 }
 
 void DescribeLag(FieldVisitor& v, TopicLag& lag) {
@@ -272,6 +273,7 @@ void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
   v.Group({.name = "summary", .doc = "The texts that `kubectl get` shows. Programs should not parse them."},
           [&](FieldVisitor& w) { DescribeSummary(w, s); });
   DescribeAutoscaling(v, s.autoscaling);
+  DescribeRestoreStatus(v, s.restore);
 }
 
 }  // namespace

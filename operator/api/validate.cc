@@ -186,7 +186,7 @@ void Validate(std::string_view name, const ClusterSpec& spec, std::vector<FieldE
   }
   if (spec.autoscaling) ValidateAutoscaling(*spec.autoscaling, errors);
   ValidateStorage(spec.storage, errors);
-  if (spec.object_storage) CheckObjectStorage(*spec.object_storage, errors);
+  CheckObjectStorage(spec, errors);
   if (spec.maintenance && !env::FindTimeZone(spec.maintenance->time_zone)) {
     AddError(errors, "spec.maintenance.timeZone",
              "is \"{}\", which is not in the operator's time zone database. Use a name such as "
@@ -218,6 +218,7 @@ void Validate(std::string_view name, const TopicSpec& spec, std::vector<FieldErr
     AddError(errors, "spec.authentication.type", "requires encryption. Add spec.tls");
   }
   if (spec.autoscaling) ValidateAutoscaling(spec, errors);
+  CheckTopicRestore(spec, errors);
   if (!spec.topic_name) {
     if (name.size() > kMaxTopicNameBytes) {
       AddError(errors, "metadata.name",

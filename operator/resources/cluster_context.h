@@ -35,7 +35,13 @@ struct ClusterContext {
   std::vector<Member> members = {};
   // Below the last stage, `spec` must have a plaintext internal listener and no authorisation.
   InternalTlsSettings internal_tls = {};
+  // It is set while the Cluster is being restored, and is -1 until the point has been selected.
+  std::optional<int64_t> restore_point = std::nullopt;
 
+  // Returns spec.restore while the Pods need it, and otherwise null.
+  const api::ClusterRestore* restore() const {
+    return restore_point && spec.restore ? &*spec.restore : nullptr;
+  }
   bool has_inter_broker_port() const { return internal_tls.stage != api::InternalTlsStage::kDisabled; }
   bool connects_with_tls() const { return internal_tls.stage >= api::InternalTlsStage::kPreferred; }
   // Returns true if brokers get a rack. Racks come from node labels, so local mode has none.

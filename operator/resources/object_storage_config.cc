@@ -17,8 +17,8 @@ namespace {
 using k8s::Json;
 
 // The config providers of listeners may read only below /etc/dohle-secrets, so they cannot reach these files.
-constexpr const char* kStoreCredentialsPath = "/etc/dohle-object-storage/credentials";
-constexpr const char* kStoreAuthorityPath = "/etc/dohle-object-storage/ca";
+constexpr const char* kStoreFilesPath = "/etc/dohle-object-storage";
+constexpr const char* kRestoreFilesPath = "/etc/dohle-restore";
 
 // These are the minimum and the default of dohle.object.storage.cache.bytes.
 constexpr int64_t kMinRemoteCacheBytes = 8 << 20, kDefaultRemoteCacheBytes = 128 << 20;
@@ -65,6 +65,27 @@ Json SharedStorageAt(const std::string& directory, const api::PodTemplate& pod_t
   return nullptr;
 }
 
+// Returns the settings for `access`, whose Secrets are mounted below `files`. The names lack their prefix.
+ConfigValues StoreAccessSettings(const api::StoreAccess& access, const std::string& files) {
+  ConfigValues settings = {{"url", access.url}, {"endpoint", access.endpoint}, {"region", access.region}};
+  if (!access.credentials_secret_name.empty()) settings["credentials.dir"] = files + "/credentials";
+  if (!access.ca_secret_name.empty()) settings["ca.file"] = fmt::format("{}/ca/{}", files, kCaKey);
+  if (access.encryption) settings["encryption.keys.dir"] = files + "/keys";
+  return settings;
+}
+
+void AddStoreMounts(const api::StoreAccess& access, std::string_view name, const std::string& files,
+                    std::vector<SecretMount>* mounts) {
+  const auto add = [&](std::string_view suffix, const std::string& secret, const char* directory) {
+    if (!secret.empty())
+      mounts->push_back(
+          {fmt::format("{}{}{}", kSecretVolumePrefix, name, suffix), secret, files + directory});
+  };
+  add("", access.credentials_secret_name, "/credentials");
+  add("-ca", access.ca_secret_name, "/ca");
+  if (access.encryption) add("-keys", access.encryption->secret_name, "/keys");
+}
+
 }  // namespace
 
 std::string ArchiveOwner(const ClusterContext& subject) {
@@ -80,39 +101,72 @@ ConfigValues ObjectStorageDefaults(const api::ClusterSpec& spec) {
 }
 
 ConfigValues ObjectStorageProperties(const ClusterContext& subject, Role role) {
-  ConfigValues properties;
+  ConfigValues properties = RestoreProperties(subject);
   if (!subject.spec.object_storage) return properties;
   const api::ObjectStorage& storage = *subject.spec.object_storage;
   const auto add = [&](std::string_view key, const std::string& value) {
     if (!value.empty()) properties[fmt::format("dohle.object.storage.{}", key)] = value;
   };
-  add("url", storage.url);
-  add("endpoint", storage.endpoint);
-  add("region", storage.region);
+  for (const auto& [key, value] : StoreAccessSettings(storage, kStoreFilesPath)) add(key, value);
   add("kms.key", storage.kms_key);
   add("owner", ArchiveOwner(subject));
   add("previous.owner", storage.take_over_from);
   add("cache.bytes", ReducedCacheBytes(subject.spec, role));
   if (storage.tier_by_default) add("tier.by.default", "true");
-  if (!storage.credentials_secret_name.empty()) add("credentials.dir", kStoreCredentialsPath);
-  if (!storage.ca_secret_name.empty()) add("ca.file", fmt::format("{}/{}", kStoreAuthorityPath, kCaKey));
+  if (storage.encryption) add("encryption.key", storage.encryption->key);
+  if (const auto& backup = storage.backup) {
+    properties["dohle.backup.enable"] = "true";
+    properties["dohle.backup.interval.ms"] = std::to_string(int64_t{1000} * backup->interval_seconds);
+    properties["dohle.backup.retention.ms"] = std::to_string(int64_t{86'400'000} * backup->retention_days);
+  }
+  return properties;
+}
+
+ConfigValues RestoreProperties(const ClusterContext& subject) {
+  const api::ClusterRestore* restore = subject.restore();
+  if (restore == nullptr) return {};
+  const std::optional<api::ObjectStorage>& storage = subject.spec.object_storage;
+  ConfigValues settings;
+  if (restore->from) settings = StoreAccessSettings(*restore->from, kRestoreFilesPath);
+  if (storage) settings.emplace("url", storage->url);
+  settings["time"] = restore->time;
+  settings["point"] = std::to_string(*subject.restore_point);
+  settings["brokers"] = std::to_string(subject.spec.brokers);
+  settings["take.over.from"] = restore->take_over_from;
+  if (restore->allow_partial) settings["allow.partial"] = "true";
+  ConfigValues properties;
+  for (const auto& [key, value] : settings) {
+    if (!value.empty()) properties["dohle.restore." + key] = value;
+  }
   return properties;
 }
 
 std::vector<SecretMount> ObjectStorageMounts(const api::ClusterSpec& spec) {
-  if (!spec.object_storage) return {};
-  const std::string prefix(kSecretVolumePrefix);
-  std::vector<SecretMount> mounts = {
-      {prefix + "store", spec.object_storage->credentials_secret_name, kStoreCredentialsPath},
-      {prefix + "store-ca", spec.object_storage->ca_secret_name, kStoreAuthorityPath}};
-  std::erase_if(mounts, [](const SecretMount& mount) { return mount.secret.empty(); });
+  std::vector<SecretMount> mounts;
+  if (spec.object_storage) AddStoreMounts(*spec.object_storage, "store", kStoreFilesPath, &mounts);
   return mounts;
 }
 
-api::StringPairs WorkloadIdentityLabels(const api::ClusterSpec& spec) {
+std::vector<SecretMount> ObjectStorageMounts(const ClusterContext& subject) {
+  std::vector<SecretMount> mounts = ObjectStorageMounts(subject.spec);
+  if (const api::ClusterRestore* restore = subject.restore(); restore != nullptr && restore->from)
+    AddStoreMounts(*restore->from, "restore", kRestoreFilesPath, &mounts);
+  return mounts;
+}
+
+api::StringPairs WorkloadIdentityAnnotations(const ClusterContext& subject) {
+  // An account has only one identity, and the Cluster's own store takes precedence.
+  if (const auto& storage = subject.spec.object_storage;
+      storage && !storage->service_account_annotations.empty())
+    return storage->service_account_annotations;
+  const api::ClusterRestore* restore = subject.restore();
+  return restore != nullptr && restore->from ? restore->from->service_account_annotations
+                                             : api::StringPairs();
+}
+
+api::StringPairs WorkloadIdentityLabels(const ClusterContext& subject) {
   api::StringPairs labels;
-  if (!spec.object_storage) return labels;
-  for (const auto& [key, value] : spec.object_storage->service_account_annotations) {
+  for (const auto& [key, value] : WorkloadIdentityAnnotations(subject)) {
     if (key == "azure.workload.identity/client-id")
       labels.emplace_back("azure.workload.identity/use", "true");
   }

@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "operator/api/decode.h"
+#include "operator/resources/pod_settings.h"
 
 namespace dohle::resources {
 namespace {
@@ -26,7 +27,7 @@ TEST(ObjectStorageConfigTest, RefusesInvalidSettingsAndUnrelatedAnnotations) {
 
 TEST(ObjectStorageConfigTest, ADirectoryMustBeSharedOnKubernetes) {
   api::ClusterSpec spec;
-  spec.object_storage = {.url = "file:///shared/main"};
+  spec.object_storage.emplace().url = "file:///shared/main";
   const auto accepts = [&](const std::string& source, const std::string& mount) {
     spec.pod_template.volumes = R"([{"name":"v",)" + source + "}]";
     spec.pod_template.containers = R"([{"name":"broker","volumeMounts":[{"name":"v",)" + mount + "}]}]";
@@ -45,7 +46,7 @@ TEST(ObjectStorageConfigTest, ADirectoryMustBeSharedOnKubernetes) {
 TEST(ObjectStorageConfigTest, LocalModeDependsOnItsDataDirectory) {
   const k8s::ObjectMeta meta;
   api::ClusterSpec spec;
-  spec.object_storage = {.url = "file:///state/volumes/a"};
+  spec.object_storage.emplace().url = "file:///state/volumes/a";
   const Options original{.addressing = Addressing::kPodIp, .data_directory = "/state"};
   const Options copy{.addressing = Addressing::kPodIp, .data_directory = "/copy"};
   EXPECT_FALSE(CheckArchiveDirectory(spec, original).empty());
@@ -58,13 +59,29 @@ TEST(ObjectStorageConfigTest, TheCacheFitsTheMemoryLimit) {
   const Options options;
   const std::string key = "dohle.object.storage.cache.bytes";
   api::ClusterSpec spec;
-  spec.object_storage = {.url = "s3://acme"};
+  spec.object_storage.emplace().url = "s3://acme";
   const auto cache = [&] { return ObjectStorageProperties({meta, spec, options}, Role::kBroker)[key]; };
   EXPECT_EQ(cache(), "");
   spec.resources = R"({"limits":{"memory":"256Mi"}})";
   EXPECT_EQ(cache(), "33554432");
   spec.config.emplace_back(key, "100000000");
   EXPECT_EQ(cache(), "");
+}
+
+TEST(ObjectStorageConfigTest, ACorrectedRestoreRestartsPodsButAFinishedOneDoesNot) {
+  const k8s::ObjectMeta meta;
+  const Options options;
+  api::ClusterSpec spec;
+  spec.restore.emplace().from = {.url = "s3://acme", .credentials_secret_name = "wrong"};
+  const ClusterContext restoring{.meta = meta, .spec = spec, .options = options, .restore_point = 7};
+  const ClusterContext finished{meta, spec, options};
+  EXPECT_EQ(ObjectStorageProperties(restoring, Role::kController)["dohle.restore.point"], "7");
+  EXPECT_TRUE(ObjectStorageProperties(finished, Role::kController).empty());
+  EXPECT_TRUE(ObjectStorageMounts(finished).empty());
+  const std::string recorded = k8s::WriteJson(PodSettings(restoring, {}, {}));
+  spec.restore->from->credentials_secret_name = "right";
+  EXPECT_EQ(ChangesSince(recorded, PodSettings(restoring, {}, {})), "restore");
+  EXPECT_EQ(ChangesSince(recorded, PodSettings(finished, {}, {})), "");
 }
 
 }  // namespace

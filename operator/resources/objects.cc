@@ -7,6 +7,7 @@
 
 #include "operator/resources/broker_config.h"
 #include "operator/resources/names.h"
+#include "operator/resources/object_storage_config.h"
 #include "operator/resources/pod.h"
 #include "operator/resources/pod_parts.h"
 #include "operator/resources/quorum.h"
@@ -29,16 +30,6 @@ DesiredObject BuildPropertiesMap(const ClusterContext& subject) {
   map.body["metadata"]["name"] = PropertiesMapName(subject);
   map.body["immutable"] = true;
   return map;
-}
-
-// The ServiceAccount has no permissions, and its token is not mounted.
-DesiredObject BuildServiceAccount(const ClusterContext& subject) {
-  Json body = NewClusterObject(subject, k8s::kServiceAccounts, ServiceAccountName(subject.name()));
-  body["automountServiceAccountToken"] = false;
-  if (const auto& storage = subject.spec.object_storage;
-      storage && !storage->service_account_annotations.empty())
-    AddPairs(storage->service_account_annotations, body["metadata"]["annotations"]);
-  return {k8s::kServiceAccounts, std::move(body), ""};
 }
 
 // The budget allows one broker, or a minority of the dedicated controllers, to be unavailable. It always
@@ -90,6 +81,14 @@ DesiredObject BuildClaim(const ClusterContext& subject, const api::StorageVolume
 }
 
 }  // namespace
+
+DesiredObject BuildServiceAccount(const ClusterContext& subject) {
+  Json body = NewClusterObject(subject, k8s::kServiceAccounts, ServiceAccountName(subject.name()));
+  body["automountServiceAccountToken"] = false;
+  if (const api::StringPairs identity = WorkloadIdentityAnnotations(subject); !identity.empty())
+    AddPairs(identity, body["metadata"]["annotations"]);
+  return {k8s::kServiceAccounts, std::move(body), ""};
+}
 
 Removal ReadRemoval(const k8s::ObjectMeta& claim) {
   const std::string_view text = claim.Annotation(kRemovalAnnotation);

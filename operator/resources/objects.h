@@ -16,6 +16,9 @@ namespace dohle::resources {
 std::vector<DesiredObject> BuildObjects(const ClusterContext& subject,
                                         const ServiceAddressesByName& services);
 
+// Builds the nodes' ServiceAccount. It has no permissions, and its token is not mounted.
+DesiredObject BuildServiceAccount(const ClusterContext& subject);
+
 // Returns the progress of the removal that is recorded on a claim.
 Removal ReadRemoval(const k8s::ObjectMeta& claim);
 

@@ -79,6 +79,14 @@ Json Environment(const ClusterContext& subject, const Member& member) {
   return variables;
 }
 
+// The kubelet must not expand anything in the user's values.
+void AddLiteralOverrides(const ConfigValues& properties, Json& arguments) {
+  for (const auto& [key, value] : properties) {
+    arguments.push_back("--override");
+    arguments.push_back(key + "=" + absl::StrReplaceAll(value, {{"$(", "$$("}}));
+  }
+}
+
 // Returns the arguments of the container, which carry the properties that differ between brokers or contain
 // paths. The kubelet expands the $(...) references.
 Json Arguments(const ClusterContext& subject, const Member& member, std::string advertised) {
@@ -115,8 +123,7 @@ Json Arguments(const ClusterContext& subject, const Member& member, std::string 
   if (own_address) add("metrics.host", "$(POD_IP)");
   ConfigValues properties = SecurityProperties(subject, member.role());
   properties.merge(ObjectStorageProperties(subject, member.role()));
-  // The kubelet must not expand anything in the user's values.
-  for (const auto& [key, value] : properties) add(key, absl::StrReplaceAll(value, {{"$(", "$$("}}));
+  AddLiteralOverrides(properties, arguments);
   return arguments;
 }
 
@@ -144,7 +151,7 @@ Json Mounts(const ClusterContext& subject, Role role) {
   // A mount with subPath would not follow renewed certificates.
   for (const SecretMount& mount : SecretMounts(subject, role))
     mounts.push_back({{"name", mount.volume}, {"mountPath", mount.path}, {"readOnly", true}});
-  for (const SecretMount& mount : ObjectStorageMounts(subject.spec))
+  for (const SecretMount& mount : ObjectStorageMounts(subject))
     mounts.push_back({{"name", mount.volume}, {"mountPath", mount.path}, {"readOnly", true}});
   mounts.push_back({{"name", "pod"}, {"mountPath", kPodInfoMountPath}, {"readOnly", true}});
   return mounts;
@@ -158,7 +165,7 @@ Json Volumes(const ClusterContext& subject, const Member& member) {
   }
   for (const SecretMount& mount : SecretMounts(subject, member.role()))
     volumes.push_back({{"name", mount.volume}, {"secret", {{"secretName", mount.secret}}}});
-  for (const SecretMount& mount : ObjectStorageMounts(subject.spec))
+  for (const SecretMount& mount : ObjectStorageMounts(subject))
     volumes.push_back(
         {{"name", mount.volume}, {"secret", {{"secretName", mount.secret}, {"optional", true}}}});
   Json items = Json::array();
@@ -199,6 +206,17 @@ Json Container(const ClusterContext& subject, const Member& member, const std::s
   return container;
 }
 
+Json RestrictedPodSpec(const ClusterContext& subject) {
+  return {{"serviceAccountName", ServiceAccountName(subject.name())},
+          {"automountServiceAccountToken", false},
+          {"enableServiceLinks", false},
+          {"restartPolicy", "Always"},
+          {"securityContext",
+           {{"runAsNonRoot", true},
+            {"fsGroupChangePolicy", "OnRootMismatch"},
+            {"seccompProfile", {{"type", "RuntimeDefault"}}}}}};
+}
+
 }  // namespace
 
 DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
@@ -210,16 +228,9 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   const std::string advertised =
       member.role() == Role::kBroker ? AdvertisedListeners(subject, id, services, &pod.blocked_by) : "";
   // The fields hostname and subdomain give the Pod its DNS name in the headless Service.
-  Json spec = {{"hostname", name},
-               {"subdomain", SubdomainOf(subject.name(), id)},
-               {"serviceAccountName", ServiceAccountName(subject.name())},
-               {"automountServiceAccountToken", false},
-               {"enableServiceLinks", false},
-               {"restartPolicy", "Always"},
-               {"securityContext",
-                {{"runAsNonRoot", true},
-                 {"fsGroupChangePolicy", "OnRootMismatch"},
-                 {"seccompProfile", {{"type", "RuntimeDefault"}}}}}};
+  Json spec = RestrictedPodSpec(subject);
+  spec["hostname"] = name;
+  spec["subdomain"] = SubdomainOf(subject.name(), id);
   spec["containers"] = Json::array({Container(subject, member, advertised)});
   spec["volumes"] = Volumes(subject, member);
   if (HasRack(subject, member)) spec["initContainers"] = Json::array({RackContainer(subject)});
@@ -227,13 +238,46 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   ApplyPodTemplate(subject, member.role(), spec);
 
   pod.body["metadata"]["labels"][IdLabelOf(id)] = fmt::format("{}", id);
-  AddPairs(WorkloadIdentityLabels(subject.spec), pod.body["metadata"]["labels"]);
+  AddPairs(WorkloadIdentityLabels(subject), pod.body["metadata"]["labels"]);
   if (IsFounder(subject, member)) {
     pod.body["metadata"]["annotations"][std::string(kInitialControllersAnnotation)] =
         MayFoundQuorum(subject) ? InitialControllers(subject) : "";
   }
   CompletePod(subject, member.role(), std::move(spec), PodSettings(subject, member, services), &pod.body);
   return pod;
+}
+
+DesiredObject BuildRestorePlanPod(const ClusterContext& subject) {
+  const bool own_address = subject.options.addressing == Addressing::kPodIp;
+  Json spec = RestrictedPodSpec(subject);
+  Json container = ContainerOfImage(subject, Role::kBroker, kBrokerContainer);
+  container["args"] = Json::array({"backup", "plan", "--listen",
+                                   fmt::format("{}:{}", own_address ? "$(POD_IP)" : "", api::kMetricsPort)});
+  AddLiteralOverrides(ObjectStorageProperties(subject, Role::kBroker), container["args"]);
+  container["env"] = Json::array({FromField("POD_IP", "status.podIP")});
+  container["terminationMessagePolicy"] = "FallbackToLogsOnError";
+  // The Secrets are required, so that an identity of the Node cannot take the place of missing credentials.
+  for (const SecretMount& mount : ObjectStorageMounts(subject)) {
+    container["volumeMounts"].push_back(
+        {{"name", mount.volume}, {"mountPath", mount.path}, {"readOnly", true}});
+    spec["volumes"].push_back({{"name", mount.volume}, {"secret", {{"secretName", mount.secret}}}});
+  }
+  spec["containers"] = Json::array({container});
+  AddScheduling(subject, Member(), spec);
+  ApplyPodTemplate(subject, Role::kBroker, spec);
+  // The user's containers may depend on a broker and on its volumes.
+  spec["containers"] = Json::array({spec["containers"].front()});
+  spec.erase("initContainers");
+  spec["terminationGracePeriodSeconds"] = 5;
+  Json pod = NewClusterObject(subject, k8s::kPods, subject.name() + "-restore-plan", Ownership::kOwned,
+                              kRestoreComponent);
+  Json& metadata = pod["metadata"];
+  metadata["annotations"][std::string(kRevisionAnnotation)] = Digest(k8s::WriteJson(spec));
+  AddPairs(WorkloadIdentityLabels(subject), metadata["labels"]);
+  AddPairs(subject.spec.pod_template.metadata.labels, metadata["labels"]);
+  AddPairs(subject.spec.pod_template.metadata.annotations, metadata["annotations"]);
+  pod["spec"] = std::move(spec);
+  return {k8s::kPods, std::move(pod), ""};
 }
 
 }  // namespace dohle::resources

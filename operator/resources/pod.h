@@ -36,4 +36,11 @@ inline constexpr std::string_view kQuorumRecoveryAnnotation = "dohle.dev/quorum-
 DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
                        const ServiceAddressesByName& services);
 
+// The value of kComponentLabel on the Pod that selects the point of a restore.
+inline constexpr std::string_view kRestoreComponent = "restore";
+
+// Builds the Pod that runs `dohle-broker backup plan` and serves the result on the metrics port. It reaches the
+// object store like a broker, but has no claim. Its kRevisionAnnotation changes whenever its spec does.
+DesiredObject BuildRestorePlanPod(const ClusterContext& subject);
+
 }  // namespace dohle::resources

@@ -180,6 +180,10 @@ Json PodSettings(const ClusterContext& subject, const Member& member,
   record["roll"] = subject.meta.Annotation(kRollAnnotation);
   // Pods that outlive their Cluster must not keep an owner that differs from that of newer Pods.
   if (spec.object_storage) record["objectStorage.owner"] = ArchiveOwner(subject);
+  // A correction must reach the nodes. The end of the restore restarts none, because the key is then not wanted.
+  if (subject.restore() != nullptr)
+    record["restore"] =
+        Digest(fmt::format("{} {}", spec.brokers, k8s::WriteJson(api::EncodeSpec(spec)["restore"])));
   Json& listeners = record["listeners"];
   for (size_t i = 0; i < spec.listeners.size(); ++i)
     listeners[i] = ListenerPart(subject, spec.listeners[i], listeners[i], member.id, services);

@@ -25,7 +25,7 @@ rules:
   - apiGroups: [dohle.dev]
     resources: [{{ include "dohle.kinds" (list . "/status") }}, clusters/scale]
     verbs: [get, update, patch]
-  {{- /* The operator never stores these kinds. A rejected request reveals whether their CRD is being deleted. */}}
+  {{- /* A restore creates Topics and Users. A rejected request reveals whether a CRD is being deleted. */}}
   - apiGroups: [dohle.dev]
     resources: [{{ include "dohle.kinds" (list . "") }}]
     verbs: [create]

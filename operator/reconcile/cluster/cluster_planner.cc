@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/base/check.h"
+#include "operator/reconcile/backup/cluster_restorer.h"
 #include "operator/reconcile/balancing/replication_throttle.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/config/live_config_plan.h"
@@ -123,6 +124,7 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
   }
   BlockPodsWithoutCertificates(observation.certificates, &desired.objects);
   SizeClaims(cluster, volumes, &desired.objects);
+  MarkRestoredClaims(cluster, observation.restore, &desired.objects);
   AddNetworkPolicies(cluster, observed.live, options, &desired.objects);
   HoldEvictions(cluster, observation.membership, observation.observed_topology(), &desired.objects);
   desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,
@@ -197,7 +199,9 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   // Decide which nodes join, vote and stop, and where the replicas go.
   const PlannedSteps scaling = PlanScale(cluster, membership, observation.pods, topology, options.addressing);
   const PlannedSteps stops = PlanStops(cluster, membership, live, topology, now_ms);
-  const BalanceSteps moves = PlanMoves(observed, windows);
+  // The sizes of the partitions mean nothing until they are restored.
+  const BalanceSteps moves =
+      observation.restore.in_progress() ? BalanceSteps() : PlanMoves(observed, windows);
 
   // Compare the desired objects with the existing ones.
   const VolumeStates volumes = FindVolumes(cluster, membership.members, live, topology, now_ms);

@@ -22,6 +22,7 @@
 #include "operator/reconcile/common/resync_interval.h"
 #include "operator/reconcile/config/existing_settings.h"
 #include "operator/reconcile/maintenance/window_schedule.h"
+#include "operator/reconcile/membership/desired_objects.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/recovery/recovery_steps.h"
 #include "operator/reconcile/restore/adoption.h"
@@ -100,7 +101,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
   ClusterResource resolved = WithExistingSettings(*cluster, live);
   if (resolved.errors.empty())
     resolved.errors = resources::CheckArchiveDirectory(resolved.spec, dependencies_.options);
-  cluster = std::make_shared<const ClusterResource>(std::move(resolved));
+  const auto effective = std::make_shared<ClusterResource>(std::move(resolved));
+  cluster = effective;
   DOHLE_CO_ASSIGN_OR_RETURN(const bool prepared, co_await Prepare(cluster, &live));
   if (!prepared) co_return std::optional(kClusterPoll);
   // A paused Cluster needs the field too, because the scale subresource reads it.
@@ -113,6 +115,8 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
                    Message(stored));
   }
 
+  if (State& state = StateOf(*cluster); !state.awaited)
+    co_await state.restorer.Prepare(effective.get(), &live);
   co_return co_await Converge(std::move(cluster));
 }
 
@@ -205,16 +209,25 @@ ClusterReconciler::State& ClusterReconciler::StateOf(const ClusterResource& clus
   const ClusterDependencies& d = dependencies_;
   State state{cluster.meta.uid, ClusterPlanner({context_.env.clock, d.options, expected_, rolls_, d.copies}),
               CertificateKeeper({context_.client, context_.events, context_.env.clock, d.options,
-                                 credentials_, d.fetch_certificates})};
+                                 credentials_, d.fetch_certificates}),
+              ClusterRestorer(context_, d.options, cluster)};
   return states_.emplace(cluster.meta.name, std::move(state)).first->second;
 }
 
 env::Task<ClusterSnapshot> ClusterReconciler::ObserveAndPlan(Ref cluster, State* state) {
   LiveObjects live = live_(cluster->meta.name);
   CertificateReport certificates;
-  if (!state->awaited) certificates = co_await state->certificates.Reconcile(cluster, std::move(live));
+  const RestoreReport& restore = state->restorer.report();
+  if (!state->awaited && restore.preparation.empty())
+    certificates = co_await state->certificates.Reconcile(cluster, std::move(live));
   const std::shared_ptr<const ClientSecurity> security = OperatorSecurity(credentials_, cluster->meta);
+  if (cluster->restore_point) {
+    std::vector<PodState> pods = LivePods(*cluster, live_(cluster->meta.name));
+    co_await state->restorer.Observe(cluster.get(), std::move(pods), &dependencies_.kafka, state->bootstrap);
+  }
   ClusterSnapshot observed = co_await observer_.Observe(cluster, security);
+  state->bootstrap = observed.observation.bootstrap;
+  observed.observation.restore = restore;
   // Nothing may be awaited from here on, because the plan must be based on the latest objects.
   state->certificates.Review(*cluster, observed.observation.membership, observed.live, &certificates);
   observed.observation.certificates = std::move(certificates);
@@ -225,6 +238,8 @@ env::Task<ClusterSnapshot> ClusterReconciler::ObserveAndPlan(Ref cluster, State*
     plan.steps.push_back(*state->awaited);
     plan.node_problems.push_back(
         {std::string(state->awaited->degraded_reason), AsSentence(state->awaited->description.blocked_by)});
+  } else if (!restore.preparation.empty()) {
+    plan.steps = restore.preparation;
   } else if (cluster->errors.empty()) {
     const RecoveryState recovery = state->planner.PlanRecovery(observed);
     LetSurvivorVote(recovery, &observed.observation.membership);

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 
+#include "operator/reconcile/backup/cluster_restorer.h"
 #include "operator/reconcile/certificates/certificate_keeper.h"
 #include "operator/reconcile/cluster/cluster_observer.h"
 #include "operator/reconcile/cluster/cluster_planner.h"
@@ -77,8 +78,10 @@ class ClusterReconciler {
     std::string uid;  // The UID of the Cluster that this state belongs to.
     ClusterPlanner planner;
     CertificateKeeper certificates;
+    ClusterRestorer restorer;
     Status step_failure;  // The result of the last attempt to execute steps.
     int64_t due_steps = 0;
+    KafkaAddress bootstrap;              // The broker that responded in the previous pass, if any.
     std::optional<PlannedStep> awaited;  // It is set while the objects of a backup are missing.
   };
 

@@ -28,6 +28,13 @@ inline std::string AsSentence(std::string clause) {
   return clause;
 }
 
+// Limits a text from outside to printable ASCII of a length that a status may contain.
+inline std::string StatusText(std::string_view text) {
+  std::string limited(text.substr(0, 1000));
+  for (char& c : limited) c = c < ' ' || c > '~' ? '?' : c;
+  return limited;
+}
+
 // Returns "a", "a and b" or "a, b and c". `items` must not be empty.
 template <typename Item>
 std::string JoinWithAnd(const std::vector<Item>& items) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "lib/backup/client.h"
 #include "lib/kafka/client/kafka_status.h"
 
 namespace dohle::reconcile {
@@ -299,6 +300,13 @@ env::Task<Features> KafkaAdminControl::DescribeFeatures(KafkaAddress bootstrap) 
   for (const client::FeatureDescription& feature : *described)
     features[feature.name] = {feature.finalized, feature.max_supported};
   co_return features;
+}
+
+env::Task<StatusOr<backup::BackupStatus>> KafkaAdminControl::DescribeBackup(KafkaAddress bootstrap) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::shared_ptr<KafkaClient> kafka, clusters_.Get(bootstrap));
+  const backup::Request request;
+  DOHLE_CO_ASSIGN_OR_RETURN(backup::Response response, co_await backup::Call(kafka->client, request));
+  co_return *std::move(response.status);
 }
 
 env::Task<StatusOr<std::vector<std::string>>> KafkaAdminControl::SelectTieredTopics(

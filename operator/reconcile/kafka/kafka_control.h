@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "lib/backup/messages.h"
 #include "lib/base/status.h"
 #include "lib/env/task.h"
 #include "operator/reconcile/kafka/canary.h"
@@ -44,6 +45,10 @@ class KafkaControl {
   virtual env::Task<StatusOr<std::vector<std::string>>> SelectTieredTopics(
       KafkaAddress /*bootstrap*/, std::vector<std::string> /*topics*/) {
     co_return UnavailableError("the settings of topics are unknown");
+  }
+  // Returns the state of the backup and of all restores.
+  virtual env::Task<StatusOr<backup::BackupStatus>> DescribeBackup(KafkaAddress /*bootstrap*/) {
+    co_return UnavailableError("the state of the backup is unknown");
   }
   // Runs one canary probe (see canary.h) on a cluster of `brokers` brokers. The default implementation always
   // reports success.

@@ -71,8 +71,10 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
       return member.role() == Role::kBroker && member.removal == resources::Removal::kDone;
     });
   }
-  std::vector<resources::DesiredObject> desired = resources::BuildObjects(
-      {cluster.meta, spec, options, membership.quorum, std::move(members), tls.settings}, Services(live));
+  std::vector<resources::DesiredObject> desired =
+      resources::BuildObjects({cluster.meta, spec, options, membership.quorum, std::move(members),
+                               tls.settings, cluster.restore_point},
+                              Services(live));
 
   KeepConfigsInUse(cluster, live, &desired);
   TrackAccountAnnotations(live, &desired);

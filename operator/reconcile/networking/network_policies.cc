@@ -10,6 +10,7 @@
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
+#include "operator/resources/pod.h"
 #include "operator/resources/pod_parts.h"
 
 namespace dohle::reconcile {
@@ -81,7 +82,10 @@ class PolicyBuilder {
 
   DesiredObject Build() {
     if (component_ == resources::kBrokerComponent) AddListeners();
-    AddPort(api::kMetricsPort, cluster_.spec.network_policy.metrics_peers, /*for_operator=*/true);
+    // The plan of a restore lists all topics and Users.
+    AddPort(api::kMetricsPort,
+            component_ == resources::kRestoreComponent ? "[]" : cluster_.spec.network_policy.metrics_peers,
+            /*for_operator=*/true);
     for (const int64_t port : served_) {
       if (!peers_.contains(port) && !open_.contains(port)) AddPortOutsideOfSpec(port);
     }
@@ -209,7 +213,8 @@ void AddNetworkPolicies(const ClusterResource& cluster, const LiveObjects& live,
                         const resources::Options& options, std::vector<DesiredObject>* desired) {
   if (!cluster.spec.network_policy.enabled) return;
   std::vector<DesiredObject> policies;
-  for (const std::string_view component : {resources::kBrokerComponent, resources::kControllerComponent}) {
+  for (const std::string_view component :
+       {resources::kBrokerComponent, resources::kControllerComponent, resources::kRestoreComponent}) {
     PolicyBuilder builder(cluster, live, options, component);
     for (const DesiredObject& object : *desired) {
       if (object.resource == k8s::kPods) builder.AddPod(object.body);

@@ -77,6 +77,7 @@ ObjectKey ProvenRevision::key() const {
 std::vector<DesiredObject> ProvenRevision::ProvenObjects(int32_t id, bool current_listeners) const {
   ClusterResource earlier = cluster_;
   api::ClusterSpec& spec = earlier.spec = *proven_;
+  spec.restore = cluster_.spec.restore;
   // The stages of internal TLS only work with the listeners and the authorisation that they were planned for.
   if (current_listeners || spec.internal_tls != cluster_.spec.internal_tls) {
     spec.listeners = cluster_.spec.listeners;

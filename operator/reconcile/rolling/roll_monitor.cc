@@ -16,7 +16,9 @@ constexpr int64_t kProbeIntervalMs = 500;
 env::Task<void> RollMonitor::RunCanaryIfDue(std::shared_ptr<const ClusterResource> cluster,
                                             KafkaAddress bootstrap) {
   const k8s::ObjectName name = cluster->meta.name;
-  const bool wanted = cluster->spec.roll.canary && cluster->spec.brokers > 1 && !cluster->spec.paused;
+  // The canary's topic is unavailable until it has been restored.
+  const bool wanted = cluster->spec.roll.canary && cluster->spec.brokers > 1 && !cluster->spec.paused &&
+                      !cluster->restore_point;
   if (!wanted || !rolls_[name].in_progress) {
     rolls_[name].failing_since_ms = -1;
     co_return;

@@ -28,6 +28,8 @@ struct ClusterResource {
   // The earlier spec.objectStorage if `stated_spec` omits it, until no Pod uses it. It is also part of `spec`
   // until the status confirms that no topic is tiered.
   api::RawJson omitted_object_storage;
+  // The reconciler sets this while the nodes restore that point (see backup/cluster_restorer.h).
+  std::optional<int64_t> restore_point;
 };
 
 // The annotation that holds a Cluster's restore record (see restore/restore_record.h).

@@ -120,6 +120,12 @@ void ResolveSpec(const Json& earlier, ClusterResource* cluster) {
     KeepBrokers(earlier, &spec);
     KeepVoters(earlier, &spec);
     KeepVolumes(earlier, &spec);
+    if (IsStated(spec, "objectStorage.backup"))
+      CopyIfOmitted(earlier, "objectStorage.backup.retentionDays", &spec);
+    // Nodes without the keys would upload plain records during the rolling restart, and could not read the archive.
+    if (!cluster->status.cluster_id.empty() &&
+        k8s::FindString(spec, "objectStorage.url") == k8s::FindString(earlier, "objectStorage.url"))
+      CopyIfOmitted(earlier, "objectStorage.encryption", &spec);
     if (!IsRemovingObjectStorage(cluster->status)) CopyIfOmitted(earlier, "objectStorage", &spec);
   }
   api::Decoded<api::ClusterSpec> decoded = api::DecodeClusterSpec(object);

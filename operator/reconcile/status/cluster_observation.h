@@ -19,6 +19,7 @@
 #include "operator/reconcile/membership/node_racks.h"
 #include "operator/reconcile/networking/gateway_routes.h"
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/restore/restore_report.h"
 #include "operator/reconcile/state/cluster_resource.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/status/maintenance_report.h"
@@ -66,6 +67,7 @@ struct ClusterObservation {
   std::vector<api::ListenerStatus> listeners;
   CertificateReport certificates;
   ObjectStorageReport object_storage;
+  RestoreReport restore;
   std::optional<RoutesCondition> routes_condition;  // Set if the Cluster needs or has routes.
   bool local_mode = false;                          // True if the operator runs without Kubernetes.
 

@@ -139,6 +139,8 @@ ConditionValue Ready(const ClusterObservation& s, const Diagnosis& diagnosis, co
   if (Stopped(s)) return StoppedCondition(s);
   if (s.cluster->spec.hibernated && s.operation) return {false, kReasonHibernated, progressing.message};
   const ClusterProblem* outage = FindOutage(diagnosis);
+  if (s.restore.in_progress() && !degraded.is_true()) return {false, kReasonRestoring, s.restore.message};
+  if (s.restore.in_progress()) return {false, degraded.reason, degraded.message};
   // A script that waits for a new cluster expects to find all of its brokers.
   if (s.starting && !degraded.is_true() && !(Converged(s) && outage == nullptr))
     return {false, kReasonStarting, progressing.message};
@@ -249,7 +251,7 @@ bool IsStarting(const api::ClusterStatus& status) {
   const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
   if (ready == nullptr) return true;
   if (ready->status == "True") return false;
-  return status.cluster_id.empty() || ready->reason == kReasonStarting ||
+  return status.cluster_id.empty() || ready->reason == kReasonStarting || ready->reason == kReasonRestoring ||
          ready->reason == kReasonHibernated || ready->reason == kReasonFenced;
 }
 

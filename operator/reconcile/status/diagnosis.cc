@@ -98,6 +98,8 @@ class ProblemFinder {
 
     // These are causes that the user has to remove.
     if (!s_.cluster->errors.empty()) Add({kReasonInvalid, api::ToString(s_.cluster->errors)});
+    if (s_.restore.failed())
+      Add({.reason = kReasonRestoreFailed, .message = s_.restore.message, .self_contained = true});
     AddRootCauseSteps();
     if (!s_.step_failure.ok() && !retriable) Add(failed_step);
     if (!certificates.ready && !certificates.unusable_secrets.empty())

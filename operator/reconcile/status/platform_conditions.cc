@@ -68,6 +68,13 @@ void SetPlatformStatus(const ClusterObservation& observation, int64_t now_ms, ap
                       now_ms);
   };
   SetObjectStorageStatus(observation, now_ms, status);
+  const RestoreReport& restore = observation.restore;
+  status->restore = restore.status;
+  if (restore.reason.empty()) {
+    api::RemoveCondition(status->conditions, kRestoredCondition);
+  } else {
+    set(kRestoredCondition, restore.complete(), restore.reason, restore.message);
+  }
   const CertificateReport& report = observation.certificates;
   status->certificates = report.entries;
   if (report.used) {

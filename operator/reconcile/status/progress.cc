@@ -130,6 +130,9 @@ std::optional<Operation> CurrentOperation(const ClusterObservation& observed) {
     if (nodes == 0) return std::nullopt;
     return Operation{"Hibernating", "Stopping the cluster", nodes, "Pod"};
   }
+  if (const RestoreReport& restore = observed.restore; restore.in_progress())
+    return Operation{kReasonRestoring, "Restoring the backup", restore.partitions_left, "partition",
+                     restore.bytes_left};
   for (const auto find : {RemovalOperation, StartOperation, RestartOperation, MoveOperation}) {
     if (std::optional<Operation> operation = find(observed)) return operation;
   }

@@ -60,7 +60,9 @@ api::ClusterStatus StatusReporter::Report(env::MonotonicTime observed_at, Cluste
   }
   const api::Condition* ready = api::FindCondition(status.conditions, "Ready");
   observed->was_ready = ready != nullptr && ready->status == "True";
-  observed->starting = IsStarting(status);
+  observed->starting = IsStarting(status) || !observed->restore.preparation.empty();
+  // The nodes have no Pods until the restore is prepared.
+  if (!observed->restore.preparation.empty()) history.not_ready_since_ms.clear();
   observed->overdue = FindOverdueNodes(observed->pods, clock_.WallTimeMs(), &history.not_ready_since_ms);
 
   const int64_t now_ms = clock_.Now().nanoseconds() / 1'000'000;

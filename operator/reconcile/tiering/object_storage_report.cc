@@ -34,19 +34,6 @@ const StoreProblemKind* StoreProblemKindOf(const BrokerPage& page) {
                            std::string_view(page.object_storage_problem->kind), &StoreProblemKind::kind);
 }
 
-// Replaces the brokers' properties, which the user of a Cluster cannot set, with the fields of the spec.
-std::string InTermsOfSpec(const std::string& message) {
-  return absl::StrReplaceAll(
-      message, {{"dohle.object.storage.previous.owner=", "spec.objectStorage.takeOverFrom to "},
-                {"dohle.object.storage.previous.owner", "spec.objectStorage.takeOverFrom"},
-                {"dohle.object.storage.url", "spec.objectStorage.url"},
-                {"dohle.object.storage.endpoint", "spec.objectStorage.endpoint"},
-                {"dohle.object.storage.region", "spec.objectStorage.region"},
-                {"dohle.object.storage.kms.key", "spec.objectStorage.kmsKey"},
-                {"dohle.object.storage.ca.file", "spec.objectStorage.caSecretName"},
-                {"dohle.object.storage.credentials.dir", "spec.objectStorage.credentialsSecretName"}});
-}
-
 std::optional<ObjectStorageReport> WorstBrokerProblem(const ClusterResource& cluster,
                                                       const TieringReports& reports) {
   const BrokerPage* worst = nullptr;
@@ -169,6 +156,29 @@ bool MountsSecret(const k8s::Json& pod, const std::string& secret) {
 }
 
 }  // namespace
+
+std::string InTermsOfSpec(const std::string& message) {
+  return absl::StrReplaceAll(
+      message, {{"dohle.object.storage.previous.owner=", "spec.objectStorage.takeOverFrom to "},
+                {"dohle.object.storage.previous.owner", "spec.objectStorage.takeOverFrom"},
+                {"dohle.object.storage.url", "spec.objectStorage.url"},
+                {"dohle.object.storage.endpoint", "spec.objectStorage.endpoint"},
+                {"dohle.object.storage.region", "spec.objectStorage.region"},
+                {"dohle.object.storage.kms.key", "spec.objectStorage.kmsKey"},
+                {"dohle.object.storage.ca.file", "spec.objectStorage.caSecretName"},
+                {"dohle.object.storage.credentials.dir", "spec.objectStorage.credentialsSecretName"},
+                {"dohle.object.storage.encryption.keys.dir", "spec.objectStorage.encryption.secretName"},
+                {"dohle.object.storage.encryption.key", "spec.objectStorage.encryption.key"},
+                {"dohle.backup.enable=true", "spec.objectStorage.backup"},
+                {"dohle.backup.enable", "spec.objectStorage.backup"},
+                {"dohle.restore.url", "spec.restore.from.url"},
+                {"dohle.restore.encryption.keys.dir", "spec.restore.from.encryption.secretName"},
+                {"dohle.restore.time", "spec.restore.time"},
+                {"dohle.restore.brokers", "spec.brokers"},
+                {"dohle.restore.allow.partial", "spec.restore.allowPartial"},
+                {"dohle.restore.take.over.from=", "spec.restore.takeOverFrom to "},
+                {"dohle.restore.take.over.from", "spec.restore.takeOverFrom"}});
+}
 
 ObjectStorageReport ReportObjectStorage(const ClusterResource& cluster, const resources::Options& options,
                                         const LiveObjects& live, const Topology* topology,

@@ -36,6 +36,9 @@ struct ObjectStorageReport {
   SecretProblems secrets;
 };
 
+// Replaces the brokers' properties, which the user of a Cluster cannot set, with the fields of the spec.
+std::string InTermsOfSpec(const std::string& message);
+
 // `topology` is null if the cluster could not be observed.
 ObjectStorageReport ReportObjectStorage(const ClusterResource& cluster, const resources::Options& options,
                                         const LiveObjects& live, const Topology* topology,

@@ -29,7 +29,7 @@ TEST(ObjectStorageReportTest, AnOmittedFieldStaysUntilNoTopicIsTiered) {
 
 TEST(ObjectStorageReportTest, ReportsTheWorstProblemAndNoPartialSum) {
   ClusterResource cluster;
-  cluster.spec.object_storage = {.url = "s3://acme"};
+  cluster.spec.object_storage.emplace().url = "s3://acme";
   ObjectStorageFacts facts;
   for (const int32_t id : {0, 1}) {
     const auto page = std::make_shared<BrokerPage>();

@@ -6,7 +6,7 @@ dohle_library(reconcile_topic
        topic_actions.cc topic_brokers.cc topic_config.cc topic_controller.cc topic_decision.cc topic_deletion.cc
        topic_observer.cc topic_owners.cc topic_plan.cc topic_reassigner.cc topic_reconciler.cc
        topic_record.cc topic_replication.cc topic_resource.cc topic_scaling.cc topic_status.cc topic_throttle.cc
-       topic_throughput.cc topic_tracker.cc topic_writer.cc
+       topic_restore.cc topic_throughput.cc topic_tracker.cc topic_writer.cc
   DEPS reconcile_ownership operator_api operator_runtime reconcile_autoscaling reconcile_balancing reconcile_kafka reconcile_scraping reconcile_tiering k8s
        kafka_client kafka_lag nlohmann_json::nlohmann_json)
 

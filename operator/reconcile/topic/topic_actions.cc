@@ -4,6 +4,7 @@
 
 #include "operator/reconcile/topic/partition_growth.h"
 #include "operator/reconcile/topic/topic_plan.h"
+#include "operator/reconcile/topic/topic_restore.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -69,7 +70,16 @@ env::Task<std::vector<TopicId>> ExecuteDeletions(KafkaClient* kafka, const Obser
 }
 
 env::Task<void> ExecuteCreations(KafkaClient* kafka, const ObservedCluster* observed, TopicChanges* changes) {
-  auto batch = BatchOf(*changes, &TopicDecision::create);
+  ActionBatch<kafka::client::NewTopic> batch;
+  for (TopicChange& change : *changes) {
+    if (!change.failure.ok() || !change.decision.create) continue;
+    if (change.input.resource->spec.restore) {
+      co_await StartTopicRestore(kafka, observed, &change);
+    } else {
+      batch.actions.push_back(*change.decision.create);
+      batch.changes.push_back(&change);
+    }
+  }
   if (batch.actions.empty()) co_return;
   const std::vector<StatusOr<TopicId>> results = co_await kafka->admin.CreateTopics(std::move(batch.actions));
   for (size_t i = 0; i < batch.changes.size(); ++i) {

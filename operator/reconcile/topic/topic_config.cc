@@ -9,6 +9,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "lib/base/check.h"
+#include "lib/kafka/restore_properties.h"
 #include "lib/kafka/settings/config_def.h"
 
 namespace dohle::reconcile {
@@ -129,6 +130,7 @@ TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::cli
   }
   for (const auto& [key, value] : overrides) {
     if (HasConfigKey(wanted, key) || IsThrottleKey(key) || BelongsToRecall(key, value)) continue;
+    if (kafka::IsRestoreRecord(key) || key == kafka::kRetentionHoldProperty) continue;
     if (RemovalMayDeleteRecords(key, value, inherited)) {
       plan.kept.emplace_back(key, value);
     } else {

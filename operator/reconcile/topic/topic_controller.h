@@ -56,6 +56,7 @@ class TopicController : public ResourceController {
   void ScalingChanged(const std::string& key) { Wake(key); }
 
   const runtime::Informer<TopicResource>& topics() const { return topics_; }
+  runtime::Informer<TopicResource>& topics() { return topics_; }
   const DeletionStore& deletions() const { return deletions_; }
   // Returns the pending deletions for the status of a Cluster, including those of Topics that reached it through
   // spec.bootstrapServers. The earliest comes first.

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/time/time.h"
+#include "lib/backup/messages.h"
 #include "lib/base/string_map.h"
 #include "lib/kafka/client/admin.h"
 #include "operator/api/kinds.h"
@@ -43,6 +44,9 @@ inline constexpr std::string_view kResourceConflict = "ResourceConflict";
 inline constexpr std::string_view kAdoptionRefused = "AdoptionRefused";
 inline constexpr std::string_view kQuotaExceeded = "QuotaExceeded";
 inline constexpr std::string_view kKafkaError = "KafkaError";
+inline constexpr std::string_view kRestoring = "Restoring";
+inline constexpr std::string_view kRestoreFailed = "RestoreFailed";
+inline constexpr std::string_view kRestoreRefused = "RestoreRefused";
 }  // namespace topic_reason
 
 // The Kafka cluster that a group of Topics refers to.
@@ -94,6 +98,7 @@ struct ObservedCluster {
   // The results of IsTornDown() and CheckTopicQuota(), which are only called if a Topic depends on them.
   StatusOr<bool> scope_deleted = absl::UnknownError("the namespace and the CRD were not checked");
   Status quota;
+  std::map<std::string, backup::RestoreProgress> restores;  // The key is the name of the topic.
 
   // Returns true if the pass has seen the cluster's topics.
   bool available() const { return cluster.state == KafkaCluster::State::kReady && observe_status.ok(); }
@@ -120,7 +125,7 @@ struct TopicDecision {
   enum class Finalizer { kKeep, kAdd, kRemove };
   // The finalizer is added before any action in Kafka, and removed after all of them.
   Finalizer finalizer = Finalizer::kKeep;
-  // A decision creates the topic, deletes it, or changes it.
+  // A decision creates the topic, deletes it, or changes it. With spec.restore, creating means restoring.
   std::optional<kafka::client::NewTopic> create;
   std::optional<kafka::client::TopicGrowth> grow;
   std::optional<kafka::client::TopicConfigChange> alter;

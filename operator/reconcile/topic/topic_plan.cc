@@ -11,6 +11,7 @@
 #include "operator/api/config_keys.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/topic/topic_deletion.h"
+#include "operator/reconcile/topic/topic_restore.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -89,6 +90,12 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Obse
   const api::TopicStatus& status = *input.status;
   const bool had_topic = !status.topic_id.empty();
   decision.status.observed_generation = input.resource->meta.generation;
+  if (spec.restore && (status.restore || !input.resource->annotated_id.empty())) {
+    decision.requeue_after = kConflictPoll;
+    return ReportNotReady(decision, input, observed, reason::kRestoreRefused,
+                          "The restored topic no longer exists. To restore it again, delete this Topic and "
+                          "create it again. To get an empty topic, remove spec.restore.");
+  }
   if (!had_topic && !observed.quota.ok())
     return ReportNotReady(decision, input, observed, reason::kQuotaExceeded,
                           std::string(Message(observed.quota)));
@@ -112,7 +119,7 @@ void DecideCreation(TopicDecision& decision, const TopicInput& input, const Obse
   // KafkaError counts as announced, because alternating between two reasons would write at every attempt.
   const bool announced =
       ReadyReason(status) == reason::kCreating || ReadyReason(status) == reason::kKafkaError;
-  if (spec.adoption_policy == api::AdoptionPolicy::kRefuse && !had_topic && !announced) {
+  if (spec.adoption_policy == api::AdoptionPolicy::kRefuse && !had_topic && !announced && !spec.restore) {
     // This status lets a restarted operator accept the topic instead of refusing to adopt it.
     SetReady(decision, input, observed, false, reason::kCreating, "The topic is about to be created.");
     decision.requeue_after = absl::ZeroDuration();
@@ -145,9 +152,15 @@ bool Adopt(TopicDecision& decision, const TopicInput& input, const ObservedClust
   if (input.status->topic_id == ToString(input.topic->id)) return true;
   const std::string& name = resource.KafkaName();
   const bool had_topic = !input.status->topic_id.empty();
-  const bool created = !had_topic && input.creation_unconfirmed;
+  if (ContradictsRestore(input, observed)) {
+    DropFinalizer(decision, input);
+    decision.release_claim = true;
+    RefuseRestore(decision, input, observed);
+    return false;
+  }
+  const bool created = !had_topic && (input.creation_unconfirmed || input.status->restore);
   const bool announced = !had_topic && ReadyReason(*input.status) == reason::kCreating;
-  const bool restored = resource.annotated_id == ToString(input.topic->id);
+  const bool restored = resource.spec.restore || resource.annotated_id == ToString(input.topic->id);
   if (!created && !announced && !restored && resource.spec.adoption_policy == api::AdoptionPolicy::kRefuse) {
     DropFinalizer(decision, input);
     decision.release_claim = true;
@@ -288,14 +301,16 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
   status.observed_generation = input.resource->meta.generation;
   if (!Adopt(decision, input, observed)) return;
   UpdateFinalizer(decision, input, EffectiveDeletionPolicy(spec, status));
-  DecideConfigs(decision, input, observed);
   status.cluster_id = observed.cluster_id;
   status.topic_id = ToString(topic.id);
   // After a restore without the status, any other Topic simply adopts its topic again.
   decision.annotate = input.resource->annotated_id != status.topic_id &&
-                      (spec.adoption_policy == api::AdoptionPolicy::kRefuse || input.ownership.successor);
+                      (spec.adoption_policy == api::AdoptionPolicy::kRefuse || input.ownership.successor ||
+                       (spec.restore && !ContradictsRestore(input, observed)));
   status.partitions = topic.partitions;
   status.replicas = input.replication == nullptr ? topic.replicas : input.replication->min_replicas;
+  if (ReportTopicRestore(decision, input, observed)) return;
+  DecideConfigs(decision, input, observed);
   if (input.metrics) status.SetMetrics(*input.metrics);
   ReportScaling(decision, input, observed);
   const int32_t desired = DesiredPartitions(spec, input.scaling);
@@ -303,7 +318,9 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
   if (DecideReplicas(decision, input, observed)) return;
   const int32_t max_partitions =
       spec.autoscaling ? spec.autoscaling->max_partitions : spec.partitions.value_or(topic.partitions);
-  if (topic.partitions > max_partitions) {
+  if (ContradictsRestore(input, observed)) {
+    RefuseRestore(decision, input, observed);
+  } else if (topic.partitions > max_partitions) {
     SetReady(
         decision, input, observed, true, reason::kMorePartitions,
         fmt::format("Topic {0} has {1} partitions, and the spec allows {2}. Kafka cannot remove partitions. "

@@ -10,6 +10,7 @@
 #include "operator/reconcile/topic/deletion_checks.h"
 #include "operator/reconcile/topic/topic_actions.h"
 #include "operator/reconcile/topic/topic_plan.h"
+#include "operator/reconcile/topic/topic_restore.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -153,6 +154,7 @@ env::Task<Status> TopicReconciler::Observe(bool full_resync, std::vector<TopicCa
   if (kafka_ == nullptr) co_return unusable_;
   DOHLE_CO_RETURN_IF_ERROR(co_await observer_.Observe(kafka_.get(), full_resync, candidates, snapshot));
   DOHLE_CO_RETURN_IF_ERROR(co_await reassigner_.ObserveReplicas(kafka_.get(), candidates, snapshot));
+  co_await ObserveTopicRestores(kafka_.get(), candidates, snapshot);
   co_await FindEmptyTopics(kafka_.get(), candidates, snapshot);
   co_return OkStatus();
 }

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "operator/api/decode.h"
+#include "operator/reconcile/ownership/attachment.h"
 
 namespace dohle::reconcile {
 
@@ -15,6 +16,7 @@ StatusOr<TopicResource> ReadTopicResource(const k8s::Json& object) {
   TopicResource resource;
   DOHLE_ASSIGN_OR_RETURN(resource.meta, k8s::ReadMeta(object));
   resource.annotated_id = resource.meta.Annotation(kTopicIdAnnotation);
+  resource.manifest = ManifestOf(object);
   resource.meta.labels = {};
   resource.meta.annotations = {};
   resource.meta.owners = {};

@@ -22,6 +22,7 @@ struct TopicResource {
   api::TopicStatus status;
   std::string errors;  // The validation errors of the spec, with paths and remedies, or "" if it is valid.
   std::string annotated_id;  // The value of kTopicIdAnnotation. The author of the Topic can forge it.
+  std::string manifest;      // The result of ManifestOf(), for the backup.
 
   // Returns the name of the topic in Kafka.
   const std::string& KafkaName() const { return spec.topic_name ? *spec.topic_name : meta.name.name; }

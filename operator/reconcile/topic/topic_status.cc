@@ -60,6 +60,10 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
       DiffersByOverTenPercent(a.records_in_per_second, b.records_in_per_second)) {
     return false;
   }
+  const auto restore_stage = [](const api::TopicStatus& s) {
+    return s.restore ? std::pair(s.restore->point, s.restore->complete) : std::pair(int64_t{-1}, false);
+  };
+  if (restore_stage(a) != restore_stage(b)) return false;
   if (!SameScaling(a.autoscaling, b.autoscaling)) return false;
   if (a.largest_lag.has_value() != b.largest_lag.has_value()) return false;
   return !a.largest_lag ||

@@ -31,6 +31,7 @@ class UserController : public ResourceController {
   // Returns the number of Users whose certificates have not been checked against the credentials with
   // `revision`, or nothing until all Users have been listed. It implements CredentialStore::OutdatedUsers.
   std::optional<int64_t> CountOutdated(const k8s::ObjectName& cluster, const std::string& revision) const;
+  runtime::Informer<UserResource>& users() { return users_; }
 
  private:
   bool CanAct() const { return !stopped_ && context_.is_leader(); }

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "operator/api/decode.h"
+#include "operator/reconcile/ownership/attachment.h"
 #include "operator/resources/secrets.h"
 
 namespace dohle::reconcile {
@@ -52,6 +53,7 @@ StatusOr<UserResource> ReadUserResource(const k8s::Json& object) {
   }
   user.mark = CredentialMark::Of(user.meta, user.meta.name.name);
   user.annotations_hash = std::hash<std::string>()(annotations);
+  user.manifest = ManifestOf(object);
   user.meta.labels = {};
   user.meta.annotations = {};
   user.meta.owners = {};

@@ -37,7 +37,8 @@ struct UserResource {
   CredentialMark mark;
   api::UserSpec spec;
   api::UserStatus status;
-  std::string errors;  // The validation errors of the spec, or "" if it is valid.
+  std::string errors;    // The validation errors of the spec, or "" if it is valid.
+  std::string manifest;  // The result of ManifestOf(), for the backup.
 
   api::UserAuthenticationType type() const { return spec.authentication.type; }
   // Returns true if the operator writes a Secret for this type of authentication.

@@ -21,6 +21,7 @@ constexpr char kUserCertificateKey[] = "user.crt";
 constexpr char kUserPrivateKey[] = "user.key";
 constexpr char kUserStoreKey[] = "user.p12";
 constexpr char kUserStorePasswordKey[] = "user.password";
+constexpr char kUserJaasKey[] = "sasl.jaas.config";
 constexpr size_t kMaxUserPasswordBytes = 1024;
 
 // Returns 128 random bits as letters and digits, which need no quoting in any client's configuration.
@@ -73,6 +74,13 @@ StatusOr<UserCertificateSecret> CertificateSecret(const UserResource& user, cons
   return secret;
 }
 
+bool IsUserSecretKey(std::string_view key) {
+  constexpr std::string_view kKeys[] = {kUserCertificateKey,   kUserPrivateKey,  kUserStoreKey,
+                                        kUserStorePasswordKey, kUserPasswordKey, kUserJaasKey,
+                                        resources::kCaKey};
+  return std::ranges::count(kKeys, key) > 0;
+}
+
 bool IsUsablePassword(std::string_view password) {
   return !password.empty() && password.size() <= kMaxUserPasswordBytes &&
          std::ranges::none_of(password, absl::ascii_iscntrl);
@@ -85,7 +93,7 @@ UserSecretData PasswordSecretData(const UserResource& user, const std::optional<
   std::string jaas = fmt::format(
       R"(org.apache.kafka.common.security.scram.ScramLoginModule required username="{}" password="{}";)",
       user.Username(), absl::StrReplaceAll(password, {{"\\", "\\\\"}, {"\"", "\\\""}}));
-  return {{kUserPasswordKey, std::move(password)}, {"sasl.jaas.config", std::move(jaas)}};
+  return {{kUserPasswordKey, std::move(password)}, {kUserJaasKey, std::move(jaas)}};
 }
 
 }  // namespace dohle::reconcile

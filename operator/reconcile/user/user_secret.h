@@ -42,6 +42,9 @@ StatusOr<UserCertificateSecret> CertificateSecret(const UserResource& user, cons
                                                   const UserIssuer& issuer, const UserSecretData& present,
                                                   int64_t now_ms);
 
+// Returns true if the Secret of a User can have the entry `key`.
+bool IsUserSecretKey(std::string_view key);
+
 // Returns true if `password` is not empty or too long, and can be written in a JAAS configuration.
 bool IsUsablePassword(std::string_view password);
 

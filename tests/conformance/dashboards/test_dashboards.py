@@ -166,6 +166,8 @@ WITHOUT_SERIES |= {
     "dohle_partition_remote_missing_records",
     "dohle_partition_remote_set_aside_bytes",
 }
+# This family needs a fault. broker/archive/rounds/round_member_test.cc checks it.
+WITHOUT_SERIES |= {"dohle_backup_problem"}
 RULES_WITHOUT_SERIES = {
     "dohle_broker:restarted:recent",
     "dohle_cluster:scaled:recent",
@@ -212,6 +214,7 @@ def test_documented_metrics_are_the_served_ones(page):
         re.findall(r'^\{"(\w+)"', (ROOT / "broker/server/metrics/catalogue.inc").read_text(), re.MULTILINE)
     )
     described |= documented_families("Metrics of tiered storage")  # This broker must serve none of them.
+    described |= documented_families("Metrics of the backup")
     wrong += [
         f"{name} is in the catalogue or in docs/metrics.md, but not in both"
         for name in sorted(known ^ described.keys())
@@ -281,7 +284,7 @@ metadata:
   name: shown
 spec:
   brokers: 1
-  objectStorage: {{url: "file://{bucket}"}}
+  objectStorage: {{url: "file://{bucket}", backup: {{}}}}
   storage:
     volumes:
       - {{name: data, size: 1Gi}}
@@ -400,7 +403,8 @@ def test_metrics_of_tiered_storage_are_documented(operator_prometheus):
     with urllib.request.urlopen(f"http://{address}/metrics", timeout=60) as response:
         text = response.read().decode()
     ordinary = documented_families("Metrics of the broker")
-    wrong = differences(text, ordinary | documented_families("Metrics of tiered storage"))
+    archive = documented_families("Metrics of tiered storage") | documented_families("Metrics of the backup")
+    wrong = differences(text, ordinary | archive)
     equal([], [line for line in wrong if re.match(r"\w+", line)[0] not in ordinary], "the differences")
     check_metrics(text)
 

@@ -25,6 +25,7 @@ STABLE_LABELS = {
     "verb",
     "operation",
     "metric",
+    "cause",
 }
 
 

@@ -100,6 +100,23 @@ groups:
           summary: Cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has {{ $value }} stored settings that its nodes cannot use.
           description: If a setting concerns retention, the affected topics keep all records. The brokers' logs name the settings.
           runbook: docs/runbooks/DohleInvalidSettings.md
+      # Every broker with a backup has the counter of pauses, even if it knows no restore point. A cause counts
+      # for five minutes after its last report, so that alternating causes do not keep the alert pending.
+      - alert: DohleBackupTooOld
+        expr: >-
+          (
+            max by (namespace, dohle_cluster, cause) (max_over_time(dohle_backup_problem[5m]))
+            or on (namespace, dohle_cluster)
+            label_replace(group by (namespace, dohle_cluster) (dohle_backup_pauses_total), "cause", "Unknown", "", "")
+          )
+          and on (namespace, dohle_cluster) dohle_backup_pauses_total
+          unless on (namespace, dohle_cluster) time() - (dohle_backup_last_restore_point_timestamp_seconds > 0) <= 300
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: The backup of {{ $labels.namespace }}/{{ $labels.dohle_cluster }} has no recent complete restore point. The cause is {{ $labels.cause }}.
+          description: Recent records would be lost with the cluster. The metric dohle_backup_stale_partitions shows whether only some partitions are affected.
+          runbook: docs/runbooks/DohleBackupTooOld.md
       # The label `message` is left out, because a changing message would restart the five minutes.
       - alert: DohleObjectStorageFailing
         expr: max by (namespace, dohle_cluster, kind) (dohle_object_storage_problem{kind!="RecordsMissing"}) > 0

@@ -1,0 +1,66 @@
+// Carries out spec.restore of a Cluster.
+//
+// 1. While the Cluster has no claim, one Pod selects the point and serves its attachments. The operator recreates
+//    the resources (restored_objects.h), records the point in the status, and deletes that Pod. No broker exists
+//    yet, so the controllers of Topics and Users cannot act.
+// 2. The claims are created with the point in an annotation, and the nodes restore that point.
+// 3. When the active controller reports the completion, the annotation records that instead.
+//
+// If claims exist without that annotation, spec.restore has no effect. The status and the claims hold all state,
+// so another operator can continue at any time.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "lib/backup/messages.h"
+#include "operator/reconcile/controller/resource_controller.h"
+#include "operator/reconcile/kafka/kafka_control.h"
+#include "operator/reconcile/restore/restore_report.h"
+#include "operator/reconcile/state/live_objects.h"
+#include "operator/resources/options.h"
+
+namespace dohle::reconcile {
+
+// On claims: the number of the point that is being restored, or "complete".
+inline constexpr char kRestorePointAnnotation[] = "dohle.dev/restore-point";
+
+// Adds that annotation to the claims in `desired` if the Cluster stems from a restore. Pure.
+void MarkRestoredClaims(const ClusterResource& cluster, const RestoreReport& report,
+                        std::vector<DesiredObject>* desired);
+
+// Updates `report`, whose restore is in progress, from the state that the active controller reports. Pure.
+void ApplyRestoreProgress(const backup::BackupStatus& observed, RestoreReport* report);
+
+// Use one object for each Cluster. It is not thread-safe, and its tasks must not overlap.
+class ClusterRestorer {
+ public:
+  // Continues from the status of `cluster`. The other arguments must outlive this object.
+  ClusterRestorer(const ControllerContext& context, const resources::Options& options,
+                  const ClusterResource& cluster);
+
+  // Advances the first stage, and sets `cluster->restore_point` during the second one. It must precede all other
+  // work of a pass. The arguments must outlive the task.
+  env::Task<void> Prepare(ClusterResource* cluster, const LiveObjects* live);
+  // Asks the nodes for their progress during the second stage. `address` is empty if no broker responds.
+  env::Task<void> Observe(const ClusterResource* cluster, std::vector<PodState> pods, KafkaControl* kafka,
+                          KafkaAddress address);
+
+  const RestoreReport& report() const { return report_; }
+
+ private:
+  env::Task<void> RunPlanPod(const ClusterResource* cluster, const LiveObjects* live);
+  // Recreates the resources of the plan in `response`, and selects its point, unless the Pod is only waiting.
+  env::Task<Status> AcceptPlan(const ClusterResource* cluster, std::string response);
+  // Returns the body of a page on the metrics port of `pod`, or "" if the page is not ready yet.
+  env::Task<StatusOr<std::string>> Fetch(PodState pod, std::string path);
+
+  const ControllerContext& context_;
+  const resources::Options& options_;
+  RestoreReport report_;
+  int64_t generation_ = 0;  // The generation of the Cluster that `report_` describes.
+};
+
+}  // namespace dohle::reconcile
