@@ -2,6 +2,7 @@ set(DOHLE_PROFILE compact)
 
 # Each of these directories defines the library cli_NAME.
 set(parts
+  backup
   cluster
   configs
   core

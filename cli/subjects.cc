@@ -1,5 +1,6 @@
 #include "cli/subjects.h"
 
+#include "cli/backup/backup_commands.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/core/completion.h"
 #include "cli/doctor/doctor_commands.h"
@@ -23,6 +24,7 @@ std::vector<Subject> AllSubjects() {
   subjects.push_back(UserCommands());
   subjects.push_back(QuotaCommands());
   subjects.push_back(TransactionCommands());
+  subjects.push_back(BackupCommands());
   subjects.push_back(LogCommands());
   subjects.push_back(DoctorCommands());
   subjects.push_back(PluginCommands());
