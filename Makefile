@@ -4,7 +4,7 @@ SHELL := /bin/bash
 # The targets share one build directory, and the suites must not compete for the processor.
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
-.PHONY: test test-all unit unit-all conformance robustness local cli-tests object-stores tiering interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench
+.PHONY: test test-all unit unit-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench
 .PHONY: format format-check compile-commands self-contained tidy
 .PHONY: cli-reference docs screenshots
 
@@ -110,7 +110,7 @@ clean:  ## Removes the build directories, but no data
 test: unit  ## Runs the unit tests, the simulations and the main scenarios with real brokers and clients
 	@DOHLE_FIRST_SEED=$${DOHLE_FIRST_SEED:-1} tests/run --no-build -- -m quick -n $(SCENARIO_JOBS) -q
 
-SUITES ?= unit-all sim conformance robustness local cli-tests object-stores tiering interop chaos containers e2e install-tests arm64 self-contained sanitizers fuzz
+SUITES ?= unit-all sim conformance robustness local cli-tests object-stores tiering backup interop chaos containers e2e install-tests arm64 self-contained sanitizers fuzz
 test-all:  ## Runs the SUITES that have not passed on this commit, and prints all results (ARGS=--help); needs root
 	@tests/run_suites $(ARGS) $(SUITES)
 
@@ -135,6 +135,9 @@ cli-tests:  ## Runs the commands of `dohle` against Dohle and Apache Kafka
 
 tiering:  ## Runs tiered topics on three brokers with real clients and object stores; needs root
 	@tests/run tests/tiering -- $(ARGS)
+
+backup:  ## Backs up and restores clusters and topics with real clients; needs micromamba
+	@tests/run tests/backup -- $(ARGS)
 
 object-stores:  ## Runs the client for object stores against MinIO, SeaweedFS and Azurite; needs micromamba
 	@tests/run tests/object_stores -- $(ARGS)

@@ -7,14 +7,13 @@ import pytest
 from e2e import deadlines
 from e2e.three_brokers import SAMPLES
 from e2e.traffic import Traffic
-from e2e.world import condition, is_ready, sum_of
+from e2e.world import LAB_HOST, condition, is_ready, sum_of
 from harness.object_stores import Minio, minio_program
 from harness.scenario import check, contains, equal
 
 pytestmark = pytest.mark.usefixtures("operator")
 
 PLACE, NAME, PARTITIONS = "tiering", "tiered", 6
-LAB_HOST = "10.245.0.254"  # The Pods reach the lab's network namespace at this address (see kube/up.sh).
 SEGMENT_BYTES = 65536
 RECORDS = [f"{number:01000}" for number in range(12000)]
 TOTAL_BYTES = sum(map(len, RECORDS))

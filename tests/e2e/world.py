@@ -25,6 +25,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 HERE = pathlib.Path(__file__).resolve().parent
 CHART = ROOT / "charts/dohle"
 PLUGIN = ROOT / "build/bin/kubectl-dohle"
+LAB_HOST = "10.245.0.254"  # The Pods reach the lab's network namespace at this address (see kube/up.sh).
 OPERATOR_NAMESPACE = "dohle-system"
 NAMESPACE = "shop"  # The namespace of the quickstart, which most scenarios share.
 RELEASE = "dohle"

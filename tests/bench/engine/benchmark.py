@@ -19,6 +19,7 @@ SECTIONS = (
     "curves",
     "footprint",
     "tiered-storage",
+    "backup",
     "operator",
 )
 

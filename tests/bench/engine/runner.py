@@ -17,7 +17,11 @@ def rounds_of(benchmark, sizes):
 def applies(benchmark, kind):
     """Returns whether a benchmark measures a server. The baseline is another build of Dohle's broker."""
     if kind == "baseline":
-        return "dohle" in benchmark.servers and benchmark.section not in ("operator", "tiered-storage")
+        return "dohle" in benchmark.servers and benchmark.section not in (
+            "operator",
+            "tiered-storage",
+            "backup",
+        )
     return kind in benchmark.servers
 
 

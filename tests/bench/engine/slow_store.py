@@ -77,7 +77,10 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         size = int(self.headers["Content-Length"])
         self._receive(path or os.devnull, size)
         entry = (path, size)
-        if self.server.objects.setdefault(key, entry) is entry:
+        if self.server.commit_refused and "/journal/" in key and not key.endswith(".copy"):
+            self.server.commit_refused.set()
+            self._fail(503, "RefusedByTheBenchmark")
+        elif self.server.objects.setdefault(key, entry) is entry:
             self._respond(200)
         else:
             self._fail(412, "PreconditionFailed")
@@ -139,6 +142,7 @@ class SlowStore(http.server.ThreadingHTTPServer):
         self.objects = {}  # Maps each key to a path and a size.
         self.lock = threading.Lock()
         self.requests = 0
+        self.commit_refused = None  # If it is an Event, each commit of the journal fails and sets it.
         (self.directory / "credentials").mkdir(parents=True)
         for name, value in CREDENTIALS.items():
             (self.directory / "credentials" / name).write_text(value)
@@ -151,20 +155,20 @@ class SlowStore(http.server.ThreadingHTTPServer):
         self.shutdown()
         self.server_close()
 
-    def broker_settings(self):
+    def properties(self):
         return {
             "dohle.object.storage.url": URL,
             "dohle.object.storage.endpoint": self.endpoint,
             "dohle.object.storage.credentials.dir": str(self.directory / "credentials"),
         }
 
-    def chunks(self):
-        """Returns the sizes of the objects with records by their keys."""
-        return {key: size for key, (_, size) in self.objects.copy().items() if "/chunks/" in key}
+    def chunks(self, kind="chunks"):
+        """Returns the sizes of the objects with records by their keys. `kind` may also be "packs"."""
+        return {key: size for key, (_, size) in self.objects.copy().items() if f"/{kind}/" in key}
 
-    def download_mb_per_s(self):
-        """Downloads all chunks in ranges on parallel connections, and returns the throughput."""
-        chunks = self.chunks()
+    def download_mb_per_s(self, kind="chunks"):
+        """Downloads all chunks or packs in ranges on parallel connections, and returns the throughput."""
+        chunks = self.chunks(kind)
         ranges = [(key, at) for key, size in chunks.items() for at in range(0, size, DOWNLOAD_RANGE_BYTES)]
 
         def download(index):

@@ -23,7 +23,7 @@ WARMUP_WINDOW_S = 4
 JAVA_CLIENT_WARMUP_S = 8
 
 
-def _librdkafka():
+def librdkafka():
     return [packages.c_program(CLIENTS / "everyday.c", ["rdkafka", "m", "pthread"])]
 
 
@@ -33,7 +33,7 @@ def _java():
     return ["java", *jvm.OPTIONS, "-cp", f"{classes}:{servers.class_path()}", "Everyday"]
 
 
-class _Load:
+class EverydayLoad:
     """Runs the clients of clients/everyday.c or clients/Everyday.java against the processes `pids`."""
 
     def __init__(self, command, topic, properties, directory, pids, rate):
@@ -86,7 +86,7 @@ class _Load:
 def _measure(trial, command, topic, properties, pids, warmup_limit_s, rate=RECORDS_PER_S):
     # A light load needs a longer window to collect enough records for a p99.
     window_s = trial.sizes.cluster_window_s * (3 if rate < RECORDS_PER_S else 1)
-    with contextlib.closing(_Load(command, topic, properties, trial.directory, pids, rate)) as load:
+    with contextlib.closing(EverydayLoad(command, topic, properties, trial.directory, pids, rate)) as load:
         load.await_start()
         if command[0] == "java":
             load.window(JAVA_CLIENT_WARMUP_S)
@@ -118,10 +118,10 @@ def _on_cluster(trial, cluster, command, properties, warmup_limit_s, rate=RECORD
 
 def _plain(trial):
     if trial.kind != "bare":
-        return _on_cluster(trial, trial.cluster, _librdkafka(), {}, trial.sizes.first_warmup_s)
+        return _on_cluster(trial, trial.cluster, librdkafka(), {}, trial.sizes.first_warmup_s)
     topic = trial.new_name()
     with clusters.bare_cluster(trial.directory, topic, PARTITIONS) as (bootstrap, pids):
-        return _measure(trial, _librdkafka(), topic, {"bootstrap.servers": bootstrap}, pids, 0)
+        return _measure(trial, librdkafka(), topic, {"bootstrap.servers": bootstrap}, pids, 0)
 
 
 def _with_java(trial):
@@ -143,7 +143,7 @@ def _light(trial, command):
 
 
 def _with_tls(trial):
-    return _on_cluster(trial, trial.cluster, _librdkafka(), trial.tls_client, trial.sizes.cluster_warmup_s)
+    return _on_cluster(trial, trial.cluster, librdkafka(), trial.tls_client, trial.sizes.cluster_warmup_s)
 
 
 def _with_mutual_tls(trial):
@@ -152,7 +152,7 @@ def _with_mutual_tls(trial):
         configure=lambda cluster: certificates.secure_cluster(cluster, authority)
     ) as cluster:
         return _on_cluster(
-            trial, cluster, _librdkafka(), authority.issue("client").librdkafka(), trial.sizes.first_warmup_s
+            trial, cluster, librdkafka(), authority.issue("client").librdkafka(), trial.sizes.first_warmup_s
         )
 
 
@@ -207,7 +207,7 @@ BENCHMARKS = [
     # These benchmarks follow the heavier ones on the same cluster, which warm up Apache Kafka sooner.
     Benchmark(
         "light-librdkafka",
-        lambda trial: _light(trial, _librdkafka()),
+        lambda trial: _light(trial, librdkafka()),
         "light",
         _light_rows("librdkafka"),
         uses=CLUSTER,

@@ -90,7 +90,7 @@ def _scale_and_heal(trial, size):
     return _scaled[size]
 
 
-def _compared(result, reference):
+def compared(result, reference):
     """Returns the values KEY, KEY_reference and KEY_ratio for each key of `reference`."""
     return {
         key + suffix: value
@@ -101,7 +101,7 @@ def _compared(result, reference):
 
 def _times(trial):
     large, small = (_scale_and_heal(trial, trial.sizes.scaled_bytes // divisor) for divisor in (1, 10))
-    return [_compared(large, {key: small[key] for key in ("scale_s", "heal_s")})]
+    return [compared(large, {key: small[key] for key in ("scale_s", "heal_s")})]
 
 
 @contextlib.contextmanager
@@ -110,7 +110,7 @@ def _node_with_topic(trial, partitions, configs, keep_chunks=False):
     settings = PROMPT_RETENTION if configs is REMOTE_ONLY else {}
     with (
         SlowStore(trial.directory, keep_chunks) as store,
-        trial.new_node({**store.broker_settings(), **settings}) as node,
+        trial.new_node({**store.properties(), **settings}) as node,
     ):
         node.start()
         with contextlib.closing(ClusterState(Door(node.port))) as state:
@@ -150,7 +150,7 @@ def _produce(trial):
 
     # The writeback of one window can disturb the next, so each kind of topic comes first once.
     first, second, third, fourth = map(window, (TIERED, UNTIERED, UNTIERED, TIERED))
-    return [_compared(first, second), _compared(fourth, third)]
+    return [compared(first, second), compared(fourth, third)]
 
 
 def _fill_remotely(node, partitions, size, batch_bytes=65536):
@@ -231,7 +231,7 @@ def _unused(trial):
     results = []
     for turn in range(trial.sizes.noisy_rounds):
         by_kind = {kind: measure(kind) for kind in sorted(("dohle", "baseline"), reverse=turn % 2 == 1)}
-        result = _compared(by_kind["dohle"], by_kind["baseline"])
+        result = compared(by_kind["dohle"], by_kind["baseline"])
         results.append({**result, "more_mib": result["mib"] - result["mib_reference"]})
     return results
 

@@ -1,0 +1,1 @@
+"""Tests backups and restores with real brokers, clients and object stores."""

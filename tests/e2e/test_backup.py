@@ -1,0 +1,182 @@
+"""Restores manifests/samples/backup.yaml from MinIO after its namespace was deleted under load."""
+
+import base64
+import contextlib
+import datetime
+import json
+import os
+import time
+
+import pytest
+
+from e2e import deadlines
+from e2e.three_brokers import SAMPLES
+from e2e.world import LAB_HOST, ROOT, condition, topic
+from harness.object_stores import Minio, minio_program
+from harness.process import Child, run
+from harness.scenario import check, contains, equal, eventually
+from harness.users import acl, user
+
+pytestmark = [pytest.mark.usefixtures("operator"), pytest.mark.story]
+
+PLACE, NAME = "backup", "shop"
+
+
+class Bank:
+    """Holds what survives the disaster: the manifest, the two Secrets, and the application's credentials."""
+
+    def __init__(self, world, store):
+        self.world, self.credentials = world, {}
+        (self.cluster,) = world.objects((SAMPLES / "backup.yaml").read_text())
+        self.cluster["spec"]["objectStorage"] |= {"url": store.url, "endpoint": store.endpoint}
+        self.cluster["spec"] |= {
+            "authorization": {},
+            "listeners": [{"name": "internal"}]
+            + [
+                {
+                    "name": kind.lower(),
+                    "port": port,
+                    "type": "NodePort",
+                    "tls": {},
+                    "authentication": {"type": kind},
+                }
+                for kind, port in (("TLS", 9094), ("SCRAM", 9095))
+            ],
+            "config": {"offsets.topic.num.partitions": 2, "transaction.state.log.num.partitions": 2},
+        }
+        keys = {"first": base64.b64encode(os.urandom(32)).decode()}
+        self.secrets = [
+            {"apiVersion": "v1", "kind": "Secret", "metadata": {"name": name}, "stringData": data}
+            for name, data in (("store", store.credentials), ("backup-keys", keys))
+        ]
+
+    def create(self, *resources, **spec):
+        self.world.namespace(PLACE)
+        self.world.apply(
+            [*self.secrets, {**self.cluster, "spec": self.cluster["spec"] | spec}, *resources], PLACE
+        )
+        # Without takeOverFrom, a restore waits until the previous owner has been silent for two minutes.
+        cluster = self.world.ready("clusters", NAME, deadlines.CLUSTER_READY + 120, PLACE)
+        for kind, names in (("topics", ("orders", "balances")), ("users", ("teller", "auditor"))):
+            for name in names:
+                self.world.ready(kind, name, deadlines.TOPIC_READY, PLACE)
+        return cluster
+
+    def copy_credentials(self):
+        def read(name, key):
+            return base64.b64decode(self.world.api.get("secrets", name, PLACE)["data"][key]).decode()
+
+        trust = {"ssl.ca.pem": read("teller", "ca.crt")}
+        self.credentials = {
+            "tls": trust
+            | {
+                "security.protocol": "SSL",
+                "ssl.certificate.pem": read("teller", "user.crt"),
+                "ssl.key.pem": read("teller", "user.key"),
+            },
+            "scram": trust
+            | {
+                "security.protocol": "SASL_SSL",
+                "sasl.mechanism": "SCRAM-SHA-512",
+                "sasl.username": "auditor",
+                "sasl.password": read("auditor", "password"),
+            },
+        }
+
+    def command(self, listener, *words):
+        config = self.credentials[listener] | {
+            "bootstrap.servers": self.world.bootstrap(listener, NAME, PLACE)
+        }
+        return [self.world.python, ROOT / "tests/e2e/clients/bank.py", json.dumps(config), *words]
+
+    def audit(self):
+        return json.loads(run(self.command("scram", "audit"), timeout_s=120)[1])
+
+    @contextlib.contextmanager
+    def transferring(self):
+        teller = Child(self.command("tls", "transfer"), self.world.directory / "teller.log")
+        try:
+            teller.wait_for(lambda lines: len(lines) >= 20, "the application commits transfers", 120)
+            yield teller
+        finally:
+            teller.kill()
+
+    def await_point(self):
+        """Returns the time of a restore point that was made after the call."""
+        # The point that is being made may have been sampled already.
+        since, address = time.time() + 1, self.world.broker_pod(NAME, 0, PLACE)["status"]["podIP"]
+
+        def newer_point():
+            (last,) = self.world.scrape(address)["dohle_backup_last_restore_point_timestamp_seconds"].values()
+            return last > since and datetime.datetime.fromtimestamp(last + 0.001, datetime.UTC).isoformat()
+
+        return eventually(newer_point, "the cluster makes a restore point", 90, 0.5)
+
+    def destroy(self):
+        self.world.leave(PLACE)
+        self.world.gone("namespaces", PLACE, PLACE, deadlines.SCALED)
+
+
+@pytest.fixture(scope="module")
+def bank(world, operator, tmp_path_factory):
+    with world.outer_network():
+        minio_program()
+    with Minio(tmp_path_factory.mktemp("minio"), LAB_HOST) as store:
+        created = Bank(world, store)
+        access = [acl("*", "All", kind=kind) for kind in ("Topic", "Group", "TransactionalID")]
+        created.create(
+            topic("orders", NAME),
+            topic("balances", NAME, partitions=3, config={"cleanup.policy": "compact"}),
+            user("teller", "tls", *access, cluster=NAME),
+            user("auditor", "scram", *access, cluster=NAME),
+        )
+        created.copy_credentials()
+        run(created.command("tls", "order", "20000"), timeout_s=120)
+        yield created
+        world.leave(PLACE)
+
+
+def _await_backup(world):
+    def is_current(cluster):
+        return (condition(cluster, "BackupReady") or {}).get("reason") == "BackupCurrent"
+
+    return world.until("clusters", NAME, is_current, "the backup is current", deadlines.SCALED, PLACE)
+
+
+def test_backup_survives_the_deletion_of_the_namespace(world, bank):
+    _await_backup(world)
+    contains(world.dohle("status", NAME, namespace=PLACE), "restorable from", "the status")
+    contains(world.dohle("backup", "verify", namespace=PLACE), "are intact", "the verification")
+    with bank.transferring() as teller:
+        saved = int(teller.lines[-1])
+        bank.await_point()
+        bank.destroy()
+    cluster = bank.create(restore={})
+    equal("RestoreComplete", condition(cluster, "Restored")["reason"], "the result")
+    equal(None, cluster["status"]["restore"].get("omissions"), "the omissions")
+    audit = bank.audit()
+    world.note(f"The restore contains {audit['done']} of {teller.lines[-1]} acknowledged transfers.")
+    check(
+        audit["correct"] and audit["done"] >= saved, f"{saved} transfers were saved, and the audit is {audit}"
+    )
+    with bank.transferring() as teller:
+        equal(audit["done"] + 1, int(teller.lines[0]), "the first transfer after the restore")
+    check(bank.audit()["correct"], "the balances are wrong after further transfers")
+
+
+def test_backup_returns_to_the_time_before_a_bad_write(world, bank):
+    owner = _await_backup(world)["status"]["backup"]["owner"]
+    with bank.transferring() as teller:
+        saved = int(teller.lines[-1])
+        before = bank.await_point()
+    run(bank.command("tls", "forge"), timeout_s=120)
+    check(not bank.audit()["correct"], "the audit has missed the bad write")
+    bank.await_point()
+    bank.destroy()
+    bank.create(restore={"time": before, "takeOverFrom": owner})
+    audit = bank.audit()
+    check(
+        audit["correct"] and audit["done"] >= saved, f"{saved} transfers were saved, and the audit is {audit}"
+    )
+    with bank.transferring() as teller:
+        equal(audit["done"] + 1, int(teller.lines[0]), "the first transfer after the restore")
