@@ -76,6 +76,7 @@ nav:
           - how-to/fix-manifests.md
           - how-to/recover-quorum.md
           - how-to/restore.md
+          - how-to/disaster-recovery.md
           - how-to/uninstall.md
       - Work without Kubernetes:
           - how-to/local-mode.md
@@ -96,6 +97,7 @@ nav:
       - repository/SECURITY.md
   - Runbooks:
       - runbooks/index.md
+      - runbooks/DohleBackupTooOld.md
       - runbooks/DohleBelowMinInSyncReplicas.md
       - runbooks/DohleBrokerDown.md
       - runbooks/DohleBrokersMissing.md
