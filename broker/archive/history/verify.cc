@@ -12,7 +12,7 @@
 namespace dohle::archive {
 namespace {
 
-constexpr size_t kParallelQuickChecks = 32;
+constexpr size_t kParallelQuickChecks = 64;
 constexpr size_t kParallelFullChecks = 8;
 constexpr uint64_t kBytesPerCheck = 2 << 20;
 constexpr int kCheckAttempts = 3;

@@ -14,7 +14,7 @@ using object_store::ObjectStore;
 constexpr size_t kSequenceDigits = 20;
 constexpr size_t kBytesPerRead = 8 << 20;
 constexpr size_t kMaxObjectBytes = size_t{2} << 30;
-constexpr int64_t kParallelReads = 16;
+constexpr int64_t kParallelReads = 64;
 constexpr int64_t kCommitsPerGroup = 500;  // With their copies, they fill one page of a listing.
 
 // Adds the key and the remedy to an error of the format.
