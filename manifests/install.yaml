@@ -6108,7 +6108,7 @@ spec:
                   takeOverFrom:
                     description: The previous owner of the archive in `objectStorage`,
                       which the condition `Restored` names. Set it only if that Cluster
-                      is gone for good. If omitted, the restore waits while that owner
+                      never runs again. If omitted, the restore waits while that owner
                       may still be writing.
                     maxLength: 253
                     type: string
@@ -6817,7 +6817,8 @@ spec:
                     description: True once the restore has finished.
                     type: boolean
                   omissions:
-                    description: Describes what was not restored, and why.
+                    description: Lists the records and resources that were not restored,
+                      with the reasons.
                     items:
                       type: string
                     maxItems: 50
@@ -7398,7 +7399,8 @@ spec:
                     description: True once the restore has finished.
                     type: boolean
                   omissions:
-                    description: Describes what was not restored, and why.
+                    description: Lists the records and resources that were not restored,
+                      with the reasons.
                     items:
                       type: string
                     maxItems: 50

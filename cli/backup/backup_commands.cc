@@ -37,7 +37,7 @@ constexpr Flag kClusterRestoreFlags[] = {
     {"--brokers", "COUNT",
      "Sets the size of the new cluster. The default is the highest replication factor."},
     {"--take-over", "",
-     "Makes the new cluster continue the backup at --url. The old cluster must be gone for good. By default, "
+     "Makes the new cluster continue the backup at --url. The old cluster must never run again. By default, "
      "the backup is only read."},
     {"--manifest", "NAME", "Prints a Cluster with this name for Kubernetes, instead of properties."},
 };

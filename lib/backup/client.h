@@ -11,7 +11,7 @@ namespace dohle::backup {
 inline constexpr std::string_view kStillReading = "The controller is still reading the backup.";
 
 // Runs on the executor of `cluster`, and waits about 15 seconds for work in the store, which continues afterwards.
-// Every request may be repeated, but kRestoreTopic starts again if its topic has been deleted meanwhile. A
+// Every request may be repeated, but kRestoreTopic starts again if its topic no longer exists. A
 // successful response has the member that belongs to the operation. The errors include:
 //   kUnavailable, kDeadlineExceeded  The controller or the store is unreachable or still busy. Try again.
 //   kUnimplemented                   The active controller is not a version of Dohle that has backups.

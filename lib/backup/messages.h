@@ -60,8 +60,8 @@ struct ClusterRestore {
   bool same_archive = false;  // True if the cluster continues the archive from which it is restored.
   bool secrets_omitted = false;
   bool partial = false;
-  std::vector<std::string> notes;  // Sentences that say how the cluster differs from the original.
-  std::string waiting_for;         // A sentence that says why a restore without an error does not advance.
+  std::vector<std::string> notes;  // Each sentence describes a difference from the original cluster.
+  std::string waiting_for;         // If it is not empty, it explains why the restore is waiting.
   std::string error;               // The controller keeps retrying.
 
   friend bool operator==(const ClusterRestore&, const ClusterRestore&) = default;

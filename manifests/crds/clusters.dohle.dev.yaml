@@ -5743,7 +5743,7 @@ spec:
                         - url
                       type: object
                     takeOverFrom:
-                      description: The previous owner of the archive in `objectStorage`, which the condition `Restored` names. Set it only if that Cluster is gone for good. If omitted, the restore waits while that owner may still be writing.
+                      description: The previous owner of the archive in `objectStorage`, which the condition `Restored` names. Set it only if that Cluster never runs again. If omitted, the restore waits while that owner may still be writing.
                       maxLength: 253
                       type: string
                     time:
@@ -6355,7 +6355,7 @@ spec:
                       description: True once the restore has finished.
                       type: boolean
                     omissions:
-                      description: Describes what was not restored, and why.
+                      description: Lists the records and resources that were not restored, with the reasons.
                       items:
                         type: string
                       maxItems: 50

@@ -381,7 +381,7 @@ spec:
                       description: True once the restore has finished.
                       type: boolean
                     omissions:
-                      description: Describes what was not restored, and why.
+                      description: Lists the records and resources that were not restored, with the reasons.
                       items:
                         type: string
                       maxItems: 50

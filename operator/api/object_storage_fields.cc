@@ -114,7 +114,7 @@ void DescribeClusterRestoreFields(FieldVisitor& v, ClusterRestore& s) {
   DescribePointSelection(v, s.time, s.allow_partial);
   v.Scalar({.name = "takeOverFrom",
             .doc = "The previous owner of the archive in `objectStorage`, which the condition `Restored` "
-                   "names. Set it only if that Cluster is gone for good. If omitted, the restore waits while "
+                   "names. Set it only if that Cluster never runs again. If omitted, the restore waits while "
                    "that owner may still be writing.",
             .max_length = 253},
            s.take_over_from);
@@ -150,7 +150,7 @@ void DescribeRestoreStatusFields(FieldVisitor& v, RestoreStatus& s) {
   v.Time({.name = "time", .doc = "The time of the restore point."}, s.point_time_ms);
   DescribeNameList(v,
                    {.name = "omissions",
-                    .doc = "Describes what was not restored, and why.",
+                    .doc = "Lists the records and resources that were not restored, with the reasons.",
                     .max_items = kMaxListedOmissions},
                    s.omissions);
 }

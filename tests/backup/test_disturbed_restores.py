@@ -1,4 +1,4 @@
-"""Stalls restores halfway, and disturbs them meanwhile. The clusters have a dedicated controller."""
+"""Injects faults into restores that are stalled halfway. The clusters have a dedicated controller."""
 
 import contextlib
 import datetime

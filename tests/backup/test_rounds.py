@@ -1,4 +1,4 @@
-"""Checks when the rounds of the backup make restore points, and what their metrics report."""
+"""Checks when the rounds of the backup make restore points, and checks their metrics."""
 
 from backup.backup_cluster import BackupCluster, backup_to
 from harness.object_stores import Directory

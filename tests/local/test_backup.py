@@ -279,7 +279,7 @@ def test_backup_restores_the_cluster(world, other, storage):
     other.produce("orders", ["new"])
     _await_point(other)
     other.delete("cluster.yaml")
-    eventually(lambda: not other.objects("Pod"), "the Pods are gone", LONG)
+    eventually(lambda: not other.objects("Pod"), "the Pods are deleted", LONG)
     edit_cluster(other)
     _await_reason(other, "Restored", "ExistingVolumes")
     cluster_ready(other)

@@ -2,7 +2,7 @@
 //
 // A backup always consists of a prefix from one snapshot of a replica's files, followed by dense records, and it
 // ends at or above the high watermark of that snapshot. A mixture of two compactions could keep a value whose
-// tombstone is gone. An earlier end could lack both a value and its successor.
+// tombstone has been removed. An earlier end could lack both a value and its successor.
 #pragma once
 
 #include <optional>
@@ -48,7 +48,7 @@ struct UploadResult {
 struct BackupPlan {
   std::optional<BackupChange> change;
   std::optional<StaleCause> stale;  // It is absent if the backup ends at the cut after the change.
-  // One append and one rewrite may be in progress at a time. The caller ignores further requests meanwhile.
+  // The caller ignores `append` while an earlier append is in progress, and treats `rewrite` likewise.
   std::optional<UploadRequest> append;
   std::optional<UploadRequest> rewrite;
 };

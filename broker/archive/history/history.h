@@ -38,8 +38,9 @@ struct PointQuery {
 
 struct SelectedPoint {
   RestorePoint point;
-  TopicId topic_id;                   // The id that PointQuery::topic had at the point.
-  std::vector<StalePartition> stale;  // Those of the selected topics. It is empty without `allow_partial`.
+  TopicId topic_id;  // The id that PointQuery::topic had at the point.
+  // The stale partitions of the selected topics. The list is empty without `allow_partial`.
+  std::vector<StalePartition> stale;
 };
 
 class History {

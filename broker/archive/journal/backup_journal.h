@@ -37,7 +37,8 @@ struct ResetRequest {
   std::string take_over_from;
 };
 
-// What the restores need from the journal. It is derived from the metadata, so it survives a failover.
+// Describes how running restores constrain the journal. It is derived from the metadata, so it survives a
+// failover.
 struct RestoreDemands {
   // True until a cluster restore has written all topics. The journal then removes no topic and commits no
   // round. Without `reset`, it does not take the archive over either.
@@ -57,7 +58,7 @@ class BackupJournal {
   // Returns a catalog that includes the takeover and all earlier rounds. It fails while a round is in doubt.
   virtual StatusOr<Catalog> SettledCatalog() const = 0;
   // Proves that this controller is still active, commits the round, and returns the point as it was stored.
-  // That point also lists the partitions whose change was refused, or whose chunks are gone. Returns kAborted
+  // That point also lists the partitions whose change was refused, or whose chunks are missing. Returns kAborted
   // if another round or term has intervened, or if the metadata must be uploaded again. The call takes at most a
   // few seconds. After kUnavailable, the round may still be committed.
   virtual env::Task<StatusOr<RestorePoint>> CommitRound(RoundCommit round) = 0;

@@ -96,7 +96,7 @@ struct CommitBuilder {
     }
   }
 
-  // Returns whether all objects of the backup exist. Otherwise the leader must begin anew, because
+  // Returns whether all objects of the backup exist. Otherwise the leader must upload the log again, because
   // even a partial restore could never finish with it.
   bool KeepIfIntact(const PartitionId& partition, const BackupLog& log) {
     const auto is_lost = [&](const Extent& extent) {

@@ -8,7 +8,7 @@
 namespace dohle::archive {
 
 bool Takeover::MustWait(const metadata::MetadataImage& image) const {
-  // The first records of a new cluster tell whether it is being restored.
+  // The first records of a new cluster determine whether it is being restored.
   if (image.features.metadata_version() <= 0) return true;
   const RestoreDemands demands = options_.restore_demands(image);
   return demands.metadata_incomplete && !demands.reset;

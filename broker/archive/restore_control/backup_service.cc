@@ -100,7 +100,8 @@ backup::BackupStatus BackupService::CurrentStatus() const {
 }
 
 env::Task<backup::Response> BackupService::Poll(backup::Request request) {
-  // The metadata shows a restore that has begun. Its old result would conceal that the topic was deleted since.
+  // The result of a restore request is not cached, because the topic can be deleted afterwards. Answer() reads
+  // the current state from the metadata instead.
   std::erase_if(jobs_, [now = context_.env.clock.Now()](const auto& entry) {
     return entry.second->done.stopped() && (now >= entry.second->expiry || entry.second->response.restore);
   });

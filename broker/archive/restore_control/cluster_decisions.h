@@ -36,7 +36,7 @@ class RestoreBatches {
   decltype(ArchivedMetadata::topics)::const_iterator next_topic_;
 };
 
-// Returns sentences that say how the `restored` metadata differs from that of the original cluster.
+// Returns one sentence for each difference between the `restored` metadata and the archived metadata.
 std::vector<std::string> DescribeDifferences(const LoadedPoint& loaded,
                                              const metadata::MetadataImage& restored);
 

@@ -106,7 +106,7 @@ env::Task<Status> ClusterRestorer::Create(backup::ClusterRestore& state) {
   if (!status.ok()) co_return status;
   RestoreBatches batches(*loaded_, state.same_archive);
   controller::DecisionRunner::Decide decide = [&](const controller::DecisionContext& context) {
-    // Another controller may have finished meanwhile, and clients may have changed the metadata since.
+    // Another controller may have completed this phase, and the later changes of clients must be kept.
     if (!IsRestoreBefore(context.image, RestorePhase::kTakingOver)) return controller::Changes();
     StatusOr<metadata::RecordList> records = batches.Next(context);
     status = records.status();

@@ -17,7 +17,8 @@ class CommitGate {
   // `clock` must outlive this object.
   explicit CommitGate(const env::Clock& clock) : clock_(clock) {}
 
-  // Closes the open gate. It opens by itself at `expiry`. Calls of this method and Open() must not overlap.
+  // Closes the gate, which must be open, until `expiry` or the next call of Open().
+  // Calls of this method and Open() must not overlap.
   void CloseUntil(env::MonotonicTime expiry) {
     opened_.store(std::make_shared<env::StopSignal>());
     expiry_.store(expiry);
@@ -31,7 +32,7 @@ class CommitGate {
     const env::MonotonicTime expiry = expiry_.load();
     return expiry != kOpen && clock_.Now() < expiry;
   }
-  // Waits for the end of the current pause. The next one may have begun when the caller resumes.
+  // Waits for the end of the current pause. Another pause may be in effect when the caller resumes.
   env::Task<void> Wait() const {
     const std::shared_ptr<env::StopSignal> opened = opened_.load();
     const env::MonotonicTime expiry = expiry_.load();

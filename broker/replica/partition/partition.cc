@@ -233,8 +233,8 @@ Status Partition::CheckOrder(std::span<const char> batches) {
   if (!sequence) return OkStatus();
   const auto& producers = local_.log().producers().producers();
   if (const auto known = producers.find(sequence->producer); known != producers.end()) {
-    // The previous leader may have lost the batches in a gap. If librdkafka were told that this one is out of
-    // order, it would start a new epoch, and write its unacknowledged records of other partitions twice.
+    // The previous leader may have lost the batches in a gap. OUT_OF_ORDER_SEQUENCE_NUMBER would make
+    // librdkafka start a new epoch, and write its unacknowledged records of other partitions twice.
     const bool gap = sequence->epoch == known->second.epoch && sequence->base_sequence > 0 &&
                      storage::SequencePrecedes(known->second.last_sequence(), sequence->base_sequence - 1);
     if (!gap || known->second.leader_epoch == role_.leadership().leader_epoch) return OkStatus();

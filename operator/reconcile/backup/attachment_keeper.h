@@ -3,7 +3,7 @@
 // A resource that is merely missing keeps its attachment, because the disaster from which the backup should
 // protect may be in progress. The attachment of a User is removed when its principal is revoked. That of a
 // deleted Topic loses its manifest, unless the namespace was deleted too, and records the owner until the topic is
-// gone. Nothing is written while the Cluster or its namespace is being deleted.
+// deleted. Nothing is written while the Cluster or its namespace is being deleted.
 #pragma once
 
 #include <map>

@@ -60,7 +60,8 @@ ClaimedRestore ReadClaimedRestore(const LiveObjects& live) {
   return claimed;
 }
 
-// Silence does not prove that the original of a copied manifest is gone, because it may only be hibernating.
+// A Cluster with another name may be a copy whose original is only hibernating. Two minutes without a commit
+// therefore do not allow it to take over the archive.
 Status CheckCloneSparesOriginal(const ClusterResource& cluster, const backup::Plan& plan) {
   const api::ClusterSpec& spec = cluster.spec;
   const auto original = plan.attachments.find(kClusterAttachment);
@@ -73,7 +74,7 @@ Status CheckCloneSparesOriginal(const ClusterResource& cluster, const backup::Pl
     return OkStatus();
   return FailedPreconditionError(
       "The archive belongs to the Cluster {}. To make a copy, name the archive in spec.restore.from, and "
-      "choose another spec.objectStorage.url. If that Cluster is gone for good, set "
+      "choose another spec.objectStorage.url. If that Cluster will never run again, set "
       "spec.restore.takeOverFrom to {}.",
       original->second, plan.owner);
 }
@@ -228,7 +229,7 @@ env::Task<void> ClusterRestorer::RunPlanPod(const ClusterResource* cluster, cons
 
 env::Task<Status> ClusterRestorer::AcceptPlan(const ClusterResource* cluster, std::string response) {
   const StatusOr<backup::Response> parsed = backup::ParseResponse(response);
-  // The Pod proceeds by itself once the previous owner has been silent for long enough.
+  // The Pod retries until the previous owner has not written to the archive for two minutes.
   if (absl::IsUnavailable(parsed.status()) &&
       Message(parsed.status()).find("take.over.from") != std::string_view::npos) {
     SetRestoreCondition(kReasonRestoring, std::string(Message(parsed.status())), &report_);

@@ -24,7 +24,7 @@ struct RestoredObjects {
 };
 
 // Returns the objects for `cluster`. It fails if `keys` cannot open a Secret, because new credentials would lock
-// the applications out for good. Pure.
+// the applications out permanently. The function is pure.
 StatusOr<RestoredObjects> PlanRestoredObjects(const ClusterResource& cluster,
                                               const kafka::Attachments& attachments,
                                               const object_store::KeyRing& keys);

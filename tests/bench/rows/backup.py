@@ -212,6 +212,6 @@ BENCHMARKS = [
         "requests",
         _requests,
         Row("Requests to the store with 500 active partitions", "requests", "a minute"),
-        Row("Those requests relative to 5 partitions", "requests_ratio", "times", limit=2),
+        Row("Requests with 500 partitions relative to 5", "requests_ratio", "times", limit=2),
     ),
 ]

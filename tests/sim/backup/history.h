@@ -1,4 +1,4 @@
-// Records what the clients of the backup workload have requested, and what a client has read after a restore.
+// Records the requests of the backup workload's clients, and the data that a client has read after a restore.
 // All wall clocks of this workload are exact, so their times can be compared with those of restore points.
 #pragma once
 

@@ -62,13 +62,13 @@ env::Task<Status> ReadPartition(Client* client, TopicPartition where, RestoredPa
     if (fetched->next_offset == options.offset)
       co_return UnavailableError("{} returns nothing at offset {}", ToString(where), options.offset);
   }
-  // As in Apache Kafka, a slower reader may see a value and miss its tombstone.
+  // A reader that takes longer than delete.retention.ms may see a value and miss its tombstone.
   if (where.topic.starts_with(kKeyed) && client->wall_ms() - began_ms >= kTombstoneLifeMs)
     co_return UnavailableError("reading {} took too long", ToString(where));
   co_return OkStatus();
 }
 
-// The request uses topic ids. As in Apache Kafka, a coordinator that has not heard of a name yet reports that it
+// The request uses topic ids. As in Apache Kafka, a coordinator whose metadata lacks a name reports that it
 // has no offsets, and not an error.
 env::Task<Status> ReadGroup(Client* client, std::string group, const TopicList* listed, Content* content) {
   kafka::OffsetFetchRequest request;

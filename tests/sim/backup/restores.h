@@ -64,7 +64,7 @@ env::Task<StatusOr<int64_t>> ChoosePoint(object_store::SimBucket* bucket, PointC
                                          Audit* audit, ClusterOptions* options);
 
 // Starts the new cluster of `site`, which must restore `point`, and checks the result. With `disturb`, its
-// nodes crash and the store fails meanwhile.
+// nodes crash and the store fails during the restore.
 StatusOr<Restored> RestoreCluster(Site& site, int64_t point, bool disturb, Audit& audit);
 
 // The content of the bucket at one moment, which is all that a disaster at that moment would have left.
@@ -78,7 +78,7 @@ struct BucketCopy {
 Status Clone(const BucketCopy& source, ClusterOptions options, uint64_t seed, Audit& audit);
 
 // Restores a random topic to a random time under a new name, checks it, and deletes it. It is counted in
-// `*running` meanwhile. `disturbed` only affects the counts.
+// `*running` until it returns. `disturbed` only affects the counts.
 env::Task<void> RestoreTopic(Site* site, Audit* audit, bool disturbed, int* running);
 
 }  // namespace dohle::sim::backups

@@ -1,5 +1,5 @@
-// Runs one simulation of the backup. Three clusters own one archive in turn, and each is restored from what its
-// predecessor has left. Topics are restored into them, and clones are restored from copies of the bucket.
+// Runs one simulation of the backup. Three clusters own one archive in turn, and each is restored from the
+// backup of its predecessor. Topics are restored into them, and clones are restored from copies of the bucket.
 #pragma once
 
 #include <cstdint>
