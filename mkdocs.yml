@@ -36,6 +36,7 @@ nav:
           - how-to/write-clients.md
           - how-to/integration-tests.md
           - how-to/consumer-protocol.md
+          - how-to/queues.md
           - how-to/manage-groups.md
           - how-to/transactions.md
           - how-to/connect-clients.md
@@ -64,6 +65,7 @@ nav:
           - how-to/tiered-storage.md
       - Maintain a cluster:
           - how-to/monitor.md
+          - how-to/client-metrics.md
           - how-to/restart.md
           - how-to/maintenance-windows.md
           - how-to/certificates.md

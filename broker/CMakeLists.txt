@@ -1,7 +1,9 @@
 add_subdirectory(storage)
 add_subdirectory(raft)
+add_subdirectory(share)
 add_subdirectory(coordinator)
 add_subdirectory(coordinator/assignors)
+add_subdirectory(coordinator/share_state)
 add_subdirectory(coordinator/transaction)
 
 set(DOHLE_PROFILE broker)
@@ -29,7 +31,7 @@ dohle_library(broker_command_line PROFILE broker_compact SRCS command_line.cc DE
 dohle_program(dohle-broker PROFILE broker_compact
   SRCS backup_command.cc main.cc migrate_command.cc recover_command.cc storage_command.cc
   # The linker keeps the first copy of a template instantiation, so the libraries of the data path come first.
-  DEPS env_posix broker_network broker_handlers broker_fetch broker_replica broker_storage kafka_messages broker_metadata
+  DEPS env_posix broker_network broker_handlers broker_share_fetch broker_fetch broker_replica broker_storage kafka_messages broker_metadata
        broker broker_command_line broker_container broker_migrate)
 
 dohle_test(broker_command_line_test

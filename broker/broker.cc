@@ -16,6 +16,7 @@
 #include "broker/server/fetch/fetch_session_cache.h"
 #include "broker/server/handlers/acl_apis.h"
 #include "broker/server/handlers/alter_config_apis.h"
+#include "broker/server/handlers/client_metrics_apis.h"
 #include "broker/server/handlers/client_quota_apis.h"
 #include "broker/server/handlers/cluster_apis.h"
 #include "broker/server/handlers/controller_apis.h"
@@ -32,6 +33,8 @@
 #include "broker/server/handlers/producer_apis.h"
 #include "broker/server/handlers/quorum_apis.h"
 #include "broker/server/handlers/security_apis.h"
+#include "broker/server/handlers/share_group_apis.h"
+#include "broker/server/handlers/streams_group_apis.h"
 #include "broker/server/handlers/topic_apis.h"
 #include "broker/server/handlers/transaction_apis.h"
 #include "broker/server/metrics/request_metrics_table.h"
@@ -54,6 +57,7 @@
 #include "broker/startup/node_security.h"
 #include "broker/startup/recovery_file.h"
 #include "broker/startup/restore_plane.h"
+#include "broker/startup/share_plane.h"
 #include "broker/startup/transaction_participant.h"
 #include "broker/startup/transaction_plane.h"
 #include "broker/storage/registry/log_registry.h"
@@ -119,6 +123,7 @@ struct Broker::Parts {
   env::Task<Status> WaitForMetadata();
   env::Task<Status> Register();
   void ServeMetrics();
+  env::Task<std::string> Scrape();
 
   void Fail(const Status& status) {
     if (!stopping && !reported_failure.exchange(true)) on_failure(status);
@@ -168,6 +173,7 @@ struct Broker::Parts {
       std::make_shared<coordinator::CommitGate>(env.clock);
   ArchiveServices archive_services{env};
   std::unique_ptr<ArchivePlane> archive_plane;  // It is null without object storage.
+  std::unique_ptr<SharePlane> shares;
   std::unique_ptr<GroupPlane> group_plane;
   std::shared_ptr<object_store::ObjectStore> restore_store;
   std::unique_ptr<RestorePlane> restore_plane;
@@ -175,11 +181,17 @@ struct Broker::Parts {
   std::unique_ptr<TransactionParticipant> participant;
   std::unique_ptr<BackupPlane> backup_plane;  // It is null without a backup.
   std::unique_ptr<server::FetchSessionCache> fetch_sessions;
+  std::unique_ptr<server::ClientMetrics> client_metrics;  // It is null without dohle.client.metrics.enable.
   std::vector<std::string> initial_users;
   env::Executor* ping_executor = env.executors.front();
   std::unique_ptr<server::PingSender> ping_sender;
   std::unique_ptr<server::Registration> registration;
   std::unique_ptr<server::BrokerMetricsSource> metrics_source;
+  // Clients can ask for the lag of share groups before the metrics are served, and even if they never are.
+  std::unique_ptr<server::GroupLagMonitor> share_lag;
+  const coordinator::EndOffsetReader end_offsets = [this](std::vector<TopicPartition> partitions) {
+    return share_lag->ReadEndOffsets(std::move(partitions));
+  };
   std::shared_ptr<env::OneShot<bool>> start_ended;  // Null before Start(), and set when Start() ends.
   std::atomic<bool> stopping{false};
   std::atomic<bool> reported_failure{false};
@@ -289,17 +301,23 @@ void Broker::Parts::MakeComponents() {
   }
 
   const metadata::MetadataCache& cache = metadata_log->cache();
-  group_plane =
-      std::make_unique<GroupPlane>(env,
-                                   GroupPlane::Components{live_config, cache, data->partitions(),
-                                                          topic_metrics, server_metrics, commit_gate},
-                                   incarnation_id, rules);
+  shares =
+      std::make_unique<SharePlane>(security.inter_broker_env(),
+                                   SharePlane::Components{live_config, cache, data->partitions(),
+                                                          topic_metrics, control->channel, record_workers},
+                                   incarnation_id, rules.share_delivery);
+  group_plane = std::make_unique<GroupPlane>(
+      env,
+      GroupPlane::Components{live_config, cache, data->partitions(), topic_metrics, server_metrics,
+                             commit_gate, &shares->persister()},
+      incarnation_id, rules);
+  share_lag = std::make_unique<server::GroupLagMonitor>(security.inter_broker_env(), config(), cache,
+                                                        data->partitions(), nullptr);
   restore_plane = std::make_unique<RestorePlane>(
       security.controller_env(),
       RestorePlane::Components{live_config.startup_config(), *metadata_log, control->controller.runner(),
-                               data->partitions(), data->replicas().directories(),
-                               group_plane->groups.offsets(), archive_services, archive_plane.get(),
-                               restore_store.get()},
+                               data->partitions(), data->replicas().directories(), group_plane->groups,
+                               archive_services, archive_plane.get(), restore_store.get()},
       cluster_id, rules.archive);
   transactions = std::make_unique<TransactionPlane>(
       security.inter_broker_env(),
@@ -320,6 +338,11 @@ void Broker::Parts::MakeComponents() {
   fetch_sessions = std::make_unique<server::FetchSessionCache>(
       static_cast<size_t>(config().max_incremental_fetch_session_cache_slots), env.clock, env.random,
       server_metrics.fetch_session_evictions);
+  if (config().broker_role && config().dohle_client_metrics_enable) {
+    const server::ClientMetrics::Limits limits{static_cast<size_t>(config().telemetry_max_bytes),
+                                               static_cast<size_t>(config().dohle_client_metrics_max_series)};
+    client_metrics = std::make_unique<server::ClientMetrics>(env, record_workers, limits);
+  }
 }
 
 server::ApiTable Broker::Parts::MakeApiTable() {
@@ -339,9 +362,13 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddLogDirApis(table, data->replicas(), live_config, cache);
   server::AddProducerApis(table, control->producer_ids, transactions->coordinator(), partitions);
   server::AddTransactionApis(table, transactions->coordinator(), group_plane->groups, cache);
-  server::AddFindCoordinatorApi(table, {group_plane->groups, transactions->coordinator(), cache,
-                                        data->partitions(), startup_config, control->channel});
+  server::AddFindCoordinatorApi(
+      table, {group_plane->groups, transactions->coordinator(), shares->coordinator(), cache,
+              data->partitions(), startup_config, control->channel});
   server::AddGroupApis(table, group_plane->groups, config(), cache, env.clock);
+  server::AddShareGroupApis(table, group_plane->groups, cache, end_offsets);
+  shares->AddApis(table);
+  server::AddStreamsGroupApis(table, {group_plane->groups, config(), cache, control->streams_topics, quotas});
   server::AddMetadataApi(table, {startup_config, cluster_id, *metadata_log, control->channel,
                                  departed_brokers, suspected_brokers, &progress});
   server::AddClusterApis(table, config(), cluster_id, *metadata_log, control->pings);
@@ -349,6 +376,7 @@ server::ApiTable Broker::Parts::MakeApiTable() {
   server::AddDescribeConfigApis(table, live_config, cache);
   server::AddAlterConfigApis(table, control->controller, forwarder, live_config, cache, security.tls(),
                              [this] { return registration->ReportCordonedDirectories(); });
+  if (client_metrics != nullptr) server::AddClientMetricsApis(table, *client_metrics);
   server::AddClientQuotaApis(table, control->controller, cache, record_workers);
   server::AddSecurityApis(table, control->controller, cache, record_workers);
   server::AddDelegationTokenApis(
@@ -369,9 +397,11 @@ env::Task<Status> Broker::Parts::JoinQuorum(const server::ApiTable& apis) {
   metadata_log->AddPublisher(&suspected_brokers);
   metadata_log->AddPublisher(&live_config);
   metadata_log->AddPublisher(&quotas);
+  if (client_metrics != nullptr) metadata_log->AddPublisher(client_metrics.get());
   if (config().broker_role) {
     metadata_log->AddPublisher(&group_plane->consumer_metadata);
     metadata_log->AddPublisher(&data->replicas());
+    metadata_log->AddPublisher(shares.get());
     metadata_log->AddPublisher(&group_plane->publisher);
     metadata_log->AddPublisher(&transactions->publisher());
     metadata_log->AddPublisher(&control->awaited_heartbeats);
@@ -471,6 +501,7 @@ void Broker::Parts::ServeMetrics() {
                                                      Servers(),
                                                      [this] { return data->CheckLogs(); },
                                                      &transactions->coordinator()};
+  components.share_persister = &shares->persister();
   if (const archive::Tiering* tiering = archive_plane == nullptr ? nullptr : archive_plane->tiering()) {
     components.write_archive = [this, tiering](metrics::Exposition& out) {
       tiering->WriteMetrics(out);
@@ -480,7 +511,14 @@ void Broker::Parts::ServeMetrics() {
   }
   metrics_source =
       std::make_unique<server::BrokerMetricsSource>(security.inter_broker_env(), std::move(components));
-  admin->Ready([this] { return metrics_source->Scrape(registry); }, [this] { return progress.Check(); });
+  admin->Ready([this] { return Scrape(); }, [this] { return progress.Check(); });
+}
+
+env::Task<std::string> Broker::Parts::Scrape() {
+  std::string page = co_await metrics_source->Scrape(registry);
+  page += co_await shares->Scrape();
+  if (client_metrics != nullptr) page += co_await client_metrics->Scrape();
+  co_return page;
 }
 
 env::Task<Status> Broker::Parts::Start() {
@@ -590,6 +628,7 @@ env::Task<void> Broker::Parts::Stop() {
   const bool keeps_serving = registration != nullptr && HasOtherBrokers() && !metadata_log->Describe().failed;
   if (keeps_serving) co_await registration->Stop();
   if (participant != nullptr) co_await participant->coordinators.Stop();
+  if (shares != nullptr) co_await shares->StopPersister();
   if (archive_plane != nullptr) co_await archive_plane->Stop();
   if (backup_plane != nullptr) co_await backup_plane->Stop();
   if (restore_plane != nullptr) co_await restore_plane->Stop();
@@ -615,8 +654,10 @@ env::Task<void> Broker::Parts::Stop() {
   Status closed = co_await CloseLogs();
   if (!closed.ok()) log::Error("broker", "Failed to close the partition logs cleanly: {}", Message(closed));
   if (transactions != nullptr) co_await transactions->Stop();
+  if (shares != nullptr) co_await shares->Stop();
   co_await security.Stop();
   if (metrics_source != nullptr) metrics_source->Stop();
+  if (share_lag != nullptr) share_lag->Stop();
   if (admin != nullptr) admin->Stop();
 }
 

@@ -3,6 +3,7 @@ set(DOHLE_PROFILE compact)
 # Each of these directories defines the library cli_NAME.
 set(parts
   backup
+  client_metrics
   cluster
   configs
   core

@@ -1,6 +1,7 @@
 #include "cli/subjects.h"
 
 #include "cli/backup/backup_commands.h"
+#include "cli/client_metrics/subscription_commands.h"
 #include "cli/cluster/cluster_commands.h"
 #include "cli/core/completion.h"
 #include "cli/doctor/doctor_commands.h"
@@ -23,6 +24,7 @@ std::vector<Subject> AllSubjects() {
   subjects.push_back(AclCommands());
   subjects.push_back(UserCommands());
   subjects.push_back(QuotaCommands());
+  subjects.push_back(ClientMetricsCommands());
   subjects.push_back(TransactionCommands());
   subjects.push_back(BackupCommands());
   subjects.push_back(LogCommands());

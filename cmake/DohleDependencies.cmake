@@ -38,6 +38,7 @@ set_target_properties(PkgConfig::KRB5 PROPERTIES
   INTERFACE_LINK_LIBRARIES "${GSSAPI_KRB5_LIBRARY};${KRB5_CORE_LIBRARY}")
 find_package(CLI11 REQUIRED)
 find_library(SNAPPY_LIBRARY snappy REQUIRED)
+find_path(PROTOZERO_INCLUDE_DIR protozero/pbf_reader.hpp REQUIRED)  # The library consists of headers.
 find_package(nlohmann_json REQUIRED)
 find_package(yaml-cpp REQUIRED)
 find_package(cpprestsdk REQUIRED)  # target cpprestsdk::cpprest

@@ -13,6 +13,9 @@ import sysroot
 # The broker loads this library on demand, so its ELF header does not list it.
 LIBCURL = "libcurl.so.4"
 
+# The programs contain code from these packages, but load none of their files.
+COMPILED_IN = ["libprotozero-dev"]
+
 
 @dataclasses.dataclass(frozen=True)
 class Architecture:
@@ -71,7 +74,8 @@ class Architecture:
         return self._query("--status", f"{package}:{self.name}") or self._query("--status", package)
 
     def licenses(self, packages):
-        """Maps the name of each package to its copyright notice."""
+        """Maps the name of each package, and of those in COMPILED_IN, to its copyright notice."""
+        packages = [*packages, *COMPILED_IN]
         files = {package: self.root / "usr/share/doc" / package / "copyright" for package in packages}
         return {package: file.read_bytes() for package, file in files.items() if file.exists()}
 

@@ -13,9 +13,10 @@ constexpr std::string_view kJavaOptionVariables[] = {
     "KAFKA_OPTS",        "EXTRA_ARGS",       "_JAVA_OPTIONS"};
 
 // The server.properties of Bitnami's image sets these keys to 1, and files for a single node rely on that.
-constexpr const char* kBitnamiReplicationKeys[] = {"offsets.topic.replication.factor",
-                                                   "transaction.state.log.replication.factor",
-                                                   "transaction.state.log.min.isr"};
+constexpr const char* kBitnamiReplicationKeys[] = {
+    "offsets.topic.replication.factor", "share.coordinator.state.topic.replication.factor",
+    "share.coordinator.state.topic.min.isr", "transaction.state.log.replication.factor",
+    "transaction.state.log.min.isr"};
 
 // Replaces the host of each listener with the address that stands for all interfaces.
 std::string OnAllInterfaces(std::string_view listeners) {

@@ -64,9 +64,9 @@ TEST_F(ControllerTest, NewClusterHasFormattedFeatures) {
   EXPECT_EQ(image.configs.Find(metadata::ConfigResourceType::kBroker, "").at("min.insync.replicas"), "1");
   ASSERT_NE(image.cluster.Broker(NodeId(1)), nullptr);
   EXPECT_TRUE(image.cluster.IsActive(NodeId(1)));
-  // The registration follows LeaderChange, KRaftVersion, Voters, a transaction of seven records, and
+  // The registration follows LeaderChange, KRaftVersion, Voters, a transaction of nine records, and
   // RegisterController, as in Apache Kafka.
-  EXPECT_EQ(image.cluster.Broker(NodeId(1))->epoch, BrokerEpoch(11));
+  EXPECT_EQ(image.cluster.Broker(NodeId(1))->epoch, BrokerEpoch(13));
   EXPECT_TRUE(image.cluster.controllers.Contains(NodeId(1)));
   ASSERT_FALSE(node.recorder->updates.empty());
   EXPECT_TRUE(node.recorder->updates.front().changes.everything);

@@ -1,4 +1,4 @@
-// Tests the loading of damaged consumer groups, and of the groups that Dohle does not serve.
+// Tests the loading of damaged consumer groups, and of groups of an unknown kind.
 #include <gtest/gtest.h>
 
 #include "broker/coordinator/consumer/consumer_records.h"
@@ -83,43 +83,15 @@ TEST_F(ConsumerReplayTest, TheNewestRecordDecidesTheTypeOfAGroup) {
   EXPECT_EQ(harness_.Run("list"), "");
 }
 
-TEST_F(ConsumerReplayTest, GroupsThatAreNotServedNeverExpire) {
+TEST_F(ConsumerReplayTest, GroupsOfAnUnknownKindNeverExpire) {
   harness_.tolerate_unreadable_records();
-  AppendOffset();
-  harness_.AppendToLog(OpaqueRecord(17, "g"));
-  harness_.AppendToLog(OpaqueRecord(11, "share"));
   harness_.AppendToLog(OpaqueRecord(99, "future"));
   harness_.AppendToLog(OffsetRecord("future", "t1", 0, {}));
   harness_.AppendToLog(OffsetRecord("simple", "t1", 0, {}));
   harness_.Run("reload");
   EXPECT_EQ(harness_.Run("advance ms=700000000"),
             "  > offset simple t1-0 tombstone\n  > group simple tombstone\n");
-  EXPECT_EQ(harness_.Run("list"),
-            "future  Empty classic\ng streams Empty streams\nshare share Empty share\n");
-  EXPECT_EQ(harness_.Run("join group=share"), "join: INCONSISTENT_GROUP_PROTOCOL member=\n");
-  for (const std::string group : {"g", "share"}) {
-    EXPECT_EQ(harness_.Run("consume member=m epoch=0 topics=t1 group=" + group),
-              "consume: GROUP_ID_NOT_FOUND Group " + group + " is not a consumer group.\n");
-  }
-}
-
-TEST_F(ConsumerReplayTest, AStreamsGroupIsReplacedOnlyAfterTheSessionsOfItsMembers) {
-  AppendOffset();
-  for (const int16_t type : std::initializer_list<int16_t>{17, 20, 23})
-    harness_.AppendToLog(OpaqueRecord(type, "g"));
-  for (const int16_t type : std::initializer_list<int16_t>{19, 21, 22})
-    harness_.AppendToLog(OpaqueRecord(type, "g", "m"));
-  harness_.Run("reload");
-  EXPECT_EQ(harness_.Run("join"), "join: INCONSISTENT_GROUP_PROTOCOL member=\n");
-  EXPECT_EQ(harness_.Run("delete-groups groups=g"), "delete-groups: deleted g=NON_EMPTY_GROUP\n");
-  harness_.Run("advance ms=60000");
-  const size_t first = harness_.log().size();
-  harness_.Run("join");
-  std::vector<int16_t> types;
-  for (size_t i = first; i < harness_.log().size(); ++i)
-    types.push_back(kafka::CoordinatorRecordType(harness_.log()[i].record.key));
-  EXPECT_EQ(types, (std::vector<int16_t>{22, 21, 20, 19, 17, 23, 2})) << "Apache Kafka needs this order";
-  EXPECT_EQ(harness_.Run("fetch"), "fetch: fetched NONE t1-0=0\n");
+  EXPECT_EQ(harness_.Run("list"), "future  Empty classic\n");
 }
 
 }  // namespace

@@ -5,8 +5,8 @@
 #include <span>
 
 #include "absl/container/flat_hash_set.h"
-#include "broker/coordinator/consumer/heartbeat_interval.h"
 #include "broker/coordinator/group_driver.h"
+#include "broker/coordinator/membership/heartbeat_interval.h"
 #include "broker/coordinator/state/group_limits.h"
 #include "lib/env/time_slice.h"
 #include "lib/env/yield.h"
@@ -62,6 +62,22 @@ size_t DescribedMemberBytes(const kafka::ConsumerGroupDescribeResponse::Describe
   return bytes;
 }
 
+// The topology counts as a part of the members.
+size_t DescribedMemberBytes(const kafka::StreamsGroupDescribeResponse::DescribedGroup& group) {
+  return StreamsDescriptionBytes(group);
+}
+
+size_t DescribedMemberBytes(const kafka::ShareGroupDescribeResponse::DescribedGroup& group) {
+  size_t bytes = 0;
+  for (const auto& member : group.members) {
+    bytes += sizeof(member) + member.client_id.size() + (member.rack_id ? member.rack_id->size() : 0);
+    for (const kafka::Text& topic : member.subscribed_topic_names) bytes += sizeof(topic) + topic.size();
+    for (const auto& topic : member.assignment.topic_partitions)
+      bytes += sizeof(topic) + topic.topic_name.size() + topic.partitions.size() * sizeof(int32_t);
+  }
+  return bytes;
+}
+
 template <typename R>
 void AddDescribeError(std::string_view group_id, ErrorCode error, R* response) {
   response->groups.push_back({.error_code = Code(error), .group_id = Own(group_id)});
@@ -110,6 +126,39 @@ env::Task<R> DescribeAll(
   co_return response;
 }
 
+// Deletes the states of the share groups among `ids`, which belong to one shard. Returns the IDs without those for
+// which this has failed, and adds their errors to `response`.
+env::Task<std::vector<std::string_view>> DeleteShareStates(GroupDriver& driver, const ShareRequests& requests,
+                                                           std::vector<std::string_view> ids,
+                                                           kafka::DeleteGroupsResponse* response) {
+  std::vector<std::string_view> kept;
+  for (size_t next = 0; next < ids.size();) {
+    if (next > 0) co_await env::Yield();
+    bool has_states = false;
+    absl::AnyInvocable<void(const GroupShard&)> search = [&](const GroupShard& shard) {
+      for (const size_t end = std::min(ids.size(), next + kMaxDeletedGroupsPerTurn); next < end; ++next) {
+        const ShareGroup* group = shard.FindShareGroup(ids[next]);
+        has_states = group != nullptr && !group->state_topics().empty();
+        if (has_states) return;
+        kept.push_back(ids[next]);
+      }
+    };
+    const ErrorCode unavailable = co_await driver.Inspect(std::move(search));
+    if (unavailable != ErrorCode::kNone) {
+      for (; next < ids.size(); ++next) response->results.push_back({Own(ids[next]), Code(unavailable)});
+    }
+    if (!has_states) continue;
+    const std::string_view id = ids[next++];
+    const ErrorCode error = co_await requests.DeleteAllOffsets(id);
+    if (error == ErrorCode::kNone) {
+      kept.push_back(id);
+    } else {
+      response->results.push_back({Own(id), Code(error)});
+    }
+  }
+  co_return kept;
+}
+
 env::Task<void> DeleteTopics(std::shared_ptr<GroupDriver> shard,
                              std::shared_ptr<const std::vector<DeletedTopic>> topics) {
   // This number of turns can delete more offsets than fit into the memory budget. A limit is needed because a
@@ -130,6 +179,7 @@ env::Task<void> DeleteTopics(std::shared_ptr<GroupDriver> shard,
 
 GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
     : config_(config),
+      topics_(parts.topics),
       budget_(std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
       shards_(std::make_unique<GroupShards>(
           ShardParts{parts.clock, parts.blocking_pool, parts.log, "__consumer_offsets",
@@ -144,7 +194,8 @@ GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
             shard->set_rebalance_observer(observer);
             return shard;
           })),
-      offsets_(*shards_, parts.topics) {
+      offsets_(*shards_, parts.topics),
+      share_requests_(*shards_, parts.topics, parts.share_persister) {
   shards_->Resize(config.offsets_topic_num_partitions);
 }
 
@@ -288,7 +339,7 @@ env::Task<kafka::ConsumerGroupHeartbeatResponse> GroupCoordinator::ConsumerGroup
     RequestOrigin origin, const kafka::ConsumerGroupHeartbeatRequest& request, int16_t version,
     TopicFilter may_describe) {
   if (const auto error = ValidateConsumerHeartbeat(request, version, config_))
-    co_return ConsumerHeartbeatError(*error);
+    co_return ErrorResponse<kafka::ConsumerGroupHeartbeatResponse>(*error);
   GroupDriver& driver = shards_->For(request.group_id);
   std::optional<RegexJob> job;
   const auto heartbeat = [&](GroupShard& shard, RequestId id, Instant now) {
@@ -310,6 +361,19 @@ env::Task<kafka::ConsumerGroupHeartbeatResponse> GroupCoordinator::ConsumerGroup
   co_return response;
 }
 
+env::Task<kafka::StreamsGroupHeartbeatResponse> GroupCoordinator::StreamsGroupHeartbeat(
+    RequestOrigin origin, const kafka::StreamsGroupHeartbeatRequest& request, MissingStreamsTopics* missing) {
+  ParsedStreamsHeartbeat parsed;
+  if (const auto error = ParseStreamsHeartbeat(request, topics_, &parsed))
+    co_return ErrorResponse<kafka::StreamsGroupHeartbeatResponse>(*error);
+  const auto heartbeat = [&](GroupShard& shard, RequestId id, Instant now) {
+    return shard.StreamsHeartbeat({id, 0, origin.client_id, origin.client_host}, parsed, now, missing);
+  };
+  GroupDriver::Operation operation = std::cref(heartbeat);
+  auto outcome = co_await shards_->For(request.group_id).Execute(std::move(operation), /*writes=*/true);
+  co_return Unwrap<kafka::StreamsGroupHeartbeatResponse>(std::move(outcome));
+}
+
 env::Task<kafka::DescribeGroupsResponse> GroupCoordinator::DescribeGroups(
     std::vector<std::string_view> group_ids, int16_t version, ResponseGate may_hold) {
   return DescribeAll<kafka::DescribeGroupsResponse>(
@@ -322,6 +386,19 @@ env::Task<kafka::ConsumerGroupDescribeResponse> GroupCoordinator::ConsumerGroupD
   return DescribeAll<kafka::ConsumerGroupDescribeResponse>(
       *shards_, std::move(group_ids), std::move(may_hold),
       [](const GroupShard& shard, std::string_view id) { return shard.DescribeConsumerGroup(id); });
+}
+
+env::Task<kafka::StreamsGroupDescribeResponse> GroupCoordinator::StreamsGroupDescribe(
+    std::vector<std::string_view> group_ids, ResponseGate may_hold) {
+  return DescribeAll<kafka::StreamsGroupDescribeResponse>(
+      *shards_, std::move(group_ids), std::move(may_hold),
+      [](const GroupShard& shard, std::string_view id) { return shard.DescribeStreamsGroup(id); });
+}
+
+env::Task<kafka::ShareGroupDescribeResponse> GroupCoordinator::ShareGroupDescribe(
+    std::vector<std::string_view> group_ids, ResponseGate may_hold) {
+  return DescribeAll<kafka::ShareGroupDescribeResponse>(*shards_, std::move(group_ids), std::move(may_hold),
+                                                        &GroupShard::DescribeShareGroup);
 }
 
 env::Task<kafka::ListGroupsResponse> GroupCoordinator::ListGroups(const kafka::ListGroupsRequest& request,
@@ -367,7 +444,9 @@ env::Task<kafka::DeleteGroupsResponse> GroupCoordinator::DeleteGroups(
   const GroupsByPartition by_partition =
       co_await DistinctByPartition(std::move(group_ids), partition_count());
   for (const auto& entry : by_partition) {
-    const std::span<const std::string_view> all_ids = entry.second;
+    const std::vector<std::string_view> deletable = co_await DeleteShareStates(
+        shards_->For(entry.second.front()), share_requests_, entry.second, &response);
+    const std::span<const std::string_view> all_ids = deletable;
     for (size_t next = 0; next < all_ids.size();) {
       if (next > 0) co_await env::Yield();
       const auto turn = all_ids.subspan(next, std::min(all_ids.size() - next, kMaxDeletedGroupsPerTurn));

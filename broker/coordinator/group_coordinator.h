@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "broker/coordinator/offset_requests.h"
+#include "broker/coordinator/share_requests.h"
 #include "broker/coordinator/state/group_config.h"
 #include "lib/base/ids.h"
 #include "lib/env/blocking_pool.h"
@@ -41,6 +42,7 @@ class GroupBudget;
 class PartitionLog;
 struct DeletedTopic;
 struct GroupView;
+struct MissingStreamsTopics;
 
 // A snapshot of the coordinator's counters for metrics.
 struct CoordinatorStats {
@@ -66,6 +68,7 @@ class GroupCoordinator {
     // receives the time since the group was last stable or empty, and must be thread-safe.
     std::function<void(GroupType, absl::Duration)> on_rebalance = nullptr;
     std::shared_ptr<const CommitGate> gate = nullptr;  // If it is null, the coordinator is never paused.
+    share::SharePersister* share_persister = nullptr;  // If it is null, share groups get no partitions.
   };
   GroupCoordinator(const GroupConfig& config, Parts parts);
   // No task of the coordinator may be in progress. The destructor does not answer waiting requests, so call
@@ -114,8 +117,15 @@ class GroupCoordinator {
   env::Task<kafka::ConsumerGroupHeartbeatResponse> ConsumerGroupHeartbeat(
       RequestOrigin origin, const kafka::ConsumerGroupHeartbeatRequest& request, int16_t version,
       TopicFilter may_describe);
+  // The caller must check that the streams protocol is enabled, and that the topics of the topology have valid names
+  // and may be described. If the response has no error, the caller should create the topics in `missing`.
+  env::Task<kafka::StreamsGroupHeartbeatResponse> StreamsGroupHeartbeat(
+      RequestOrigin origin, const kafka::StreamsGroupHeartbeatRequest& request,
+      MissingStreamsTopics* missing);
   // Serves the requests that commit, fetch and delete offsets.
   const OffsetRequests& offsets() const { return offsets_; }
+  // Serves the heartbeats of share groups and the requests for their start offsets.
+  const ShareRequests& share_requests() const { return share_requests_; }
   // Describes each distinct group once, in no particular order. The caller must fill in
   // authorized_operations. Once the response has reached its size limit, the remaining groups get
   // COORDINATOR_LOAD_IN_PROGRESS, so that the client requests them again.
@@ -124,8 +134,14 @@ class GroupCoordinator {
   // Works like DescribeGroups(). The caller must also check that the client may describe the assigned topics.
   env::Task<kafka::ConsumerGroupDescribeResponse> ConsumerGroupDescribe(
       std::vector<std::string_view> group_ids, ResponseGate may_hold = nullptr);
+  // Works like DescribeGroups(). The caller must also check that the client may describe the topology's topics.
+  env::Task<kafka::StreamsGroupDescribeResponse> StreamsGroupDescribe(std::vector<std::string_view> group_ids,
+                                                                      ResponseGate may_hold = nullptr);
+  env::Task<kafka::ShareGroupDescribeResponse> ShareGroupDescribe(std::vector<std::string_view> group_ids,
+                                                                  ResponseGate may_hold = nullptr);
   env::Task<kafka::ListGroupsResponse> ListGroups(const kafka::ListGroupsRequest& request,
                                                   ResponseGate may_hold = nullptr);
+  // The states of a share group are deleted before the group.
   env::Task<kafka::DeleteGroupsResponse> DeleteGroups(std::vector<std::string_view> group_ids);
 
   // Calls `visitor` for every group of every loaded shard, including empty groups. The visitor runs in the
@@ -140,9 +156,11 @@ class GroupCoordinator {
 
  private:
   const GroupConfig config_;
+  const TopicLookup& topics_;
   const std::shared_ptr<GroupBudget> budget_;
   const std::unique_ptr<ShardSet<GroupShard>> shards_;
   const OffsetRequests offsets_;
+  const ShareRequests share_requests_;
 };
 
 }  // namespace dohle::coordinator

@@ -1,5 +1,7 @@
 #include "broker/coordinator/group_filter.h"
 
+#include <type_traits>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 
@@ -17,6 +19,10 @@ uint32_t MaskOf(const std::vector<kafka::Text>& names, Enum last) {
   uint32_t mask = 0;
   for (const kafka::Text& name : names) {
     const absl::string_view trimmed = absl::StripAsciiWhitespace({name.data(), name.size()});
+    if constexpr (std::is_same_v<Enum, GroupState>) {
+      // Apache Kafka matches only this spelling, although its admin client sends "NotReady".
+      if (absl::EqualsIgnoreCase(trimmed, "not_ready")) mask |= BitOf(GroupState::kNotReady);
+    }
     for (int i = 0; i <= static_cast<int>(last); ++i) {
       const auto value = static_cast<Enum>(i);
       if (absl::EqualsIgnoreCase(trimmed, {ToString(value).data(), ToString(value).size()}))

@@ -243,7 +243,7 @@ void GroupOffsets::FetchAll(std::string_view group_id, const OffsetStore::Topics
 void GroupOffsets::Delete(const Call& call, const kafka::OffsetDeleteRequest& request) {
   kafka::OffsetDeleteResponse response;
   Group* group = core_.FindGroup(request.group_id);
-  if (group == nullptr) {
+  if (group == nullptr || !group->StoresOffsets()) {
     response.error_code = Code(ErrorCode::kGroupIdNotFound);
   } else if (!group->AllowsOffsetDeletion()) {
     response.error_code = Code(ErrorCode::kNonEmptyGroup);

@@ -23,7 +23,10 @@ GroupShard::GroupShard(const GroupConfig& config, env::Random& random, const Top
                 ? std::move(budget)
                 : std::make_shared<GroupBudget>(config.max_bytes, config.max_bytes_per_address)),
       growth_(core_, topics),
-      consumers_(core_, membership_, metadata) {}
+      share_(core_, metadata),
+      consumers_(core_, membership_, metadata),
+      streams_(core_, metadata),
+      share_states_(core_, share_, topics) {}
 
 Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
   core_.SettleGroup(group_id);
@@ -93,6 +96,40 @@ Effects GroupShard::OnRegexResolved(RegexJob job, std::string_view address, Inst
   return SettleAndTakeEffects(group_id);
 }
 
+Effects GroupShard::StreamsHeartbeat(const Call& call, const ParsedStreamsHeartbeat& heartbeat, Instant now,
+                                     MissingStreamsTopics* missing) {
+  core_.now = now;
+  MissingStreamsTopics topics = streams_heartbeats_.Heartbeat(call, heartbeat);
+  if (missing != nullptr) *missing = std::move(topics);
+  return core_.appended_bytes() == 0 ? core_.TakeEffects()
+                                     : SettleAndTakeEffects(heartbeat.request->group_id);
+}
+
+Effects GroupShard::ShareHeartbeat(const Call& call, const kafka::ShareGroupHeartbeatRequest& request,
+                                   Instant now, std::optional<ShareStateJob>* job) {
+  core_.now = now;
+  share_heartbeats_.Heartbeat(call, request, job);
+  return core_.appended_bytes() == 0 ? core_.TakeEffects() : SettleAndTakeEffects(request.group_id);
+}
+
+Effects GroupShard::PlanShareAlteration(const Call& call, ShareStateJob* job, Instant now) {
+  core_.now = now;
+  share_states_.PlanAlteration(call, job);
+  return SettleAndTakeEffects(job->group_id);
+}
+
+Effects GroupShard::PlanShareDeletion(const Call& call, bool all_topics, ShareStateJob* job, Instant now) {
+  core_.now = now;
+  share_states_.PlanDeletion(call, all_topics, job);
+  return SettleAndTakeEffects(job->group_id);
+}
+
+Effects GroupShard::FinishShareJob(const Call& call, const ShareStateJob& job, Instant now) {
+  core_.now = now;
+  share_states_.Finish(call, job);
+  return SettleAndTakeEffects(job.group_id);
+}
+
 Effects GroupShard::Commit(const Call& call, const kafka::OffsetCommitRequest& request, Instant now,
                            std::shared_ptr<const TransactionalWrite> transaction) {
   core_.now = now;
@@ -135,7 +172,9 @@ Effects GroupShard::DeleteGroups(const Call& call, const std::vector<std::string
 
 Effects GroupShard::OnTopicsDeleted(const std::vector<DeletedTopic>& topics, Instant now, bool* finished) {
   core_.now = now;
-  const bool removed_all = offsets_.OnTopicsDeleted(topics);
+  std::vector<TopicId> ids;
+  for (const DeletedTopic& topic : topics) ids.push_back(topic.id);
+  const bool removed_all = offsets_.OnTopicsDeleted(topics) && share_states_.OnTopicsDeleted(ids);
   if (finished != nullptr) *finished = removed_all;
   return core_.TakeEffects();
 }

@@ -27,8 +27,10 @@
 #include "broker/coordinator/group_filter.h"
 #include "broker/coordinator/group_offsets.h"
 #include "broker/coordinator/group_replay.h"
-#include "broker/coordinator/preserved/preserved_groups.h"
 #include "broker/coordinator/runtime/shard_loader.h"
+#include "broker/coordinator/share/share_heartbeat.h"
+#include "broker/coordinator/streams/streams_describe.h"
+#include "broker/coordinator/streams/streams_heartbeat.h"
 #include "lib/kafka/growth_announcement.h"
 #include "lib/kafka/messages/consumer_group_describe_response.h"
 #include "lib/kafka/messages/describe_groups_response.h"
@@ -51,7 +53,8 @@ class GroupShard final : public ReplayTarget {
  public:
   using Response = coordinator::Response;
 
-  // `config`, `random` and `topics` must outlive the shard. `topics` is only needed for growth announcements.
+  // `config`, `random` and `topics` must outlive the shard. `topics` is only needed for growth announcements and
+  // restores.
   // If `budget` is null, the shard has a budget of its own. `metadata` must outlive the shard too. If it is null,
   // consumer groups see no topics.
   GroupShard(const GroupConfig& config, env::Random& random, const TopicLookup* topics = nullptr,
@@ -84,6 +87,15 @@ class GroupShard final : public ReplayTarget {
   Effects ConsumerHeartbeat(const Call& call, const kafka::ConsumerGroupHeartbeatRequest& request,
                             Instant now, std::optional<RegexJob>* job = nullptr);
   Effects OnRegexResolved(RegexJob job, std::string_view address, Instant now, bool* changed = nullptr);
+  // If the response has no error, the caller should create the topics that the method stores in `missing`.
+  Effects StreamsHeartbeat(const Call& call, const ParsedStreamsHeartbeat& heartbeat, Instant now,
+                           MissingStreamsTopics* missing = nullptr);
+  // These methods serve share groups. share/share_heartbeat.h and share/share_states.h describe them.
+  Effects ShareHeartbeat(const Call& call, const kafka::ShareGroupHeartbeatRequest& request, Instant now,
+                         std::optional<ShareStateJob>* job);
+  Effects PlanShareAlteration(const Call& call, ShareStateJob* job, Instant now);
+  Effects PlanShareDeletion(const Call& call, bool all_topics, ShareStateJob* job, Instant now);
+  Effects FinishShareJob(const Call& call, const ShareStateJob& job, Instant now);
   // Topics carry both their name and their id in every version. A commit for a reserved group is a growth
   // announcement (growth_announcements.h). With `transaction`, the offsets stay pending until its marker is
   // written, and the group must not be reserved.
@@ -105,6 +117,16 @@ class GroupShard final : public ReplayTarget {
   // the group IDs, and omits the groups that are reserved for growth announcements.
   kafka::DescribeGroupsResponse::DescribedGroup Describe(std::string_view group_id, int16_t version) const;
   kafka::ConsumerGroupDescribeResponse::DescribedGroup DescribeConsumerGroup(std::string_view group_id) const;
+  kafka::StreamsGroupDescribeResponse::DescribedGroup DescribeStreamsGroup(std::string_view group_id) const {
+    return DescribeStreams(group_id, core_.FindCommittedGroup(group_id));
+  }
+  kafka::ShareGroupDescribeResponse::DescribedGroup DescribeShareGroup(std::string_view group_id) const {
+    return share_.Describe(group_id);
+  }
+  // Returns null unless the group is a share group.
+  const ShareGroup* FindShareGroup(std::string_view group_id) const {
+    return GroupAs<const ShareGroup>(core_.FindCommittedGroup(group_id));
+  }
   void List(const GroupFilter& filter, std::vector<kafka::ListGroupsResponse::ListedGroup>* groups) const;
 
   // Commits or aborts the offsets of `producer`, because the replay has found its marker.
@@ -164,15 +186,18 @@ class GroupShard final : public ReplayTarget {
 
   // The kinds of group. Each registers itself with `core_`, and the classic kind must be the first.
   ClassicMembership membership_{core_};
-  PreservedGroups streams_{core_, GroupType::kStreams, {22, 21, 20, 19, 17, 23}, /*member_record_type=*/19};
-  PreservedGroups share_{core_, GroupType::kShare, {14, 13, 12, 10, 15, 11}, /*member_record_type=*/10};
+  ShareMembership share_;
   ConsumerMembership consumers_;
+  StreamsMembership streams_;
 
   // These parts serve the requests of one kind.
   ClassicJoin join_{core_, membership_};
   ClassicSync sync_{core_, membership_};
   ConsumerHeartbeats heartbeats_{core_, consumers_, growth_};
   MixedMembership mixed_{core_, consumers_};
+  ShareStates share_states_;
+  ShareHeartbeats share_heartbeats_{core_, share_, share_states_};
+  StreamsHeartbeats streams_heartbeats_{core_, streams_, growth_};
 };
 
 }  // namespace dohle::coordinator

@@ -108,11 +108,14 @@ std::map<std::string, int16_t> DefaultFeatureLevels(int16_t metadata_version) {
   constexpr int16_t kConsumerGroupsByDefault = 22;  // 4.0-IV0
   constexpr int16_t kTransactionsV2ByDefault = 24;  // 4.0-IV2
   constexpr int16_t kElrByDefault = 26;             // 4.1-IV0
+  constexpr int16_t kShareGroupsByDefault = 28;     // 4.2-IV0
+  constexpr int16_t kStreamsGroupsByDefault = 29;   // 4.2-IV1
   std::map<std::string, int16_t> levels{{std::string(kMetadataVersion), metadata_version}};
-  // The other features stay disabled, because share groups and streams groups are not implemented.
   if (metadata_version >= kConsumerGroupsByDefault) levels[std::string(kGroupVersion)] = 1;
   if (metadata_version >= kTransactionsV2ByDefault) levels[std::string(kTransactionVersion)] = 2;
   if (metadata_version >= kElrByDefault) levels[std::string(kElrVersion)] = 1;
+  if (metadata_version >= kShareGroupsByDefault) levels[std::string(kShareVersion)] = 1;
+  if (metadata_version >= kStreamsGroupsByDefault) levels[std::string(kStreamsVersion)] = 1;
   return levels;
 }
 

@@ -49,8 +49,6 @@ bool MetadataChangedBetween(int16_t to, int16_t from) {
 const SupportedFeatures& BrokerSupportedFeatures() {
   // These are the ranges that Apache Kafka 4.3.1 registers. A broker cannot join a cluster whose finalized
   // levels are outside its ranges, so narrower ranges would reject data that Apache Kafka wrote.
-  // Share groups and streams groups are not implemented. Their levels are accepted and kept, because Apache
-  // Kafka enables both by default, but their APIs are not announced (see docs/reference/compatibility.md).
   static const SupportedFeatures kSupported = {
       {std::string(kMetadataVersion), {kMinMetadataVersion, kLatestMetadataVersion}},
       {std::string(kKraftVersion), {0, 1}},

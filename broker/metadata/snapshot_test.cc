@@ -91,6 +91,8 @@ TEST_F(SnapshotTest, FormatsOnce) {
       "'metadata.version', featureLevel=30) at version 0), ApiMessageAndVersion(FeatureLevelRecord(name="
       "'eligible.leader.replicas.version', featureLevel=1) at version 0), ApiMessageAndVersion("
       "FeatureLevelRecord(name='group.version', featureLevel=1) at version 0), ApiMessageAndVersion("
+      "FeatureLevelRecord(name='share.version', featureLevel=1) at version 0), ApiMessageAndVersion("
+      "FeatureLevelRecord(name='streams.version', featureLevel=1) at version 0), ApiMessageAndVersion("
       "FeatureLevelRecord(name='transaction.version', featureLevel=2) at version 0)], "
       "metadataVersionLevel=30, "
       "source=format command)");
@@ -102,7 +104,7 @@ TEST_F(SnapshotTest, FormatsOnce) {
   EXPECT_FALSE(meta->directory_id.is_zero());
   const auto bootstrap = ReadBootstrapRecords(file_system, dir);
   ASSERT_TRUE(bootstrap.ok());
-  EXPECT_EQ(bootstrap->size(), 4u);
+  EXPECT_EQ(bootstrap->size(), 6u);
   const StorageInfo info = DescribeStorage(file_system, {dir, dir + "/none"});
   EXPECT_EQ(info.problems, std::vector<std::string>{dir + "/none does not exist"});
 

@@ -35,36 +35,18 @@ void CheckFeatures(const Inventory& inventory, const Commands& commands, Finding
                         "The brokers do not have the feature levels of Apache Kafka 4.3, which is the only "
                         "version with which the migration is tested. Rehearse it on a copy of the cluster."});
   }
-  for (const std::string_view name : {metadata::kShareVersion, metadata::kStreamsVersion}) {
-    if (!inventory.features.contains(std::string(name))) continue;
-    findings.push_back(
-        {Severity::kNote,
-         fmt::format("{} can stay enabled. Dohle keeps the level but does not serve {} groups, "
-                     "so do not create any after the migration has started.",
-                     name, name.substr(0, name.find('.')))});
-  }
 }
 
-void CheckGroups(const Inventory& inventory, const Commands& commands, Findings& findings) {
+void CheckGroups(const Inventory& inventory, Findings& findings) {
+  // Brokers before Kafka 3.8 report no type, and have only classic groups.
+  constexpr std::string_view kServedTypes[] = {"", "classic", "consumer", "share", "streams"};
   for (const auto& [id, type] : inventory.group_types) {
-    // Brokers before Kafka 3.8 report no type, and have only classic groups.
-    if (type.empty() || type == "classic" || type == "consumer") continue;
-    Finding& finding = findings.emplace_back();
-    finding.text = fmt::format("{} is a {} group, which Dohle does not serve. ", ShellWord(id), type);
-    if (type == "share") {
-      finding.text +=
-          "Move its application to a consumer group, and stop its members. Then delete the share group, "
-          "which discards its position in the topics.";
-      finding.commands = {commands.Tool("dohle group delete", {}, id)};
-    } else if (type == "streams") {
-      finding.text +=
-          "To keep the application and its offsets, stop all instances, wait until the group is empty, and "
-          "start them with group.protocol=classic. Only if the application is no longer needed, delete the "
-          "group together with its offsets.";
-      finding.commands = {commands.Tool("dohle group delete", {}, id)};
-    } else {
-      finding.text += "Stop its members, and delete it with the tool for that type of group.";
-    }
+    if (std::ranges::count(kServedTypes, type) > 0) continue;
+    findings.push_back(
+        {Severity::kProblem,
+         fmt::format("{} is a {} group, which Dohle does not serve. Stop its members, and delete it "
+                     "with the tool for that type of group.",
+                     ShellWord(id), type)});
   }
 }
 
@@ -167,7 +149,7 @@ std::vector<Finding> CheckInventory(const Inventory& inventory, const Commands& 
   }
   Findings findings;
   CheckFeatures(inventory, commands, findings);
-  CheckGroups(inventory, commands, findings);
+  CheckGroups(inventory, findings);
   // The topics come before the settings, because Apache Kafka refuses to start without tiered storage while a
   // topic still uses it.
   CheckTopics(inventory, commands, findings);
@@ -175,8 +157,8 @@ std::vector<Finding> CheckInventory(const Inventory& inventory, const Commands& 
   for (Finding& finding : CheckSettings(inventory, commands)) findings.push_back(std::move(finding));
   for (const std::string& name : inventory.metrics_subscriptions) {
     findings.push_back(
-        {Severity::kNote, fmt::format("Dohle keeps the client metrics subscription {}, but it collects no "
-                                      "metrics from clients (KIP-714).",
+        {Severity::kNote, fmt::format("Dohle keeps the client metrics subscription {}. It takes effect "
+                                      "on the brokers that have dohle.client.metrics.enable=true.",
                                       ShellWord(name))});
   }
   CheckUninspectedNodes(inventory, commands, findings);

@@ -19,7 +19,7 @@ class ChecksTest : public ::testing::Test {
                            {"group.version", 1},     {"share.version", 1},
                            {"streams.version", 1},   {"transaction.version", 2}};
     inventory_.max_metadata_version = 30;
-    inventory_.group_types = {{"old", "classic"}, {"new", "consumer"}};
+    inventory_.group_types = {{"old", "classic"}, {"new", "consumer"}, {"jobs", "share"}, {"app", "streams"}};
     inventory_.cluster_defaults = {{"min.insync.replicas", "1"}};
     for (const int32_t id : {1, 2, 3}) {
       Node(id).file = {{"node.id", std::to_string(id)},
@@ -49,7 +49,7 @@ class ChecksTest : public ::testing::Test {
 
 TEST_F(ChecksTest, ADefaultClusterHasOnlyNotes) {
   EXPECT_EQ(Problems(), 0u) << Report();
-  EXPECT_THAT(Report(), HasSubstr("Note: share.version can stay enabled."));
+  EXPECT_THAT(Report(), Not(HasSubstr(".version")));
   EXPECT_THAT(Report(), HasSubstr("num.io.threads"));
   EXPECT_THAT(Report(), ::testing::EndsWith("The check found no problem.\n"));
 }
@@ -69,20 +69,19 @@ TEST_F(ChecksTest, FeaturesAreMovedIntoTheSupportedRange) {
                                       "dohle cluster set-feature --bootstrap-server a:1 x.version=0"));
 }
 
-TEST_F(ChecksTest, AGroupIdCannotInjectACommand) {
-  commands_.command_config = "my file";
-  inventory_.group_types = {{"a'\n    rm -r \\", "share"}, {"b $(c)", "streams"}, {"c", "future"}};
-  EXPECT_EQ(Problems(), 3u);
-  EXPECT_THAT(Remedies(), ElementsAre("dohle group delete --bootstrap-server a:1 --command-config 'my file' "
-                                      "$'a\\x27\\x0a    rm -r \\x5c'",
-                                      "dohle group delete --bootstrap-server a:1 --command-config 'my file' "
-                                      "'b $(c)'"));
+TEST_F(ChecksTest, AGroupOfAnUnknownTypeIsAProblem) {
+  inventory_.group_types["a'\n    rm -r \\"] = "future";
+  EXPECT_EQ(Problems(), 1u);
   EXPECT_THAT(Report(), Not(HasSubstr("\n    rm")));
 }
 
-TEST_F(ChecksTest, AGroupIdCannotInjectAFlag) {
-  inventory_.group_types = {{"--yes", "share"}};
-  EXPECT_THAT(Remedies(), ElementsAre("dohle group delete --bootstrap-server a:1 -- --yes"));
+TEST_F(ChecksTest, ANameCannotInjectACommandOrAFlag) {
+  commands_.command_config = "my file";
+  const std::string start = "dohle topic recall --bootstrap-server a:1 --command-config 'my file' ";
+  EXPECT_EQ(commands_.Tool("dohle topic recall", {}, "a'\n    rm -r \\"),
+            start + "$'a\\x27\\x0a    rm -r \\x5c'");
+  EXPECT_EQ(commands_.Tool("dohle topic recall", {}, "b $(c)"), start + "'b $(c)'");
+  EXPECT_EQ(commands_.Tool("dohle topic recall", {}, "--yes"), start + "-- --yes");
 }
 
 TEST_F(ChecksTest, NodesWithTheSamePluginShareAFinding) {
@@ -90,7 +89,18 @@ TEST_F(ChecksTest, NodesWithTheSamePluginShareAFinding) {
   EXPECT_THAT(Remedies(),
               ElementsAre(R"(sed -i '/^\s*create\.topic\.policy\.class\.name[ =:]/{:a;/\\$/{N;ba};d}')"
                           " server.properties"));
-  EXPECT_THAT(CheckInventory(inventory_, commands_)[2].text, HasSubstr("nodes 1, 3."));
+  EXPECT_THAT(CheckInventory(inventory_, commands_)[0].text, HasSubstr("nodes 1, 3."));
+}
+
+TEST_F(ChecksTest, AReporterPluginLeadsToTheSettingForClientMetrics) {
+  Node(1).file["metric.reporters"] = "org.apache.kafka.common.metrics.JmxReporter";
+  EXPECT_THAT(Report(), Not(HasSubstr("dohle.client.metrics.enable")));
+  Node(2).file["metric.reporters"] = "org.apache.kafka.common.metrics.JmxReporter, com.example.Otlp";
+  inventory_.cluster_defaults["metric.reporters"] = "com.example.Telemetry";
+  EXPECT_THAT(Report(), HasSubstr("com.example.Otlp"));
+  EXPECT_THAT(Report(), HasSubstr("com.example.Telemetry"));
+  EXPECT_THAT(Report(), HasSubstr("dohle.client.metrics.enable=true"));
+  EXPECT_EQ(Problems(), 0u) << Report();
 }
 
 TEST_F(ChecksTest, AnAuthorizerIsReplacedAndNeverRemoved) {

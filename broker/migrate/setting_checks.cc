@@ -14,6 +14,7 @@
 #include "broker/server/config/setting_effect.h"
 #include "broker/server/config/ssl_config.h"
 #include "lib/base/java_text.h"
+#include "lib/base/shell_word.h"
 
 namespace dohle::migrate {
 namespace {
@@ -130,6 +131,15 @@ class SettingChecker {
                              NodeNames(ids), error),
                  {});
     }
+    if (!reporters_.empty()) {
+      findings_.push_back(
+          {Finding::Severity::kNote,
+           fmt::format(
+               "Dohle does not load these plugins in metric.reporters: {}. If one of them collects the "
+               "metrics of clients (KIP-714), the command makes Dohle publish those for Prometheus.",
+               fmt::join(reporters_, ", ")),
+           {commands_.SetProperty("dohle.client.metrics.enable", "true")}});
+    }
     if (!ignored_.empty()) {
       findings_.push_back(
           {Finding::Severity::kNote,
@@ -145,10 +155,19 @@ class SettingChecker {
     findings_.push_back({Finding::Severity::kProblem, std::move(text), std::move(commands)});
   }
 
+  // The name of a class does not reveal whether it receives client metrics, so every plugin is reported.
+  void CollectReporters(const std::string& name, const std::optional<std::string>& value) {
+    if (name != "metric.reporters" || !value) return;
+    for (const std::string& reporter : server::SplitList(*value)) {
+      if (reporter != "org.apache.kafka.common.metrics.JmxReporter") reporters_.insert(ShellWord(reporter));
+    }
+  }
+
   void CheckFile(NodeId id, const Settings& file, const LocalNode* local) {
     server::ConfigMap others;
     bool has_unsupported = false;
     for (const auto& [name, value] : file) {
+      CollectReporters(name, value);
       if (value && IsUnsupported(name, *value) && !(name == kTieringKey && HasObjectStorage(file))) {
         unsupported_[{name, *value}].push_back(id);
         has_unsupported = true;
@@ -171,6 +190,7 @@ class SettingChecker {
   void CheckDynamic(std::optional<NodeId> owner, const std::string& name,
                     const std::optional<std::string>& value) {
     constexpr auto kBroker = server::ConfigResource::kBroker;
+    CollectReporters(name, value);
     const std::string place = owner ? NodeNames({*owner}) : "all brokers";
     if (value && (IsUnsupported(name, *value) || server::StoredSettingError(kBroker, name, *value))) {
       std::vector<std::string> flags;
@@ -220,6 +240,7 @@ class SettingChecker {
   std::map<std::pair<std::string, std::string>, std::vector<NodeId>> unsupported_;
   std::map<std::string, std::vector<NodeId>> start_errors_;
   std::set<std::string> ignored_;
+  std::set<std::string> reporters_;
   std::vector<Finding> findings_;
 };
 

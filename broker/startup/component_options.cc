@@ -62,7 +62,7 @@ server::ControllerChannelOptions ToChannelOptions(const server::BrokerConfig& co
 
 coordinator::GroupConfig ToGroupConfig(const server::BrokerConfig& config) {
   coordinator::GroupConfig groups{config};
-  const server::ConsumerGroupsConfig& consumer = config.consumer_groups;
+  const server::GroupProtocolsConfig& consumer = config.group_protocols;
   groups.consumer_assignors = consumer.assignors;
   using enum coordinator::MigrationPolicy;
   if (consumer.may_upgrade) {

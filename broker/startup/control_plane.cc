@@ -18,6 +18,7 @@ ControlPlane::ControlPlane(controller::ControllerConfig options, const server::L
       lifecycle(controller, failures, channel, log.cache(), metrics, env),
       pings(controller, log, env),
       isr_updates(config.node_id, broker_epoch, channel, env),
-      producer_ids(config.node_id, broker_epoch, channel) {}
+      producer_ids(config.node_id, broker_epoch, channel),
+      streams_topics(channel, env.clock) {}
 
 }  // namespace dohle

@@ -7,6 +7,7 @@
 #include "broker/server/dynamic_config/live_config.h"
 #include "broker/server/metrics/server_metrics.h"
 #include "broker/server/node/alter_partition_sender.h"
+#include "broker/server/node/auto_topic_creation.h"
 #include "broker/server/node/awaited_heartbeats.h"
 #include "broker/server/node/controller_channel.h"
 #include "broker/server/node/controller_lifecycle.h"
@@ -43,6 +44,7 @@ struct ControlPlane {
   server::OwnBrokerEpoch broker_epoch;
   server::AlterPartitionSender isr_updates;
   server::ProducerIdAllocator producer_ids;
+  server::StreamsTopicCreator streams_topics;
 };
 
 }  // namespace dohle

@@ -20,6 +20,8 @@ std::function<void(coordinator::GroupType, absl::Duration)> RebalanceRecorder(
     const server::ServerMetrics& metrics) {
   return [classic = metrics.classic_rebalance_time_us, consumer = metrics.consumer_rebalance_time_us](
              coordinator::GroupType type, absl::Duration duration) {
+    // The histograms exist only for these two protocols.
+    if (type != coordinator::GroupType::kClassic && type != coordinator::GroupType::kConsumer) return;
     (type == coordinator::GroupType::kClassic ? classic : consumer)
         .Record(absl::ToInt64Microseconds(duration));
   };
@@ -33,10 +35,10 @@ GroupPlane::GroupPlane(env::Env& env, Components components, const Uuid& incarna
           server::kConsumerOffsetsTopic),
       topics(components.cache),
       consumer_metadata(components.cache,
-                        [live = &components.live_config] { return live->Current()->config.consumer_groups; }),
+                        [live = &components.live_config] { return live->Current()->config.group_protocols; }),
       groups(WithRules(ToGroupConfig(StartupConfigOf(components)), rules),
              {env.clock, env.random, env.blocking_pool, log, topics, env.executors, &consumer_metadata,
-              RebalanceRecorder(components.server_metrics), components.gate}),
+              RebalanceRecorder(components.server_metrics), components.gate, components.share_persister}),
       publisher(StartupConfigOf(components).node_id, incarnation_id, groups),
       marker_writer(server::LocalPartitions(StartupConfigOf(components).node_id, components.partitions,
                                             components.cache),

@@ -22,6 +22,7 @@ struct GroupPlane {
     server::TopicMetricsTable& topic_metrics;
     const server::ServerMetrics& server_metrics;
     std::shared_ptr<const coordinator::CommitGate> gate;
+    share::SharePersister* share_persister = nullptr;
   };
 
   // `incarnation_id` is the id with which this process registers. `env` must outlive this object.

@@ -78,7 +78,7 @@ RestorePlane::RestorePlane(env::Env& env, Components components, const std::stri
       std::bind_front(&replica::LogDirectories::TryWriteCheckpoints, &components.directories);
   options.report = std::bind_front(&RestorePlane::SendReport, this);
   options.rules = rules;
-  restorer_.emplace(std::move(options), env, components.partitions, components.offsets);
+  restorer_.emplace(std::move(options), env, components.partitions, components.groups);
 }
 
 void RestorePlane::Start() {

@@ -28,7 +28,7 @@ class RestorePlane {
     controller::DecisionRunner& runner;
     const replica::PartitionRegistry& partitions;
     replica::LogDirectories& directories;
-    const coordinator::OffsetRequests& offsets;
+    const coordinator::GroupCoordinator& groups;
     ArchiveServices& services;
     ArchivePlane* archive;                      // It is null without object storage.
     object_store::ObjectStore* separate_store;  // It is used only if HasSeparateRestoreStore().

@@ -9,6 +9,7 @@
 #include "broker/coordinator/state/transaction_rules.h"
 #include "broker/raft/rules.h"
 #include "broker/replica/isr/rules.h"
+#include "broker/share/delivery/rules.h"
 
 namespace dohle {
 
@@ -19,6 +20,7 @@ struct SafetyRules {
   coordinator::TransactionRules transactions;
   coordinator::ConsumerGroupRules consumer_groups;
   archive::ArchiveRules archive;
+  share::DeliveryRules share_delivery;
 };
 
 }  // namespace dohle

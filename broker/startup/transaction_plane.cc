@@ -1,5 +1,7 @@
 #include "broker/startup/transaction_plane.h"
 
+#include "lib/kafka/internal_topics.h"
+
 namespace dohle {
 namespace {
 
@@ -24,7 +26,8 @@ coordinator::TransactionConfig ToTransactionConfig(const server::BrokerConfig& s
 
 TransactionPlane::TransactionPlane(env::Env& env, Components components, const Uuid& incarnation_id,
                                    coordinator::TransactionRules rules)
-    : log_(components.partitions, components.topic_metrics, env.clock, env.blocking_pool),
+    : log_(components.partitions, components.topic_metrics, env.clock, env.blocking_pool,
+           kafka::kTransactionStateTopic),
       topics_(components.metadata),
       markers_(ToMarkerChannelOptions(components), env, components.metadata),
       coordinator_(ToTransactionConfig(components.config, rules),

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "broker/coordinator/transaction/transaction_coordinator.h"
+#include "broker/server/adapters/committed_topic_log.h"
 #include "broker/server/adapters/group_partitions.h"
 #include "broker/server/adapters/marker_channel.h"
 #include "broker/server/adapters/transaction_partitions.h"
@@ -41,7 +42,7 @@ class TransactionPlane {
   env::Task<void> Stop();
 
  private:
-  server::TransactionPartitionLog log_;
+  server::CommittedTopicLog log_;
   server::ImageTopicLookup topics_;
   server::MarkerChannel markers_;
   coordinator::TransactionCoordinator coordinator_;

@@ -22,8 +22,8 @@ using Kind = ConfigResource::Kind;
 using SettingsByName = std::map<std::string, Setting>;
 
 // The index is the protocol's ConfigSource.
-constexpr std::string_view kSettingSources[] = {"unknown", "topic",  "broker",  "cluster", "file",
-                                                "default", "logger", "unknown", "group"};
+constexpr std::string_view kSettingSources[] = {"unknown", "topic",  "broker",       "cluster", "file",
+                                                "default", "logger", "subscription", "group"};
 
 std::string ResourceText(const ConfigResource& resource) {
   if (resource.kind == Kind::kLogger) return "the loggers of broker " + resource.name;
@@ -71,6 +71,7 @@ std::string_view OwnSource(const ConfigResource& resource) {
   if (resource.kind == Kind::kTopic) return "topic";
   if (resource.kind == Kind::kGroup) return "group";
   if (resource.kind == Kind::kLogger) return "logger";
+  if (resource.kind == Kind::kClientMetrics) return "subscription";
   return resource.name.empty() ? "cluster" : "broker";
 }
 

@@ -1,4 +1,4 @@
-// Lists and changes the settings of topics, brokers, loggers and groups. The functions that take a Session
+// Lists and changes the settings of topics, brokers, loggers, groups and subscriptions for client metrics. The functions that take a Session
 // block, retry temporary errors until the session's timeout, and return errors that name the resource.
 #pragma once
 
@@ -13,7 +13,7 @@ namespace dohle::cli {
 
 struct ConfigResource {
   // The values are those of the protocol.
-  enum class Kind : int8_t { kTopic = 2, kBroker = 4, kLogger = 8, kGroup = 32 };
+  enum class Kind : int8_t { kTopic = 2, kBroker = 4, kLogger = 8, kClientMetrics = 16, kGroup = 32 };
 
   Kind kind = Kind::kTopic;
   // For kBroker and kLogger, this is a broker's id. An empty kBroker name selects the default of all brokers.
@@ -23,7 +23,7 @@ struct ConfigResource {
 struct Setting {
   std::string name;
   std::optional<std::string> value;  // It is absent if the setting is sensitive or has no value.
-  // Where the value is set: "topic", "group", "broker", "logger", "cluster", "file", "default" or "unknown".
+  // Where the value is set: "topic", "group", "broker", "logger", "subscription", "cluster", "file", "default" or "unknown".
   std::string_view source;
   bool sensitive = false;
 };

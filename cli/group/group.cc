@@ -5,6 +5,7 @@
 namespace dohle::cli {
 
 int64_t PartitionLag::lag() const {
+  if (reported) return *reported;
   if (range.end < 0 || committed > range.end) return -1;
   if (committed >= 0) return range.end - committed;
   return range.start == range.end ? 0 : -1;
@@ -14,6 +15,7 @@ GroupLag LagOf(const Group& group, const LogRanges& ranges) {
   GroupLag result;
   if (!group.offsets) return result;
   for (const auto& [partition, offset] : *group.offsets) result.partitions[partition].committed = offset;
+  for (const auto& [partition, lag] : group.reported_lags) result.partitions[partition].reported = lag;
   result.complete = group.member_count >= 0;
   for (const std::string& topic : group.topics) {
     if (ranges.unreadable_topics.contains(topic)) result.complete = false;

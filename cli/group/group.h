@@ -20,7 +20,7 @@ struct GroupMember {
   std::optional<std::string> instance_id;
   std::string client_id;
   std::string host;
-  std::string protocol;  // It is "classic" or "consumer", or empty if the broker does not report it.
+  std::string protocol;  // It names a kind of group, or is empty if the broker does not report it.
   int32_t epoch = -1;    // Classic groups have no epochs and no target assignments.
   std::set<TopicPartition> assignment;
   std::optional<std::set<TopicPartition>> target_assignment;
@@ -33,10 +33,13 @@ struct Group {
   std::string assignor;
   NodeId coordinator = kNoNode;
   int32_t target_epoch = -1;
-  int64_t member_count = -1;            // It is -1 if the members, and therefore their topics, are unknown.
-  std::vector<GroupMember> members;     // A listing only counts the members.
-  std::set<std::string> topics;         // The topics that the group subscribes to or has offsets for.
-  std::optional<GroupOffsets> offsets;  // The committed offsets, if they are known.
+  int64_t member_count = -1;         // It is -1 if the members, and therefore their topics, are unknown.
+  std::vector<GroupMember> members;  // A listing only counts the members.
+  std::set<std::string> topics;      // The topics that the group subscribes to or has offsets for.
+  std::optional<GroupOffsets>
+      offsets;  // The committed offsets or a share group's start offsets, if they are known.
+  // The lag that the coordinator of a share group reports, or -1 if the state of the partition cannot be read.
+  GroupOffsets reported_lags;
 };
 
 // Each offset is -1 if it is unknown.
@@ -54,6 +57,7 @@ struct LogRanges {
 struct PartitionLag {
   int64_t committed = -1;
   LogRange range;
+  std::optional<int64_t> reported;  // See Group::reported_lags.
 
   // Returns the number of offsets that the group has yet to read, or -1 if that is unknown. Without a committed offset,
   // or with one beyond the end, the position depends on the consumers' auto.offset.reset, which the brokers do not know.

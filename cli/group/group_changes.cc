@@ -31,9 +31,6 @@ StatusOr<Group> ReadGroupToMove(Session& session, const std::string& id) {
     group.emplace().id = id;
     group->offsets.emplace();
   }
-  if (group.ok() && !group->offsets)
-    return MakeStatus(StatusCode::kUnimplemented, "This tool cannot change the offsets of the {} group {}.",
-                      group->kind, id);
   return group;
 }
 
@@ -51,6 +48,9 @@ Status MoveOffsets(const Invocation& invocation, Session& session, const Group& 
   DOHLE_ASSIGN_OR_RETURN(const std::vector<OffsetChange> plan, PlanOffsets(goals, *group.offsets, ranges));
   if (group.kind.empty())
     session.Note(fmt::format("The group {} does not exist yet. Storing offsets creates it.", group.id));
+  if (group.kind == "share")
+    session.Note(
+        "A share group receives all records from the new offset again, even those that it has acknowledged.");
   Table table{{"topic", "partition", "old_offset", "new_offset", "new_lag"}};
   GroupOffsets offsets;
   for (const OffsetChange& change : plan) {
@@ -73,7 +73,7 @@ Status MoveOffsets(const Invocation& invocation, Session& session, const Group& 
     DOHLE_ASSIGN_OR_RETURN(const Group current, ReadGroupToMove(session, group.id));
     DOHLE_RETURN_IF_ERROR(CheckInactive(session, current));
     DOHLE_RETURN_IF_ERROR(CheckPlanIsCurrent(plan, *current.offsets));
-    return CommitGroupOffsets(session, group.id, offsets);
+    return CommitGroupOffsets(session, current, offsets);
   };
   DOHLE_RETURN_IF_ERROR(session.Retry(attempt));
   return session.Done(fmt::format("Changed the offsets of the group {}.", group.id), report);
@@ -110,6 +110,7 @@ Status DeleteTopicOffsets(const Invocation& invocation, Session& session) {
     return absl::InvalidArgumentError("With --topic, name one group and one topic.");
   const std::string topic = invocation.Value("--topic");
   DOHLE_ASSIGN_OR_RETURN(const Group group, ReadGroup(session, invocation.arguments[0]));
+  if (group.kind == "share") DOHLE_RETURN_IF_ERROR(CheckInactive(session, group));
   GroupOffsets offsets;
   Table table{{"topic", "partition", "committed_offset"}};
   for (const auto& [partition, offset] : group.offsets.value_or(GroupOffsets())) {
@@ -122,7 +123,7 @@ Status DeleteTopicOffsets(const Invocation& invocation, Session& session) {
                       group.id, topic);
   DOHLE_RETURN_IF_ERROR(
       session.Confirm(table, fmt::format("Delete these offsets of the group {}?", group.id)));
-  DOHLE_RETURN_IF_ERROR(DeleteGroupOffsets(session, group.id, offsets));
+  DOHLE_RETURN_IF_ERROR(DeleteGroupOffsets(session, group, offsets));
   return session.Done(fmt::format("Deleted the offsets of the group {} for the topic {}.", group.id, topic),
                       {{{"group", group.id}}, {{"partitions", table}}});
 }

@@ -164,10 +164,12 @@ Subject GroupCommands() {
   constexpr std::string_view kLagDetails =
       "The lag is the distance from the committed offset to the high watermark, so it includes transaction "
       "markers. It is unknown, and shown as \"-\", if a partition is offline or has records but no committed "
-      "offset. A total such as \">=12\" leaves out such partitions, and is null in JSON.";
+      "offset. A total such as \">=12\" leaves out such partitions, and is null in JSON. The committed "
+      "offset of a share group is "
+      "its oldest unfinished record, and its lag leaves out the later records that it has finished.";
   return {
       "group",
-      "Inspects consumer groups and changes their offsets.",
+      "Inspects groups of every kind and changes their offsets.",
       {{"list", "", "Lists the groups with their total lag.", RunGroupList, {}, kLagDetails},
        {"describe",
         "GROUP",

@@ -6,17 +6,25 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/topic_admin.h"
 #include "lib/kafka/internal_topics.h"
+#include "lib/kafka/messages/alter_share_group_offsets_request.h"
+#include "lib/kafka/messages/alter_share_group_offsets_response.h"
 #include "lib/kafka/messages/consumer_group_describe_request.h"
 #include "lib/kafka/messages/consumer_group_describe_response.h"
 #include "lib/kafka/messages/consumer_protocol_assignment.h"
 #include "lib/kafka/messages/delete_groups_request.h"
 #include "lib/kafka/messages/delete_groups_response.h"
+#include "lib/kafka/messages/delete_share_group_offsets_request.h"
+#include "lib/kafka/messages/delete_share_group_offsets_response.h"
 #include "lib/kafka/messages/describe_groups_request.h"
 #include "lib/kafka/messages/describe_groups_response.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_commit_response.h"
 #include "lib/kafka/messages/offset_delete_request.h"
 #include "lib/kafka/messages/offset_delete_response.h"
+#include "lib/kafka/messages/share_group_describe_request.h"
+#include "lib/kafka/messages/share_group_describe_response.h"
+#include "lib/kafka/messages/streams_group_describe_request.h"
+#include "lib/kafka/messages/streams_group_describe_response.h"
 #include "lib/kafka/reader.h"
 #include "lib/kafka/subscribed_topics.h"
 
@@ -45,8 +53,8 @@ GroupMember& AddMember(const Member& described, const std::optional<kafka::Text>
   return member;
 }
 
-std::set<TopicPartition> AssignedPartitions(
-    const kafka::ConsumerGroupDescribeResponse::Assignment& assignment) {
+template <typename Assignment>
+std::set<TopicPartition> PartitionsOfTopics(const Assignment& assignment) {
   std::set<TopicPartition> partitions;
   for (const auto& topic : assignment.topic_partitions) {
     for (const int32_t index : topic.partitions)
@@ -68,25 +76,93 @@ std::set<TopicPartition> AssignedPartitions(std::string_view bytes) {
   return partitions;
 }
 
-// Each of these functions fills a group of one kind, and returns kNotFound for any other group.
-Status DescribeConsumerKind(Session& session, Group& group) {
-  DOHLE_ASSIGN_OR_RETURN(const auto response,
-                         session.Call<kafka::ConsumerGroupDescribeResponse>(
-                             Route::Coordinator(group.id), kafka::ConsumerGroupDescribeRequest{{group.id}}));
+// Maps each subtopology of a streams group to the topics that its tasks read.
+using SubtopologySources = std::map<std::string_view, std::vector<std::string_view>>;
+
+std::set<TopicPartition> PartitionsOfActiveTasks(
+    const kafka::StreamsGroupDescribeResponse::Assignment& assignment, SubtopologySources& sources) {
+  std::set<TopicPartition> partitions;
+  for (const auto& tasks : assignment.active_tasks) {
+    for (const std::string_view topic : sources[tasks.subtopology_id.view()]) {
+      for (const int32_t index : tasks.partitions)
+        partitions.insert({std::string(topic), PartitionIndex(index)});
+    }
+  }
+  return partitions;
+}
+
+// Sends the describe request of a kind whose coordinator computes the assignment, and fills the common fields.
+template <typename Request, typename Response>
+auto DescribeAssignedKind(Session& session, std::string_view kind, Group& group)
+    -> decltype(session.Call<Response>(Route::Coordinator(group.id), Request())) {
+  DOHLE_ASSIGN_OR_RETURN(auto response,
+                         session.Call<Response>(Route::Coordinator(group.id), Request{{group.id}}));
   if (response.message.groups.empty()) return NoResultForGroup();
   const auto& described = response.message.groups[0];
   DOHLE_RETURN_IF_ERROR(StatusFromKafka(described.error_code));
-  group.kind = "consumer";
+  group.kind = kind;
   group.state = described.group_state.view();
-  group.assignor = described.assignor_name.view();
   group.target_epoch = described.assignment_epoch;
   group.member_count = std::ssize(described.members);
+  return response;
+}
+
+// Each of these functions fills a group of one kind, and returns kNotFound for any other group.
+Status DescribeShareKind(Session& session, Group& group) {
+  const auto response =
+      DescribeAssignedKind<kafka::ShareGroupDescribeRequest, kafka::ShareGroupDescribeResponse>(
+          session, "share", group);
+  DOHLE_RETURN_IF_ERROR(response.status());
+  const auto& described = response->message.groups[0];
+  group.assignor = described.assignor_name.view();
+  for (const auto& entry : described.members) {
+    GroupMember& member = AddMember(entry, std::nullopt, group);
+    member.protocol = "share";
+    member.epoch = entry.member_epoch;
+    member.assignment = PartitionsOfTopics(entry.assignment);
+    for (const kafka::Text& topic : entry.subscribed_topic_names) group.topics.emplace(topic.view());
+  }
+  return OkStatus();
+}
+
+Status DescribeStreamsKind(Session& session, Group& group) {
+  const auto response =
+      DescribeAssignedKind<kafka::StreamsGroupDescribeRequest, kafka::StreamsGroupDescribeResponse>(
+          session, "streams", group);
+  DOHLE_RETURN_IF_ERROR(response.status());
+  const auto& described = response->message.groups[0];
+  SubtopologySources sources;
+  if (!described.members.empty() && described.topology && described.topology->subtopologies) {
+    for (const auto& subtopology : *described.topology->subtopologies) {
+      std::vector<std::string_view>& topics = sources[subtopology.subtopology_id.view()];
+      for (const kafka::Text& topic : subtopology.source_topics) topics.push_back(topic.view());
+      for (const auto& topic : subtopology.repartition_source_topics) topics.push_back(topic.name.view());
+      for (const std::string_view topic : topics) group.topics.emplace(topic);
+    }
+  }
+  for (const auto& entry : described.members) {
+    GroupMember& member = AddMember(entry, entry.instance_id, group);
+    member.protocol = entry.is_classic ? "classic" : "streams";
+    member.epoch = entry.member_epoch;
+    member.assignment = PartitionsOfActiveTasks(entry.assignment, sources);
+    member.target_assignment = PartitionsOfActiveTasks(entry.target_assignment, sources);
+  }
+  return OkStatus();
+}
+
+Status DescribeConsumerKind(Session& session, Group& group) {
+  const auto response =
+      DescribeAssignedKind<kafka::ConsumerGroupDescribeRequest, kafka::ConsumerGroupDescribeResponse>(
+          session, "consumer", group);
+  DOHLE_RETURN_IF_ERROR(response.status());
+  const auto& described = response->message.groups[0];
+  group.assignor = described.assignor_name.view();
   for (const auto& entry : described.members) {
     GroupMember& member = AddMember(entry, entry.instance_id, group);
     if (entry.member_type >= 0) member.protocol = entry.member_type == 0 ? "classic" : "consumer";
     member.epoch = entry.member_epoch;
-    member.assignment = AssignedPartitions(entry.assignment);
-    member.target_assignment = AssignedPartitions(entry.target_assignment);
+    member.assignment = PartitionsOfTopics(entry.assignment);
+    member.target_assignment = PartitionsOfTopics(entry.target_assignment);
     for (const kafka::Text& topic : entry.subscribed_topic_names) group.topics.emplace(topic.view());
     for (const TopicPartition& partition : *member.target_assignment) group.topics.insert(partition.topic);
   }
@@ -127,6 +203,7 @@ Group ListedGroup(const kafka::client::GroupListing& listing) {
   return group;
 }
 
+// Finds a group whose protocol the cluster has turned off. Its members remain unknown.
 Status DescribeOtherKind(Session& session, Group& group) {
   DOHLE_ASSIGN_OR_RETURN(ClusterClient * client, session.Connect());
   const auto listings = session.Wait(GroupAdmin(*client).ListGroups());
@@ -140,49 +217,118 @@ Status DescribeOtherKind(Session& session, Group& group) {
   return listings.status.ok() ? absl::NotFoundError("") : listings.status;
 }
 
+void AddFetchedOffset(const kafka::client::CommittedOffset& committed, Group& group) {
+  (*group.offsets)[{committed.topic, PartitionIndex(committed.partition)}] = committed.offset;
+  group.topics.insert(committed.topic);
+}
+
+void AddFetchedOffset(const kafka::client::ShareOffset& offset, Group& group) {
+  const TopicPartition partition{offset.topic, PartitionIndex(offset.partition)};
+  if (offset.start_offset) (*group.offsets)[partition] = *offset.start_offset;
+  if (offset.lag || !offset.status.ok()) group.reported_lags[partition] = offset.lag.value_or(-1);
+  group.topics.insert(offset.topic);
+}
+
+// `fetched` has one result for each of `groups`.
+template <typename Results>
+Status AddFetchedOffsets(const Results& fetched, const std::vector<Group*>& groups) {
+  Status status;
+  for (size_t i = 0; i < groups.size(); ++i) {
+    status.Update(GroupFailure("read the offsets of", groups[i]->id, fetched[i].status()));
+    if (!fetched[i].ok()) continue;
+    groups[i]->offsets.emplace();
+    for (const auto& offset : *fetched[i]) AddFetchedOffset(offset, *groups[i]);
+  }
+  return status;
+}
+
 Status AddOffsets(Session& session, ClusterClient& client, std::span<Group> groups) {
-  std::vector<std::string> ids;
-  for (const Group& group : groups) ids.push_back(group.id);
-  const auto fetched = session.Wait(GroupAdmin(client).FetchOffsets(std::move(ids)));
+  std::vector<Group*> committing, sharing;
+  std::vector<std::string> ids, share_ids;
+  for (Group& group : groups) {
+    (group.kind == "share" ? sharing : committing).push_back(&group);
+    (group.kind == "share" ? share_ids : ids).push_back(group.id);
+  }
+  GroupAdmin admin(client);
+  Status status = AddFetchedOffsets(session.Wait(admin.FetchOffsets(std::move(ids))), committing);
+  auto shared = session.Wait(admin.FetchShareOffsets(std::move(share_ids)));
+  // A cluster that has turned share groups off still lists and deletes them.
+  for (auto& result : shared) {
+    if (absl::IsUnimplemented(result.status())) result.emplace();
+  }
+  status.Update(AddFetchedOffsets(shared, sharing));
+  return status;
+}
+
+Status CountMembers(Session& session, ClusterClient& client, std::vector<Group>& groups) {
+  std::vector<kafka::client::GroupListing> listings;
+  for (const Group& group : groups) listings.push_back({.id = group.id, .type = group.kind});
+  const auto results = session.Wait(GroupAdmin(client).DescribeListedGroups(std::move(listings)));
   Status status;
   for (size_t i = 0; i < groups.size(); ++i) {
     Group& group = groups[i];
-    if (group.kind == "share") continue;  // The share coordinator keeps the positions of such a group.
-    status.Update(GroupFailure("read the offsets of", group.id, fetched[i].status()));
-    if (!fetched[i].ok()) continue;
-    group.offsets.emplace();
-    for (const auto& committed : *fetched[i]) {
-      (*group.offsets)[{committed.topic, PartitionIndex(committed.partition)}] = committed.offset;
-      group.topics.insert(committed.topic);
+    const auto& described = results[i];
+    if (described.ok()) {
+      group.state = described->state;
+      group.member_count = described->members;
+      group.topics.insert(described->topics.begin(), described->topics.end());
+    } else if (!absl::IsNotFound(described.status()) && !absl::IsUnimplemented(described.status())) {
+      // A group may have been deleted or converted since the listing, and its protocol may be turned off.
+      status.Update(GroupFailure("describe", group.id, described.status()));
     }
   }
   return status;
 }
 
-Status CountMembers(Session& session, ClusterClient& client, std::string_view kind,
-                    std::vector<Group>& groups) {
-  std::vector<std::string> ids;
-  for (const Group& group : groups) {
-    if (group.kind == kind) ids.push_back(group.id);
-  }
-  GroupAdmin admin(client);
-  const auto results =
-      session.Wait(kind == "classic" ? admin.DescribeGroups(ids) : admin.DescribeConsumerGroups(ids));
-  auto next = results.begin();
-  Status status;
-  for (Group& group : groups) {
-    if (group.kind != kind) continue;
-    const auto& described = *next++;
-    if (described.ok()) {
-      group.state = described->state;
-      group.member_count = described->members;
-      group.topics.insert(described->topics.begin(), described->topics.end());
-    } else if (!absl::IsNotFound(
-                   described.status())) {  // It may have been deleted or converted since the listing.
-      status.Update(GroupFailure("describe", group.id, described.status()));
+// Returns the first error in the response to a request that stores `offsets`, which are nested in `topics`.
+template <typename Topics, typename Topic>
+Status CheckOffsetsStored(const std::string& id, const GroupOffsets& offsets, Status status,
+                          const Topics& topics, kafka::Text Topic::* name) {
+  size_t stored = 0;
+  for (const auto& topic : topics) {
+    for (const auto& partition : topic.partitions) {
+      stored += partition.error_code == 0;
+      status.Update(StatusFromKafka(partition.error_code,
+                                    fmt::format("{}-{}", (topic.*name).view(), partition.partition_index)));
     }
   }
-  return status;
+  if (stored < offsets.size()) status.Update(NoResultForGroup());
+  return GroupFailure(
+      fmt::format("store {} of the {} new offsets of", offsets.size() - stored, offsets.size()), id, status);
+}
+
+Status AlterShareOffsets(Session& session, const std::string& id, const GroupOffsets& offsets) {
+  using Response = kafka::AlterShareGroupOffsetsResponse;
+  kafka::AlterShareGroupOffsetsRequest request;
+  request.group_id = id;
+  for (const auto& [partition, offset] : offsets) {
+    if (request.topics.empty() || request.topics.back().topic_name.view() != partition.topic)
+      request.topics.emplace_back().topic_name = partition.topic;
+    request.topics.back().partitions.push_back({partition.partition.value(), offset});
+  }
+  const auto response = session.Call<Response>(Route::Coordinator(id), std::move(request));
+  if (!response.ok()) return GroupFailure("confirm the new offsets of", id, response.status());
+  return CheckOffsetsStored(id, offsets, StatusFromKafka(response->message.error_code),
+                            response->message.responses,
+                            &Response::AlterShareGroupOffsetsResponseTopic::topic_name);
+}
+
+Status DeleteShareOffsets(Session& session, const std::string& id, const GroupOffsets& offsets) {
+  kafka::DeleteShareGroupOffsetsRequest request;
+  request.group_id = id;
+  for (const auto& [partition, offset] : offsets) {
+    if (request.topics.empty() || request.topics.back().topic_name.view() != partition.topic)
+      request.topics.emplace_back().topic_name = partition.topic;
+  }
+  const auto attempt = [&]() -> Status {
+    DOHLE_ASSIGN_OR_RETURN(const auto response, session.Call<kafka::DeleteShareGroupOffsetsResponse>(
+                                                    Route::Coordinator(id), request));
+    Status status = StatusFromKafka(response.message.error_code);
+    for (const auto& topic : response.message.responses)
+      status.Update(StatusFromKafka(topic.error_code, topic.topic_name));
+    return status;
+  };
+  return GroupFailure("delete offsets of", id, session.Retry(attempt));
 }
 
 // No broker lists the groups of a partition without a leader, and no broker reports an error for them.
@@ -214,8 +360,7 @@ GroupList ReadAllGroups(Session& session) {
     for (const auto& listing : listings.groups) by_id[listing.id] = &listing;
     list.groups.clear();
     for (const auto& [id, listing] : by_id) list.groups.push_back(ListedGroup(*listing));
-    for (const char* kind : {"classic", "consumer"})
-      status.Update(CountMembers(session, **client, kind, list.groups));
+    status.Update(CountMembers(session, **client, list.groups));
     status.Update(AddOffsets(session, **client, list.groups));
     return status;
   });
@@ -229,7 +374,8 @@ StatusOr<Group> ReadGroup(Session& session, const std::string& id) {
     group = {};
     group.id = id;
     Status status;
-    for (const auto describe : {DescribeConsumerKind, DescribeClassicKind, DescribeOtherKind}) {
+    for (const auto describe : {DescribeConsumerKind, DescribeClassicKind, DescribeShareKind,
+                                DescribeStreamsKind, DescribeOtherKind}) {
       status = describe(session, group);
       if (!absl::IsNotFound(status) && !absl::IsUnimplemented(status)) break;
     }
@@ -248,7 +394,9 @@ StatusOr<Group> ReadGroup(Session& session, const std::string& id) {
   return group;
 }
 
-Status CommitGroupOffsets(Session& session, const std::string& id, const GroupOffsets& offsets) {
+Status CommitGroupOffsets(Session& session, const Group& group, const GroupOffsets& offsets) {
+  const std::string& id = group.id;
+  if (group.kind == "share") return AlterShareOffsets(session, id, offsets);
   constexpr kafka::VersionRange kWithTopicNames{2, 9};
   kafka::OffsetCommitRequest request;
   request.group_id = id;
@@ -260,21 +408,13 @@ Status CommitGroupOffsets(Session& session, const std::string& id, const GroupOf
   const auto response =
       session.Call<kafka::OffsetCommitResponse>(Route::Coordinator(id), std::move(request), kWithTopicNames);
   if (!response.ok()) return GroupFailure("confirm the new offsets of", id, response.status());
-  Status status;
-  size_t stored = 0;
-  for (const auto& topic : response->message.topics) {
-    for (const auto& partition : topic.partitions) {
-      stored += partition.error_code == 0;
-      status.Update(StatusFromKafka(partition.error_code,
-                                    fmt::format("{}-{}", topic.name.view(), partition.partition_index)));
-    }
-  }
-  if (stored < offsets.size()) status.Update(NoResultForGroup());
-  return GroupFailure(
-      fmt::format("store {} of the {} new offsets of", offsets.size() - stored, offsets.size()), id, status);
+  return CheckOffsetsStored(id, offsets, OkStatus(), response->message.topics,
+                            &kafka::OffsetCommitResponse::OffsetCommitResponseTopic::name);
 }
 
-Status DeleteGroupOffsets(Session& session, const std::string& id, const GroupOffsets& offsets) {
+Status DeleteGroupOffsets(Session& session, const Group& group, const GroupOffsets& offsets) {
+  const std::string& id = group.id;
+  if (group.kind == "share") return DeleteShareOffsets(session, id, offsets);
   kafka::OffsetDeleteRequest request;
   request.group_id = id;
   for (const auto& [partition, offset] : offsets) {

@@ -15,14 +15,14 @@ struct GroupList {
 // Returns all groups that the user may describe. It sends a few requests to each broker, not to each group.
 GroupList ReadAllGroups(Session& session);
 
-// Returns a group with its members and offsets, or kNotFound. The members of share and streams groups are unknown.
+// Returns a group with its members and offsets, or kNotFound.
 StatusOr<Group> ReadGroup(Session& session, const std::string& id);
 
 // Makes one attempt to store offsets for a group without members. After an error, some of them may be stored.
-Status CommitGroupOffsets(Session& session, const std::string& id, const GroupOffsets& offsets);
+Status CommitGroupOffsets(Session& session, const Group& group, const GroupOffsets& offsets);
 
-// Deletes the group's offsets of the partitions in `offsets`.
-Status DeleteGroupOffsets(Session& session, const std::string& id, const GroupOffsets& offsets);
+// Deletes the group's offsets of the partitions in `offsets`. A share group loses its state in their whole topics.
+Status DeleteGroupOffsets(Session& session, const Group& group, const GroupOffsets& offsets);
 
 // Succeeds if the group does not exist afterwards.
 Status DeleteGroup(Session& session, const std::string& id);

@@ -124,6 +124,14 @@ std::vector<ScriptForm> AdministrationForms() {
        {kGroupArgument, {"--offsets"}},
        FormatGroupOffsets},
       {"kafka-consumer-groups", "--delete", "group delete", "", {kGroupArgument}},
+      {"kafka-share-groups", "--list", "group list", "", {}, FormatShareGroupNames},
+      {"kafka-share-groups",
+       "--describe",
+       "group describe",
+       "",
+       {kGroupArgument, {"--offsets"}},
+       FormatShareOffsets},
+      {"kafka-share-groups", "--delete", "group delete", "", {kGroupArgument}},
   };
 }
 

@@ -115,4 +115,20 @@ std::string FormatGroupOffsets(const Report& report) {
   return '\n' + AlignedText(lines);
 }
 
+std::string FormatShareGroupNames(const Report& report) {
+  std::string out;
+  for (NamedTexts& row : RowTexts(report, "")) {
+    if (row["kind"] == "share") out += row["group"] + '\n';
+  }
+  return out;
+}
+
+std::string FormatShareOffsets(const Report& report) {
+  const std::string group = FieldTexts(report)["group"];
+  std::vector<TextRow> lines = {{"GROUP", "TOPIC", "PARTITION", "START-OFFSET", "LAG"}};
+  for (NamedTexts& row : RowTexts(report, "partitions"))
+    lines.push_back({group, row["topic"], row["partition"], row["committed_offset"], row["lag"]});
+  return '\n' + AlignedText(lines);
+}
+
 }  // namespace dohle::cli

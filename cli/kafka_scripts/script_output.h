@@ -15,5 +15,7 @@ std::string FormatApiVersions(const Report& report);
 std::string FormatClusterId(const Report& report);
 std::string FormatQuorumStatus(const Report& report);
 std::string FormatGroupOffsets(const Report& report);
+std::string FormatShareGroupNames(const Report& report);
+std::string FormatShareOffsets(const Report& report);
 
 }  // namespace dohle::cli

@@ -1,7 +1,7 @@
 """Describes the dashboard that compares brokers, or shows why one of them is slow or unhealthy."""
 
+from . import clients, shared, styles
 from . import queries as q
-from . import shared, styles
 from .board import BROKERS, board
 from .panels import Column, Series, graph, table
 from .queries import BROKER, CLUSTER, estimate, largest, rate, request_time, total
@@ -315,6 +315,7 @@ def build():
         [shared.broker_table(BROKER)],
         _load(),
         _latency(),
+        clients.section(),
         _disks(),
         _replication(),
         _resources(),

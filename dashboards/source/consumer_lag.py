@@ -144,6 +144,68 @@ def _causes():
     ]
 
 
+def _kinds():
+    groups = f'{CLUSTER}, consumergroup=~"$group"'
+    kinds = largest("dohle_consumergroup_info", groups, "consumergroup, type")
+
+    def with_kind(values):
+        return f"{kinds} * on (consumergroup) group_left {values}"
+
+    return [
+        table(
+            "Kinds and members",
+            "The kind is classic, consumer, share or streams. Idle members have no partition. The members of "
+            "a share group share the partitions, so such a group can use more members than there are "
+            "partitions.",
+            ["consumergroup", "type"],
+            Column(
+                "Members",
+                with_kind(largest("kafka_consumergroup_members", groups, "consumergroup")),
+                styles.COUNT,
+            ),
+            Column(
+                "Idle members",
+                with_kind(largest("dohle_consumergroup_idle_members", groups, "consumergroup")),
+                styles.COUNT,
+            ),
+            sort_by="Members",
+            limit=50,
+            height=6,
+        )
+    ]
+
+
+def _queues():
+    def of_queues(counter):
+        return Series(
+            q.top_rates(counter, f'{q.TOPIC}, group=~"$group"', "group, topic"), "{{group}} on {{topic}}"
+        )
+
+    return [
+        "Are the records of share groups failing?",
+        graph(
+            "Redeliveries",
+            "The records that a share group receives again, because a member has released them, has "
+            "disconnected, or has not acknowledged them before their lock expired.",
+            styles.RECORD_RATE,
+            of_queues("dohle_sharegroup_redeliveries_total"),
+            link="topic",
+            missing="Off or no data",
+            width=12,
+        ),
+        graph(
+            "Records that reached the delivery limit",
+            "The records that a share group has given up after too many deliveries. Above 0, the group is "
+            "skipping records that no member has processed.",
+            styles.RECORD_RATE,
+            of_queues("dohle_sharegroup_delivery_limit_reached_total"),
+            link="topic",
+            missing="Off or no data",
+            width=12,
+        ),
+    ]
+
+
 def _rebalances():
     duration = "dohle_group_coordinator_rebalance_duration_seconds"
     slowest = largest(duration, f'{CLUSTER}, quantile="0.99"', "protocol")
@@ -181,5 +243,7 @@ def build():
         [shared.group_table(GROUP, height=6)],
         _trend(),
         _causes(),
+        _kinds(),
+        _queues(),
         _rebalances(),
     )

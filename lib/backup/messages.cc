@@ -21,8 +21,8 @@ using Json = nlohmann::json;
     NLOHMANN_JSON_EXPAND(NLOHMANN_JSON_PASTE(DOHLE_JSON_MEMBER, __VA_ARGS__)) \
   }
 DOHLE_JSON_MEMBERS(TopicRestore, point, time_ms, requested_time_ms, source_topic, source_topic_id,
-                   offsets_topic_id, group_offsets, with_cluster, adopts_chunks, stale_partitions,
-                   stale_offsets_partitions, lowered_replication_factor)
+                   offsets_topic_id, share_state_topic_id, group_offsets, with_cluster, adopts_chunks,
+                   stale_partitions, stale_offsets_partitions, lowered_replication_factor)
 DOHLE_JSON_MEMBERS(ClusterRestore, phase, point, time_ms, archive_id, same_archive, secrets_omitted, partial,
                    notes, waiting_for, error)
 DOHLE_JSON_MEMBERS(Request, operation, point, time_ms, allow_partial, topic, target_topic, group_offsets,

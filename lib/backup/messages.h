@@ -32,7 +32,8 @@ struct TopicRestore {
   TopicId source_topic_id;
   // The id of the source's __consumer_offsets. It is zero if no offsets are imported.
   TopicId offsets_topic_id;
-  bool group_offsets = false;  // True if offsets were requested, even if the source had none.
+  TopicId share_state_topic_id;  // The same for __share_group_state.
+  bool group_offsets = false;    // True if offsets were requested, even if the source had none.
   bool with_cluster = false;   // True if the source is dohle.restore.url, and not the cluster's own archive.
   bool adopts_chunks = false;  // True if the topic is tiered, and the catalog has been reset to the point.
   // The partitions that lack their newest records, such as "0-2,7", in the topic and in __consumer_offsets.

@@ -41,14 +41,14 @@ function(join_messages list)
 endfunction()
 
 # No program uses these messages, so they are compiled only for the tests that compare all schemas with Apache Kafka's.
-set(unused "/[a-z_]*(share_|streams_group|telemetry|remote_|producer_snapshot|quorum_state_data)[a-z_]*\\.cc$")
+set(unused "/[a-z_]*(remote_|producer_snapshot|quorum_state_data)[a-z_]*\\.cc$")
 set(unused_messages ${message_sources})
 list(FILTER unused_messages INCLUDE REGEX ${unused})
 list(FILTER message_sources EXCLUDE REGEX ${unused})
 join_messages(unused_messages)
 
 # Only the messages that are frequent or large are optimised for speed.
-set(frequent "/(api_keys|(produce|fetch|metadata|offset_commit|alter_partition)_re[a-z]+|[a-z]+_header|(topic|partition[a-z_]*)_record)\\.cc$")
+set(frequent "/(api_keys|(produce|(share_)?fetch|share_acknowledge|write_share_group_state|metadata|offset_commit|alter_partition)_re[a-z]+|share_update_[a-z]+|[a-z]+_header|(topic|partition[a-z_]*)_record)\\.cc$")
 set(frequent_messages ${message_sources})
 set(other_messages ${message_sources})
 list(FILTER frequent_messages INCLUDE REGEX ${frequent})

@@ -7,9 +7,10 @@ namespace dohle::kafka {
 
 inline constexpr std::string_view kConsumerOffsetsTopic = "__consumer_offsets";
 inline constexpr std::string_view kTransactionStateTopic = "__transaction_state";
+inline constexpr std::string_view kShareGroupStateTopic = "__share_group_state";
 
 inline bool IsInternalTopic(std::string_view topic) {
-  return topic == kConsumerOffsetsTopic || topic == kTransactionStateTopic || topic == "__share_group_state";
+  return topic == kConsumerOffsetsTopic || topic == kTransactionStateTopic || topic == kShareGroupStateTopic;
 }
 
 }  // namespace dohle::kafka

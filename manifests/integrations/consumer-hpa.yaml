@@ -7,7 +7,8 @@ metadata:
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: billing}
   minReplicas: 1
-  maxReplicas: 6  # Consumers beyond the number of partitions would be idle.
+  # Consumers beyond the number of partitions would be idle. The members of a share group have no such limit.
+  maxReplicas: 6
   metrics:
     - type: External
       external:

@@ -6,7 +6,8 @@ metadata:
 spec:
   scaleTargetRef: {name: billing}
   minReplicaCount: 1
-  maxReplicaCount: 6  # Consumers beyond the number of partitions would be idle.
+  # Consumers beyond the number of partitions would be idle. The members of a share group have no such limit.
+  maxReplicaCount: 6
   triggers:
     - type: prometheus
       metadata:

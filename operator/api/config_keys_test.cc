@@ -12,8 +12,9 @@ const std::string kListenerNames[] = {"internal"};
 
 TEST(ConfigKeysTest, KnowsPropertiesAndListenerOverrides) {
   for (const char* key :
-       {"log.retention.hours", "dohle.log.level", "listener.name.internal.max.connections",
-        "listener.name.controller.max.connections", "listener.name.internal.plain.sasl.jaas.config"}) {
+       {"log.retention.hours", "dohle.log.level", "dohle.client.metrics.enable",
+        "listener.name.internal.max.connections", "listener.name.controller.max.connections",
+        "listener.name.internal.plain.sasl.jaas.config"}) {
     EXPECT_TRUE(IsKnownBrokerKey(key, kListenerNames)) << key;
   }
 }

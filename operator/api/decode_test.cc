@@ -288,10 +288,14 @@ TEST(DecodeTest, TopicStatusRoundTrips) {
   status.topic_id = "abc";
   status.bytes_in_per_second = Observed(1.5);
   EXPECT_FALSE(EncodeStatus(status).contains("largestLag"));
-  status.largest_lag = TopicLag{"g", 12, 0.25, 3, 1};
+  status.largest_lag = TopicLag{"g", 12, 0.25, 3, 1, "Share"};
+  status.queue = TopicQueue{4, 0};
   const Json json = EncodeStatus(status);
-  EXPECT_EQ(json["largestLag"],
-            Json::parse(R"({"group":"g","records":12,"seconds":0.25,"members":3,"idleMembers":1})"));
+  EXPECT_EQ(
+      json["largestLag"],
+      Json::parse(
+          R"({"group":"g","records":12,"seconds":0.25,"members":3,"idleMembers":1,"groupType":"Share"})"));
+  EXPECT_EQ(json["queue"], Json::parse(R"({"redeliveries":4,"recordsAtDeliveryLimit":0})"));
   EXPECT_EQ(EncodeStatus(DecodeTopicStatus({{"status", json}})), json);
 }
 

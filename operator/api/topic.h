@@ -79,13 +79,22 @@ struct TopicSpec {
   int32_t MinPartitions() const { return partitions.value_or(1); }
 };
 
-// The lag of one consumer group: its number of unread records, and the age of the oldest one.
+// The lag of one group: its number of unread records, and the age of the oldest one.
 struct TopicLag {
   std::string group;
   int64_t records = 0;
   double seconds = 0;
   int32_t members = 0;
-  int32_t idle_members = 0;  // The members that have no partition of any topic.
+  int32_t idle_members = 0;     // The members that have no partition of any topic.
+  std::string group_type = {};  // "Classic", "Consumer", "Share" or "Streams".
+};
+
+// The failed deliveries of a topic's records to all share groups, as far as the running brokers have counted them.
+struct TopicQueue {
+  int64_t redeliveries = 0;
+  int64_t records_at_delivery_limit = 0;
+
+  bool operator==(const TopicQueue&) const = default;
 };
 
 // The measurements of a topic that appear in its status.
@@ -93,7 +102,8 @@ struct TopicMetrics {
   Observed<int64_t> bytes;
   Observed<double> bytes_in_per_second, bytes_out_per_second, records_in_per_second;
   std::optional<TopicLag> largest_lag;
-  TieredBytes tiered;  // Both sizes are unknown for a topic that is not tiered.
+  TieredBytes tiered;                    // Both sizes are unknown for a topic that is not tiered.
+  std::optional<TopicQueue> queue = {};  // Unset unless a share group consumes the topic.
 
   // Replaces all measurements of a struct that includes them.
   void SetMetrics(const TopicMetrics& metrics) { *this = metrics; }

@@ -204,8 +204,15 @@ void DescribeSpec(FieldVisitor& v, TopicSpec& s) {
 }
 
 void DescribeLag(FieldVisitor& v, TopicLag& lag) {
-  v.Scalar({.name = "group", .doc = "The name of the consumer group."}, lag.group);
-  v.Scalar({.name = "records", .doc = "The number of records that the group has not read."}, lag.records);
+  v.Scalar({.name = "group", .doc = "The name of the group."}, lag.group);
+  v.Scalar(
+      {.name = "groupType", .doc = "The kind of the group: `Classic`, `Consumer`, `Share` or `Streams`."},
+      lag.group_type);
+  v.Scalar(
+      {.name = "records",
+       .doc = "The number of records that the group has not read. A share group counts a record until it is "
+              "accepted or rejected, or has reached the delivery limit."},
+      lag.records);
   v.Scalar({.name = "seconds",
             .doc = "The time since the oldest unread record arrived, in seconds. It is a lower bound if the "
                    "arrival was not observed."},
@@ -214,6 +221,14 @@ void DescribeLag(FieldVisitor& v, TopicLag& lag) {
   v.Scalar({.name = "idleMembers",
             .doc = "The number of members of the group that have no partition of any topic."},
            lag.idle_members);
+}
+
+void DescribeQueue(FieldVisitor& v, TopicQueue& queue) {
+  v.Scalar({.name = "redeliveries", .doc = "The number of deliveries of records that were delivered before."},
+           queue.redeliveries);
+  v.Scalar({.name = "recordsAtDeliveryLimit",
+            .doc = "The number of records that were given up because they reached the delivery limit."},
+           queue.records_at_delivery_limit);
 }
 
 void DescribeOwnership(FieldVisitor& v, TopicStatus& s) {
@@ -268,8 +283,14 @@ void DescribeStatus(FieldVisitor& v, TopicStatus& s) {
   v.Scalar({.name = "recordsInPerSecond",
             .doc = "The records per second that producers write. It is absent while it is unknown."},
            s.records_in_per_second);
-  v.OptionalObject({.name = "largestLag", .doc = "The consumer group that is furthest behind."},
-                   s.largest_lag, DescribeLag);
+  v.OptionalObject({.name = "largestLag", .doc = "The group that is furthest behind."}, s.largest_lag,
+                   DescribeLag);
+  v.OptionalObject(
+      {.name = "queue",
+       .doc = "The failed deliveries to all share groups that consume the topic. Each broker counts "
+              "from its start, so the numbers fall when a broker restarts. It is absent without a "
+              "share group, with `spec.bootstrapServers`, and while a ready broker does not respond."},
+      s.queue, DescribeQueue);
   v.Group({.name = "summary", .doc = "The texts that `kubectl get` shows. Programs should not parse them."},
           [&](FieldVisitor& w) { DescribeSummary(w, s); });
   DescribeAutoscaling(v, s.autoscaling);

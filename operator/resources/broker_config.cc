@@ -97,6 +97,8 @@ ConfigValues DefaultConfig(const api::ClusterSpec& spec) {
   return {{"default.replication.factor", replicas},
           {"min.insync.replicas", in_sync},
           {"offsets.topic.replication.factor", replicas},
+          {"share.coordinator.state.topic.replication.factor", replicas},
+          {"share.coordinator.state.topic.min.isr", in_sync},
           {"transaction.state.log.replication.factor", replicas},
           {"transaction.state.log.min.isr", in_sync}};
 }

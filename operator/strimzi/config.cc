@@ -34,8 +34,6 @@ constexpr Gap kBrokerTiering = {"remote.log.storage.system.enable", Outcome::kNo
 constexpr Gap kGaps[] = {
     {"transaction.two.phase.", Outcome::kNotConverted,
      "Dohle does not support two-phase commit. Check that no client uses it."},
-    {"group.share.,group.streams.,share.", Outcome::kNotConverted,
-     "Dohle has no share groups and no streams groups. Check that no client uses them."},
     {"rsm.config.,rlmm.config.", Outcome::kNotNeeded,
      "Dohle needs no plugin for tiered storage. See spec.objectStorage."},
     {"alter.config.policy.,client.quota.callback.,config.providers,"
@@ -48,7 +46,7 @@ constexpr Gap kGaps[] = {
 constexpr std::string_view kReplicaSelectors[] = {"org.apache.kafka.common.replica.RackAwareReplicaSelector",
                                                   "org.apache.kafka.common.replica.LeaderSelector"};
 
-// Returns whether a value of group.consumer.assignors names a Java class that is not one of Kafka's own.
+// Returns whether a list of assignors names a Java class that is not one of Kafka's own.
 bool NamesCustomAssignor(const Json& value) {
   const std::string text = value.dump();
   for (const std::string_view entry : NonEmptyParts(text, ',')) {
@@ -101,6 +99,8 @@ void ConvertBrokerProperty(const Field& property, std::span<const std::string> l
                     fmt::format("Dohle cannot load Java plugins. Use {} instead.", kReplicaSelectors[0]));
   } else if (key == "group.consumer.assignors" && NamesCustomAssignor(property.Peek())) {
     property.Report(Outcome::kNotConverted, "Dohle cannot load Java plugins. Use uniform or range instead.");
+  } else if (key == "group.share.assignors" && NamesCustomAssignor(property.Peek())) {
+    property.Report(Outcome::kNotConverted, "Dohle cannot load Java plugins. Use simple instead.");
   } else if (!api::IsKnownBrokerKey(key, listeners)) {
     property.Report(Outcome::kNotConverted, api::ExplainUnknownBrokerKey(key, listeners));
   } else if (property.PeekString().find("${") != std::string::npos) {

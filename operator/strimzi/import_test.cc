@@ -256,8 +256,11 @@ TEST(ImportTest, KeepsTheSettingsOfConsumerGroupsExceptForCustomAssignors) {
   Json config = config_of("{group.consumer.max.size: 5, group.consumer.assignors: [range, uniform]}");
   EXPECT_TRUE(config.contains("group.consumer.max.size"));
   EXPECT_EQ(config["group.consumer.assignors"], "range,uniform");
-  config = config_of("{group.share.max.size: 5, group.consumer.assignors: 'range,com.example.Mine'}");
-  EXPECT_FALSE(config.contains("group.share.max.size"));
+  config = config_of(
+      "{group.share.max.size: 5, group.share.assignors: com.example.Mine, "
+      "group.consumer.assignors: 'range,com.example.Mine'}");
+  EXPECT_TRUE(config.contains("group.share.max.size"));
+  EXPECT_FALSE(config.contains("group.share.assignors"));
   EXPECT_FALSE(config.contains("group.consumer.assignors"));
 }
 

@@ -82,9 +82,12 @@ class BackupCluster(Cluster):
 
         sizes = {
             f"{name}.replication.factor": min(count, 3)
-            for name in ("default", "offsets.topic", "transaction.state.log")
+            for name in ("default", "offsets.topic", "transaction.state.log", "share.coordinator.state.topic")
         }
-        sizes |= dict.fromkeys(("min.insync.replicas", "transaction.state.log.min.isr"), min(count, 2))
+        sizes |= dict.fromkeys(
+            ("min.insync.replicas", "transaction.state.log.min.isr", "share.coordinator.state.topic.min.isr"),
+            min(count, 2),
+        )
         nodes = {i: (DOHLE, BOTH if i <= 3 else BROKER) for i in range(1, count + 1)}
         if dedicated_controller:
             nodes = dict.fromkeys(nodes, (DOHLE, BROKER)) | {count + 1: (DOHLE, CONTROLLER)}

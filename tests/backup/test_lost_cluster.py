@@ -19,9 +19,11 @@ from backup.backup_cluster import (
 )
 from harness.object_stores import Directory
 from harness.scenario import check, contains, equal, eventually
+from harness.share_consumer import ShareConsumer
 from harness.tool import Tool
 
 ORDERS = 20_000
+AUDITED = 100  # A share group has finished this many records of the topic "history".
 TIERED = {"remote.storage.enable": "true", "segment.bytes": 1 << 20, "local.retention.bytes": 1}
 COMPACTED = {"cleanup.policy": "compact", "segment.bytes": 1 << 20, "min.cleanable.dirty.ratio": 0.01}
 
@@ -51,6 +53,8 @@ def lost(tmp_path_factory):
         eventually(lambda: len(old.read("prices")) < 2000, "the topic is compacted", 120, 2)
         lost.records = {name: old.read(name) for name in ("orders", "history", "prices")}
         lost.metadata = metadata(old)
+        with ShareConsumer(old.bootstrap, "auditors", ["history"]) as auditor:
+            auditor.acknowledge(auditor.configure(auto_offset_reset="earliest").take(AUDITED))
         bank = old.start_client("transfer", ORDERS, 3)
         bank.wait_for(lambda lines: len(lines) > 8, "transactions are committed", 60)
         lost.good_ms = old.await_point()
@@ -79,6 +83,8 @@ def check_restored(lost, new):
     """Checks what all points have in common, and returns the number of transferred orders."""
     for name in ("orders", "history"):
         equal(lost.records[name], new.read(name), f"the records of {name}")
+    with ShareConsumer(new.bootstrap, "auditors", ["history"]) as auditor:
+        equal(AUDITED, auditor.take(1)[0].offset, "the next record of the share group")
     offsets = [
         eventually(lambda p=p: [new.state.committed_offset("bank", "orders", p)], "the group is loaded")[0]
         for p in range(3)

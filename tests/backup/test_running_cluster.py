@@ -7,6 +7,7 @@ import pytest
 from backup.backup_cluster import BackupCluster, backup_to, bucket_flags, contents, now_ms, restore_from
 from harness.object_stores import Directory
 from harness.scenario import check, contains, equal, eventually
+from harness.share_consumer import ShareConsumer
 
 
 @pytest.fixture(scope="module")
@@ -67,6 +68,20 @@ def test_deletion_is_undone_while_a_consumer_runs(cluster):
     consumer.wait_for(lambda lines: len(consumed(lines)) >= 60, "the consumer continues", 60)
     equal(list(range(60)), consumed(consumer.lines), "the consumed records")
     consumer.kill()
+
+
+def test_share_group_continues_in_a_restored_topic(cluster):
+    def worker(topic):
+        return ShareConsumer(cluster.bootstrap, "workers", [topic])
+
+    cluster.topic("jobs", 1).produce("jobs", 0, 30)
+    with worker("jobs").configure(auto_offset_reset="earliest") as first:
+        equal(10, len(first.acknowledge(first.take(20)[:10])), "the confirmed acknowledgements")
+        first.leave()
+    cluster.await_point()
+    restore(cluster, "jobs", "--to=jobs-again", "--group-offsets")
+    with worker("jobs-again") as second:
+        equal(list(range(10, 30)), [record.offset for record in second.take(20)], "the unfinished records")
 
 
 def test_restore_warns_of_an_empty_successor(cluster):

@@ -9,6 +9,7 @@ from harness import packages
 from harness.cluster import BOTH, Cluster
 from harness.process import run
 from harness.scenario import check, contains, equal, eventually
+from harness.share_consumer import ShareConsumer
 from harness.tool import Tool
 from interop import tools
 
@@ -72,6 +73,72 @@ def test_an_active_group_is_described_and_protected(cluster, dohle, client, topi
         contains(dohle.run("group", *words, "--yes", stdin=f"{topic},0,0", code=1).err, "Stop", "the advice")
     contains(dohle.run("group", "reset", group, "--to", "end", "--dry-run").err, "is active", "the warning")
     equal([2, 5, 10], offsets(cluster, group, topic), "the offsets")
+
+
+def test_a_share_group_is_described_reset_and_deleted(cluster, dohle, topic, unique):
+    group = unique("queue")
+    with ShareConsumer(cluster.bootstrap, group, [topic]) as worker:
+        worker.configure(auto_offset_reset="earliest")
+        worker.acknowledge([r for r in worker.take(30) if r.offset not in (2, 5) or r.partition == 2])
+        equal(["share", "Stable", "1", "4"], listed(dohle, group), "the listing")
+        described = dohle.json("group", "describe", group)
+        equal([4, 2, 2, 0], lags(described), "the lags, which leave out the accepted records")
+        equal([2, 2, 10], [row["committed_offset"] for row in described["partitions"]], "the start offsets")
+        (member,) = described["members"]
+        equal(
+            (worker.member_id, {topic: [0, 1, 2]}), (member["member_id"], member["assignment"]), "the member"
+        )
+        for words in (("reset", group, "--to", "end"), ("delete", group), ("delete", group, "-t", topic)):
+            contains(dohle.run("group", *words, "--yes", code=1).err, "Stop", "the advice")
+        worker.leave()
+
+        dohle("group", "reset", group, "-p", 2, "--shift-by", -3, "--yes")
+        equal([7, 2, 2, 3], lags(dohle.json("group", "describe", group)), "the lags after the reset")
+        records = sorted((record.partition, record.offset) for record in worker.take(7))
+        equal(
+            [(0, 2), (0, 5), (1, 2), (1, 5), (2, 7), (2, 8), (2, 9)], records, "the records after the reset"
+        )
+        worker.leave()
+        dohle("group", "delete", group, "-t", topic, "--yes")
+        equal({}, worker.offsets(), "the offsets after their deletion")
+    dohle("group", "delete", group, "--yes")
+    dohle("group", "describe", group, code=5)
+
+
+def test_a_streams_group_is_described_reset_and_deleted(cluster, dohle, topic, unique):
+    group = unique("application")
+    eventually(lambda: cluster.state.group_coordinator(group), "the coordinator is ready")
+
+    def heartbeat(epoch, **fields):
+        body = {"groupId": group, "memberId": "member", "memberEpoch": epoch, **fields}
+        response = cluster.state.ask(cluster.state.group_coordinator(group), "StreamsGroupHeartbeat", 0, body)
+        equal(0, response["errorCode"], f"the error of {response}")
+        return response
+
+    topology = {"subtopologies": [{"subtopologyId": "0", "sourceTopics": [topic]}]}
+    no_tasks = {"activeTasks": [], "standbyTasks": [], "warmupTasks": []}
+    responses = [
+        eventually(
+            lambda: heartbeat(
+                0, topology=topology, processId="process", rebalanceTimeoutMs=60000, **no_tasks
+            ),
+            "the member joins",
+        )
+    ]
+    eventually(
+        lambda: responses[-1]["activeTasks"] or responses.append(heartbeat(responses[-1]["memberEpoch"])),
+        "the member receives its tasks",
+    )
+    equal(["streams", "Stable", "1", "-"], listed(dohle, group), "the listing")
+    (member,) = dohle.json("group", "describe", group)["members"]
+    equal(("streams", {topic: [0, 1, 2]}), (member["protocol"], member["assignment"]), "the member")
+    contains(dohle.run("group", "delete", group, "--yes", code=1).err, "Stop", "the advice")
+
+    heartbeat(-1)
+    dohle("group", "reset", group, "-t", topic, "--to", 4, "--yes")
+    equal(["streams", "Empty", "0", "18"], listed(dohle, group), "the listing after the reset")
+    dohle("group", "delete", group, "--yes")
+    dohle("group", "describe", group, code=5)
 
 
 def test_an_unknown_lag_is_not_zero(dohle, client, topic, unique):

@@ -8,6 +8,7 @@ import pytest
 
 from harness.broker import CLUSTER_ID, Dohle, free_port
 from harness.process import run
+from harness.share_consumer import ShareConsumer
 from harness.tool import DOHLE
 
 
@@ -111,6 +112,20 @@ def test_records_and_groups(script, cluster, new_topic, unique):
     assert lag.split() == [group, topic, "0", "1", "2", "1", "-"]
     script(f"kafka-consumer-groups --delete --group {group}")
     assert group not in script("kafka-consumer-groups --list").splitlines()
+
+
+def test_share_groups(script, dohle, cluster, new_topic, unique):
+    topic, queue, other = new_topic(1), unique("queue"), unique("group")
+    dohle("topic", "produce", topic, stdin="a\nb\nc\n")
+    dohle("group", "reset", other, "-t", topic, "--to", "start", "--yes")
+    with ShareConsumer(cluster.bootstrap, queue, [topic]).configure(auto_offset_reset="earliest") as worker:
+        worker.acknowledge(worker.take(3)[::2])
+        worker.leave()
+    assert {queue, other} & set(script("kafka-share-groups --list").splitlines()) == {queue}
+    lag = script(f"kafka-share-groups --describe --group {queue}").splitlines()[2]
+    assert lag.split() == [queue, topic, "0", "1", "1"]
+    script(f"kafka-share-groups --delete --group {queue}")
+    assert queue not in script("kafka-share-groups --list").splitlines()
 
 
 def test_acls(script, unique):

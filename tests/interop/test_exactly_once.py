@@ -4,65 +4,28 @@ exact.
 The options --kills and --rolling-restarts shorten the tests.
 """
 
-import collections
 import itertools
 import json
 import random
 import urllib.request
 
+import pytest
+
 from harness import packages
 from harness.broker import free_port
-from harness.process import Child, Failure
-from harness.scenario import check, equal, eventually
-from interop import drivers, jvm, transactions
+from harness.process import Failure
+from harness.scenario import equal
+from interop import drivers, transactions
+from interop.applications import (
+    JAVA,
+    LOGGER,
+    Instances,
+    WordCountAndJoin,
+    await_committed_output,
+    check_output,
+)
 from interop.ground import Ground
 from interop.test_consumer_protocol import DEFAULTS
-
-_TIMEOUT_S = 300
-_LOGGER = "org.slf4j:slf4j-simple:1.7.36"
-_JAVA = [
-    "java",
-    *jvm.OPTIONS,
-    "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
-    "-Dorg.slf4j.simpleLogger.showDateTime=true",
-]
-
-
-class Instances:
-    """Runs two instances of an application, as a context manager. command(i) returns the command of instance
-    i.
-    """
-
-    def __init__(self, ground, command):
-        self._directory, self._command = ground.directory, command
-        self._children = [self._start(i) for i in range(2)]
-
-    def __enter__(self):
-        return self
-
-    def __exit__(self, *_):
-        for child in self._children:
-            child.kill()
-
-    def _start(self, i):
-        return Child(self._command(i), self._directory / f"instance-{i}.log")
-
-    def counts(self, prefix):
-        """Returns how many lines with the prefix each instance has printed."""
-        return [sum(line.startswith(prefix) for line in list(child.lines)) for child in self._children]
-
-    def kill_and_restart(self, i):
-        self._children[i].kill()
-        self._children[i] = self._start(i)
-
-    def wait_until(self, condition, what, interval_s=0.1, timeout_s=_TIMEOUT_S):
-        """Waits like eventually(), but fails at once if an instance has exited by itself."""
-
-        def exited():
-            return [child.log_tail() for child in self._children if child.process.poll() is not None]
-
-        eventually(lambda: exited() or condition(), what, timeout_s, interval_s)
-        check(not exited(), "An instance has exited.\n" + "\n".join(exited()))
 
 
 def _kill_in_turn(ground, instances, await_output, choose_instance):
@@ -82,85 +45,11 @@ def _kill_in_turn(ground, instances, await_output, choose_instance):
         ground.state.elect_preferred()
 
 
-def _await_commits(ground, instances, topic, what, feed=lambda: None):
-    """Waits until the last stable offset of the topic's first partition has advanced.
-
-    Calls feed() meanwhile.
-    """
-    goal = eventually(lambda: ground.state.high_watermark(topic, 0) + 20, f"{topic} has a leader")
-
-    def advanced():
-        feed()
-        return ground.state.last_stable_offset(topic, 0) >= goal
-
-    instances.wait_until(advanced, f"the application commits output {what}")
-
-
-def _check_output(ground, instances, topic, expected):
-    """Checks that the committed lines "KEY VALUE" of the topic are `expected`, in any order, and returns
-    them.
-    """
-
-    def read():
-        return transactions.read(ground, topic, line_format="%k %s")
-
-    instances.wait_until(
-        lambda: set(expected) <= set(read()), f"{topic} has all expected records", interval_s=2
-    )
-    for partition in ground.state.partitions(topic):
-        transactions.await_stable(ground, topic, partition)
-    lines = read()
-    equal(
-        [],
-        list((collections.Counter(lines) - collections.Counter(expected)).items()),
-        f"the surplus records in {topic}",
-    )
-    return lines
-
-
-def test_kafka_streams_processes_each_record_once(testbed):
-    """The input comes from transactions too, so the application must also skip aborted records."""
-    artifacts = [f"org.apache.kafka:kafka-streams:{packages.KAFKA_VERSION}", _LOGGER]
-    jars = f"{packages.maven_jars('kafka-streams', artifacts)}/*"
-    classes = packages.javac("interop-streams", jars, (jvm.SOURCES / "streams").glob("*.java"))
-    with Ground(testbed, "streams") as ground:
-        left, right, counts, joined = (
-            ground.topic(name, 2) for name in ("left", "right", "counts", "joined")
-        )
-
-        def command(i):
-            # RocksDB unpacks its library into the temporary directory, and a killed process leaves it there.
-            return [
-                *_JAVA,
-                f"-Djava.io.tmpdir={ground.directory}",
-                "-cp",
-                f"{classes}:{jars}",
-                "WordCountAndJoin",
-                ground.cluster.bootstrap,
-                ground.directory / f"state-{i}",
-                left,
-                right,
-                counts,
-                joined,
-            ]
-
-        with Instances(ground, command) as instances:
-            with transactions.Load(ground, [drivers.CONFLUENT], [(left, 0), (left, 1), (right, 1)]) as load:
-                _kill_in_turn(
-                    ground,
-                    instances,
-                    lambda what: _await_commits(ground, instances, joined, what),
-                    lambda choices: choices.randrange(2),
-                )
-                values = load.finish() * 2  # Each value is in both partitions of the left topic.
-            words = collections.Counter(word for value in values for word in value.split("."))
-            _check_output(
-                ground,
-                instances,
-                counts,
-                [f"{word} {count + 1}" for word, total in words.items() for count in range(total)],
-            )
-            _check_output(ground, instances, joined, [f"{value} {value}+{value}" for value in values])
+@pytest.mark.parametrize("protocol", ["classic", "streams"])
+def test_kafka_streams_processes_each_record_once(testbed, protocol):
+    with Ground(testbed, "streams") as ground, WordCountAndJoin(ground, protocol) as application:
+        _kill_in_turn(ground, application, application.await_output, lambda choices: choices.randrange(2))
+        application.finish()
 
 
 def test_librdkafka_survives_rolling_restarts(testbed, pytestconfig):
@@ -213,7 +102,7 @@ def test_librdkafka_survives_rolling_restarts(testbed, pytestconfig):
             feeder.drain()
             expected = transactions.read(ground, source, line_format="%p %o")
             for target in targets:
-                _check_output(ground, instances, target, expected)
+                check_output(ground, instances, target, expected)
             print(f"{len(expected)} records were copied with {instances.counts('aborted')} aborts.")
 
 
@@ -261,7 +150,7 @@ def test_kafka_connect_copies_each_line_once(testbed):
     artifacts = [
         f"org.apache.kafka:{name}:{packages.KAFKA_VERSION}" for name in ("connect-runtime", "connect-file")
     ]
-    jars = packages.maven_jars("connect-file", [*artifacts, _LOGGER])
+    jars = packages.maven_jars("connect-file", [*artifacts, LOGGER])
     with Ground(testbed, "connect") as ground:
         topic, ports = ground.topic("lines", 1), [free_port(), free_port()]
         path, numbers = ground.directory / "input.txt", itertools.count()
@@ -273,7 +162,7 @@ def test_kafka_connect_copies_each_line_once(testbed):
 
         def command(i):
             return [
-                *_JAVA,
+                *JAVA,
                 "-cp",
                 f"{jars}/*",
                 "org.apache.kafka.connect.cli.ConnectDistributed",
@@ -306,14 +195,14 @@ def test_kafka_connect_copies_each_line_once(testbed):
             _kill_in_turn(
                 ground,
                 instances,
-                lambda what: _await_commits(ground, instances, topic, what, feed),
+                lambda what: await_committed_output(ground, instances, topic, what, feed),
                 worker_of_the_task,
             )
-            _await_commits(ground, instances, topic, "after the last kill", feed)
+            await_committed_output(ground, instances, topic, "after the last kill", feed)
             expected = [f" {line}" for line in path.read_text().splitlines()]
             # The connector returns the lines in its buffer only while the file has unread bytes. It never
             # returns this incomplete line.
             with path.open("a") as file:
                 file.write("x" * 10_000)
-            equal(expected, _check_output(ground, instances, topic, expected), "the lines in their order")
+            equal(expected, check_output(ground, instances, topic, expected), "the lines in their order")
         ground.cluster.check_alive()

@@ -10,10 +10,12 @@ import pytest
 from harness import packages, wire
 from harness.process import Child, Failure, run
 from harness.scenario import check, contains, equal, eventually
+from harness.tool import Tool
 from interop import jvm
 
 EXAMPLES = packages.ROOT / "examples"
 PROGRAMS = sorted([*EXAMPLES.glob("java/*.java"), *EXAMPLES.glob("python/*.py")])
+WORKER = EXAMPLES / "java/QueueWorker.java"
 VALUES = ["order 1", "order 2", "order 3"]
 
 
@@ -40,7 +42,13 @@ def _command(program, java_version, broker, topic):
     if program.suffix == ".py":
         return [packages.python_venv(EXAMPLES / "python/requirements.txt"), program, broker.bootstrap, topic]
     jars = f"{packages.java_clients(java_version)}/*"
-    classes = packages.javac("examples", jars, EXAMPLES.glob("java/*.java"))
+    # The older client has no share consumer.
+    sources = [
+        path
+        for path in EXAMPLES.glob("java/*.java")
+        if path != WORKER or java_version == packages.KAFKA_VERSION
+    ]
+    classes = packages.javac("examples", jars, sources)
     return ["java", *jvm.OPTIONS, "-cp", f"{classes}:{jars}", program.stem, broker.bootstrap, topic]
 
 
@@ -89,9 +97,11 @@ def topic(request):
 @pytest.mark.quick
 def test_examples_are_complete():
     readme = (EXAMPLES / "README.md").read_text()
-    equal(12, len(PROGRAMS), "the number of programs (six styles in two languages)")
+    equal(13, len(PROGRAMS), "the number of programs (six styles in two languages, and the queue)")
     for program in PROGRAMS:
-        check(program.stem.lower().endswith(("producer", "consumer")), f"no test runs {program}")
+        check(
+            program.stem.lower().endswith(("producer", "consumer", "queueworker")), f"no test runs {program}"
+        )
         contains(readme, f"({program.relative_to(EXAMPLES)})", "examples/README.md")
     contains(
         (EXAMPLES / "java/pom.xml").read_text(),
@@ -140,3 +150,20 @@ def test_consumer_commits_and_resumes(broker, topic, program, java_version, tmp_
             for offset, value in enumerate(VALUES, first)
         ]
         equal(expected, consumer.lines, "the output")
+
+
+def test_the_guide_to_queues(broker, tmp_path):
+    """Runs the commands of the guide and the worker, whose output must be the one in the guide."""
+    guide = "docs/how-to/queues.md"
+    expected = re.findall(r"^Delivery .*", (packages.ROOT / guide).read_text(), re.MULTILINE)
+    with contextlib.closing(Tool(tmp_path, broker.bootstrap)) as dohle, contextlib.ExitStack() as cleanup:
+        dohle.run_page(guide, "topic create|config set workers|topic produce")
+        worker = Child(_command(WORKER, packages.KAFKA_VERSION, broker, "jobs"), tmp_path / "worker.log")
+        cleanup.callback(worker.kill)
+        worker.wait_for(lambda lines: len(lines) >= len(expected), "the worker prints the jobs", 60)
+        eventually(lambda: dohle.json("group", "describe", "workers")["lag"] == 0, "the jobs are finished")
+        contains(dohle.run_page(guide, "group describe")[0].out, "share", "the description")
+        equal(143, worker.terminate(), f"the exit code\n{worker.log_tail()}")
+        equal(expected, worker.lines, "the output")
+        dohle.run_page(guide, "group reset")
+        equal(4, dohle.json("group", "describe", "workers")["lag"], "the lag after the reset")

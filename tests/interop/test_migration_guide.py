@@ -1,6 +1,6 @@
 """Runs docs/how-to/migrate-from-kafka.md on three Apache Kafka nodes with default settings, and back.
 
-Consumers with group.protocol=consumer and transactional producers are active throughout.
+Classic, consumer, share and streams groups, and transactional producers, are active throughout.
 """
 
 import contextlib
@@ -13,7 +13,9 @@ from harness.cluster import APACHE, BOTH, DOHLE
 from harness.scenario import check, contains, equal, eventually
 from interop import drivers, migration, tools, transactions
 from interop.admin_endpoint import Admin
+from interop.applications import WordCountAndJoin
 from interop.ground import Ground, stream_argv
+from interop.queues import Queue
 
 GUIDE = (packages.ROOT / "docs/how-to/migrate-from-kafka.md").read_text()
 PROPERTIES = "/etc/kafka/server.properties"
@@ -168,6 +170,11 @@ def test_guide_migrates_a_cluster_and_back(testbed):
         ground.streams += [
             _consumer(ground, client, live, client, f"readers.{client}") for client in testbed.streams
         ]
+        ground.stream("librdkafka", live, rate=10)  # This consumer uses the classic protocol.
+        queue = stack.enter_context(Queue(ground, "jobs", records_per_s=15))
+        queue.join("java")
+        queue.join("franz_go")
+        application = stack.enter_context(WordCountAndJoin(ground, "streams"))
         team = []
 
         def join():
@@ -179,7 +186,14 @@ def test_guide_migrates_a_cluster_and_back(testbed):
         load = stack.enter_context(
             transactions.Load(ground, [drivers.JAVA, drivers.CONFLUENT], [(written, p) for p in range(3)])
         )
-        ground.progress("at first", 120)
+
+        def await_progress(what):
+            ground.progress(what, 120)
+            load.await_progress(what)
+            queue.await_progress(what, 120)
+            application.await_output(what)
+
+        await_progress("at first")
         _check_cluster(ground)
 
         # The coordinator of the team is replaced first, so that it also changes its kind in a shortened run.
@@ -189,8 +203,7 @@ def test_guide_migrates_a_cluster_and_back(testbed):
             before = _stable_group(ground, TEAM, len(team))[1]
             for node in nodes:
                 _replace(ground, node, kind)
-                ground.progress(f"with node {node.node_id} as {kind}", 120)
-                load.await_progress(f"with node {node.node_id} as {kind}")
+                await_progress(f"with node {node.node_id} as {kind}")
                 equal(
                     (kind, before),
                     _stable_group(ground, TEAM, len(team)),
@@ -202,8 +215,10 @@ def test_guide_migrates_a_cluster_and_back(testbed):
 
         equal(levels, _feature_levels(ground), "the feature levels after the return")
         load.finish()
+        application.finish()
+        queue.finish(allow_repeats=True)
         equal([], ground.settle(live), "the records whose sending failed")
-        for name in ("__consumer_offsets", "__transaction_state"):
+        for name in ("__consumer_offsets", "__transaction_state", "__share_group_state"):
             eventually(
                 lambda n=name: ground.check_internal_replicas(n) is None,
                 f"the replicas of {name} are identical",

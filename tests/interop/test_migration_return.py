@@ -1,6 +1,4 @@
-"""Tests that Apache Kafka finds the state of its own features again after Dohle has run on its
-directories.
-"""
+"""Tests that Apache Kafka finds its groups and settings again after Dohle has run on its directories."""
 
 import contextlib
 
@@ -88,8 +86,10 @@ def test_share_and_streams_groups_survive(testbed):
 
         dohle = testbed.new_broker("dohle", "dohle", **small, **_EAGER).take_over(apache).start()
         equal({"queue": "share", "app": "streams"}, migration.group_types(dohle), "the groups under Dohle")
-        equal(2, len(migration.migrate_check(dohle.bootstrap).problems), "the number of problems under Dohle")
+        equal([], migration.migrate_check(dohle.bootstrap).problems, "the problems under Dohle")
         kafka_tools.produce(topic, ["key:third"])
+        equal(["third"], migration.share_consume(kafka_tools, "queue", topic, 1), "the record under Dohle")
+        kafka_tools.produce(topic, ["key:fourth"])
         _rewrite_logs(dohle, kafka_tools, topic)
         dohle.stop()
 
@@ -103,7 +103,7 @@ def test_share_and_streams_groups_survive(testbed):
         equal(1, migration.committed_offset(apache, "app", topic), "the offset of the streams group")
         # The group would start at the earliest record if it had lost its state.
         equal(
-            ["third"],
+            ["fourth"],
             migration.share_consume(kafka_tools, "queue", topic, 1),
             "the next record of the share group",
         )

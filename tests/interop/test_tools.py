@@ -8,7 +8,6 @@ import pytest
 
 from harness.process import PATIENCE
 from harness.scenario import check, contains, equal
-from harness.unserved import NOT_ANNOUNCED
 from interop import test_files as file_checks
 from interop.tools import (
     API_VERSIONS,
@@ -347,8 +346,7 @@ def test_cluster_tools_describe_the_node(tools):
         "CreateTopics(19): 2 to 7",
     ):
         contains(text, api, "the list of API versions")
-    unserved = 0 if tools.broker.name == "apache" else len(NOT_ANNOUNCED)
-    equal(75 - unserved, text.count("[usable: "), "the number of usable APIs")
+    equal(75, text.count("[usable: "), "the number of usable APIs")
     text = tools.ask(QUORUM, "describe", "--status")
     check(re.search(r"LeaderId: +1\nLeaderEpoch: +1\n", text), text)
     table = rows(tools.ask(QUORUM, "describe", "--replication"), "NodeId")

@@ -268,6 +268,8 @@ class TestFeatureUpgrade:
         modern.await_all_read("late")
         note = world.event("main", "RaiseFeatureLevel")
         contains(note, "group.version from 0 to 1", "the event")
+        contains(note, "share.version from 0 to 1", "the event")
+        contains(note, "streams.version from 0 to 1", "the event")
         contains(note, "transaction.version from 0 to 2", "the event")
         finish_stream(world, stream, "streamed", 3)
         equal([], stream.errors(), "the errors of the classic group and its producer")

@@ -239,7 +239,7 @@ def test_dashboards_queries_have_data(replay, name):
     dashboard, wrong = boards.load(name), []
     for place, query in boards.queries(dashboard):
         series = history(replay, dashboard, query)
-        if not series:
+        if not series and not boards.NEEDS_CLIENT_METRICS.search(query):
             wrong.append(f"{place} has no data: {query}")
         if any({"instance", "pod", "job"} & labels.keys() for labels, _ in series):
             wrong.append(f"{place} has a series for each Pod: {query}")

@@ -25,13 +25,7 @@ INDIRECT = {
 }
 # The code only validates these keys, or reports a default for them.
 ONLY_CHECKED = {
-    "interval.ms",
-    "match",
     "num.network.threads",
-    "group.streams.max.standby.replicas",
-    "streams.num.standby.replicas",
-    "share.coordinator.state.topic.min.isr",
-    "share.coordinator.state.topic.replication.factor",
     "sasl.client.callback.handler.class",
     "sasl.login.callback.handler.class",
     "sasl.login.class",
@@ -66,8 +60,14 @@ def used_keys():
     paths += [TABLES / "settings.cc", ROOT / "lib/kafka/restore_properties.h"]
     everything = "\n".join(code(path) for path in paths)
     names = set(re.findall(KEY, everything)) - ONLY_CHECKED
-    for setting in re.findall(r"ReadBounded\(values, " + KEY, everything):
-        names |= {f"group.consumer.{bound}{setting}" for bound in ("", "min.", "max.")}
+    # The three kinds of group with member epochs share the code that composes these keys.
+    kinds = ("consumer", "share", "streams")
+    for kind, setting in re.findall(r'ReadBounded\(values, (?:name|"(\w+)"), ' + KEY, everything):
+        prefixes = [
+            f"group.{one}.{bound}" for one in ([kind] if kind else kinds) for bound in ("", "min.", "max.")
+        ]
+        names |= {prefix + setting for prefix in prefixes}
+    names |= {f"{kind}.{key}" for key in re.findall(r"overrides, key\(" + KEY, everything) for kind in kinds}
     used = set()
     for key, has_field, columns in rows():
         if key in INDIRECT or key in (fields if has_field else names):

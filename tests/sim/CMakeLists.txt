@@ -7,12 +7,13 @@ dohle_library(sim_workload PROFILE broker_compact
   DEPS broker broker_archive_journal kafka_client env_sim object_store_sim)
 add_subdirectory(groups)
 add_subdirectory(transactions)
+add_subdirectory(shares)
 add_subdirectory(damage)
 add_subdirectory(tiering)
 add_subdirectory(backup)
 
-dohle_test(sim_test SRCS sim_test.cc DEPS sim_backup sim_groups sim_tiering LABELS sim TIMEOUT 3600)
-dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_backup sim_groups sim_tiering LABELS sim long TIMEOUT 3600)
+dohle_test(sim_test SRCS sim_test.cc DEPS sim_backup sim_groups sim_shares sim_tiering LABELS sim TIMEOUT 3600)
+dohle_test(sim_rules_test SRCS sim_rules_test.cc DEPS sim_backup sim_groups sim_shares sim_tiering LABELS sim long TIMEOUT 3600)
 # The simulations allocate heavily, and they take about 25% longer with the C library's allocator, which suits
 # the broker better. Sanitizer and fuzzing builds have their own allocator.
 if(NOT DOHLE_SANITIZE AND NOT DOHLE_FUZZ)

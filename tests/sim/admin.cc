@@ -23,6 +23,7 @@ namespace dohle::sim {
 namespace {
 
 constexpr int8_t kTopicResource = 2;
+constexpr int8_t kGroupResource = 32;
 constexpr std::string_view kRetention = "retention.ms";
 
 Status ToStatus(int16_t error) {
@@ -46,6 +47,22 @@ void CompareTopic(const std::string& name, const TopicModel& expected,
   } else if (found->partitions.size() != static_cast<size_t>(expected.partitions)) {
     differences->push_back(fmt::format("topic {} has {} partitions", name, found->partitions.size()));
   }
+}
+
+env::Task<bool> AlterResource(Client* client, int8_t type, std::string name,
+                              std::map<std::string, std::string> configs) {
+  kafka::IncrementalAlterConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = type;
+  resource.resource_name = kafka::Text::Copy(name);
+  for (const auto& [key, value] : configs) {
+    auto& config = resource.configs.emplace_back();
+    config.name = kafka::Text::Copy(key);
+    config.value = kafka::Text::Copy(value);
+  }
+  auto response = co_await client->Call<kafka::IncrementalAlterConfigsResponse>(RequestTarget::Any(),
+                                                                                std::move(request), 1);
+  co_return response.ok() && response->message.responses.at(0).error_code == 0;
 }
 
 }  // namespace
@@ -121,18 +138,11 @@ env::Task<void> GrowTopic(Client* client, std::string name, int32_t partitions) 
 }
 
 env::Task<bool> AlterTopic(Client* client, std::string name, std::map<std::string, std::string> configs) {
-  kafka::IncrementalAlterConfigsRequest request;
-  auto& resource = request.resources.emplace_back();
-  resource.resource_type = kTopicResource;
-  resource.resource_name = kafka::Text::Copy(name);
-  for (const auto& [key, value] : configs) {
-    auto& config = resource.configs.emplace_back();
-    config.name = kafka::Text::Copy(key);
-    config.value = kafka::Text::Copy(value);
-  }
-  auto response = co_await client->Call<kafka::IncrementalAlterConfigsResponse>(RequestTarget::Any(),
-                                                                                std::move(request), 1);
-  co_return response.ok() && response->message.responses.at(0).error_code == 0;
+  return AlterResource(client, kTopicResource, std::move(name), std::move(configs));
+}
+
+env::Task<bool> AlterGroup(Client* client, std::string id, std::map<std::string, std::string> configs) {
+  return AlterResource(client, kGroupResource, std::move(id), std::move(configs));
 }
 
 env::Task<Status> CheckFullIsr(Client* client) {

@@ -45,6 +45,8 @@ env::Task<void> GrowTopic(Client* client, std::string name, int32_t partitions);
 env::Task<StatusOr<std::string>> DescribeSetting(Client* client, std::string topic, std::string key);
 // Changes settings of a topic. If it returns false, they may have been changed, or may be changed later.
 env::Task<bool> AlterTopic(Client* client, std::string name, std::map<std::string, std::string> configs);
+// Does the same for the settings of a group.
+env::Task<bool> AlterGroup(Client* client, std::string id, std::map<std::string, std::string> configs);
 // Returns an error that describes the first partition without a leader or with an incomplete ISR, if there is one.
 env::Task<Status> CheckFullIsr(Client* client);
 

@@ -33,6 +33,7 @@ struct SentBatch {
   // because a response that is in flight can arrive after a power cut.
   MonotonicTime acknowledged_at;
   int64_t created_ms = 0;  // The timestamps of the records are at least this.
+  MonotonicTime created_at;
 };
 
 // Returns the value of record `index` of `batch`. The value is unique and identifies the producer.

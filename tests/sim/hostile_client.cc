@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "tests/sim/hostile_requests.h"
-
 namespace dohle::sim {
 namespace {
 
@@ -16,12 +14,18 @@ HostileClient::HostileClient(env::Env& env, std::vector<env::Endpoint> brokers,
                              std::vector<env::Endpoint> controllers, Control& control)
     : env_(env), brokers_(std::move(brokers)), controllers_(std::move(controllers)), control_(control) {}
 
+HostileClient::HostileClient(env::Env& env, std::vector<env::Endpoint> brokers, ShareTarget target,
+                             Control& control)
+    : env_(env), brokers_(std::move(brokers)), share_target_(std::move(target)), control_(control) {}
+
 env::Task<void> HostileClient::Run() {
   ++control_.running;
   HostileRequests requests(env_.random, env_.clock);
   while (!control_.stopping) {
     const uint64_t target = env_.random.Below(brokers_.size() + controllers_.size());
-    if (target < brokers_.size()) {
+    if (share_target_) {
+      co_await Send(brokers_[target], requests.ForShareGroups(*share_target_));
+    } else if (target < brokers_.size()) {
       co_await Send(brokers_[target], requests.ForBroker());
     } else {
       co_await Send(controllers_[target - brokers_.size()], requests.ForController());

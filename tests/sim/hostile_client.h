@@ -8,11 +8,13 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "lib/env/env.h"
 #include "tests/sim/control.h"
+#include "tests/sim/hostile_requests.h"
 
 namespace dohle::sim {
 
@@ -22,6 +24,8 @@ class HostileClient {
   // `control` must outlive the client.
   HostileClient(env::Env& env, std::vector<env::Endpoint> brokers, std::vector<env::Endpoint> controllers,
                 Control& control);
+  // Creates a client that sends only the requests of HostileRequests::ForShareGroups().
+  HostileClient(env::Env& env, std::vector<env::Endpoint> brokers, ShareTarget target, Control& control);
 
   // Sends requests until `control.stopping` is set. The client must outlive this coroutine.
   env::Task<void> Run();
@@ -35,6 +39,7 @@ class HostileClient {
   env::Env& env_;
   const std::vector<env::Endpoint> brokers_;
   const std::vector<env::Endpoint> controllers_;
+  const std::optional<ShareTarget> share_target_;
   Control& control_;
   // The most recent connections. Their responses are never read, and the oldest one is closed without
   // warning.

@@ -104,6 +104,7 @@ void Producer::NewBatch() {
   batch.partition = options_.partition;
   batch.first = next_number_;
   batch.created_ms = client_.wall_ms();
+  batch.created_at = client_.now();
   batch.count = static_cast<int32_t>(1 + env_.random.Below(3));
   next_number_ += batch.count;
   const int32_t count = batch.count;

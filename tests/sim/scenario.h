@@ -48,6 +48,26 @@ struct RestoreCounts {
   int64_t clean_buckets = 0;  // The runs that ended with the search for leaked objects.
 };
 
+// Counts what the checkers of a share group have examined.
+struct QueueCounts {
+  void Add(const QueueCounts& other) {
+    records += other.records;
+    exhausted_records += other.exhausted_records;
+    unproven_records += other.unproven_records;
+    deliveries += other.deliveries;
+    holds += other.holds;
+    deposed_deliveries += other.deposed_deliveries;
+  }
+
+  int64_t records = 0;            // The records that the group had to consume.
+  int64_t exhausted_records = 0;  // The records that a consumer has seen reach the delivery limit.
+  int64_t unproven_records =
+      0;  // The records that can have reached the limit only through unanswered fetches.
+  int64_t deliveries = 0;
+  int64_t holds = 0;               // The deliveries after which the consumer has certainly held the record.
+  int64_t deposed_deliveries = 0;  // The deliveries of finished records by leaders that had been replaced.
+};
+
 struct RunResult {
   std::vector<std::string> violations;
   uint64_t trace = 0;   // A hash of the run, which is identical for identical seeds.
@@ -56,6 +76,7 @@ struct RunResult {
   absl::Duration simulated;
   TieringCounts tiering;
   RestoreCounts restores;
+  QueueCounts queue;
 };
 
 // Whether quiet periods of several minutes occur between the faults (see faults.h).

@@ -1,5 +1,6 @@
 // Checks that the simulation can detect bugs. Each test disables one safety rule of replication, of the
-// quorum, of transactions, of consumer groups or of the archive, and the simulation must then find a violation.
+// quorum, of transactions, of consumer groups, of share groups or of the archive, and the simulation must then
+// find a violation.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -14,6 +15,7 @@
 #include "tests/sim/backup/scenario.h"
 #include "tests/sim/groups/scenario.h"
 #include "tests/sim/scenario.h"
+#include "tests/sim/shares/scenario.h"
 #include "tests/sim/tiering/scenario.h"
 #include "tests/sim/transactions/scenario.h"
 #include "tests/support/processor_time.h"
@@ -109,6 +111,18 @@ INSTANTIATE_TEST_SUITE_P(Groups, MutationTest,
                                          GroupRule("ExpireRevocations", {.expire_revocations = false}),
                                          GroupRule("NoticeTopicChanges", {.notice_topic_changes = false})),
                          NameOf);
+
+DisabledRule ShareRule(const char* name, share::DeliveryRules rules) {
+  return {name, 1, {.share_delivery = rules}, &RunShareSeed};
+}
+
+INSTANTIATE_TEST_SUITE_P(
+    Shares, MutationTest,
+    testing::Values(ShareRule("KeepUnfinishedRecords", {.keep_unfinished_records = false}),
+                    ShareRule("LockAcquiredRecords", {.lock_acquired_records = false}),
+                    ShareRule("StoreBeforeConfirming", {.store_before_confirming = false}),
+                    ShareRule("PersistStartOffset", {.persist_start_offset = false})),
+    NameOf);
 
 DisabledRule ArchiveRule(const char* name, archive::ArchiveRules rules) {
   return {name, 3, {.archive = rules}, &RunTieringSeed};

@@ -4,7 +4,7 @@
 //  - DOHLE_SIM_SECONDS=s runs as many seeds as fit into s seconds.
 //  - DOHLE_SIM_HOURS=h runs seeds until they have covered h simulated hours.
 //  - DOHLE_SIM_RESTORES=n runs seeds of the backup workload until they have checked n restores.
-//  - DOHLE_SIM_WORKLOAD=w runs only one workload: replication, transactions, groups, tiering or backup.
+//  - DOHLE_SIM_WORKLOAD=w runs only one workload: replication, transactions, groups, shares, tiering or backup.
 //  - DOHLE_SIM_FIRST=n sets the first seed. `make sim` chooses a new one each time.
 //  - DOHLE_SIM_NODES=n runs only clusters of n nodes.
 //  - DOHLE_SIM_JOBS=n runs n seeds in parallel, in separate processes.
@@ -36,6 +36,7 @@
 #include "tests/sim/backup/scenario.h"
 #include "tests/sim/groups/scenario.h"
 #include "tests/sim/scenario.h"
+#include "tests/sim/shares/scenario.h"
 #include "tests/sim/tiering/scenario.h"
 #include "tests/sim/transactions/scenario.h"
 #include "tests/support/processor_time.h"
@@ -55,9 +56,10 @@ constexpr SimulatedWorkload kReplication{"replication", &RunSeed, ""};
 constexpr SimulatedWorkload kTransactions{"transactions", &RunTransactionSeed,
                                           "DOHLE_SIM_WORKLOAD=transactions "};
 constexpr SimulatedWorkload kGroups{"groups", &RunGroupSeed, "DOHLE_SIM_WORKLOAD=groups "};
+constexpr SimulatedWorkload kShares{"shares", &RunShareSeed, "DOHLE_SIM_WORKLOAD=shares "};
 constexpr SimulatedWorkload kTiering{"tiering", &RunTieringSeed, "DOHLE_SIM_WORKLOAD=tiering "};
 constexpr SimulatedWorkload kBackup{"backup", &RunBackupSeed, "DOHLE_SIM_WORKLOAD=backup "};
-constexpr std::array kWorkloads{kReplication, kTransactions, kGroups, kTiering, kBackup};
+constexpr std::array kWorkloads{kReplication, kTransactions, kGroups, kShares, kTiering, kBackup};
 
 // Returns the name of the only workload to run, or an empty string if all of them run.
 std::string_view SelectedWorkload() {
@@ -116,7 +118,7 @@ class SimTest : public testing::TestWithParam<Size> {
     if (NumberFromEnvironment("DOHLE_SIM_NODES").value_or(every) != static_cast<uint64_t>(GetParam().nodes))
       GTEST_SKIP();
     ASSERT_TRUE(std::ranges::any_of(kWorkloads, &IsSelected))
-        << "DOHLE_SIM_WORKLOAD must be replication, transactions, groups, tiering or backup.";
+        << "DOHLE_SIM_WORKLOAD must be replication, transactions, groups, shares, tiering or backup.";
     if (!IsSelected(*GetParam().workload)) GTEST_SKIP();
   }
 };
@@ -170,6 +172,7 @@ struct Share {
   double core_s = 0;
   TieringCounts tiering;
   RestoreCounts restores;
+  QueueCounts queue;
   std::string failure;  // The report of the first failed seed, after which the process stops.
 };
 
@@ -189,6 +192,7 @@ Share RunShare(const Extent& extent, const Size& size, uint64_t first, uint64_t 
     ++share.runs;
     share.tiering.Add(result.tiering);
     share.restores.Add(result.restores);
+    share.queue.Add(result.queue);
     share.simulated_s += absl::ToDoubleSeconds(result.simulated);
     if (NumberFromEnvironment("DOHLE_SEED"))
       fmt::print("{}{}\ntrace {:016x}\n", result.faults, result.summary, result.trace);
@@ -215,6 +219,7 @@ class OtherShare {
     const Share share = run();
     std::fwrite(&share.tiering, sizeof(share.tiering), 1, output_);
     std::fwrite(&share.restores, sizeof(share.restores), 1, output_);
+    std::fwrite(&share.queue, sizeof(share.queue), 1, output_);
     fmt::print(output_, "{} {} {} {}", share.runs, share.simulated_s, share.core_s, share.failure);
     std::fclose(output_);
     ::_exit(0);
@@ -224,6 +229,7 @@ class OtherShare {
     Share share;
     size_t counts = std::fread(&share.tiering, sizeof(share.tiering), 1, output_);
     counts += std::fread(&share.restores, sizeof(share.restores), 1, output_);
+    counts += std::fread(&share.queue, sizeof(share.queue), 1, output_);
     const int read = std::fscanf(output_, "%lu %lf %lf", &share.runs, &share.simulated_s, &share.core_s);
     std::fgetc(output_);
     for (int c = std::fgetc(output_); c != EOF; c = std::fgetc(output_))
@@ -231,7 +237,7 @@ class OtherShare {
     std::fclose(output_);
     int status = 0;
     ::waitpid(process_, &status, 0);
-    if (counts != 2 || read != 3 || status != 0)
+    if (counts != 3 || read != 3 || status != 0)
       share.failure += "A worker process crashed. See the output above.";
     return share;
   }
@@ -253,6 +259,7 @@ void Search(const Extent& extent, const Size& size, uint64_t jobs) {
     all.runs += share.runs;
     all.tiering.Add(share.tiering);
     all.restores.Add(share.restores);
+    all.queue.Add(share.queue);
     all.simulated_s += share.simulated_s;
     all.core_s += share.core_s;
     if (!share.failure.empty()) ADD_FAILURE() << share.failure;
@@ -270,6 +277,16 @@ void Search(const Extent& extent, const Size& size, uint64_t jobs) {
         counts.partial, counts.records, counts.clean_buckets);
     // A refused topic restore is no violation, so a broker that refuses all of them must fail here.
     EXPECT_TRUE(all.runs == 0 || (counts.clones > 0 && counts.topics > 0));
+  }
+  if (const QueueCounts& counts = all.queue; size.workload == &kShares) {
+    fmt::print(
+        "{} records in {:.0f} core-seconds: {} reached the delivery limit, and {} may have reached it; {} "
+        "deliveries, "
+        "{} of them with a certain holder, and {} repeated by deposed leaders\n",
+        counts.records, all.core_s, counts.exhausted_records, counts.unproven_records, counts.deliveries,
+        counts.holds, counts.deposed_deliveries);
+    // Without records and holders, the checkers would accept any broker.
+    EXPECT_TRUE(all.runs == 0 || (counts.records > 0 && counts.holds > 0));
   }
   if (size.workload != &kTiering) return;
   fmt::print(
@@ -374,6 +391,9 @@ INSTANTIATE_TEST_SUITE_P(Transactions, SimTest,
                          NameOfSize);
 INSTANTIATE_TEST_SUITE_P(Groups, SimTest,
                          testing::Values(Size{1, 2, 20, 0.4, &kGroups}, Size{3, 2, 20, 0.6, &kGroups}),
+                         NameOfSize);
+INSTANTIATE_TEST_SUITE_P(Shares, SimTest,
+                         testing::Values(Size{1, 2, 20, 0.3, &kShares}, Size{3, 2, 20, 0.7, &kShares}),
                          NameOfSize);
 INSTANTIATE_TEST_SUITE_P(Tiering, SimTest,
                          testing::Values(Size{1, 1, 12, 0.3, &kTiering}, Size{3, 0, 12, 0.55, &kTiering},

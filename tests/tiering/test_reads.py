@@ -3,9 +3,10 @@
 from harness.certificates import Authority, secure_cluster
 from harness.process import run
 from harness.scenario import check, equal, eventually
+from harness.share_consumer import ShareConsumer
 
 
-def test_consumer_passes_the_gaps_of_an_earlier_compaction(cluster):
+def test_consumers_pass_the_gaps_of_an_earlier_compaction(cluster):
     cluster.overrides["log.cleaner.backoff.ms"] = 100
     configs = {
         "cleanup.policy": "compact",
@@ -19,6 +20,12 @@ def test_consumer_passes_the_gaps_of_an_earlier_compaction(cluster):
     topic.alter("cleanup.policy=delete", "remote.storage.enable=true")
     topic.await_remote().check_records()
     equal(list(range(100, topic.count)), topic.read(300), "the records after an offset within the gap")
+    with ShareConsumer(cluster.bootstrap, "workers", [topic.name]) as worker:
+        worker.configure(auto_offset_reset="earliest")
+        records = worker.acknowledge(worker.take(topic.count))
+        equal(topic.count, len({record.key for record in records}), "the keys that a share group receives")
+        end = cluster.state.high_watermark(topic.name, 0)
+        equal({(topic.name, 0): (end, 0)}, worker.offsets(), "the start offset and the lag of that group")
 
 
 def test_remote_records_are_sent_over_tls(cluster, tmp_path):

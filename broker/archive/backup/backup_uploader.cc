@@ -66,8 +66,8 @@ class BackupUploader::Driver {
     if (group_offsets) ++cut_;
     const auto changed = partitions_.Filter([&](const replica::Partition& partition) {
       const std::string_view topic = partition.name().topic;
-      if ((topic == kafka::kConsumerOffsetsTopic) != group_offsets || topic == kafka::kTransactionStateTopic)
-        return false;
+      const bool has_offsets = topic == kafka::kConsumerOffsetsTopic || topic == kafka::kShareGroupStateTopic;
+      if (has_offsets != group_offsets || topic == kafka::kTransactionStateTopic) return false;
       const auto found = replicas_.find(BackupIdOf(partition));
       if (found == replicas_.end() || found->second->partition.get() != &partition) return true;
       TrackedReplica& tracked = *found->second;

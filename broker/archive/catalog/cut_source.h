@@ -36,7 +36,7 @@ class CutSource {
  public:
   virtual ~CutSource() = default;
 
-  // Begins a new cut, and samples the high watermarks of __consumer_offsets. The coordinators are paused
+  // Begins a new cut, and samples the high watermarks of __consumer_offsets and __share_group_state. The coordinators are paused
   // during this call and the next one, so both must be quick and perform no I/O.
   virtual env::Task<void> SampleGroupOffsets() = 0;
   // Samples the high watermarks of all other topics.

@@ -186,6 +186,7 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
   DOHLE_CO_ASSIGN_OR_RETURN(const PointSummary located, Locate(query));
   const NamedTopic named(*this, query.topic);
   const NamedTopic offsets(*this, query.group_offsets ? kafka::kConsumerOffsetsTopic : query.topic);
+  const NamedTopic shares(*this, query.group_offsets ? kafka::kShareGroupStateTopic : query.topic);
   std::optional<SelectedPoint> partial;
   for (auto point = points_.rbegin(); point != points_.rend(); ++point) {
     if (!partial && point->sequence != located.sequence) continue;
@@ -202,7 +203,8 @@ env::Task<StatusOr<SelectedPoint>> History::Select(PointQuery query) const {
     DOHLE_CO_ASSIGN_OR_RETURN(selected.point, DecodePoint(commit->bytes));
     for (const StalePartition& stale : selected.point.stale) {
       const TopicId& id = stale.partition.topic_id;
-      if (query.topic.empty() || id == selected.topic_id || id == offsets.At(*point))
+      if (query.topic.empty() || id == selected.topic_id || id == offsets.At(*point) ||
+          id == shares.At(*point))
         selected.stale.push_back(stale);
     }
     if (selected.stale.empty()) co_return selected;

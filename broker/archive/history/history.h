@@ -31,7 +31,7 @@ struct PointQuery {
   std::optional<int64_t> point;  // The sequence of exactly one point. It takes precedence over the time.
   std::optional<int64_t> time_ms;
   std::string topic;           // If it is empty, all topics are selected.
-  bool group_offsets = false;  // If it is true, __consumer_offsets is selected together with `topic`.
+  bool group_offsets = false;  // If it is true, the topics of the groups are selected together with `topic`.
   bool allow_partial = false;
   int64_t now_ms = 0;  // The caller's wall time.
 };

@@ -1,6 +1,7 @@
 #include "broker/archive/restore/offset_import.h"
 
 #include "broker/coordinator/offset_fold.h"
+#include "broker/coordinator/share_state/share_state_records.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/kafka/group_partition.h"
 #include "lib/kafka/growth_announcement.h"
@@ -12,11 +13,31 @@ constexpr size_t kMaxConcurrentFolds = 16;
 // A commit must fit into one batch, even if each offset has the default maximum of 4 KiB of metadata.
 constexpr size_t kMaxOffsetsPerCommit = 100;
 
-env::Task<void> FoldPartition(const DownloadContext& downloads, const PartitionBackup& source,
-                              const backup::TopicRestore& restore, ArchivedOffsets& offsets, Status& status) {
-  coordinator::OffsetFold fold([&restore](const coordinator::OffsetKey& key) {
-    return (restore.with_cluster || key.topic == restore.source_topic) && !kafka::IsGrowthGroup(key.group);
-  });
+// Computes the states that the records of one partition of __share_group_state amount to.
+class ShareStateFold : public coordinator::ReplayTarget {
+ public:
+  explicit ShareStateFold(const backup::TopicRestore& restore) : restore_(restore) {}
+
+  Status Replay(Offset, ProducerId, std::string_view key, std::optional<std::string_view> value) override {
+    DOHLE_ASSIGN_OR_RETURN(share::SharePartitionKey decoded, coordinator::DecodeShareKey(key));
+    if (!restore_.with_cluster && decoded.topic_id != restore_.source_topic_id) return OkStatus();
+    DOHLE_ASSIGN_OR_RETURN(coordinator::ShareStateRecord record, coordinator::DecodeShareValue(key, value));
+    record.state.batches.clear();
+    std::optional<coordinator::StoredShareState>& state = states[std::move(decoded)];
+    state = ApplyShareRecord(std::move(state), record);
+    return OkStatus();
+  }
+  void EndTransaction(ProducerId, bool) override {}
+
+  std::map<share::SharePartitionKey, std::optional<coordinator::StoredShareState>> states;
+
+ private:
+  const backup::TopicRestore& restore_;
+};
+
+// Stops as soon as `status` has an error, which can also come from another partition.
+env::Task<void> ReplayBackup(const DownloadContext& downloads, const PartitionBackup& source,
+                             std::string_view name, coordinator::ReplayTarget& target, Status& status) {
   coordinator::UnreadableRecords unreadable;
   BackupReader reader(downloads, source, Offset(0));
   while (status.ok()) {
@@ -24,15 +45,41 @@ env::Task<void> FoldPartition(const DownloadContext& downloads, const PartitionB
     status.Update(batches.status());
     if (!batches.ok() || batches->empty()) break;
     absl::AnyInvocable<Status()> replay = [&] {
-      return coordinator::ReplayBatches(*batches, &fold, &unreadable);
+      return coordinator::ReplayBatches(*batches, &target, &unreadable);
     };
     const Status replayed = co_await env::RunBlocking<Status>(downloads.pool, std::move(replay));
     status.Update(replayed);
   }
+  if (status.ok()) unreadable.Log(name, source.id.index);
+}
+
+env::Task<void> FoldCommits(const DownloadContext& downloads, const PartitionBackup& source,
+                            const backup::TopicRestore& restore, ArchivedOffsets& offsets, Status& status) {
+  coordinator::OffsetFold fold([&restore](const coordinator::OffsetKey& key) {
+    return (restore.with_cluster || key.topic == restore.source_topic) && !kafka::IsGrowthGroup(key.group);
+  });
+  co_await ReplayBackup(downloads, source, "the backup of __consumer_offsets", fold, status);
   if (!status.ok()) co_return;
-  unreadable.Log("the backup of __consumer_offsets", source.id.index);
   for (const ProducerId producer : source.Committing()) fold.EndTransaction(producer, /*commit=*/true);
-  for (auto& [key, offset] : fold.Take()) offsets[key.topic][key.group][key.partition] = std::move(offset);
+  for (auto& [key, offset] : fold.Take())
+    offsets.committed[key.topic][key.group][key.partition] = std::move(offset);
+}
+
+env::Task<void> FoldShareStates(const DownloadContext& downloads, const PartitionBackup& source,
+                                const backup::TopicRestore& restore, ArchivedOffsets& offsets,
+                                Status& status) {
+  ShareStateFold fold(restore);
+  co_await ReplayBackup(downloads, source, "the backup of __share_group_state", fold, status);
+  if (!status.ok()) co_return;
+  for (const auto& [key, stored] : fold.states) {
+    if (stored)
+      offsets.shared[key.topic_id][key.group_id][key.partition.value()] = stored->snapshot.state.start_offset;
+  }
+}
+
+int64_t RestoredEnd(const Catalog& catalog, const RestoredTopic& topic, int32_t partition) {
+  const auto log = catalog.FindBackup({topic.origin.source_topic_id, PartitionIndex(partition)});
+  return log == nullptr ? 0 : log->end_offset.value();
 }
 
 }  // namespace
@@ -40,12 +87,16 @@ env::Task<void> FoldPartition(const DownloadContext& downloads, const PartitionB
 env::Task<Status> ReadArchivedOffsets(const DownloadContext& downloads, const Catalog& catalog,
                                       const backup::TopicRestore& restore, ArchivedOffsets& offsets) {
   std::vector<PartitionBackup> sources;
-  if (const Catalog::BackupPartitions* partitions = catalog.backups.Find(restore.offsets_topic_id)) {
-    for (const auto& [index, log] : *partitions)
-      sources.emplace_back(catalog, PartitionId{restore.offsets_topic_id, index});
+  for (const TopicId& topic : {restore.offsets_topic_id, restore.share_state_topic_id}) {
+    const Catalog::BackupPartitions* partitions = catalog.backups.Find(topic);
+    if (partitions == nullptr) continue;
+    for (const auto& [index, log] : *partitions) sources.emplace_back(catalog, PartitionId{topic, index});
   }
   Status status;
-  const auto fold = [&](size_t i) { return FoldPartition(downloads, sources[i], restore, offsets, status); };
+  const auto fold = [&](size_t i) {
+    const auto fold_one = sources[i].id.topic_id == restore.offsets_topic_id ? FoldCommits : FoldShareStates;
+    return fold_one(downloads, sources[i], restore, offsets, status);
+  };
   co_await env::ForEachBounded(sources.size(), kMaxConcurrentFolds, fold);
   co_return status;
 }
@@ -54,8 +105,8 @@ std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offset
                                                    const RestoredTopic& topic, PartitionIndex shard,
                                                    int32_t shards, const ArchiveRules& rules) {
   std::vector<kafka::OffsetCommitRequest> commits;
-  const auto groups = offsets.find(topic.origin.source_topic);
-  if (groups == offsets.end()) return commits;
+  const auto groups = offsets.committed.find(topic.origin.source_topic);
+  if (groups == offsets.committed.end()) return commits;
   const TopicId source_id = topic.origin.source_topic_id;
   for (const auto& [group, partitions] : groups->second) {
     if (kafka::PartitionForGroup(group, shards) != shard) continue;
@@ -69,8 +120,7 @@ std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offset
         commits.back().topics.emplace_back().name = std::string_view(topic.name);
         commits.back().topics.back().topic_id = topic.id;
       }
-      const auto log = catalog.FindBackup({source_id, PartitionIndex(index)});
-      const int64_t end = log == nullptr ? 0 : log->end_offset.value();
+      const int64_t end = RestoredEnd(catalog, topic, index);
       // The leader epoch stays unknown, because the restored log may end before that epoch.
       auto& partition = commits.back().topics.back().partitions.emplace_back();
       partition.partition_index = index;
@@ -80,6 +130,28 @@ std::vector<kafka::OffsetCommitRequest> PlanImport(const ArchivedOffsets& offset
     }
   }
   return commits;
+}
+
+std::vector<kafka::AlterShareGroupOffsetsRequest> PlanShareImport(const ArchivedOffsets& offsets,
+                                                                  const Catalog& catalog,
+                                                                  const RestoredTopic& topic,
+                                                                  PartitionIndex shard, int32_t shards) {
+  std::vector<kafka::AlterShareGroupOffsetsRequest> requests;
+  const auto groups = offsets.shared.find(topic.origin.source_topic_id);
+  if (groups == offsets.shared.end()) return requests;
+  for (const auto& [group, partitions] : groups->second) {
+    if (kafka::PartitionForGroup(group, shards) != shard) continue;
+    requests.emplace_back().group_id = std::string_view(group);
+    auto& requested = requests.back().topics.emplace_back();
+    requested.topic_name = std::string_view(topic.name);
+    for (int32_t index = 0; index < topic.partitions; ++index) {
+      // A partition without a state was added later, or its state is missing from a partial point.
+      const auto found = partitions.find(index);
+      const int64_t start_offset = found == partitions.end() ? 0 : found->second.value();
+      requested.partitions.push_back({index, std::min(start_offset, RestoredEnd(catalog, topic, index))});
+    }
+  }
+  return requests;
 }
 
 }  // namespace dohle::archive

@@ -2,6 +2,7 @@
 #include "broker/archive/reader/testing/test_archive.h"
 #include "broker/archive/restore/offset_import.h"
 #include "broker/archive/restore/partition_fill.h"
+#include "broker/coordinator/share_state/share_state_records.h"
 #include "broker/coordinator/state/group_records.h"
 #include "broker/replica/testing/test_lead.h"
 #include "lib/base/crc32c.h"
@@ -336,6 +337,35 @@ TEST_F(RestoreTest, FoldsAndClampsTheOffsetsOfGroups) {
   }
   const decltype(imported) expected{{"aborted", 1}, {"committed", 3},  {"overtaken", 4},
                                     {"decided", 5}, {"without-id", 7}, {"ahead", 14}};
+  EXPECT_EQ(imported, expected);
+}
+
+TEST_F(RestoreTest, ShareGroupsStartAtTheirLastStartOffsetsWithinTheRestoredLog) {
+  using Type = coordinator::ShareStateRecord::Type;
+  const auto store = [&](const char* group, Type type, int64_t start, TopicId topic = kSource.topic_id) {
+    const coordinator::Record record = coordinator::EncodeShareRecord(
+        {group, topic, PartitionIndex(0)}, {type, 0, {.start_offset = Offset(start)}});
+    AddExtent(
+        storage::testing::Encode({.records = {{record.key, record.value.value_or(""), !record.value}}}));
+  };
+  for (const char* group : {"updated", "deleted"}) store(group, Type::kSnapshot, 1);
+  store("updated", Type::kUpdate, 2);
+  store("deleted", Type::kTombstone, 0);
+  store("ahead", Type::kSnapshot, 1000);
+  store("other-topic", Type::kSnapshot, 3, TopicId(9, 9));
+
+  // The same backup serves as the topic's first partition, which therefore ends at offset 6.
+  RestoredTopic topic{"new", TopicId(2, 2), 2, {.source_topic = "old", .source_topic_id = kSource.topic_id}};
+  topic.origin.share_state_topic_id = kSource.topic_id;
+  const Catalog catalog = AtPoint();
+  ArchivedOffsets offsets;
+  ASSERT_EQ(Run(ReadArchivedOffsets(downloads_, catalog, topic.origin, offsets)), OkStatus());
+  std::map<std::string_view, std::vector<int64_t>> imported;
+  for (const auto& request : PlanShareImport(offsets, catalog, topic, PartitionIndex(0), 1)) {
+    for (const auto& partition : request.topics.at(0).partitions)
+      imported[request.group_id.view()].push_back(partition.start_offset);
+  }
+  const decltype(imported) expected{{"updated", {2, 0}}, {"ahead", {6, 0}}};
   EXPECT_EQ(imported, expected);
 }
 

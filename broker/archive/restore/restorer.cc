@@ -229,12 +229,29 @@ struct Restorer::Driver {
                    job.shards, options.rules);
     for (const kafka::OffsetCommitRequest& commit : commits) {
       if (job.stop.stopped()) co_return absl::CancelledError("The restore was stopped.");
-      const kafka::ErrorCode error = co_await offsets.Import(commit);
+      const kafka::ErrorCode error = co_await groups.offsets().Import(commit);
       if (error != kafka::ErrorCode::kNone)
         co_return UnavailableError(
             "The offsets of the group {:.256} were refused with {}. Check the replicas of "
             "__consumer_offsets and the log of broker {}.",
             commit.group_id.view(), kafka::Name(error), options.node_id.value());
+    }
+    const std::vector<kafka::AlterShareGroupOffsetsRequest> share_imports =
+        PlanShareImport(job.source->offsets, job.source->catalog, *job.topic,
+                        PartitionIndex(job.report.partition), job.shards);
+    for (const kafka::AlterShareGroupOffsetsRequest& request : share_imports) {
+      if (job.stop.stopped()) co_return absl::CancelledError("The restore was stopped.");
+      const kafka::ErrorCode error = co_await groups.share_requests().Import(request);
+      if (error == kafka::ErrorCode::kGroupIdNotFound) {
+        log::Warning("restore",
+                     "The share group {:.256} is not restored, because a group of another kind has its id.",
+                     request.group_id.view());
+      } else if (error != kafka::ErrorCode::kNone) {
+        co_return UnavailableError(
+            "The offsets of the share group {:.256} were refused with {}. Check the replicas of "
+            "__share_group_state and the log of broker {}.",
+            request.group_id.view(), kafka::Name(error), options.node_id.value());
+      }
     }
     co_return OkStatus();
   }
@@ -242,7 +259,7 @@ struct Restorer::Driver {
   const RestorerOptions options;
   env::Env& env;
   const replica::PartitionRegistry& partitions;
-  const coordinator::OffsetRequests& offsets;
+  const coordinator::GroupCoordinator& groups;
 
   metadata::MetadataCache latest_metadata;
   std::atomic<bool> metadata_changed{false};
@@ -260,8 +277,8 @@ struct Restorer::Driver {
 };
 
 Restorer::Restorer(RestorerOptions options, env::Env& env, const replica::PartitionRegistry& partitions,
-                   const coordinator::OffsetRequests& offsets)
-    : driver_(new Driver{std::move(options), env, partitions, offsets}) {}
+                   const coordinator::GroupCoordinator& groups)
+    : driver_(new Driver{std::move(options), env, partitions, groups}) {}
 
 Restorer::~Restorer() = default;
 

@@ -10,7 +10,7 @@
 
 #include "broker/archive/catalog/catalog.h"
 #include "broker/archive/catalog/rules.h"
-#include "broker/coordinator/offset_requests.h"
+#include "broker/coordinator/group_coordinator.h"
 #include "broker/metadata/publisher.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "lib/backup/messages.h"
@@ -40,7 +40,7 @@ class Restorer : public metadata::MetadataPublisher {
  public:
   // All references must outlive this object.
   Restorer(RestorerOptions options, env::Env& env, const replica::PartitionRegistry& partitions,
-           const coordinator::OffsetRequests& offsets);
+           const coordinator::GroupCoordinator& groups);
   ~Restorer() override;
 
   void Start();

@@ -182,7 +182,8 @@ env::Task<Status> BackupService::Verify(const History& history, const LoadedPoin
 env::Task<Status> BackupService::RestoreTopic(const History& history, const LoadedPoint& loaded, Job& job) {
   const backup::Request& request = job.request;
   for (const auto& [name, topic] : loaded.metadata.topics) {
-    if (name != request.topic && !(request.group_offsets && name == kafka::kConsumerOffsetsTopic)) continue;
+    const bool has_offsets = name == kafka::kConsumerOffsetsTopic || name == kafka::kShareGroupStateTopic;
+    if (name != request.topic && !(request.group_offsets && has_offsets)) continue;
     VerifyOptions quick;
     quick.topic = topic.id;
     const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, loaded.catalog, quick);

@@ -128,8 +128,12 @@ Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& lo
       origin.group_offsets && offsets != topics.end()) {
     origin.offsets_topic_id = offsets->second.id;
     origin.stale_offsets_partitions = StaleRanges(loaded.stale, offsets->second.id);
-    // If the topic was itself being restored at the point, its offsets may not have been imported yet.
-    if (std::ranges::count(loaded.stale, StalePartition{{source.id}, StaleCause::kRestoring}) > 0) {
+    if (const auto shares = topics.find(kafka::kShareGroupStateTopic); shares != topics.end())
+      origin.share_state_topic_id = shares->second.id;
+    // If the topic was itself being restored at the point, its offsets may not have been imported yet. A partition of
+    // __share_group_state can hold the states of any group.
+    if (std::ranges::count(loaded.stale, StalePartition{{source.id}, StaleCause::kRestoring}) > 0 ||
+        !StaleRanges(loaded.stale, origin.share_state_topic_id).empty()) {
       const int32_t last = offsets->second.partitions - 1;
       origin.stale_offsets_partitions = last == 0 ? "0" : fmt::format("0-{}", last);
     }

@@ -2,25 +2,14 @@
 
 #include <algorithm>
 
-#include "broker/coordinator/consumer/target_assignment.h"
+#include "broker/coordinator/membership/epoch_kind.h"
 #include "broker/coordinator/state/responses.h"
-#include "fmt/format.h"
 
 namespace dohle::coordinator {
 namespace {
 
 constexpr int8_t kClassicMemberType = 0;
 constexpr int8_t kConsumerMemberType = 1;
-
-kafka::ConsumerGroupDescribeResponse::Assignment DescribePartitions(const AssignedPartitions& partitions,
-                                                                    const TopicLookup& topics) {
-  kafka::ConsumerGroupDescribeResponse::Assignment assignment;
-  auto& listed = assignment.topic_partitions;
-  for (const AssignedPartition& partition : partitions) ListPartition(partition, listed);
-  for (auto& topic : listed) topic.topic_name = Own(topics.NameOf(topic.topic_id).value_or(""));
-  std::erase_if(listed, [](const auto& topic) { return topic.topic_name.empty(); });
-  return assignment;
-}
 
 kafka::ConsumerGroupDescribeResponse::Member DescribeConsumerMember(const ConsumerMember& member,
                                                                     const TopicLookup& topics) {
@@ -39,8 +28,8 @@ kafka::ConsumerGroupDescribeResponse::Member DescribeConsumerMember(const Consum
   // The member owns these partitions until it has confirmed their revocation.
   for (const OwnedPartition& owned : member.current.revoking) assigned.push_back(owned.id);
   std::ranges::sort(assigned);
-  described.assignment = DescribePartitions(assigned, topics);
-  described.target_assignment = DescribePartitions(member.target, topics);
+  ListNamedPartitions(assigned, topics, described.assignment.topic_partitions);
+  ListNamedPartitions(member.target, topics, described.target_assignment.topic_partitions);
   described.member_type = member.is_classic() ? kClassicMemberType : kConsumerMemberType;
   return described;
 }
@@ -51,23 +40,11 @@ kafka::ConsumerGroupDescribeResponse::DescribedGroup DescribeConsumers(std::stri
                                                                        const Group* group,
                                                                        const TopicLookup& topics,
                                                                        const GroupConfig& config) {
-  kafka::ConsumerGroupDescribeResponse::DescribedGroup described;
-  described.group_id = Own(group_id);
-  if (group_id.empty()) {
-    described.error_code = Code(ErrorCode::kInvalidGroupId);
-    return described;
-  }
-  if (group == nullptr || group->type() != ConsumerGroup::kType) {
-    described.error_code = Code(ErrorCode::kGroupIdNotFound);
-    described.error_message = kafka::Text(fmt::format(
-        "Group {:.256} {}", group_id, group == nullptr ? "not found." : "is not a consumer group."));
-    return described;
-  }
+  auto described = StartDescription<kafka::ConsumerGroupDescribeResponse::DescribedGroup>(
+      ConsumerGroup::kType, group_id, group);
+  if (described.error_code != Code(ErrorCode::kNone)) return described;
   const auto& state = static_cast<const ConsumerGroup&>(*group);
-  described.group_state = ToString(state.state());
-  described.group_epoch = state.epoch();
-  described.assignment_epoch = state.assignment_epoch();
-  described.assignor_name = AssignorName(PreferredAssignor(state, config));
+  described.assignor_name = AssignorName(state.PreferredAssignor(config));
   described.members.reserve(state.member_count());
   for (const ConsumerMember* member : state.SortedMembers())
     described.members.push_back(DescribeConsumerMember(*member, topics));

@@ -1,35 +1,18 @@
 #include "broker/coordinator/consumer/consumer_heartbeat.h"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
-
-#include "absl/hash/hash.h"
-#include "broker/coordinator/consumer/heartbeat_interval.h"
-#include "lib/env/limited_log.h"
 
 namespace dohle::coordinator {
 namespace {
 
-// A member that has not reported a changed assignment after this time receives it again.
-constexpr absl::Duration kRepeatAssignmentDelay = absl::Seconds(2);
-
-ConsumerError NoConsumerGroupError(const Group* group, const ConsumerHeartbeats::Request& request) {
-  const std::string_view id = request.group_id;
-  if (group != nullptr)
-    return {ErrorCode::kGroupIdNotFound, fmt::format("Group {:.256} is not a consumer group.", id)};
-  return {ErrorCode::kGroupIdNotFound,
-          fmt::format("{} {:.256} not found.", request.member_epoch < 0 ? "Group" : "Consumer group", id)};
-}
-
 // Returns the member that has sent a request other than a join. Otherwise returns null and sets `error`.
 const ConsumerMember* FindSender(const ConsumerGroup& group, const ConsumerHeartbeats::Request& request,
-                                 ConsumerError* error) {
+                                 MemberError* error) {
   const std::string_view member_id = request.member_id;
   if (!request.instance_id) {
     if (const ConsumerMember* member = group.FindMember(member_id)) return member;
-    *error = {ErrorCode::kUnknownMemberId,
-              fmt::format("Member {:.256} is not a member of group {:.256}.", member_id, group.id())};
+    *error = NoSuchMemberError(group.id(), member_id);
     return nullptr;
   }
   const std::string_view instance_id = *request.instance_id;
@@ -45,52 +28,10 @@ const ConsumerMember* FindSender(const ConsumerGroup& group, const ConsumerHeart
   return member;
 }
 
-// A request with the previous epoch is valid, because the response with the current epoch may have been lost.
-// This is safe as long as the member claims no partition that it has already released.
-std::optional<ConsumerError> CheckMemberEpoch(const CurrentAssignment& current, int32_t epoch,
-                                              const std::optional<AssignedPartitions>& owned) {
-  if (current.state == ReconciliationState::kUnknown && (!owned || !owned->empty())) {
-    return ConsumerError{ErrorCode::kFencedMemberEpoch,
-                         "The consumer group member is in an unknown state. The member must abandon all its "
-                         "partitions and rejoin."};
-  }
-  if (epoch == current.epoch) return std::nullopt;
-  const auto is_owner = [&current](const AssignedPartition& partition) {
-    return FindOwned(current.assigned, partition) != nullptr ||
-           FindOwned(current.revoking, partition) != nullptr;
-  };
-  // A delayed request can advance the member although the last response did arrive. The member then uses an epoch
-  // between the two that are stored.
-  if (current.previous_epoch > 0 && epoch >= current.previous_epoch && epoch < current.epoch &&
-      (!owned || std::ranges::all_of(*owned, is_owner)))
-    return std::nullopt;
-  return ConsumerError{
-      ErrorCode::kFencedMemberEpoch,
-      fmt::format("The consumer group member has a {} member epoch ({}) than the one known by the group "
-                  "coordinator ({}). The member must abandon all its partitions and rejoin.",
-                  epoch > current.epoch ? "greater" : "smaller", epoch, current.epoch)};
-}
-
 kafka::ConsumerGroupHeartbeatResponse::Assignment ToResponseAssignment(const OwnedPartitions& assigned) {
   kafka::ConsumerGroupHeartbeatResponse::Assignment assignment;
   for (const OwnedPartition& owned : assigned) ListPartition(owned.id, assignment.topic_partitions);
   return assignment;
-}
-
-// Returns whether the member must give up only partitions that it has never reported. If librdkafka loses
-// partitions before it has started to use them, it sees no change and never confirms the revocation.
-bool MayHaveMissedRevocation(const ConsumerMember& member) {
-  if (member.current.revoking.empty()) return false;
-  AssignedPartitions kept;
-  for (const OwnedPartition& owned : member.current.assigned) kept.push_back(owned.id);
-  return member.session.reported_hash == absl::HashOf(kept);
-}
-
-OwnedPartitions AssignmentBeforeRevocation(const CurrentAssignment& current) {
-  OwnedPartitions all;
-  std::ranges::merge(current.assigned, current.revoking, std::back_inserter(all), {}, &OwnedPartition::id,
-                     &OwnedPartition::id);
-  return all;
 }
 
 }  // namespace
@@ -100,7 +41,7 @@ std::optional<RegexJob> ConsumerHeartbeats::Heartbeat(const Call& call, const Re
   if (request.member_epoch == kJoinEpoch) {
     member = Join(call, request);
   } else if (ConsumerGroup* group = core_.Find<ConsumerGroup>(request.group_id)) {
-    ConsumerError error;
+    MemberError error;
     const ConsumerMember* sender = FindSender(*group, request, &error);
     if (sender == nullptr) {
       Refuse(call, error);
@@ -110,7 +51,8 @@ std::optional<RegexJob> ConsumerHeartbeats::Heartbeat(const Call& call, const Re
       member = ServeMember(call, request, *group, *sender);
     }
   } else {
-    Refuse(call, NoConsumerGroupError(core_.FindGroup(request.group_id), request));
+    Refuse(call, NoSuchGroupError(ConsumerGroup::kType, request.group_id, core_.FindGroup(request.group_id),
+                                  request.member_epoch));
   }
   if (member == nullptr || member->metadata.regex.empty()) return std::nullopt;
   return ClaimRegexJob(core_, membership_, *core_.Find<ConsumerGroup>(request.group_id), *member);
@@ -123,7 +65,8 @@ const ConsumerMember* ConsumerHeartbeats::Join(const Call& call, const Request& 
   Group* any = core_.FindGroup(request.group_id);
   if (auto* group = GroupAs<ConsumerGroup>(any)) return JoinExistingGroup(call, request, *group, member_id);
   auto* classic = GroupAs<ClassicGroup>(any);
-  if (any != nullptr && classic == nullptr) return Refuse(call, NoConsumerGroupError(any, request));
+  if (any != nullptr && classic == nullptr)
+    return Refuse(call, NoSuchGroupError(ConsumerGroup::kType, request.group_id, any));
   // The state does not matter, because a group stays in PreparingRebalance for a while after its last member.
   if (classic == nullptr || classic->members().empty()) return JoinNewGroup(call, request, member_id);
   if (const auto error = membership_.converter().Upgrade(call, *classic)) return Refuse(call, *error);
@@ -137,14 +80,11 @@ const ConsumerMember* ConsumerHeartbeats::JoinNewGroup(const Call& call, const R
                                                        std::string_view member_id) {
   const std::string_view group_id = request.group_id;
   ConsumerMemberMetadata metadata = UpdatedMetadata({}, call, request).value_or(ConsumerMemberMetadata());
-  const Group* classic = core_.FindGroup(group_id);
+  const size_t bytes =
+      ConsumerMembership::NewMemberBytes(ConsumerGroup(std::string(group_id)), member_id, metadata);
   std::vector<Record> records;
-  if (classic != nullptr) records = core_.TombstonesOf(*classic);
-  const size_t bytes = ConsumerMemberBytes(group_id.size(), member_id.size(), metadata) +
-                       ConsumerGroup("").NewTopicBytes(metadata.topics);
-  const ErrorCode error = core_.TryCreateGroup(ConsumerGroup::kType, group_id,
-                                               {.address = call.client_host, .member_bytes = bytes});
-  if (error != ErrorCode::kNone) return Refuse(call, MemberMemoryError(error));
+  if (const auto error = membership_.CreateGroup(call, group_id, bytes, &records))
+    return Refuse(call, *error);
   ConsumerGroup& group = *core_.Find<ConsumerGroup>(group_id);
   ConsumerGroupWriter writer(core_, group, std::move(records));
   return CompleteJoin(call, writer, membership_.UpdateMember(writer, member_id, std::move(metadata)));
@@ -181,13 +121,8 @@ const ConsumerMember* ConsumerHeartbeats::JoinExistingGroup(const Call& call, co
 
 const ConsumerMember* ConsumerHeartbeats::CompleteJoin(const Call& call, ConsumerGroupWriter& writer,
                                                        const MemberUpdate& update) {
-  const AssignedPartitions nothing;
-  membership_.Advance(writer, update, &nothing, call.client_host);
-  writer.Append();
+  membership_.CompleteJoin(writer, update, call.client_host);
   const ConsumerMember& member = *update.member;
-  member.session.reported_hash = absl::HashOf(nothing);
-  log::LimitedInfo("coordinator", "Member {1:.256} has joined group {0:.256} in epoch {2}.",
-                   writer.group().id(), member.id, member.current.epoch);
   Accept(call, writer.group(), member, &member.current.assigned);
   return &member;
 }
@@ -195,18 +130,12 @@ const ConsumerMember* ConsumerHeartbeats::CompleteJoin(const Call& call, Consume
 const ConsumerMember* ConsumerHeartbeats::ServeMember(const Call& call, const Request& request,
                                                       ConsumerGroup& group, const ConsumerMember& member) {
   const std::optional<AssignedPartitions> owned = ReportedPartitions(request);
-  if (const auto error = CheckMemberEpoch(member.current, request.member_epoch, owned))
+  if (const auto error =
+          ConsumerMembership::CheckEpoch(member, request.member_epoch, owned ? &*owned : nullptr))
     return Refuse(call, *error);
-  std::optional<int32_t> older_epoch;
-  if (request.member_epoch == member.current.epoch) {
-    member.session.confirmed_epoch = request.member_epoch;
-  } else if (member.session.confirmed_epoch == member.current.epoch) {
-    // The member has used its current epoch already, so this request was delayed on an old connection. Its list of
-    // partitions is outdated, and must not confirm a later revocation.
+  if (ConsumerMembership::IsDelayed(member, request.member_epoch)) {
     Accept(call, group, member, &member.current.assigned);
     return &member;
-  } else {
-    older_epoch = request.member_epoch;
   }
   ConsumerGroupWriter writer(core_, group);
   MemberUpdate update{.member = &member};
@@ -215,53 +144,25 @@ const ConsumerMember* ConsumerHeartbeats::ServeMember(const Call& call, const Re
       return Refuse(call, *error);
     update = membership_.UpdateMember(writer, member.id, *std::move(metadata));
   }
-  const int32_t epoch_before = member.current.epoch;
-  const bool changed =
-      membership_.Advance(writer, update, owned ? &*owned : nullptr, call.client_host, older_epoch);
-  writer.Append();
-  const bool reported =
-      owned && std::ranges::equal(*owned, member.current.assigned, {}, {}, &OwnedPartition::id);
-  // A lost response may have carried an assignment. If it carried no new epoch, only the member's silence shows that.
-  std::optional<env::MonotonicTime>& repeat_at = member.session.repeat_assignment_at;
-  const bool overdue = repeat_at && core_.now.monotonic >= *repeat_at;
-  if (reported) {
-    repeat_at.reset();
-  } else if (overdue || (changed && member.current.epoch == epoch_before)) {
-    repeat_at = core_.now.monotonic + kRepeatAssignmentDelay;
-  }
-  if (owned) member.session.reported_hash = absl::HashOf(*owned);
-  if (overdue && !changed && MayHaveMissedRevocation(member)) {
-    // The member may also be slow, so its partitions cannot simply be released. It still owns them, which makes it
-    // safe to offer them again. Once it has reported them, it notices their revocation.
-    const OwnedPartitions offer = AssignmentBeforeRevocation(member.current);
-    member.session.offered_again = true;
-    Accept(call, group, member, &offer);
-    return &member;
-  }
-  const bool ends_offer = owned && std::exchange(member.session.offered_again, false);
-  const bool missed = !reported && (older_epoch || overdue);
-  const bool with_assignment = changed || missed || ends_offer || IsFullHeartbeat(request);
-  Accept(call, group, member, with_assignment ? &member.current.assigned : nullptr);
+  const auto progress =
+      membership_.Serve(writer, update, request.member_epoch, owned ? &*owned : nullptr, call.client_host);
+  const std::optional<OwnedPartitions> assignment = ConsumerMembership::AssignmentToSend(
+      member, progress, owned ? &*owned : nullptr, IsFullHeartbeat(request));
+  Accept(call, group, member, assignment ? &*assignment : nullptr);
   return &member;
 }
 
 void ConsumerHeartbeats::Accept(const Call& call, ConsumerGroup& group, const ConsumerMember& member,
                                 const OwnedPartitions* assignment) {
-  membership_.RenewSession(group, member);
   kafka::ConsumerGroupHeartbeatResponse response;
   response.member_id = Own(member.id);
   response.member_epoch = member.current.epoch;
-  response.heartbeat_interval_ms = NextHeartbeatIntervalMs(
-      group, member, core_.now.monotonic, membership_.SettingsOf(group).heartbeat_interval_ms);
-  member.session.heartbeat_due = core_.now.monotonic + absl::Milliseconds(response.heartbeat_interval_ms);
+  response.heartbeat_interval_ms = membership_.AcceptHeartbeat(group, member);
   if (assignment != nullptr) {
     response.assignment = ToResponseAssignment(*assignment);
     growth_.OnAssignment(call, group);
-  } else if (!group.HasUncommittedChanges() && core_.FindCommittedGroup(group.id()) == &group) {
-    // The response does not depend on the writes of other groups or on offset commits.
-    return core_.Respond(call.id, std::move(response));
   }
-  core_.RespondWhenCommitted(call.id, std::move(response));
+  membership_.RespondToHeartbeat(call, group, std::move(response), assignment != nullptr);
 }
 
 void ConsumerHeartbeats::Leave(const Call& call, const Request& request, ConsumerGroup& group,
@@ -288,8 +189,8 @@ void ConsumerHeartbeats::Leave(const Call& call, const Request& request, Consume
   core_.RespondWhenCommitted(call.id, std::move(response));
 }
 
-const ConsumerMember* ConsumerHeartbeats::Refuse(const Call& call, const ConsumerError& error) {
-  core_.Respond(call.id, ConsumerHeartbeatError(error));
+const ConsumerMember* ConsumerHeartbeats::Refuse(const Call& call, const MemberError& error) {
+  core_.Respond(call.id, ErrorResponse<kafka::ConsumerGroupHeartbeatResponse>(error));
   return nullptr;
 }
 

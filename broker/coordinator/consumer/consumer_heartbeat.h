@@ -34,7 +34,7 @@ class ConsumerHeartbeats {
   const ConsumerMember* ServeMember(const Call& call, const Request& request, ConsumerGroup& group,
                                     const ConsumerMember& member);
   void Leave(const Call& call, const Request& request, ConsumerGroup& group, const ConsumerMember& member);
-  const ConsumerMember* Refuse(const Call& call, const ConsumerError& error);
+  const ConsumerMember* Refuse(const Call& call, const MemberError& error);
 
   // Reconciles a member that has joined, and responds with its assignment.
   const ConsumerMember* CompleteJoin(const Call& call, ConsumerGroupWriter& writer,

@@ -6,39 +6,16 @@
 #include "broker/coordinator/state/group_records.h"
 #include "broker/coordinator/state/responses.h"
 #include "lib/kafka/codec.h"
-#include "lib/kafka/messages/consumer_group_current_member_assignment_key.h"
 #include "lib/kafka/messages/consumer_group_current_member_assignment_value.h"
-#include "lib/kafka/messages/consumer_group_member_metadata_key.h"
 #include "lib/kafka/messages/consumer_group_member_metadata_value.h"
-#include "lib/kafka/messages/consumer_group_metadata_key.h"
 #include "lib/kafka/messages/consumer_group_metadata_value.h"
-#include "lib/kafka/messages/consumer_group_partition_metadata_key.h"
-#include "lib/kafka/messages/consumer_group_regular_expression_key.h"
 #include "lib/kafka/messages/consumer_group_regular_expression_value.h"
-#include "lib/kafka/messages/consumer_group_target_assignment_member_key.h"
 #include "lib/kafka/messages/consumer_group_target_assignment_member_value.h"
-#include "lib/kafka/messages/consumer_group_target_assignment_metadata_key.h"
-#include "lib/kafka/messages/consumer_group_target_assignment_metadata_value.h"
 
 namespace dohle::coordinator {
 namespace {
 
-using CurrentAssignmentKey = kafka::ConsumerGroupCurrentMemberAssignmentKey;
 using CurrentAssignmentValue = kafka::ConsumerGroupCurrentMemberAssignmentValue;
-using MemberMetadataKey = kafka::ConsumerGroupMemberMetadataKey;
-using TargetEpochKey = kafka::ConsumerGroupTargetAssignmentMetadataKey;
-using TargetKey = kafka::ConsumerGroupTargetAssignmentMemberKey;
-using RegexKey = kafka::ConsumerGroupRegularExpressionKey;
-
-template <typename Key, typename Value>
-Record EncodeConsumerRecord(const Key& key, const Value& value) {
-  return MakeRecord(kafka::TryEncodeCoordinatorKey(key), kafka::TryEncodeVersionPrefixed(value, 0));
-}
-
-template <typename Key>
-Record EncodeConsumerTombstone(const Key& key) {
-  return MakeTombstone(kafka::TryEncodeCoordinatorKey(key));
-}
 
 std::vector<CurrentAssignmentValue::TopicPartitions> EncodeOwned(const OwnedPartitions& owned) {
   std::vector<CurrentAssignmentValue::TopicPartitions> topics;
@@ -69,8 +46,8 @@ OwnedPartitions DecodeOwned(const std::vector<CurrentAssignmentValue::TopicParti
 }  // namespace
 
 Record GroupEpochRecord(std::string_view group_id, int32_t epoch, int64_t metadata_hash) {
-  return EncodeConsumerRecord(kafka::ConsumerGroupMetadataKey{group_id},
-                              kafka::ConsumerGroupMetadataValue{epoch, metadata_hash});
+  return KeyedRecord({kGroupEpochRecordType, group_id},
+                     kafka::ConsumerGroupMetadataValue{epoch, metadata_hash});
 }
 
 Record MemberRecord(std::string_view group_id, const ConsumerMember& member) {
@@ -92,18 +69,17 @@ Record MemberRecord(std::string_view group_id, const ConsumerMember& member) {
       classic.supported_protocols.push_back({protocol.name, protocol.metadata});
     value.classic_member_metadata = std::move(classic);
   }
-  return EncodeConsumerRecord(MemberMetadataKey{group_id, member.id}, value);
+  return KeyedRecord({kMemberRecordType, group_id, member.id}, value);
 }
 
 Record TargetEpochRecord(std::string_view group_id, int32_t epoch, int64_t timestamp_ms) {
-  return EncodeConsumerRecord(TargetEpochKey{group_id},
-                              kafka::ConsumerGroupTargetAssignmentMetadataValue{epoch, timestamp_ms});
+  return TargetEpochRecord(ConsumerGroup::kRecordTypes, group_id, {epoch, timestamp_ms});
 }
 
 Record TargetRecord(std::string_view group_id, std::string_view member_id, const AssignedPartitions& target) {
   kafka::ConsumerGroupTargetAssignmentMemberValue value;
   for (const AssignedPartition& partition : target) ListPartition(partition, value.topic_partitions);
-  return EncodeConsumerRecord(TargetKey{group_id, member_id}, value);
+  return KeyedRecord({kTargetRecordType, group_id, member_id}, value);
 }
 
 Record CurrentAssignmentRecord(std::string_view group_id, const ConsumerMember& member) {
@@ -113,7 +89,7 @@ Record CurrentAssignmentRecord(std::string_view group_id, const ConsumerMember& 
   value.state = static_cast<int8_t>(member.current.state);
   value.assigned_partitions = EncodeOwned(member.current.assigned);
   value.partitions_pending_revocation = EncodeOwned(member.current.revoking);
-  return EncodeConsumerRecord(CurrentAssignmentKey{group_id, member.id}, value);
+  return KeyedRecord({kCurrentAssignmentRecordType, group_id, member.id}, value);
 }
 
 Record RegexRecord(std::string_view group_id, std::string_view regex, const ResolvedRegex& resolved) {
@@ -121,11 +97,11 @@ Record RegexRecord(std::string_view group_id, std::string_view regex, const Reso
   value.topics.assign(resolved.topics.begin(), resolved.topics.end());
   value.version = resolved.metadata_offset;
   value.timestamp = resolved.timestamp_ms;
-  return EncodeConsumerRecord(RegexKey{group_id, regex}, value);
+  return KeyedRecord({kRegexRecordType, group_id, regex}, value);
 }
 
 Record RegexTombstone(std::string_view group_id, std::string_view regex) {
-  return EncodeConsumerTombstone(RegexKey{group_id, regex});
+  return KeyedTombstone({kRegexRecordType, group_id, regex});
 }
 
 void AppendGroupRecords(const ConsumerGroup& group, std::vector<Record>* records) {
@@ -138,24 +114,6 @@ void AppendGroupRecords(const ConsumerGroup& group, std::vector<Record>* records
     records->push_back(TargetRecord(id, member->id, member->target));
   records->push_back(TargetEpochRecord(id, group.assignment_epoch(), group.assignment_timestamp_ms()));
   for (const ConsumerMember* member : members) records->push_back(CurrentAssignmentRecord(id, *member));
-}
-
-void AppendMemberTombstones(std::string_view group_id, std::string_view member_id,
-                            std::vector<Record>* records) {
-  records->push_back(EncodeConsumerTombstone(CurrentAssignmentKey{group_id, member_id}));
-  records->push_back(EncodeConsumerTombstone(TargetKey{group_id, member_id}));
-  records->push_back(EncodeConsumerTombstone(MemberMetadataKey{group_id, member_id}));
-}
-
-std::vector<Record> ConsumerGroupTombstones(const ConsumerGroup& group) {
-  const std::string_view id = group.id();
-  std::vector<Record> records;
-  for (const ConsumerMember* member : group.SortedMembers()) AppendMemberTombstones(id, member->id, &records);
-  for (const auto& [regex, resolved] : group.resolved_regexes()) records.push_back(RegexTombstone(id, regex));
-  records.push_back(EncodeConsumerTombstone(TargetEpochKey{id}));
-  records.push_back(EncodeConsumerTombstone(kafka::ConsumerGroupPartitionMetadataKey{id}));
-  records.push_back(EncodeConsumerTombstone(kafka::ConsumerGroupMetadataKey{id}));
-  return records;
 }
 
 StatusOr<ConsumerMemberMetadata> DecodeMemberRecord(std::string_view value) {
@@ -206,14 +164,6 @@ StatusOr<ResolvedRegex> DecodeRegexRecord(std::string_view value) {
   kafka::ConsumerGroupRegularExpressionValue written;
   DOHLE_RETURN_IF_ERROR(kafka::DecodeVersionPrefixed(value, &written));
   return ResolvedRegex{SortedTopicNames(written.topics), written.version, written.timestamp};
-}
-
-std::vector<std::string> SortedTopicNames(const std::vector<kafka::Text>& names) {
-  std::vector<std::string_view> views;
-  views.reserve(names.size());
-  for (const kafka::Text& name : names) views.push_back(name.view());
-  std::ranges::sort(views);
-  return std::vector<std::string>(views.begin(), std::unique(views.begin(), views.end()));
 }
 
 }  // namespace dohle::coordinator

@@ -7,18 +7,8 @@
 
 #include "broker/coordinator/consumer/consumer_group.h"
 #include "lib/base/status.h"
-#include "lib/kafka/text.h"
 
 namespace dohle::coordinator {
-
-// The record types, which are the first two bytes of a key.
-inline constexpr int16_t kGroupEpochRecordType = 3;
-inline constexpr int16_t kPartitionMetadataRecordType = 4;  // Only Kafka 4.0 and older write this type.
-inline constexpr int16_t kMemberRecordType = 5;
-inline constexpr int16_t kTargetEpochRecordType = 6;
-inline constexpr int16_t kTargetRecordType = 7;
-inline constexpr int16_t kCurrentAssignmentRecordType = 8;
-inline constexpr int16_t kRegexRecordType = 16;
 
 Record GroupEpochRecord(std::string_view group_id, int32_t epoch, int64_t metadata_hash);
 Record MemberRecord(std::string_view group_id, const ConsumerMember& member);
@@ -30,11 +20,6 @@ Record RegexTombstone(std::string_view group_id, std::string_view regex);
 
 // Appends all records of `group`, which must have no resolved expressions.
 void AppendGroupRecords(const ConsumerGroup& group, std::vector<Record>* records);
-// Appends tombstones in the only order that Apache Kafka can replay.
-void AppendMemberTombstones(std::string_view group_id, std::string_view member_id,
-                            std::vector<Record>* records);
-// Returns the tombstones for all records of `group`. ShardCore::TombstonesOf() orders them.
-std::vector<Record> ConsumerGroupTombstones(const ConsumerGroup& group);
 
 // These functions decode the value of a record. They return an error if it is malformed or has an unknown version.
 // The lists in the results are sorted and distinct, whatever their order in the record is.
@@ -42,8 +27,5 @@ StatusOr<ConsumerMemberMetadata> DecodeMemberRecord(std::string_view value);
 StatusOr<AssignedPartitions> DecodeTargetRecord(std::string_view value);
 StatusOr<CurrentAssignment> DecodeCurrentAssignmentRecord(std::string_view value);
 StatusOr<ResolvedRegex> DecodeRegexRecord(std::string_view value);
-
-// Returns copies of `names` in ascending order and without duplicates.
-std::vector<std::string> SortedTopicNames(const std::vector<kafka::Text>& names);
 
 }  // namespace dohle::coordinator

@@ -75,9 +75,9 @@ UpgradePlan PlanUpgrade(const ClassicGroup& group, const TopicLookup& topics, co
         .topics = std::move(subscription->topics),
         .rebalance_timeout_ms = member.rebalance_timeout_ms,
         .classic = ClassicMemberMetadata{member.session_timeout_ms, member.protocols}};
-    plan.bytes += ConsumerMemberBytes(group.id().size(), member.id.size(), metadata) +
-                  std::max(assignment->partitions.size(), subscription->owned.size()) *
-                      ConsumerGroup::kBytesPerPartition;
+    plan.bytes +=
+        ConsumerMemberBytes(group.id().size(), member.id.size(), metadata) +
+        std::max(assignment->partitions.size(), subscription->owned.size()) * ConsumerGroup::kBytesPerUnit;
     if (plan.bytes > config.max_member_bytes_per_group) plan.problem = "the group would use too much memory.";
     plan.members.push_back(
         {member.id, std::move(metadata), std::move(assignment->partitions), std::move(subscription->owned)});
@@ -171,21 +171,21 @@ bool FitsIntoOneBatch(const std::vector<Record>& records) {
 
 }  // namespace
 
-std::optional<ConsumerError> GroupConverter::Upgrade(const Call& call, ClassicGroup& group) {
+std::optional<MemberError> GroupConverter::Upgrade(const Call& call, ClassicGroup& group) {
   DOHLE_CHECK(!group.members().empty());
   UpgradePlan plan = PlanUpgrade(group, *consumers_.Topics(), core_.config);
   if (!plan.problem.empty()) {
     std::string message =
         fmt::format("Cannot upgrade classic group {} to consumer group because {}", group.id(), plan.problem);
     log::LimitedInfo("coordinator", "{}", message);
-    return ConsumerError{ErrorCode::kGroupIdNotFound, std::move(message)};
+    return MemberError{ErrorCode::kGroupIdNotFound, std::move(message)};
   }
   auto upgraded = std::make_unique<ConsumerGroup>(group.id());
   upgraded->reservation.Swap(group.reservation);
   const ErrorCode error = core_.Reserve(*upgraded, {.address = call.client_host, .member_bytes = plan.bytes});
   if (error != ErrorCode::kNone) {
     upgraded->reservation.Swap(group.reservation);
-    return ConsumerError{error, "The coordinator has too little memory to convert the classic group."};
+    return MemberError{error, "The coordinator has too little memory to convert the classic group."};
   }
   FillUpgradedGroup(std::move(plan.members), std::max(group.generation(), 1), *upgraded);
   std::vector<Record> records = core_.TombstonesOf(group);

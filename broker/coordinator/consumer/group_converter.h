@@ -12,12 +12,6 @@ namespace dohle::coordinator {
 
 class ConsumerMembership;
 
-// An error for a client, with the explanation that the response carries.
-struct ConsumerError {
-  ErrorCode code = ErrorCode::kNone;
-  std::string message;
-};
-
 class GroupConverter {
  public:
   // All arguments must outlive this object.
@@ -27,7 +21,7 @@ class GroupConverter {
   // Replaces `group`, which must have members, with a consumer group.
   // Fails with GROUP_ID_NOT_FOUND if the policy forbids an upgrade, if the members are not consumers or use a
   // custom assignor, or if there are too many of them. Waiting requests receive REBALANCE_IN_PROGRESS.
-  std::optional<ConsumerError> Upgrade(const Call& call, ClassicGroup& group);
+  std::optional<MemberError> Upgrade(const Call& call, ClassicGroup& group);
   // Call it before the members `leaving` are removed. If other members remain and all of them are classic
   // members, it replaces the group with a classic group of those, asks them to rejoin, and returns true.
   bool TryDowngrade(ConsumerGroup& group, const std::vector<const ConsumerMember*>& leaving);

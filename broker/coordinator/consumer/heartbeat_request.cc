@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "broker/coordinator/consumer/consumer_records.h"
 #include "broker/coordinator/state/group_limits.h"
 #include "fmt/format.h"
 #include "fmt/ranges.h"
@@ -13,11 +12,6 @@ namespace dohle::coordinator {
 namespace {
 
 constexpr int16_t kFirstVersionWithClientMemberIds = 1;  // KIP-1082
-
-// Works like Java's text.trim().isEmpty().
-bool IsBlankText(std::string_view text) {
-  return std::ranges::all_of(text, [](char c) { return static_cast<unsigned char>(c) <= ' '; });
-}
 
 size_t CountHeartbeatElements(const kafka::ConsumerGroupHeartbeatRequest& request) {
   size_t count = request.subscribed_topic_names ? request.subscribed_topic_names->size() : 0;
@@ -63,36 +57,29 @@ bool SetsNewValue(const std::optional<kafka::Text>& field, const std::optional<s
 
 }  // namespace
 
-std::optional<ConsumerError> ValidateConsumerHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request,
-                                                       int16_t version, const GroupConfig& config) {
+std::optional<MemberError> ValidateConsumerHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request,
+                                                     int16_t version, const GroupConfig& config) {
   if (const std::string_view problem = FindInvalidField(request, version); !problem.empty())
-    return ConsumerError{ErrorCode::kInvalidRequest, std::string(problem)};
+    return MemberError{ErrorCode::kInvalidRequest, std::string(problem)};
   // INVALID_REQUEST would be fatal. After this error, the member joins again with its timeout, instance ID
   // and assignor.
   if (IsIncrementalJoin(request))
-    return ConsumerError{ErrorCode::kFencedMemberEpoch, "The member must rejoin with all its settings."};
+    return MemberError{ErrorCode::kFencedMemberEpoch, "The member must rejoin with all its settings."};
   const std::vector<std::string>& assignors = config.consumer_assignors;
   if (request.server_assignor &&
       std::find(assignors.begin(), assignors.end(), request.server_assignor->view()) == assignors.end()) {
-    return ConsumerError{ErrorCode::kUnsupportedAssignor,
-                         fmt::format("ServerAssignor {:.256} is not supported. Supported assignors: {}.",
-                                     request.server_assignor->view(), fmt::join(assignors, ", "))};
+    return MemberError{ErrorCode::kUnsupportedAssignor,
+                       fmt::format("ServerAssignor {:.256} is not supported. Supported assignors: {}.",
+                                   request.server_assignor->view(), fmt::join(assignors, ", "))};
   }
   if (!request.subscribed_topic_regex || request.subscribed_topic_regex->empty() || request.member_epoch < 0)
     return std::nullopt;
   const std::string_view pattern = request.subscribed_topic_regex->view();
   const StatusOr<regex::JavaPattern> compiled = regex::JavaPattern::CompileUntrusted(pattern);
   if (compiled.ok()) return std::nullopt;
-  return ConsumerError{ErrorCode::kInvalidRegularExpression,
-                       fmt::format("SubscribedTopicRegex `{:.1024}` is not a valid regular expression: {}.",
-                                   pattern, Message(compiled.status()))};
-}
-
-kafka::ConsumerGroupHeartbeatResponse ConsumerHeartbeatError(const ConsumerError& error) {
-  kafka::ConsumerGroupHeartbeatResponse response;
-  response.error_code = Code(error.code);
-  if (!error.message.empty()) response.error_message = Own(error.message);
-  return response;
+  return MemberError{ErrorCode::kInvalidRegularExpression,
+                     fmt::format("SubscribedTopicRegex `{:.1024}` is not a valid regular expression: {}.",
+                                 pattern, Message(compiled.status()))};
 }
 
 bool IsFullHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request) {

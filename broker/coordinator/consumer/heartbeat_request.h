@@ -11,10 +11,8 @@ namespace dohle::coordinator {
 
 // Returns the error for a request that is invalid whatever the state of its group is. The function may compile a
 // regular expression, so it should be called outside the shard's lane.
-std::optional<ConsumerError> ValidateConsumerHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request,
-                                                       int16_t version, const GroupConfig& config);
-
-kafka::ConsumerGroupHeartbeatResponse ConsumerHeartbeatError(const ConsumerError& error);
+std::optional<MemberError> ValidateConsumerHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request,
+                                                     int16_t version, const GroupConfig& config);
 
 // Returns whether the request has all fields, which clients send when they join and after an error.
 bool IsFullHeartbeat(const kafka::ConsumerGroupHeartbeatRequest& request);

@@ -23,7 +23,7 @@ constexpr size_t kRegexStepsPerTopic = 200;
 std::optional<RegexJob> ClaimRegexJob(const ShardCore& core, const ConsumerMembership& membership,
                                       ConsumerGroup& group, const ConsumerMember& member) {
   const std::string& regex = member.metadata.regex;
-  ConsumerGroupCache::RegexCheck& check = group.cache.regex_checks[regex];
+  RegexCheck& check = group.regex_checks[regex];
   const uint64_t version = membership.metadata_version();
   const env::MonotonicTime now = core.now.monotonic;
   if (now < check.not_before || (check.version == version && now < check.refresh_due)) return std::nullopt;
@@ -47,7 +47,7 @@ env::Task<void> RunRegexJob(RegexJob* job, const TopicFilter* may_describe) {
 bool FinishRegexJob(ShardCore& core, ConsumerMembership& membership, RegexJob job, std::string_view address) {
   ConsumerGroup* group = core.Find<ConsumerGroup>(job.group_id);
   if (group == nullptr || !group->regex_counts().contains(job.regex)) return false;
-  ConsumerGroupCache::RegexCheck& check = group->cache.regex_checks[job.regex];
+  RegexCheck& check = group->regex_checks[job.regex];
   if (job.metadata_version < check.version) return false;
   check.not_before = core.now.monotonic + kMinRegexPause;
   ResolvedRegex resolved{std::move(job.matches), job.topics->offset(), core.now.wall_ms};
@@ -58,7 +58,7 @@ bool FinishRegexJob(ShardCore& core, ConsumerMembership& membership, RegexJob jo
     if (old != nullptr) bytes -= std::min(bytes, ResolvedRegexBytes(job.regex, *old));
     if (core.Reserve(*group, {.address = address, .member_bytes = bytes}) != ErrorCode::kNone) return false;
     ConsumerGroupWriter writer(core, *group);
-    writer.SetResolvedRegex(job.regex, std::move(resolved));
+    ConsumerMembership::SetResolvedRegex(writer, job.regex, std::move(resolved));
     membership.UpdateEpoch(writer, /*force=*/true);
     writer.Append();
   }

@@ -58,6 +58,8 @@ class ShardDriver : public std::enable_shared_from_this<ShardDriver<Shard>> {
   // Stops all timers, loads and appends permanently. Call it once, at shutdown. It does not fail the requests
   // that are waiting in Execute().
   void Stop() { stopped_ = true; }
+  // Fails those requests with NOT_COORDINATOR, and unloads the shard. Call it after Stop().
+  env::Task<void> Abandon() { return RunResignation(this->shared_from_this(), std::nullopt); }
 
   // Runs `operation` in the lane, and waits outside the lane for its response. If `writes` is true, the
   // operation is likely to write, and it fails with COORDINATOR_NOT_AVAILABLE while the WriteQueue is full.

@@ -1,4 +1,5 @@
-// The interfaces through which consumer groups (KIP-848) read the cluster metadata. The server implements them.
+// The interfaces through which consumer, share and streams groups read the cluster metadata. The server implements
+// them.
 #pragma once
 
 #include <cstdint>
@@ -10,6 +11,8 @@
 #include "broker/coordinator/state/partition_log.h"
 
 namespace dohle::coordinator {
+
+enum class GroupType : uint8_t;
 
 // An immutable view of the topics. All methods are thread-safe.
 class TopicSnapshot : public TopicLookup {
@@ -34,7 +37,8 @@ class ConsumerMetadata {
   virtual uint64_t version() const = 0;
   virtual std::shared_ptr<const TopicSnapshot> Topics() const = 0;
   // Returns the broker's settings, overridden by the configuration of the group and clamped to the broker's limits.
-  virtual ConsumerGroupSettings SettingsOf(std::string_view group_id) const = 0;
+  // `type` must not be kClassic.
+  virtual GroupSettings SettingsOf(GroupType type, std::string_view group_id) const = 0;
 };
 
 }  // namespace dohle::coordinator

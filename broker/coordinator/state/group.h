@@ -14,6 +14,7 @@
 #include "broker/coordinator/runtime/effects.h"
 #include "broker/coordinator/state/group_budget.h"
 #include "broker/coordinator/state/timer_queue.h"
+#include "lib/base/uuid.h"
 #include "lib/kafka/error_code.h"
 #include "lib/kafka/subscribed_topics.h"
 
@@ -46,6 +47,8 @@ struct MemberSummary {
   std::vector<std::string_view> client_ids;  // One entry for each member whose assignment is known.
   int32_t idle_members = 0;                  // The members that have no partition and wait for none.
   int64_t assigned_ms = 0;                   // The wall-clock time of the last rebalance, if it is positive.
+  // The partitions for which a share group has a state in a share coordinator, in ascending order.
+  std::vector<std::pair<TopicId, int32_t>> share_partitions;
 };
 
 // The default implementations of the virtual methods are right for a group without members.
@@ -67,6 +70,8 @@ class Group {
   // The summary includes only the topics that the filter accepts.
   virtual MemberSummary SummarizeMembers(const SubscriptionParser::Filter&) const { return {}; }
 
+  // Returns whether the group can have committed offsets. The progress of a share group is stored elsewhere.
+  virtual bool StoresOffsets() const { return true; }
   // Returns whether a member may be consuming the topic. Its offsets then neither expire nor can be deleted.
   virtual bool IsSubscribedTo(std::string_view /*topic*/) const { return false; }
   // Returns the subscribed topics that the filter accepts, including those of members that are still joining.

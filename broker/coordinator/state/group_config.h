@@ -12,13 +12,16 @@
 
 namespace dohle::coordinator {
 
-// The settings of the consumer protocol (KIP-848) that the configuration of a group can override.
-struct ConsumerGroupSettings {
-  int32_t session_timeout_ms = 45'000;    // group.consumer.session.timeout.ms
-  int32_t heartbeat_interval_ms = 5'000;  // group.consumer.heartbeat.interval.ms
-  // group.consumer.assignment.interval.ms, the least time between two target assignments. It is nullopt unless
+// The settings that the configuration of a consumer, share or streams group can override. KIND in the keys stands
+// for the type of the group.
+struct GroupSettings {
+  int32_t session_timeout_ms = 45'000;    // group.KIND.session.timeout.ms
+  int32_t heartbeat_interval_ms = 5'000;  // group.KIND.heartbeat.interval.ms
+  // group.KIND.assignment.interval.ms, the least time between two target assignments. It is nullopt unless
   // the user has set it. The coordinator then chooses between 0 and 1,000 ms, depending on the size of the group.
   std::optional<int32_t> assignment_interval_ms;
+  int32_t num_standby_replicas = 0;            // group.streams.num.standby.replicas
+  int32_t initial_rebalance_delay_ms = 3'000;  // group.streams.initial.rebalance.delay.ms
 };
 
 // Simulations disable these rules of the consumer protocol to show that their checkers detect the consequences.

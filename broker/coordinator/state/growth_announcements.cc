@@ -206,7 +206,7 @@ bool GrowthAnnouncements::AddStartOffsets(const Call& call, std::string_view gro
                                           std::string_view topic) {
   const std::optional<FuturePartitions> future = FindFuturePartitions(topic);
   Group* group = core_.FindGroup(group_id);
-  if (!future || kafka::IsGrowthGroup(group_id) || group == nullptr) return true;
+  if (!future || kafka::IsGrowthGroup(group_id) || group == nullptr || !group->StoresOffsets()) return true;
   DOHLE_CHECK(int64_t{future->end} - future->first <= kMaxAnnouncedPartitions);
   // Start offsets are written in ascending order, so a group that has the first and the last one has all of
   // them.

@@ -13,6 +13,8 @@
 #include "lib/kafka/messages/offset_commit_response.h"
 #include "lib/kafka/messages/offset_delete_response.h"
 #include "lib/kafka/messages/offset_fetch_response.h"
+#include "lib/kafka/messages/share_group_heartbeat_response.h"
+#include "lib/kafka/messages/streams_group_heartbeat_response.h"
 #include "lib/kafka/messages/sync_group_response.h"
 
 namespace dohle::coordinator {
@@ -27,10 +29,17 @@ struct MarkerResponse {
   ErrorCode error = ErrorCode::kNone;
 };
 
+// The result of one step of a ShareStateJob.
+struct ShareJobResponse {
+  int16_t error_code = 0;
+  std::optional<kafka::Text> error_message;
+};
+
 using Response = std::variant<kafka::JoinGroupResponse, kafka::SyncGroupResponse, kafka::HeartbeatResponse,
                               kafka::LeaveGroupResponse, kafka::OffsetCommitResponse, FetchedGroup,
                               kafka::OffsetDeleteResponse, kafka::DeleteGroupsResponse, MarkerResponse,
-                              kafka::ConsumerGroupHeartbeatResponse>;
+                              kafka::ConsumerGroupHeartbeatResponse, kafka::ShareGroupHeartbeatResponse,
+                              ShareJobResponse, kafka::StreamsGroupHeartbeatResponse>;
 
 using Reply = BasicReply<Response>;
 using Effects = BasicEffects<Response>;

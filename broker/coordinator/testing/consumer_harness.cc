@@ -3,53 +3,12 @@
 #include <algorithm>
 #include <utility>
 
-#include "broker/coordinator/testing/shard_text.h"
+#include "broker/coordinator/testing/text_command.h"
 #include "fmt/ranges.h"
 #include "lib/kafka/codec.h"
 #include "lib/regex/java_pattern.h"
 
 namespace dohle::coordinator {
-
-struct ConsumerHarness::Command {
-  explicit Command(std::string_view text) {
-    for (const std::string& word : Split(text, ' ')) {
-      if (const size_t equals = word.find('='); equals != std::string::npos) {
-        fields[word.substr(0, equals)] = word.substr(equals + 1);
-      } else {
-        (name.empty() ? name : subject) = word;
-      }
-    }
-    fields.try_emplace("group", "g");
-  }
-
-  std::optional<kafka::Text> Field(const std::string& key) const {
-    return fields.contains(key) ? std::optional(Own(fields.at(key))) : std::nullopt;
-  }
-  int32_t Int(const std::string& key, int32_t otherwise) const {
-    return fields.contains(key) ? static_cast<int32_t>(Number(fields.at(key))) : otherwise;
-  }
-  std::vector<std::string> List(const std::string& key) const {
-    return fields.contains(key) ? Split(fields.at(key), ',') : std::vector<std::string>();
-  }
-  const std::string& group() const { return fields.at("group"); }
-  kafka::Text member() const { return Own(subject == "-" ? std::string_view() : subject); }
-
-  std::string name;
-  std::string subject;
-  std::map<std::string, std::string> fields;
-};
-
-namespace {
-
-// Splits a text such as "orders-3".
-std::pair<std::string, int32_t> SplitPartitionName(const std::string& text) {
-  const size_t dash = text.rfind('-');
-  return {text.substr(0, dash), static_cast<int32_t>(Number(text.substr(dash + 1)))};
-}
-
-std::string ShowErrorCode(int16_t code) { return std::string(kafka::Name(static_cast<ErrorCode>(code))); }
-
-}  // namespace
 
 ConsumerHarness::ConsumerHarness(const GroupConfig& config) : config_(config) { Run("reload"); }
 
@@ -68,11 +27,11 @@ std::unique_ptr<GroupShard> ConsumerHarness::Load() {
 }
 
 std::string ConsumerHarness::Run(std::string_view command) {
-  RunRequest(Command(command));
+  RunRequest(TextCommand(command));
   return std::exchange(output_, {});
 }
 
-void ConsumerHarness::RunRequest(const Command& command) {
+void ConsumerHarness::RunRequest(const TextCommand& command) {
   if (command.name == "join" || command.name == "heartbeat") return Heartbeat(command);
   if (command.name == "commit" || command.name == "announce") return Commit(command);
   if (command.name == "describe" || command.name == "list" || command.name == "offsets")
@@ -95,13 +54,12 @@ void ConsumerHarness::RunRequest(const Command& command) {
   Apply(shard_->Delete(NewCall(command, 0), request, now_));
 }
 
-void ConsumerHarness::RunControl(const Command& command) {
+void ConsumerHarness::RunControl(const TextCommand& command) {
   if (command.name == "topic") {
     metadata_.SetTopic(command.subject, command.Int("partitions", 0));
     if (const auto topic = metadata_.Find(command.subject)) topic_names_[topic->id] = command.subject;
   } else if (command.name == "settings") {
-    ConsumerGroupSettings settings{command.Int("session", 45'000), command.Int("heartbeat", 5'000),
-                                   std::nullopt};
+    GroupSettings settings{command.Int("session", 45'000), command.Int("heartbeat", 5'000), std::nullopt};
     if (command.Field("assignment")) settings.assignment_interval_ms = command.Int("assignment", 0);
     metadata_.SetSettings(settings);
   } else if (command.name == "advance") {
@@ -124,13 +82,13 @@ void ConsumerHarness::RunControl(const Command& command) {
   }
 }
 
-Call ConsumerHarness::NewCall(const Command& command, int16_t default_version) {
+Call ConsumerHarness::NewCall(const TextCommand& command, int16_t default_version) {
   senders_.push_back(command.subject.empty() ? command.name : command.subject);
   return {senders_.size() - 1, static_cast<int16_t>(command.Int("version", default_version)), "client",
           "/10.0.0.1"};
 }
 
-void ConsumerHarness::Heartbeat(const Command& command) {
+void ConsumerHarness::Heartbeat(const TextCommand& command) {
   const bool join = command.name == "join";
   kafka::ConsumerGroupHeartbeatRequest request;
   request.group_id = command.group();
@@ -151,7 +109,7 @@ void ConsumerHarness::Heartbeat(const Command& command) {
   }
   const Call call = NewCall(command, 1);
   if (const auto error = ValidateConsumerHeartbeat(request, call.version, config_))
-    return Apply({{}, {{call.id, ConsumerHeartbeatError(*error)}}});
+    return Apply({{}, {{call.id, ErrorResponse<kafka::ConsumerGroupHeartbeatResponse>(*error)}}});
   std::optional<RegexJob> job;
   Apply(shard_->ConsumerHeartbeat(call, request, now_, &job));
   if (!job) return;
@@ -164,7 +122,7 @@ void ConsumerHarness::Heartbeat(const Command& command) {
   Apply(shard_->OnRegexResolved(*std::move(job), call.client_host, now_));
 }
 
-void ConsumerHarness::Commit(const Command& command) {
+void ConsumerHarness::Commit(const TextCommand& command) {
   kafka::OffsetCommitRequest request;
   const auto add = [&](const std::string& name, int32_t partition, int64_t offset) {
     auto& topic = request.topics.emplace_back();
@@ -190,7 +148,7 @@ void ConsumerHarness::Commit(const Command& command) {
   Apply(shard_->Commit(NewCall(command, transaction ? 8 : 9), request, now_, transaction));
 }
 
-void ConsumerHarness::Inspect(const Command& command) {
+void ConsumerHarness::Inspect(const TextCommand& command) {
   if (command.name == "list") {
     kafka::ListGroupsRequest request;
     for (const std::string& state : command.List("state")) request.states_filter.push_back(Own(state));
@@ -214,7 +172,7 @@ void ConsumerHarness::Inspect(const Command& command) {
   }
   const auto group = shard_->DescribeConsumerGroup(command.group());
   if (group.error_code != 0) {
-    output_ += fmt::format("{}: {}\n", ShowErrorCode(group.error_code), Show(group.error_message));
+    output_ += fmt::format("{}: {}\n", ErrorText(group.error_code), Show(group.error_message));
     return;
   }
   output_ += fmt::format("{} epoch={} target-epoch={} assignor={}\n", group.group_state.view(),
@@ -264,16 +222,16 @@ std::string ConsumerHarness::ShowAssignment(const Assignment& assignment) const 
 
 std::string ConsumerHarness::ShowReply(const Response& response) const {
   if (const auto* commit = std::get_if<kafka::OffsetCommitResponse>(&response))
-    return ShowErrorCode(commit->topics.at(0).partitions.at(0).error_code);
-  if (const auto* fetched = std::get_if<FetchedGroup>(&response)) return ShowErrorCode(fetched->error_code);
+    return ErrorText(commit->topics.at(0).partitions.at(0).error_code);
+  if (const auto* fetched = std::get_if<FetchedGroup>(&response)) return ErrorText(fetched->error_code);
   if (const auto* offsets = std::get_if<kafka::OffsetDeleteResponse>(&response))
-    return ShowErrorCode(offsets->error_code != 0 ? offsets->error_code
-                                                  : offsets->topics.at(0).partitions.at(0).error_code);
+    return ErrorText(offsets->error_code != 0 ? offsets->error_code
+                                              : offsets->topics.at(0).partitions.at(0).error_code);
   if (const auto* deleted = std::get_if<kafka::DeleteGroupsResponse>(&response))
-    return ShowErrorCode(deleted->results.at(0).error_code);
+    return ErrorText(deleted->results.at(0).error_code);
   const auto& heartbeat = std::get<kafka::ConsumerGroupHeartbeatResponse>(response);
   if (heartbeat.error_code != 0)
-    return ShowErrorCode(heartbeat.error_code) +
+    return ErrorText(heartbeat.error_code) +
            (heartbeat.error_message ? " " + std::string(heartbeat.error_message->view()) : "");
   return fmt::format("epoch={} interval={}{}", heartbeat.member_epoch, heartbeat.heartbeat_interval_ms,
                      heartbeat.assignment ? " assigned=" + ShowAssignment(*heartbeat.assignment) : "");

@@ -14,6 +14,8 @@
 
 namespace dohle::coordinator {
 
+struct TextCommand;
+
 class ConsumerHarness {
  public:
   explicit ConsumerHarness(const GroupConfig& config = {});
@@ -39,14 +41,12 @@ class ConsumerHarness {
   const GroupShard& shard() const { return *shard_; }
 
  private:
-  struct Command;
-
-  void RunRequest(const Command& command);
-  void RunControl(const Command& command);
-  void Heartbeat(const Command& command);
-  void Commit(const Command& command);
-  void Inspect(const Command& command);
-  Call NewCall(const Command& command, int16_t default_version);
+  void RunRequest(const TextCommand& command);
+  void RunControl(const TextCommand& command);
+  void Heartbeat(const TextCommand& command);
+  void Commit(const TextCommand& command);
+  void Inspect(const TextCommand& command);
+  Call NewCall(const TextCommand& command, int16_t default_version);
   void Apply(Effects effects);
   void CommitHeld();
   std::unique_ptr<GroupShard> Load();

@@ -146,6 +146,8 @@ std::string ShowRecord(const Record& record) {
 namespace {
 
 struct ReplyText {
+  // The tests of share groups and streams groups have their own harnesses.
+  std::string operator()(const auto&) const { return "another response"; }
   std::string operator()(const kafka::JoinGroupResponse& r) const {
     if (r.error_code != 0) return fmt::format("{} member={}", ErrorText(r.error_code), r.member_id.view());
     std::string text =

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "broker/coordinator/assignors/metadata_hash.h"
+#include "broker/coordinator/state/group.h"
 #include "lib/base/check.h"
 
 namespace dohle::server {
@@ -68,23 +69,32 @@ bool ChangesSettingsOf(const metadata::ImageChanges& changes, metadata::ConfigRe
 }  // namespace
 
 ImageConsumerMetadata::ImageConsumerMetadata(const metadata::MetadataCache& metadata,
-                                             std::function<ConsumerGroupsConfig()> current_config)
+                                             std::function<GroupProtocolsConfig()> current_config)
     : metadata_(metadata), current_config_(std::move(current_config)) {
-  config_.Set(std::make_shared<const ConsumerGroupsConfig>(current_config_()));
+  config_.Set(std::make_shared<const GroupProtocolsConfig>(current_config_()));
 }
 
 std::shared_ptr<const coordinator::TopicSnapshot> ImageConsumerMetadata::Topics() const {
   return std::make_shared<const ImageTopicSnapshot>(metadata_.Current());
 }
 
-coordinator::ConsumerGroupSettings ImageConsumerMetadata::SettingsOf(std::string_view group_id) const {
+coordinator::GroupSettings ImageConsumerMetadata::SettingsOf(coordinator::GroupType type,
+                                                             std::string_view group_id) const {
   const metadata::ImagePtr image = metadata_.Current();
-  const ConsumerGroupTimes times =
-      TimesOfGroup(*config_.Current(), image->configs.Find(metadata::ConfigResourceType::kGroup, group_id));
-  coordinator::ConsumerGroupSettings settings;
+  const auto config = config_.Current();
+  const auto& overrides = image->configs.Find(metadata::ConfigResourceType::kGroup, group_id);
+  const GroupTimes times = TimesOfGroup(type == coordinator::GroupType::kShare     ? config->share
+                                        : type == coordinator::GroupType::kStreams ? config->streams
+                                                                                   : config->consumer,
+                                        overrides);
+  coordinator::GroupSettings settings;
   settings.session_timeout_ms = times.session_timeout_ms;
   settings.heartbeat_interval_ms = times.heartbeat_interval_ms;
   if (times.assignment_interval_is_set) settings.assignment_interval_ms = times.assignment_interval_ms;
+  settings.num_standby_replicas =
+      ValueOfGroup(config->streams_num_standby_replicas, overrides, "streams.num.standby.replicas");
+  settings.initial_rebalance_delay_ms = ValueOfGroup(config->streams_initial_rebalance_delay_ms, overrides,
+                                                     "streams.initial.rebalance.delay.ms");
   return settings;
 }
 
@@ -94,7 +104,7 @@ env::Task<void> ImageConsumerMetadata::Publish(const metadata::MetadataUpdate& u
                  ChangesSettingsOf(changes, metadata::ConfigResourceType::kGroup);
   if (changes.everything || ChangesSettingsOf(changes, metadata::ConfigResourceType::kBroker)) {
     // The operator often changes throttles and restart permits, which do not concern any group.
-    auto config = std::make_shared<const ConsumerGroupsConfig>(current_config_());
+    auto config = std::make_shared<const GroupProtocolsConfig>(current_config_());
     changed = changed || *config != *config_.Current();
     config_.Set(std::move(config));
   }

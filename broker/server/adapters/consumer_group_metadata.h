@@ -1,4 +1,4 @@
-// Gives consumer groups (KIP-848) access to the topics and the settings in the metadata.
+// Gives consumer, share and streams groups access to the topics and the settings in the metadata.
 #pragma once
 
 #include <atomic>
@@ -8,7 +8,7 @@
 
 #include "broker/coordinator/state/consumer_metadata.h"
 #include "broker/metadata/publisher.h"
-#include "broker/server/config/consumer_group_config.h"
+#include "broker/server/config/group_protocols_config.h"
 
 namespace dohle::server {
 
@@ -19,19 +19,20 @@ class ImageConsumerMetadata : public coordinator::ConsumerMetadata, public metad
   // `current_config` returns the broker's present settings. It is called by the constructor and by Publish().
   // `metadata` must outlive this object.
   ImageConsumerMetadata(const metadata::MetadataCache& metadata,
-                        std::function<ConsumerGroupsConfig()> current_config);
+                        std::function<GroupProtocolsConfig()> current_config);
 
   uint64_t version() const override { return version_.load(std::memory_order_acquire); }
   std::shared_ptr<const coordinator::TopicSnapshot> Topics() const override;
-  coordinator::ConsumerGroupSettings SettingsOf(std::string_view group_id) const override;
+  coordinator::GroupSettings SettingsOf(coordinator::GroupType type,
+                                        std::string_view group_id) const override;
 
   std::string_view name() const override { return "consumer groups"; }
   env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
 
  private:
   const metadata::MetadataCache& metadata_;
-  const std::function<ConsumerGroupsConfig()> current_config_;
-  metadata::Published<ConsumerGroupsConfig> config_;
+  const std::function<GroupProtocolsConfig()> current_config_;
+  metadata::Published<GroupProtocolsConfig> config_;
   std::atomic<uint64_t> version_{1};
 };
 

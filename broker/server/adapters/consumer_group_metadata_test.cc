@@ -3,11 +3,14 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "broker/coordinator/state/group.h"
 #include "broker/server/config/config_issues.h"
 #include "lib/env/sim/run_in_world.h"
 
 namespace dohle::server {
 namespace {
+
+using coordinator::GroupType;
 
 class ImageConsumerMetadataTest : public testing::Test {
  protected:
@@ -49,7 +52,7 @@ class ImageConsumerMetadataTest : public testing::Test {
   ConfigMap broker_settings_;
   ImageConsumerMetadata adapter_{cache_, [this] {
                                    std::vector<ConfigIssue> errors;
-                                   return ReadConsumerGroups(*EffectiveValues::Parse(broker_settings_),
+                                   return ReadGroupProtocols(*EffectiveValues::Parse(broker_settings_),
                                                              errors);
                                  }};
 };
@@ -86,16 +89,31 @@ TEST_F(ImageConsumerMetadataTest, SettingsFollowTheGroupAndTheBroker) {
                                  ConfigMap{{"consumer.session.timeout.ms", "50000"}});
   changes_.configs.insert({ConfigResourceType::kGroup, "g"});
   EXPECT_TRUE(Publish());
-  EXPECT_EQ(adapter_.SettingsOf("g").session_timeout_ms, 50'000);
-  EXPECT_EQ(adapter_.SettingsOf("other").session_timeout_ms, 45'000);
-  EXPECT_EQ(adapter_.SettingsOf("g").assignment_interval_ms, std::nullopt);
+  EXPECT_EQ(adapter_.SettingsOf(GroupType::kConsumer, "g").session_timeout_ms, 50'000);
+  EXPECT_EQ(adapter_.SettingsOf(GroupType::kConsumer, "other").session_timeout_ms, 45'000);
+  EXPECT_EQ(adapter_.SettingsOf(GroupType::kConsumer, "g").assignment_interval_ms, std::nullopt);
 
   changes_.configs.insert({ConfigResourceType::kBroker, ""});
   EXPECT_FALSE(Publish());
   broker_settings_["group.consumer.assignment.interval.ms"] = "1000";
   changes_.configs.insert({ConfigResourceType::kBroker, ""});
   EXPECT_TRUE(Publish());
-  EXPECT_EQ(adapter_.SettingsOf("g").assignment_interval_ms, 1000);
+  EXPECT_EQ(adapter_.SettingsOf(GroupType::kConsumer, "g").assignment_interval_ms, 1000);
+}
+
+TEST_F(ImageConsumerMetadataTest, EachKindOfGroupHasItsOwnSettings) {
+  image_.configs.by_resource.Set(metadata::ConfigsImage::Key(metadata::ConfigResourceType::kGroup, "g"),
+                                 ConfigMap{{"share.session.timeout.ms", "50000"},
+                                           {"streams.session.timeout.ms", "55000"},
+                                           {"streams.num.standby.replicas", "1"},
+                                           {"streams.initial.rebalance.delay.ms", "7"}});
+  Publish();
+  EXPECT_EQ(adapter_.SettingsOf(GroupType::kConsumer, "g").session_timeout_ms, 45'000);
+  EXPECT_EQ(adapter_.SettingsOf(GroupType::kShare, "g").session_timeout_ms, 50'000);
+  const coordinator::GroupSettings streams = adapter_.SettingsOf(GroupType::kStreams, "g");
+  EXPECT_EQ(streams.session_timeout_ms, 55'000);
+  EXPECT_EQ(streams.num_standby_replicas, 1);
+  EXPECT_EQ(streams.initial_rebalance_delay_ms, 7);
 }
 
 }  // namespace

@@ -1,5 +1,7 @@
 #include "broker/server/adapters/group_partitions.h"
 
+#include "broker/server/adapters/deleted_topics.h"
+
 #include <utility>
 #include <vector>
 
@@ -27,12 +29,7 @@ std::optional<std::string> ImageTopicLookup::NameOf(const Uuid& id) const {
 env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) {
   leadership_.Apply(update, groups_);
   std::vector<coordinator::DeletedTopic> deleted;
-  for (const auto& [id, name] : update.changes.deleted_topics) deleted.push_back({id, name});
-  if (update.changes.everything) {
-    for (const auto& [id, topic] : update.before->topics.by_id) {
-      if (update.after->topics.Find(id) == nullptr) deleted.push_back({id, topic.name});
-    }
-  }
+  for (const auto& [id, name] : DeletedTopicsOf(update)) deleted.push_back({id, name});
   if (!deleted.empty()) groups_.OnTopicsDeleted(std::move(deleted));
   co_return;
 }

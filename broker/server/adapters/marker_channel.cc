@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/metadata/endpoint_of.h"
+#include "broker/server/adapters/coordinator_route.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/one_shot.h"
 #include "lib/kafka/messages/write_txn_markers_request.h"
@@ -123,10 +124,7 @@ env::Task<Status> MarkerChannel::SendQueued(kafka::client::NodeClient& client,
 }
 
 void MarkerChannel::DisconnectFencedBrokers(const metadata::MetadataImage& image) {
-  queue_.DisconnectIf([&image](NodeId id) {
-    const metadata::BrokerRegistration* broker = image.cluster.Broker(id);
-    return broker == nullptr || broker->fenced;
-  });
+  queue_.DisconnectIf([&image](NodeId broker) { return IsFencedOrGone(image, broker); });
 }
 
 env::Task<void> MarkerChannel::Stop() { return queue_.Stop(); }

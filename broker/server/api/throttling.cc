@@ -69,7 +69,7 @@ void BeginThrottling(ClientQuotas& quotas, RequestContext& context) {
   if (!context.enveloped) kinds[count++] = QuotaKind::kRequestTime;
   if (key == ApiKey::kProduce) {
     kinds[count++] = QuotaKind::kProduce;
-  } else if (key == ApiKey::kFetch) {
+  } else if (key == ApiKey::kFetch || key == ApiKey::kShareFetch) {
     kinds[count++] = QuotaKind::kFetch;
   } else if (IsMutation(key)) {
     kinds[count++] = QuotaKind::kMutations;

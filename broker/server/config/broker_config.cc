@@ -325,7 +325,7 @@ BrokerConfig ReadBrokerConfig(const EffectiveValues& values, ConfigIssues& error
   ReadConnectionOverrides(values, config, errors);
   ResolveDirectories(values, config);
   config.quorum = ReadQuorum(values);
-  config.consumer_groups = ReadConsumerGroups(values, errors);
+  config.group_protocols = ReadGroupProtocols(values, errors);
   CheckTimes(values, errors);
   CheckSizes(values, errors);
   CheckDirectories(config, errors);

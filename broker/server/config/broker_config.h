@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
-#include "broker/server/config/consumer_group_config.h"
 #include "broker/server/config/effective_values.h"
+#include "broker/server/config/group_protocols_config.h"
 #include "broker/server/config/listener_config.h"
 #include "broker/server/config/topic_config.h"
 #include "lib/base/ids.h"
@@ -50,7 +50,7 @@ struct BrokerConfig : kafka::BrokerSettings {
   std::optional<std::string> rack;
   ListenersConfig listeners;
   QuorumConfig quorum;
-  ConsumerGroupsConfig consumer_groups;
+  GroupProtocolsConfig group_protocols;
   // The keys are addresses as env::AddressBytes() returns them. Entries with a host name are omitted, because
   // Dohle does not resolve them.
   std::map<std::string, int32_t, std::less<>> max_connections_per_ip_overrides;

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "broker/server/config/broker_config.h"
+#include "broker/server/config/client_selector.h"
 #include "broker/server/config/setting_effect.h"
 #include "broker/server/config/ssl_config.h"
 #include "broker/server/config/topic_config.h"
@@ -120,10 +121,6 @@ bool IsRegularExpression(std::string_view text) {
   return open_groups == 0 && !in_class;
 }
 
-constexpr std::string_view kMatchNames[] = {"client_instance_id",    "client_id",
-                                            "client_software_name",  "client_software_version",
-                                            "client_source_address", "client_source_port"};
-
 ConfigError ValidateClientMetrics(const ConfigMap& overrides) {
   for (const auto& [name, value] : overrides) {
     const ConfigKey* key = FindKey(ConfigResource::kClientMetrics, name);
@@ -139,12 +136,8 @@ ConfigError ValidateClientMetrics(const ConfigMap& overrides) {
     }
     if (name != "match") continue;
     for (const std::string& pattern : SplitList(*text)) {
-      const size_t equals = pattern.find('=');
-      const bool one_equals = equals != std::string::npos && equals + 1 < pattern.size() &&
-                              pattern.find('=', equals + 1) == std::string::npos;
-      const std::string_view parameter = std::string_view(pattern).substr(0, equals);
-      if (!one_equals || std::ranges::count(kMatchNames, parameter) == 0 ||
-          !IsRegularExpression(pattern.substr(equals + 1))) {
+      const std::optional<ClientSelector> selector = ParseClientSelector(pattern);
+      if (!selector || !IsRegularExpression(selector->expression)) {
         return InvalidConfig(fmt::format("Illegal client matching pattern: {}", pattern));
       }
     }

@@ -7,6 +7,7 @@ namespace dohle::server {
 
 using kafka::IsInternalTopic;
 using kafka::kConsumerOffsetsTopic;
+using kafka::kShareGroupStateTopic;
 using kafka::kTransactionStateTopic;
 
 }  // namespace dohle::server

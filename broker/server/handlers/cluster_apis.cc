@@ -41,6 +41,8 @@ constexpr int16_t kFirstVersionWithSoftwareName = 3;
 // Earlier versions must omit a supported feature whose minimum level is 0, because old clients reject that
 // level as malformed (KAFKA-17011).
 constexpr int16_t kFirstVersionWithZeroMinimum = 4;
+// A connection keeps at most this much of the name and of the version of the client's software.
+constexpr size_t kMaxSoftwareNameBytes = 128;
 
 // Returns whether `name` matches the pattern of KIP-511: [a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?
 bool IsSoftwareName(std::string_view name) {
@@ -111,6 +113,8 @@ env::Task<ApiVersionsResponse> HandleApiVersions(RequestContext& context, const 
       response.error_code = Code(kafka::ErrorCode::kInvalidRequest);
       co_return response;
     }
+    context.connection.client_software_name = name.substr(0, kMaxSoftwareNameBytes);
+    context.connection.client_software_version = version.substr(0, kMaxSoftwareNameBytes);
   }
   for (const ServedApi& api : context.dispatcher->apis()) {
     response.api_keys.push_back({.api_key = static_cast<int16_t>(api.key),

@@ -29,6 +29,7 @@ constexpr int8_t kGroupKey = 0;
 constexpr int8_t kTransactionKey = 1;
 constexpr int8_t kShareKey = 2;
 constexpr int16_t kFirstVersionWithMany = 4;
+constexpr int16_t kFirstVersionWithShareKeys = 6;
 
 void RefuseLookup(ErrorCode error, std::string message, Coordinator* result) {
   result->error_code = Code(error);
@@ -81,26 +82,34 @@ ErrorCode AuthorizeLookup(const RequestContext& context, int8_t key_type, std::s
   }
 }
 
-// Returns the error entry for `key`, or nullopt if it names a group or a transactional id that the client may
-// describe.
+// Returns the error entry for `key`, or nullopt if it is valid and the client may look it up.
 std::optional<Coordinator> RefusalOfLookup(const RequestContext& context, int8_t key_type,
                                            std::string_view key) {
   const ErrorCode refusal = AuthorizeLookup(context, key_type, key);
-  if (refusal == ErrorCode::kNone && (key_type == kGroupKey || key_type == kTransactionKey))
-    return std::nullopt;
+  const bool is_valid = key_type == kGroupKey || key_type == kTransactionKey ||
+                        (key_type == kShareKey && context.api_version >= kFirstVersionWithShareKeys &&
+                         coordinator::ParseShareCoordinatorKey(key));
+  if (refusal == ErrorCode::kNone && is_valid) return std::nullopt;
   Coordinator result;
   result.key = key;
   if (refusal != ErrorCode::kNone) {
     const bool many = context.api_version >= kFirstVersionWithMany;
-    RefuseLookup(refusal, many ? "" : std::string(RefusalMessage(refusal)), &result);
+    RefuseLookup(
+        refusal,
+        many && refusal != ErrorCode::kClusterAuthorizationFailed ? "" : std::string(RefusalMessage(refusal)),
+        &result);
   } else if (key_type == kShareKey) {
-    // The error is not retriable, so that clients do not retry forever.
-    RefuseLookup(ErrorCode::kInvalidRequest,
-                 "This broker has no share coordinator, because it does not support share groups.", &result);
+    RefuseLookup(ErrorCode::kInvalidRequest, "", &result);
   } else {
     RefuseLookup(ErrorCode::kInvalidRequest, std::string(kInvalidRequestMessage), &result);
   }
   return result;
+}
+
+// `key` must have passed RefusalOfLookup().
+PartitionIndex PartitionOfKey(const FindCoordinatorComponents& parts, int8_t key_type, std::string_view key) {
+  if (key_type == kShareKey) return parts.shares.PartitionFor(*coordinator::ParseShareCoordinatorKey(key));
+  return key_type == kGroupKey ? parts.groups.PartitionFor(key) : parts.transactions.PartitionFor(key);
 }
 
 FindCoordinatorResponse AsOne(Coordinator only) {
@@ -115,7 +124,7 @@ FindCoordinatorResponse AsOne(Coordinator only) {
   return response;
 }
 
-// Serves FindCoordinator (key 10), which returns the broker that coordinates a group or a transactional id.
+// Serves FindCoordinator (key 10), which returns the broker that coordinates a key.
 env::Task<FindCoordinatorResponse> HandleFindCoordinator(RequestContext& context,
                                                          const FindCoordinatorRequest& request,
                                                          FindCoordinatorComponents parts) {
@@ -130,8 +139,9 @@ env::Task<FindCoordinatorResponse> HandleFindCoordinator(RequestContext& context
   std::vector<Coordinator> results;
   results.reserve(keys.size());
   env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  const bool of_groups = request.key_type == kGroupKey;
-  const std::string_view topic = of_groups ? kConsumerOffsetsTopic : kTransactionStateTopic;
+  const std::string_view topic = request.key_type == kGroupKey   ? kConsumerOffsetsTopic
+                                 : request.key_type == kShareKey ? kShareGroupStateTopic
+                                                                 : kTransactionStateTopic;
   metadata::ImagePtr image;
   for (const std::string_view key : keys) {
     if (slice.IsOver()) co_await slice.Pause();
@@ -146,8 +156,7 @@ env::Task<FindCoordinatorResponse> HandleFindCoordinator(RequestContext& context
       co_await CreateTopicsAutomatically(parts.startup_config, parts.controller, std::move(missing));
     }
     if (image == nullptr) image = parts.metadata.Current();
-    const PartitionIndex partition =
-        of_groups ? parts.groups.PartitionFor(key) : parts.transactions.PartitionFor(key);
+    const PartitionIndex partition = PartitionOfKey(parts, request.key_type, key);
     results.push_back(Locate(context, *image, topic, partition, key));
     const bool isolated = co_await IsIsolatedLeader(parts.partitions.Find(topic, partition),
                                                     parts.startup_config.config, parts.controller);

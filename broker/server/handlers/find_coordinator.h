@@ -1,9 +1,10 @@
-// Serves FindCoordinator for groups and transactional ids. It creates __consumer_offsets and __transaction_state
-// on first use, and it rejects requests for share coordinators with INVALID_REQUEST. A broker that is cut off from
-// the cluster does not name itself as a coordinator once it can no longer replicate the coordinator's records.
+// Serves FindCoordinator for groups, transactional ids and share partitions. It creates the topics of the
+// coordinators on first use. A broker that is cut off from the cluster does not name itself as a coordinator once it
+// can no longer replicate the coordinator's records.
 #pragma once
 
 #include "broker/coordinator/group_coordinator.h"
+#include "broker/coordinator/share_state/share_coordinator.h"
 #include "broker/coordinator/transaction/transaction_coordinator.h"
 #include "broker/metadata/publisher.h"
 #include "broker/replica/partition/partition_registry.h"
@@ -16,6 +17,7 @@ namespace dohle::server {
 struct FindCoordinatorComponents {
   const coordinator::GroupCoordinator& groups;
   const coordinator::TransactionCoordinator& transactions;
+  const coordinator::ShareCoordinator& shares;
   const metadata::MetadataCache& metadata;
   const replica::PartitionRegistry& partitions;
   // These two are used to create the internal topics.

@@ -1,14 +1,13 @@
 #include "broker/server/handlers/group_apis.h"
 
+#include <functional>
 #include <string_view>
 #include <utility>
 #include <vector>
 
-#include "broker/coordinator/state/group_limits.h"
 #include "broker/server/api/error_mapping.h"
-#include "broker/server/api/request_entries.h"
 #include "broker/server/api/response_charge.h"
-#include "lib/base/string_map.h"
+#include "broker/server/handlers/group_access.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
 #include "lib/kafka/growth_announcement.h"
@@ -106,16 +105,6 @@ env::Task<kafka::LeaveGroupResponse> HandleLeaveGroup(RequestContext& context,
   return groups.LeaveGroup(request, context.api_version);
 }
 
-// Returns a filter that accepts the names of the resources on which the client may perform `operation`.
-coordinator::TopicFilter NamesAllowing(const RequestContext& context, AclOperation operation,
-                                       kafka::AclResourceType type = kafka::AclResourceType::kTopic,
-                                       Audit audit = Audit::kAlways) {
-  if (context.authorizer == nullptr) return nullptr;
-  return [&context, operation, type, audit](std::string_view name) {
-    return IsAllowed(context, operation, {type, name}, audit);
-  };
-}
-
 kafka::OffsetCommitResponse RefuseOffsetCommit(RequestContext&, const kafka::OffsetCommitRequest& request,
                                                ErrorCode refusal) {
   kafka::OffsetCommitResponse response;
@@ -161,26 +150,6 @@ env::Task<kafka::OffsetDeleteResponse> HandleOffsetDelete(RequestContext& contex
                                                           coordinator::GroupCoordinator& groups) {
   const coordinator::TopicFilter may_read = NamesAllowing(context, AclOperation::kRead);
   co_return co_await groups.offsets().Delete(request, may_read);
-}
-
-// Returns the groups on which the client may perform `operation`, and appends one error entry for each other
-// group to `refused`. A list that is too long is returned unchanged, because the coordinator rejects it.
-template <typename Result>
-std::vector<std::string_view> PermittedGroups(const RequestContext& context, AclOperation operation,
-                                              const std::vector<kafka::Text>& requested,
-                                              std::vector<Result>* refused) {
-  std::vector<std::string_view> names(requested.begin(), requested.end());
-  if (context.authorizer == nullptr || names.size() > coordinator::kMaxGroupRequestElements) return names;
-  absl::flat_hash_set<std::string_view, StringHash> reported;
-  std::erase_if(names, [&](std::string_view name) {
-    if (IsAllowed(context, operation, AclResource::Group(name))) return false;
-    if (!reported.insert(name).second) return true;
-    Result& result = refused->emplace_back();
-    result.group_id = name;
-    result.error_code = Code(ErrorCode::kGroupAuthorizationFailed);
-    return true;
-  });
-  return names;
 }
 
 // Serves DescribeGroups (key 15), which returns the state and the members of classic groups.
@@ -234,18 +203,8 @@ env::Task<kafka::DeleteGroupsResponse> HandleDeleteGroups(RequestContext& contex
 }
 
 bool IsConsumerProtocolEnabled(const BrokerConfig& config, const metadata::MetadataCache& metadata) {
-  return config.consumer_groups.enabled && metadata.Current()->features.Level(metadata::kGroupVersion) >= 1;
-}
-
-// Returns the error for the first topic that the client may not describe, or kNone.
-env::Task<ErrorCode> AuthorizeSubscription(RequestContext& context, const std::vector<kafka::Text>& topics) {
-  env::TimeSlice slice(env::TimeSlice::kCheapIterations);
-  for (const kafka::Text& topic : topics) {
-    if (slice.IsOver()) co_await slice.Pause();
-    const ErrorCode refusal = Authorize(context, AclOperation::kDescribe, AclResource::Topic(topic));
-    if (refusal != ErrorCode::kNone) co_return refusal;
-  }
-  co_return ErrorCode::kNone;
+  return config.group_protocols.consumer.enabled &&
+         metadata.Current()->features.Level(metadata::kGroupVersion) >= 1;
 }
 
 // Serves ConsumerGroupHeartbeat (key 68), with which a member joins a consumer group, receives its partitions,
@@ -278,8 +237,6 @@ env::Task<kafka::ConsumerGroupHeartbeatResponse> HandleConsumerGroupHeartbeat(
   co_return co_await groups.ConsumerGroupHeartbeat(origin, request, context.api_version, may_describe);
 }
 
-using DescribedConsumerGroup = kafka::ConsumerGroupDescribeResponse::DescribedGroup;
-
 // Returns whether the client may describe every topic in the current and the target assignment of `member`.
 bool MayDescribeAssignedTopics(const RequestContext& context,
                                const kafka::ConsumerGroupDescribeResponse::Member& member) {
@@ -291,52 +248,18 @@ bool MayDescribeAssignedTopics(const RequestContext& context,
   return true;
 }
 
-// Replaces the description of each group that would reveal a forbidden topic with an error.
-env::Task<void> HideForbiddenAssignments(RequestContext& context,
-                                         std::vector<DescribedConsumerGroup>* groups) {
-  env::TimeSlice slice;
-  for (DescribedConsumerGroup& group : *groups) {
-    bool allowed = true;
-    for (size_t i = 0; allowed && i < group.members.size(); ++i) {
-      if (slice.IsOver()) co_await slice.Pause();
-      allowed = MayDescribeAssignedTopics(context, group.members[i]);
-    }
-    if (allowed) continue;
-    DescribedConsumerGroup hidden;
-    hidden.group_id = std::move(group.group_id);
-    hidden.error_code = Code(ErrorCode::kTopicAuthorizationFailed);
-    hidden.error_message = "The group has described topic(s) that the client is not authorized to describe.";
-    group = std::move(hidden);
-  }
-}
-
 // Serves ConsumerGroupDescribe (key 69), which returns the state and the members of consumer groups (KIP-848).
 env::Task<kafka::ConsumerGroupDescribeResponse> HandleConsumerGroupDescribe(
     RequestContext& context, const kafka::ConsumerGroupDescribeRequest& request,
     coordinator::GroupCoordinator& groups, const BrokerConfig& config,
     const metadata::MetadataCache& metadata) {
-  kafka::ConsumerGroupDescribeResponse response;
-  if (!AdmitEntries(context, request.group_ids.size())) co_return response;
-  if (!IsConsumerProtocolEnabled(config, metadata)) {
-    // Admin clients then send DescribeGroups instead.
-    for (const kafka::Text& id : request.group_ids) {
-      response.groups.push_back({.error_code = Code(ErrorCode::kUnsupportedVersion), .group_id = id});
-    }
-    co_return response;
-  }
-  std::vector<DescribedConsumerGroup> refused;
-  std::vector<std::string_view> names =
-      PermittedGroups(context, AclOperation::kDescribe, request.group_ids, &refused);
-  ResponseCharge charge(context);
-  const coordinator::ResponseGate may_hold = [&charge](size_t bytes) { return charge.GrowTo(bytes); };
-  response = co_await groups.ConsumerGroupDescribe(std::move(names), may_hold);
-  if (context.authorizer != nullptr) co_await HideForbiddenAssignments(context, &response.groups);
-  for (DescribedConsumerGroup& group : response.groups) {
-    if (request.include_authorized_operations && group.error_code == 0)
-      group.authorized_operations = AuthorizedOperations(context, AclResource::Group(group.group_id));
-  }
-  response.groups.insert(response.groups.begin(), refused.begin(), refused.end());
-  co_return response;
+  // After UNSUPPORTED_VERSION, admin clients send DescribeGroups instead.
+  return DescribePermittedGroups<kafka::ConsumerGroupDescribeResponse>(
+      context, request, IsConsumerProtocolEnabled(config, metadata),
+      std::bind_front(&coordinator::GroupCoordinator::ConsumerGroupDescribe, &groups),
+      [&context](const auto& group, size_t member) {
+        return MayDescribeAssignedTopics(context, group.members[member]);
+      });
 }
 
 }  // namespace

@@ -422,6 +422,22 @@ env::Task<ListOffsetsResponse> HandleListOffsets(RequestContext& context, const 
   co_return response;
 }
 
+env::Task<StatusOr<Offset>> FindOffsetOfTime(LocalPartitions partitions, RecordWorkers& workers,
+                                             const env::Clock& clock, TopicPartition partition,
+                                             int64_t timestamp_ms) {
+  constexpr absl::Duration kRemoteSearchTimeout = absl::Seconds(30);
+  ConnectionInfo connection;
+  RequestContext context(connection, std::span<char>(), clock.Now());
+  context.api_version = kFirstVersionWithOffsetNotAvailable;
+  const ListOffsetsRequest request{.replica_id = kConsumer};
+  const RequestedOffset requested{.partition_index = partition.partition.value(), .timestamp = timestamp_ms};
+  const std::optional<OffsetResult> found =
+      co_await ListOffset(context, partitions, workers, clock, request, partition.topic, requested,
+                          clock.Now() + kRemoteSearchTimeout);
+  if (found->error_code != 0) co_return replica::Refusal(static_cast<ErrorCode>(found->error_code));
+  co_return Offset(found->offset);
+}
+
 // The partitions are processed concurrently. Each one waits until its followers have reported the new log
 // start offset, which can take as long as a follower's long poll.
 env::Task<DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,

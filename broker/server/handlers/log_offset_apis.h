@@ -22,6 +22,12 @@ env::Task<kafka::ListOffsetsResponse> HandleListOffsets(RequestContext& context,
                                                         LocalPartitions partitions, RecordWorkers& workers,
                                                         const env::Clock& clock, const LiveConfig& config);
 
+// Performs such a search for the broker itself, on a partition that it leads. Returns kNoOffset if no record is that
+// new. The references must outlive the task.
+env::Task<StatusOr<Offset>> FindOffsetOfTime(LocalPartitions partitions, RecordWorkers& workers,
+                                             const env::Clock& clock, TopicPartition partition,
+                                             int64_t timestamp_ms);
+
 // Serves DeleteRecords (key 21), which advances the log start offset of partitions.
 env::Task<kafka::DeleteRecordsResponse> HandleDeleteRecords(RequestContext& context,
                                                             const kafka::DeleteRecordsRequest& request,

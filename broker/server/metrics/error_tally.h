@@ -13,6 +13,9 @@ void TallyErrors(const Message& message, ErrorTally& errors) {
     for (const auto& part : parts) TallyErrors(part, errors);
   };
   if constexpr (requires { message.error_code; }) errors.Add(message.error_code);
+  if constexpr (requires { message.acknowledge_error_code; }) {
+    if (message.acknowledge_error_code != 0) errors.Add(message.acknowledge_error_code);
+  }
   if constexpr (requires { message.topics.begin(); }) each(message.topics);
   if constexpr (requires { message.markers.begin(); }) each(message.markers);
   if constexpr (requires { message.responses.begin(); }) each(message.responses);

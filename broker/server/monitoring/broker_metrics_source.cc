@@ -33,7 +33,7 @@ struct GroupCounts {
   int64_t offsets = 0;
   std::map<coordinator::GroupType, int64_t> by_type;
   std::map<coordinator::GroupState, int64_t> by_state;
-  std::map<coordinator::GroupState, int64_t> consumers_by_state;  // Only the groups of KIP-848.
+  std::map<std::pair<coordinator::GroupType, coordinator::GroupState>, int64_t> by_type_and_state;
 };
 
 // The groups that this broker coordinates.
@@ -56,14 +56,14 @@ void CountGroup(const coordinator::GroupView& view, GroupCounts* counts) {
   counts->offsets += std::ssize(view.offsets);
   ++counts->by_type[view.group.type()];
   ++counts->by_state[view.group.state()];
-  if (view.group.type() == coordinator::GroupType::kConsumer)
-    ++counts->consumers_by_state[view.group.state()];
+  ++counts->by_type_and_state[{view.group.type(), view.group.state()}];
 }
 
 kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
                                           const metadata::MetadataImage& image) {
   kafka::lag::ConsumerGroup group;
   group.id = view.group.id();
+  group.type = kafka::lag::GroupTypeFromName(ToString(view.group.type()));
   group.members = static_cast<int32_t>(view.group.member_count());
   for (const coordinator::GroupView::Offset& offset : view.offsets) {
     if (offset.committed->offset < 0) continue;  // A negative offset means that none is committed.
@@ -79,6 +79,10 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
   for (const std::string_view id : members.client_ids)
     group.clients.push_back(kafka::OffsetLookups::HashClientId(id));
   for (const std::string_view topic : members.topics) group.topics.try_emplace(std::string(topic));
+  for (const auto& [topic_id, partition] : members.share_partitions) {
+    if (const metadata::TopicImage* topic = image.topics.Find(topic_id))
+      group.share_progress[topic->name][partition];
+  }
   return group;
 }
 
@@ -112,14 +116,20 @@ void WriteGroupCounts(GroupCounts counts, Exposition& out) {
   count("numgroupspreparingrebalance", counts.by_state[kPreparingRebalance]);
   count("numgroupsstable", counts.by_state[kStable]);
   count("numoffsets", counts.offsets);
+  using coordinator::GroupType;
   BeginFamily(out, "kafka_server_group_coordinator_metrics_group_count");
-  out.Sample({{"protocol", "classic"}}, counts.by_type[coordinator::GroupType::kClassic]);
-  out.Sample({{"protocol", "consumer"}}, counts.by_type[coordinator::GroupType::kConsumer]);
-  BeginFamily(out, "kafka_server_group_coordinator_metrics_consumer_group_count");
-  out.Sample({{"state", "Assigning"}}, counts.consumers_by_state[kAssigning]);
-  out.Sample({{"state", "Empty"}}, counts.consumers_by_state[kEmpty]);
-  out.Sample({{"state", "Reconciling"}}, counts.consumers_by_state[kReconciling]);
-  out.Sample({{"state", "Stable"}}, counts.consumers_by_state[kStable]);
+  for (const GroupType type :
+       {GroupType::kClassic, GroupType::kConsumer, GroupType::kShare, GroupType::kStreams})
+    out.Sample({{"protocol", std::string(ToString(type))}}, counts.by_type[type]);
+  const auto count_states = [&](GroupType type, std::initializer_list<coordinator::GroupState> states) {
+    BeginFamily(out,
+                "kafka_server_group_coordinator_metrics_" + std::string(ToString(type)) + "_group_count");
+    for (const coordinator::GroupState state : states)
+      out.Sample({{"state", std::string(ToString(state))}}, counts.by_type_and_state[{type, state}]);
+  };
+  count_states(GroupType::kConsumer, {kAssigning, kEmpty, kReconciling, kStable});
+  count_states(GroupType::kShare, {kEmpty, kStable});
+  count_states(GroupType::kStreams, {kAssigning, kEmpty, kNotReady, kReconciling, kStable});
 }
 
 void WriteGroupLimits(const coordinator::CoordinatorStats& groups, Exposition& out) {
@@ -310,7 +320,8 @@ BrokerMetricsSource::BrokerMetricsSource(env::Env& env, Components components)
     : env_(env),
       components_(std::move(components)),
       config_(components_.live_config.startup_config().config),
-      lag_monitor_(env, config_, components_.metadata_log.cache(), components_.partitions) {
+      lag_monitor_(env, config_, components_.metadata_log.cache(), components_.partitions,
+                   components_.share_persister) {
   idle_since_ = rate_since_ = env_.clock.Now();
 }
 

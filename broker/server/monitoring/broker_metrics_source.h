@@ -58,6 +58,7 @@ class BrokerMetricsSource {
     // metrics of tiered storage. The second one makes a summary's retention headroom include the remote records.
     std::function<void(metrics::Exposition&)> write_archive = nullptr;
     std::function<void(replica::PartitionSummary&)> include_archive = nullptr;
+    share::SharePersister* share_persister = nullptr;  // It may be null in tests.
   };
 
   // `env` must outlive this object.

@@ -138,6 +138,26 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
     co_return co_await env::RunBlocking<std::vector<std::optional<FetchedBatches>>>(env_.blocking_pool, read);
   }
 
+  env::Task<std::vector<std::optional<int64_t>>> ReadEndOffsets(std::vector<TopicPartition> partitions) {
+    const metadata::ImagePtr image = metadata_.Current();
+    std::map<NodeId, std::vector<size_t>> by_leader;
+    for (size_t i = 0; i < partitions.size(); ++i) {
+      const metadata::TopicImage* topic = image->topics.Find(partitions[i].topic);
+      const auto* partition = topic == nullptr ? nullptr : topic->Partition(partitions[i].partition);
+      if (partition != nullptr && partition->leader != kNoNode) by_leader[partition->leader].push_back(i);
+    }
+    std::vector<std::optional<int64_t>> ends(partitions.size());
+    for (const auto& entry : by_leader) {
+      std::vector<TopicPartition> led;
+      for (const size_t i : entry.second) led.push_back(std::move(partitions[i]));
+      const std::vector<std::optional<LogBounds>> bounds = co_await ReadBounds(entry.first, std::move(led));
+      for (size_t i = 0; i < bounds.size(); ++i) {
+        if (bounds[i]) ends[entry.second[i]] = bounds[i]->end;
+      }
+    }
+    co_return ends;
+  }
+
   void Stop() {
     stopped_ = true;
     for (const auto& [id, peer] : peers_) peer.client->Close();
@@ -178,14 +198,27 @@ class GroupLagMonitor::Reader : public kafka::lag::LogReader {
 
 GroupLagMonitor::GroupLagMonitor(env::Env& env, const BrokerConfig& config,
                                  const metadata::MetadataCache& metadata,
-                                 const replica::PartitionRegistry& partitions)
-    : env_(env), reader_(std::make_shared<Reader>(env, config, metadata, partitions)), meter_(env.clock) {}
+                                 const replica::PartitionRegistry& partitions,
+                                 share::SharePersister* share_persister)
+    : env_(env), reader_(std::make_shared<Reader>(env, config, metadata, partitions)), meter_(env.clock) {
+  if (share_persister != nullptr) share_progress_.emplace(*share_persister);
+}
 
 env::Task<GroupLagMonitor::Snapshot> GroupLagMonitor::Measure(metadata::ImagePtr image,
                                                               std::vector<kafka::lag::ConsumerGroup> groups) {
+  return env::RunOn(*env_.executors.front(), MeasureOnFirstExecutor(std::move(image), std::move(groups)));
+}
+
+env::Task<GroupLagMonitor::Snapshot> GroupLagMonitor::MeasureOnFirstExecutor(
+    metadata::ImagePtr image, std::vector<kafka::lag::ConsumerGroup> groups) {
+  if (share_progress_) co_await share_progress_->Fill(image, &groups, kLagMeasurementTimeout);
   std::vector<kafka::lag::TopicLeaders> topics = ConsumedTopics(*image, groups);
-  return env::RunOn(*env_.executors.front(),
-                    meter_.Measure(reader_, std::move(topics), std::move(groups), kLagMeasurementTimeout));
+  co_return co_await meter_.Measure(reader_, std::move(topics), std::move(groups), kLagMeasurementTimeout);
+}
+
+env::Task<std::vector<std::optional<int64_t>>> GroupLagMonitor::ReadEndOffsets(
+    std::vector<TopicPartition> partitions) {
+  return env::RunOn(*env_.executors.front(), reader_->ReadEndOffsets(std::move(partitions)));
 }
 
 void GroupLagMonitor::Stop() { reader_->Stop(); }

@@ -6,12 +6,14 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "broker/metadata/image.h"
 #include "broker/metadata/publisher.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "broker/server/config/broker_config.h"
+#include "broker/server/monitoring/share_progress_reader.h"
 #include "lib/env/env.h"
 #include "lib/env/task.h"
 #include "lib/kafka/lag/lag_meter.h"
@@ -22,22 +24,31 @@ class GroupLagMonitor {
  public:
   using Snapshot = std::shared_ptr<const kafka::lag::LagSnapshot>;
 
-  // All arguments must outlive the monitor, and the monitor must outlive the environment's Stop().
+  // All arguments must outlive the monitor, and the monitor must outlive the environment's Stop(). If
+  // `share_persister` is null, share groups have no start offsets.
   GroupLagMonitor(env::Env& env, const BrokerConfig& config, const metadata::MetadataCache& metadata,
-                  const replica::PartitionRegistry& partitions);
+                  const replica::PartitionRegistry& partitions, share::SharePersister* share_persister);
 
-  // Returns the lag of `groups` in the topics of `image`. Waits for other brokers for half a second at most,
-  // and then uses their last known values. Any executor may call it, but the calls must not overlap.
+  // Returns the lag of `groups` in the topics of `image`. A share group needs only the keys of its
+  // `share_progress`. Waits half a second at most for the share coordinators and as long for the leaders, and then
+  // uses their last known values. Any executor may call it, but the calls must not overlap.
   env::Task<Snapshot> Measure(metadata::ImagePtr image, std::vector<kafka::lag::ConsumerGroup> groups);
+
+  // Returns the high watermark of each of the distinct `partitions`, or nullopt if its leader cannot be asked. Any
+  // executor may call it at any time.
+  env::Task<std::vector<std::optional<int64_t>>> ReadEndOffsets(std::vector<TopicPartition> partitions);
 
   // Permanently closes the connections to other brokers. Must be called on the environment's first executor.
   void Stop();
 
  private:
   class Reader;
+  env::Task<Snapshot> MeasureOnFirstExecutor(metadata::ImagePtr image,
+                                             std::vector<kafka::lag::ConsumerGroup> groups);
 
   env::Env& env_;
   const std::shared_ptr<Reader> reader_;
+  std::optional<ShareProgressReader> share_progress_;
   kafka::lag::LagMeter meter_;
 };
 

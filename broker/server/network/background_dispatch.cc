@@ -44,7 +44,8 @@ bool BelongsInBackground(std::string_view frame) {
   if (frame.size() < kMinLargeRequestBytes) return false;
   using enum kafka::ApiKey;
   const auto key = static_cast<kafka::ApiKey>(kafka::Reader(frame).Int16());
-  return key != kProduce && key != kJoinGroup && key != kSyncGroup && !IsNodeTraffic(key);
+  return key != kProduce && key != kJoinGroup && key != kSyncGroup && key != kShareFetch &&
+         !IsNodeTraffic(key);
 }
 
 env::Task<std::optional<kafka::EncodedMessage>> DispatchInBackground(env::Executor& background,
@@ -55,6 +56,9 @@ env::Task<std::optional<kafka::EncodedMessage>> DispatchInBackground(env::Execut
   ConnectionInfo connection;
   connection.client_host = context.connection.client_host;
   connection.client_address = context.connection.client_address;
+  connection.client_port = context.connection.client_port;
+  connection.client_software_name = context.connection.client_software_name;
+  connection.client_software_version = context.connection.client_software_version;
   connection.listener_name = context.connection.listener_name;
   connection.security_protocol = context.connection.security_protocol;
   connection.principal = context.connection.principal;

@@ -16,8 +16,8 @@
 
 namespace dohle::server {
 
-// Returns whether the request in `frame` should be served in the background. Produce, Fetch, JoinGroup,
-// SyncGroup and the requests that keep the cluster alive stay on the executor of their connection. They are
+// Returns whether the request in `frame` should be served in the background. Produce, Fetch, ShareFetch,
+// JoinGroup, SyncGroup and the requests that keep the cluster alive stay on the executor of their connection. They are
 // large in ordinary traffic too, or they control the state of their connection while they wait.
 bool BelongsInBackground(std::string_view frame);
 

@@ -78,6 +78,7 @@ ClientConnection::ClientConnection(std::unique_ptr<env::Connection> stream, std:
       frames_(*stream_, options.max_frame_bytes, memory_, std::move(received)) {
   info_.client_host = stream_->peer().host;
   info_.client_address = "/" + info_.client_host;
+  info_.client_port = stream_->peer().port;
   info_.listener_name = options.listener_name;
   info_.charge_memory = [this](int64_t bytes) {
     memory_.Adjust(bytes);
@@ -315,6 +316,7 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
   frames_.DiscardBuffer();
   metrics_.connections_closed.Increment();
   if (info_.on_end) std::exchange(info_.on_end, nullptr)();
+  info_.share_connection = nullptr;
   if (on_end_) on_end_();
 }
 

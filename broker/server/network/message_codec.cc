@@ -20,7 +20,7 @@ std::optional<kafka::Writer> BeginResponse(RequestContext& context, kafka::ApiKe
   const int16_t header_version = kafka::ResponseHeaderVersion(key, version);
   const size_t size = EncodedSize(header, header_version) + body_bytes;
   // The records of a Fetch response count towards the size, but they are not copied into the buffer.
-  const bool has_records = key == kafka::ApiKey::kFetch;
+  const bool has_records = key == kafka::ApiKey::kFetch || key == kafka::ApiKey::kShareFetch;
   std::optional<kafka::Writer> writer;
   if (size > (has_records ? size_t{INT32_MAX} : kMaxEncodedResponseBytes)) {
     log::LimitedWarning("server",

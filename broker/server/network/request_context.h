@@ -31,6 +31,7 @@ namespace dohle::server {
 class Dispatcher;
 class Frame;
 class RequestQuota;
+class ShareConnection;
 
 // The state that all requests of a connection share. It must be used on the executor of the handler.
 struct ConnectionInfo {
@@ -57,6 +58,13 @@ struct ConnectionInfo {
   std::function<bool(const kafka::Principal&)> is_revoked;
   // No further request starts before this time, because the client has exceeded a quota (KIP-219).
   env::MonotonicTime muted_until;
+  uint16_t client_port = 0;  // The peer's TCP port.
+  // The client's library, as its last ApiVersions request has named it (KIP-511). Both are empty until then.
+  std::string client_software_name;
+  std::string client_software_version;
+  // Owns the share sessions that were opened on this connection (KIP-932). The first ShareFetch request creates
+  // it. The connection resets the pointer when it has ended, which closes those sessions.
+  std::shared_ptr<ShareConnection> share_connection;
 };
 
 class RequestContext {

@@ -25,6 +25,13 @@ constexpr int64_t kMaxPartitionsPerRequest = 1000;
 // A request that the controller refuses as too large is repeated with this many times fewer topics.
 constexpr size_t kShrinkFactor = 10;
 
+// The last version of CreateTopics that a mutation quota charges without refusing it (KIP-599), and the version
+// that Apache Kafka uses for the topics of streams groups.
+constexpr int16_t kLenientCreationVersion = 5;
+constexpr int16_t kStrictCreationVersion = 7;
+constexpr size_t kMaxRememberedCreations = 10'000;
+constexpr size_t kMaxCreationFailureBytes = 512;
+
 void AddConfig(std::string_view name, std::string value, CreateTopicsRequest::CreatableTopic* topic) {
   topic->configs.push_back({.name = name, .value = kafka::Text(std::move(value))});
 }
@@ -49,6 +56,17 @@ void MakeTransactionTopic(const BrokerConfig& config, CreateTopicsRequest::Creat
   AddConfig("unclean.leader.election.enable", "false", topic);
 }
 
+// Applies Apache Kafka's settings for __share_group_state (ShareCoordinatorService.shareGroupStateTopicConfigs).
+void MakeShareStateTopic(const BrokerConfig& config, CreateTopicsRequest::CreatableTopic* topic) {
+  topic->num_partitions = config.share_coordinator_state_topic_num_partitions;
+  topic->replication_factor = config.share_coordinator_state_topic_replication_factor;
+  AddConfig("cleanup.policy", "delete", topic);
+  AddConfig("segment.bytes", std::to_string(config.share_coordinator_state_topic_segment_bytes), topic);
+  AddConfig("compression.type", "producer", topic);
+  AddConfig("min.insync.replicas", std::to_string(config.share_coordinator_state_topic_min_isr), topic);
+  AddConfig("retention.ms", "-1", topic);
+}
+
 bool IsRefusedAsTooLarge(const kafka::CreateTopicsResponse& response) {
   return std::ranges::all_of(response.topics, [](const auto& result) {
     return static_cast<kafka::ErrorCode>(result.error_code) == kafka::ErrorCode::kPolicyViolation;
@@ -63,15 +81,18 @@ struct OwnedClient {
   int32_t correlation_id = 0;
 };
 
+OwnedClient CopyOfClient(const OriginalClient& client) {
+  return {client.principal, std::string(client.host), std::string(client.client_id), client.correlation_id};
+}
+
 using CreationResult = StatusOr<kafka::client::DecodedResponse<kafka::CreateTopicsResponse>>;
 
 env::Task<CreationResult> SendCreation(ControllerChannel& controller, const CreateTopicsRequest& request,
-                                       const std::optional<OwnedClient>& owned) {
-  // This is the last version that a mutation quota charges without refusing it (KIP-599).
-  constexpr int16_t kVersion = 5;
+                                       const std::optional<OwnedClient>& owned,
+                                       int16_t version = kLenientCreationVersion) {
   if (owned) {
     const OriginalClient client{owned->principal, owned->host, owned->client_id, owned->correlation_id};
-    const std::string frame = EncodeRequestFrame(client, request, kVersion);
+    const std::string frame = EncodeRequestFrame(client, request, version);
     const kafka::EnvelopeRequest envelope = MakeEnvelope(client, frame);
     auto sent = co_await controller.Call<kafka::EnvelopeResponse>(envelope, kCreationTimeout);
     // kAborted means that this node is the active controller.
@@ -80,7 +101,7 @@ env::Task<CreationResult> SendCreation(ControllerChannel& controller, const Crea
       const StatusOr<std::string_view> opened = OpenEnvelope(sent->message);
       if (!opened.ok()) co_return opened.status();
       auto response =
-          DecodeResponseFrame<kafka::CreateTopicsResponse>(*opened, CreateTopicsRequest::kApiKey, kVersion);
+          DecodeResponseFrame<kafka::CreateTopicsResponse>(*opened, CreateTopicsRequest::kApiKey, version);
       if (!response.ok()) co_return response.status();
       auto& [buffer, message] = *sent;
       co_return CreationResult::value_type{std::move(buffer), *std::move(response)};
@@ -104,6 +125,7 @@ env::Task<Status> CreateMissingTopics(const LoadedConfig& startup_config, Contro
         values.Set("default.replication.factor") ? config.default_replication_factor : kBrokerDefault);
     if (name == kConsumerOffsetsTopic) MakeOffsetsTopic(config, &topic);
     if (name == kTransactionStateTopic) MakeTransactionTopic(config, &topic);
+    if (name == kShareGroupStateTopic) MakeShareStateTopic(config, &topic);
     partitions += std::max(1, topic.num_partitions);
     if (partitions > kMaxPartitionsPerRequest && !request.topics.empty()) break;
     request.topics.push_back(std::move(topic));
@@ -132,14 +154,104 @@ env::Task<Status> CreateMissingTopics(const LoadedConfig& startup_config, Contro
 env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, ControllerChannel& controller,
                                           std::vector<std::string> names, const OriginalClient* client) {
   std::optional<OwnedClient> owned;
-  if (client != nullptr) {
-    owned = OwnedClient{client->principal, std::string(client->host), std::string(client->client_id),
-                        client->correlation_id};
-  }
+  if (client != nullptr) owned = CopyOfClient(*client);
   env::Task<Status> creation =
       CreateMissingTopics(startup_config, controller, std::move(names), std::move(owned));
   // After a failure, the client sees that its topic is missing, and retries.
   (void)co_await controller.RunForDataPath(std::move(creation));
+}
+
+struct StreamsTopicCreator::Creation {
+  std::vector<Topic> topics;
+  std::optional<OwnedClient> client;
+  ChargeQuota charge;
+  absl::Duration retry_after;
+};
+
+env::Task<std::vector<StreamsTopicCreator::Failure>> StreamsTopicCreator::Create(
+    const std::vector<Topic>& topics, const OriginalClient& client, ChargeQuota charge,
+    absl::Duration retry_after) {
+  auto creation =
+      std::make_shared<Creation>(Claim(topics), CopyOfClient(client), std::move(charge), retry_after);
+  if (!creation->topics.empty()) (void)co_await controller_.RunForDataPath(Send(std::move(creation)));
+  std::vector<Failure> failures;
+  const std::lock_guard lock(mutex_);
+  for (const Topic& topic : topics) {
+    const auto attempt = attempts_.find(topic.name.view());
+    if (attempt != attempts_.end() && !attempt->second.failure.empty())
+      failures.push_back({attempt->first, attempt->second.failure});
+  }
+  co_return failures;
+}
+
+std::vector<StreamsTopicCreator::Topic> StreamsTopicCreator::Claim(const std::vector<Topic>& topics) {
+  const env::MonotonicTime now = clock_.Now();
+  const std::lock_guard lock(mutex_);
+  std::vector<Topic> claimed;
+  int64_t partitions = 0;
+  for (const Topic& topic : topics) {
+    const auto attempt = attempts_.find(topic.name.view());
+    if (attempt != attempts_.end() && now < attempt->second.until) continue;
+    partitions += topic.num_partitions;
+    if (partitions > kMaxPartitionsPerRequest && !claimed.empty()) break;
+    Topic& copy = claimed.emplace_back(topic);
+    copy.name = kafka::Text::Copy(topic.name);
+    for (auto& config : copy.configs) {
+      config.name = kafka::Text::Copy(config.name);
+      if (config.value) config.value = kafka::Text::Copy(*config.value);
+    }
+  }
+  if (claimed.empty()) return claimed;
+  std::erase_if(attempts_, [now](const auto& entry) { return entry.second.until <= now; });
+  // A forgotten attempt only causes an early retry. The claim expires because the channel may drop the work.
+  while (attempts_.size() + claimed.size() > kMaxRememberedCreations) attempts_.erase(attempts_.begin());
+  for (const Topic& topic : claimed) attempts_[std::string(topic.name.view())] = {now + 2 * kCreationTimeout};
+  return claimed;
+}
+
+env::Task<Status> StreamsTopicCreator::Send(std::shared_ptr<Creation> creation) {
+  const bool charges = creation->charge && controller_.is_local();
+  CreateTopicsRequest request;
+  for (Topic& topic : creation->topics) {
+    if (!charges || creation->charge(topic.num_partitions)) {
+      request.topics.push_back(std::move(topic));
+    } else {
+      Finish(topic.name, kafka::Name(kafka::ErrorCode::kThrottlingQuotaExceeded), creation->retry_after);
+    }
+  }
+  if (request.topics.empty()) co_return OkStatus();
+  const CreationResult created =
+      co_await SendCreation(controller_, request, creation->client, kStrictCreationVersion);
+  std::map<std::string_view, const kafka::CreateTopicsResponse::CreatableTopicResult*> results;
+  for (size_t i = 0; created.ok() && i < created->message.topics.size(); ++i)
+    results[created->message.topics[i].name] = &created->message.topics[i];
+  for (const Topic& topic : request.topics) {
+    const auto* result = results[topic.name];
+    const auto error = result != nullptr ? static_cast<kafka::ErrorCode>(result->error_code)
+                                         : kafka::ErrorCode::kRequestTimedOut;
+    if (charges && error != kafka::ErrorCode::kNone) creation->charge(-int64_t{topic.num_partitions});
+    std::string_view failure;
+    if (error != kafka::ErrorCode::kNone && error != kafka::ErrorCode::kTopicAlreadyExists) {
+      const bool explained = result != nullptr && result->error_message && !result->error_message->empty();
+      failure = explained ? result->error_message->view() : kafka::Name(error);
+    }
+    Finish(topic.name, failure, creation->retry_after);
+  }
+  co_return created.status();
+}
+
+void StreamsTopicCreator::Finish(std::string_view topic, std::string_view failure,
+                                 absl::Duration retry_after) {
+  if (!failure.empty())
+    log::LimitedWarning("server", "Failed to create topic {} for a streams group: {:.512}", topic, failure);
+  const std::lock_guard lock(mutex_);
+  const auto attempt = attempts_.find(topic);
+  if (attempt == attempts_.end()) return;
+  if (failure.empty()) {
+    attempts_.erase(attempt);
+  } else {
+    attempt->second = {clock_.Now() + retry_after, std::string(failure.substr(0, kMaxCreationFailureBytes))};
+  }
 }
 
 }  // namespace dohle::server

@@ -1,7 +1,10 @@
-// Creates topics on first use. This applies to internal topics, and to all topics if
-// auto.create.topics.enable is set.
+// Creates topics on first use. This applies to Kafka's internal topics, to those of streams groups, and to all
+// topics if auto.create.topics.enable is set.
 #pragma once
 
+#include <functional>
+#include <map>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -9,13 +12,14 @@
 #include "broker/server/node/controller_channel.h"
 #include "broker/server/node/envelope.h"
 #include "lib/env/task.h"
+#include "lib/kafka/messages/create_topics_request.h"
 
 namespace dohle::server {
 
 // Creates the topics. If the active controller does not respond promptly, the function returns and the creation
 // continues in the background (see ControllerChannel::RunForDataPath()). The function uses num.partitions and
 // default.replication.factor from `startup_config` only if they are set there. Otherwise the controller's
-// defaults apply. __consumer_offsets and __transaction_state have their own settings. The function does not
+// defaults apply. The topics of the coordinators have their own settings. The function does not
 // check auto.create.topics.enable, so the caller must do that.
 //
 // If `client` is not null, a controller on another node authorizes the creation for that client, and otherwise
@@ -32,5 +36,51 @@ namespace dohle::server {
 env::Task<void> CreateTopicsAutomatically(const LoadedConfig& startup_config, ControllerChannel& controller,
                                           std::vector<std::string> names,
                                           const OriginalClient* client = nullptr);
+
+// Creates the repartition topics and changelog topics of streams groups (KIP-1071). Every heartbeat of every member
+// asks for the topics until they exist, so the class remembers the creations that are in progress or have failed.
+// It is thread-safe.
+class StreamsTopicCreator {
+ public:
+  using Topic = kafka::CreateTopicsRequest::CreatableTopic;
+  // Charges partitions to the client's mutation quota (KIP-599), and returns false if that is exhausted. A negative
+  // number takes a charge back.
+  using ChargeQuota = std::function<bool(int64_t partitions)>;
+  struct Failure {
+    std::string topic;
+    std::string reason;
+  };
+
+  // The arguments and this object must stay valid until the node has stopped.
+  StreamsTopicCreator(ControllerChannel& controller, const env::Clock& clock)
+      : controller_(controller), clock_(clock) {}
+
+  // Creates a limited number of `topics` for `client`, with the waiting and the authorization of
+  // CreateTopicsAutomatically(). A controller on another node applies the client's quota. For the local controller,
+  // the method calls `charge`, which may be empty and must not borrow from the request.
+  //
+  // Returns the topics whose last creation has failed. Such a topic is attempted again after `retry_after`.
+  // `topics` and `client` must outlive the task.
+  env::Task<std::vector<Failure>> Create(const std::vector<Topic>& topics, const OriginalClient& client,
+                                         ChargeQuota charge, absl::Duration retry_after);
+
+ private:
+  struct Attempt {
+    env::MonotonicTime until;
+    std::string failure;  // Empty while the creation is in progress.
+  };
+  struct Creation;
+
+  // Returns owning copies of the topics that are due, and records them as in progress.
+  std::vector<Topic> Claim(const std::vector<Topic>& topics);
+  env::Task<Status> Send(std::shared_ptr<Creation> creation);
+  // An empty `failure` means that the topic exists.
+  void Finish(std::string_view topic, std::string_view failure, absl::Duration retry_after);
+
+  ControllerChannel& controller_;
+  const env::Clock& clock_;
+  std::mutex mutex_;  // Guards `attempts_`.
+  std::map<std::string, Attempt, std::less<>> attempts_;
+};
 
 }  // namespace dohle::server

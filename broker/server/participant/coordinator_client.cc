@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "broker/coordinator/transaction/transaction_coordinator.h"
-#include "broker/metadata/endpoint_of.h"
+#include "broker/server/adapters/coordinator_route.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/config/internal_topics.h"
 #include "lib/env/limited_log.h"
@@ -77,23 +77,15 @@ RoutingCoordinatorClient::RoutingCoordinatorClient(NodeId node_id, std::string l
 env::Task<CoordinatorClient::Reply> RoutingCoordinatorClient::AddPartitions(
     const TransactionPartitions& transaction) {
   constexpr int16_t kLocalVersion = 5;
-  Reply reply;
-  NodeId leader = kNoNode;
-  std::optional<env::Endpoint> endpoint;
-  {
-    const metadata::ImagePtr image = metadata_.Current();
-    const PartitionIndex index = local_.PartitionFor(transaction.transactional_id.view());
-    if (const auto* partition = image->topics.Partition(kTransactionStateTopic, index)) {
-      leader = partition->leader;
-      reply.coordinator_epoch = partition->leader_epoch.value();
-      if (leader != node_id_) endpoint = metadata::EndpointOf(*image, leader, listener_);
-    }
-  }
-  if (leader == node_id_) {
+  CoordinatorRoute route =
+      RouteToCoordinator(*metadata_.Current(), kTransactionStateTopic,
+                         local_.PartitionFor(transaction.transactional_id.view()), node_id_, listener_);
+  Reply reply{.coordinator_epoch = route.epoch.value()};
+  if (route.local) {
     const auto result = co_await local_.AddPartitions(transaction, kLocalVersion);
     reply.errors = ErrorsInResult(transaction, result);
-  } else if (endpoint) {
-    reply.errors = co_await Send(leader, *std::move(endpoint), transaction);
+  } else if (route.endpoint) {
+    reply.errors = co_await Send(route.leader, *std::move(route.endpoint), transaction);
   } else {
     reply.errors = SameErrorForAll(transaction, kafka::ErrorCode::kCoordinatorNotAvailable);
   }

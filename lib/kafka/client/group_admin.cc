@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "absl/strings/match.h"
 #include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/serving_brokers.h"
@@ -9,10 +10,16 @@
 #include "lib/kafka/messages/consumer_group_describe_response.h"
 #include "lib/kafka/messages/describe_groups_request.h"
 #include "lib/kafka/messages/describe_groups_response.h"
+#include "lib/kafka/messages/describe_share_group_offsets_request.h"
+#include "lib/kafka/messages/describe_share_group_offsets_response.h"
 #include "lib/kafka/messages/list_groups_request.h"
 #include "lib/kafka/messages/list_groups_response.h"
 #include "lib/kafka/messages/offset_fetch_request.h"
 #include "lib/kafka/messages/offset_fetch_response.h"
+#include "lib/kafka/messages/share_group_describe_request.h"
+#include "lib/kafka/messages/share_group_describe_response.h"
+#include "lib/kafka/messages/streams_group_describe_request.h"
+#include "lib/kafka/messages/streams_group_describe_response.h"
 #include "lib/kafka/subscribed_topics.h"
 
 namespace dohle::kafka::client {
@@ -50,8 +57,14 @@ std::vector<GroupBatch> BatchByCoordinator(const std::vector<StatusOr<NodeId>>& 
 
 // AskCoordinators() needs an overload of AddGroup() and of ResultOfGroup() for each API.
 void AddGroup(const std::string& id, DescribeGroupsRequest& request) { request.groups.emplace_back(id); }
-void AddGroup(const std::string& id, ConsumerGroupDescribeRequest& request) {
+template <typename DescribeRequest>
+void AddGroup(const std::string& id, DescribeRequest& request) {
   request.group_ids.emplace_back(id);
+}
+void AddGroup(const std::string& id, DescribeShareGroupOffsetsRequest& request) {
+  auto& group = request.groups.emplace_back();
+  group.group_id = id;
+  group.topics.reset();  // Null requests all topics.
 }
 void AddGroup(const std::string& id, OffsetFetchRequest& request) {
   auto& group = request.groups.emplace_back();
@@ -93,6 +106,51 @@ StatusOr<GroupDescription> ResultOfGroup(const ConsumerGroupDescribeResponse::De
     description.idle_members += idle;
   }
   return description;
+}
+
+StatusOr<GroupDescription> ResultOfGroup(const ShareGroupDescribeResponse::DescribedGroup& group) {
+  DOHLE_RETURN_IF_ERROR(StatusFromKafka(group.error_code));
+  GroupDescription description{std::string(group.group_id), std::string(group.group_state),
+                               static_cast<int>(group.members.size())};
+  for (const auto& member : group.members) {
+    for (const Text& topic : member.subscribed_topic_names) description.topics.emplace(topic.view());
+    description.idle_members += member.assignment.topic_partitions.empty();
+  }
+  return description;
+}
+
+StatusOr<GroupDescription> ResultOfGroup(const StreamsGroupDescribeResponse::DescribedGroup& group) {
+  DOHLE_RETURN_IF_ERROR(StatusFromKafka(group.error_code));
+  GroupDescription description{std::string(group.group_id), std::string(group.group_state),
+                               static_cast<int>(group.members.size())};
+  const auto has_tasks = [](const auto& tasks) {
+    return !tasks.active_tasks.empty() || !tasks.standby_tasks.empty() || !tasks.warmup_tasks.empty();
+  };
+  for (const auto& member : group.members)
+    description.idle_members += !has_tasks(member.assignment) && !has_tasks(member.target_assignment);
+  if (group.members.empty() || !group.topology || !group.topology->subtopologies) return description;
+  for (const auto& subtopology : *group.topology->subtopologies) {
+    for (const Text& topic : subtopology.source_topics) description.topics.emplace(topic.view());
+    for (const auto& topic : subtopology.repartition_source_topics)
+      description.topics.emplace(topic.name.view());
+  }
+  return description;
+}
+
+StatusOr<std::vector<ShareOffset>> ResultOfGroup(
+    const DescribeShareGroupOffsetsResponse::DescribeShareGroupOffsetsResponseGroup& group) {
+  DOHLE_RETURN_IF_ERROR(StatusOfEntry(group));
+  std::vector<ShareOffset> offsets;
+  for (const auto& topic : group.topics) {
+    for (const auto& partition : topic.partitions) {
+      ShareOffset& offset = offsets.emplace_back(
+          ShareOffset{std::string(topic.topic_name), partition.partition_index, StatusOfEntry(partition)});
+      if (!offset.status.ok() || partition.start_offset < 0) continue;
+      offset.start_offset = partition.start_offset;
+      if (partition.lag >= 0) offset.lag = partition.lag;
+    }
+  }
+  return offsets;
 }
 
 StatusOr<std::vector<CommittedOffset>> ResultOfGroup(
@@ -139,6 +197,33 @@ env::Task<std::vector<StatusOr<Value>>> AskCoordinators(ClusterClient& client,
   co_return results;
 }
 
+// An API that describes the groups of one type.
+struct DescribeApi {
+  const char* type;
+  env::Task<std::vector<StatusOr<GroupDescription>>> (*describe)(ClusterClient&, std::vector<std::string>,
+                                                                 VersionRange);
+  VersionRange versions;
+};
+
+template <typename Request, typename Response>
+constexpr DescribeApi DescribeApiFor(const char* type) {
+  return {type, &AskCoordinators<GroupDescription, Request, Response>, Request::kVersions};
+}
+
+// The first API also serves the groups of an unknown type.
+constexpr DescribeApi kDescribeApis[] = {
+    DescribeApiFor<DescribeGroupsRequest, DescribeGroupsResponse>("classic"),
+    DescribeApiFor<ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>("consumer"),
+    DescribeApiFor<ShareGroupDescribeRequest, ShareGroupDescribeResponse>("share"),
+    DescribeApiFor<StreamsGroupDescribeRequest, StreamsGroupDescribeResponse>("streams")};
+
+const DescribeApi& DescribeApiOf(const GroupListing& group) {
+  for (const DescribeApi& api : kDescribeApis) {
+    if (absl::EqualsIgnoreCase(group.type, api.type)) return api;
+  }
+  return kDescribeApis[0];
+}
+
 }  // namespace
 
 env::Task<GroupListings> GroupAdmin::ListGroups() {
@@ -174,6 +259,30 @@ env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeConsumerG
     std::vector<std::string> groups) {
   return AskCoordinators<GroupDescription, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse>(
       client_, std::move(groups));
+}
+
+env::Task<std::vector<StatusOr<GroupDescription>>> GroupAdmin::DescribeListedGroups(
+    std::vector<GroupListing> groups) {
+  std::vector<StatusOr<GroupDescription>> results(groups.size());
+  for (const DescribeApi& api : kDescribeApis) {
+    std::vector<size_t> indexes;
+    std::vector<std::string> ids;
+    for (size_t i = 0; i < groups.size(); ++i) {
+      if (&DescribeApiOf(groups[i]) != &api) continue;
+      indexes.push_back(i);
+      ids.push_back(groups[i].id);
+    }
+    if (ids.empty()) continue;
+    auto described = co_await api.describe(client_, std::move(ids), api.versions);
+    for (size_t i = 0; i < indexes.size(); ++i) results[indexes[i]] = std::move(described[i]);
+  }
+  co_return results;
+}
+
+env::Task<std::vector<StatusOr<std::vector<ShareOffset>>>> GroupAdmin::FetchShareOffsets(
+    std::vector<std::string> groups) {
+  return AskCoordinators<std::vector<ShareOffset>, DescribeShareGroupOffsetsRequest,
+                         DescribeShareGroupOffsetsResponse>(client_, std::move(groups));
 }
 
 env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> GroupAdmin::FetchOffsets(

@@ -1,8 +1,9 @@
-// GroupAdmin lists and describes consumer groups, and reads their committed offsets.
+// GroupAdmin lists and describes groups of every type, and reads their offsets.
 //
 // admin.h describes the results, the errors and the threading of all admin operations.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -38,6 +39,17 @@ struct CommittedOffset {
   int64_t offset = 0;
 };
 
+// The progress of a share group in one partition (KIP-932).
+struct ShareOffset {
+  std::string topic;
+  int32_t partition = 0;
+  Status status = {};  // The error if the state of this partition cannot be read.
+  // All earlier records are finished. It is empty while the group has no position in the partition.
+  std::optional<int64_t> start_offset = {};
+  // The number of records that are not finished. It is not reported before Kafka 4.2.
+  std::optional<int64_t> lag = {};
+};
+
 class GroupAdmin {
  public:
   // `client` must outlive this object, and this object must outlive all calls in progress.
@@ -50,6 +62,11 @@ class GroupAdmin {
   env::Task<std::vector<StatusOr<GroupDescription>>> DescribeGroups(std::vector<std::string> groups);
   // Describes groups that use the consumer rebalance protocol of KIP-848. Other groups are kNotFound.
   env::Task<std::vector<StatusOr<GroupDescription>>> DescribeConsumerGroups(std::vector<std::string> groups);
+  // Describes each group with the API for its type. Only GroupListing::id and GroupListing::type are used.
+  env::Task<std::vector<StatusOr<GroupDescription>>> DescribeListedGroups(std::vector<GroupListing> groups);
+  // Returns the progress of each share group in all of its partitions. A group that does not exist has none.
+  env::Task<std::vector<StatusOr<std::vector<ShareOffset>>>> FetchShareOffsets(
+      std::vector<std::string> groups);
   // Returns all committed offsets of each group. Partitions for which the broker reports an error are
   // omitted.
   env::Task<std::vector<StatusOr<std::vector<CommittedOffset>>>> FetchOffsets(

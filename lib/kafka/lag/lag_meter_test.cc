@@ -97,6 +97,10 @@ class LagMeterTest : public testing::Test {
     ConsumerGroup group{"g", 1, {{"t", std::move(committed)}, {"deleted", {{0, 5}}}}};
     group.assigned_ms = assigned_ms_;
     group.clients = {kMember};
+    if (share_progress_) {
+      group.type = GroupType::kShare;
+      group.share_progress["t"] = *share_progress_;
+    }
     snapshot_ = env::RunInWorld(world_, *node_.env().executors.front(),
                                 meter_.Measure(logs_, {topic}, {group}, absl::Seconds(1)))
                     .value();
@@ -119,8 +123,53 @@ class LagMeterTest : public testing::Test {
   static constexpr uint32_t kMember = 7;
   std::optional<int64_t> assigned_ms_ = 0;
   std::optional<int64_t> timestamp_ms_;  // The timestamp that the producer sets instead of the current time.
+  std::optional<std::map<int32_t, ShareProgress>>
+      share_progress_;  // If it is set, the group is a share group.
   std::shared_ptr<const LagSnapshot> snapshot_;
 };
+
+TEST_F(LagMeterTest, AShareGroupHasNoLagInTheRecordsThatItHasFinished) {
+  for (int32_t partition = 0; partition < 5; ++partition) Append(partition, {90, 80, 70, 60, 50});
+  logs_->logs[3].bounds.start = 3;
+  // The last partition was added later, so it has no state yet.
+  share_progress_ = {{0, {.delivery_complete_count = 3}},
+                     {1, {.reported_lag = 2}},
+                     {2, {.delivery_complete_count = 4}},
+                     {3, {.delivery_complete_count = 2}}};
+  const TopicLag lag = Measure({{0, 1}, {1, 0}, {2, 1}, {3, 0}});
+  EXPECT_EQ(Samples(LagSeries::kLag), (std::vector<double>{1, 2, 0, 2, 5}));
+  EXPECT_EQ(Samples(LagSeries::kStalePartitions), std::vector<double>{0});
+  const std::vector<double> ages = {80, 90, 0, 60, 90};
+  for (size_t i = 0; i < ages.size(); ++i) EXPECT_NEAR(lag.partitions[i].seconds.value(), ages[i], 0.5) << i;
+  std::vector<std::string> labels;
+  VisitSamples(*snapshot_, LagSeries::kGroupInfo, {}, [&](const SampleLabels& sample, double) {
+    for (const auto& [name, value] : sample) labels.push_back(std::string(name) + "=" + std::string(value));
+  });
+  EXPECT_EQ(labels, (std::vector<std::string>{"consumergroup=g", "type=share"}));
+}
+
+TEST_F(LagMeterTest, TheLagOfAShareGroupIsUnknownWithoutAStartOffset) {
+  for (int32_t partition = 0; partition < 2; ++partition) Append(partition, {90});
+  logs_->logs[2];
+  logs_->logs[3];
+  share_progress_ = {{0, {}}, {1, {}}, {2, {}}, {3, {}}};
+  EXPECT_EQ(Measure({{0, 1}, {1, 1}, {2, 0}, {3, 0}}).Records(), 0);
+  share_progress_ = {{0, {.known = false}}, {1, {}}, {2, {.known = false}}, {3, {}}};
+  const TopicLag lag = Measure({});
+  for (size_t i = 0; i < 3; ++i) EXPECT_EQ(lag.partitions[i].records, std::nullopt) << i;
+  EXPECT_EQ(lag.partitions[3].records, 0) << "A log without records has no lag.";
+  EXPECT_EQ(Samples(LagSeries::kStalePartitions), std::vector<double>{3});
+}
+
+TEST_F(LagMeterTest, AShareGroupCountsUpToTheHighWatermark) {
+  Append(0, {90, 60, 30});
+  logs_->logs[0].bounds.last_stable = 1;
+  share_progress_.emplace();
+  const PartitionLag lag = Measure({{0, 1}}).partitions[0];
+  EXPECT_EQ(lag.records, 2);
+  EXPECT_NEAR(lag.seconds.value(), 60, 0.5);
+  EXPECT_FALSE(lag.stale);
+}
 
 TEST_F(LagMeterTest, CountsEveryPartitionButNoDeletedRecords) {
   for (int32_t partition = 0; partition < 4; ++partition) Append(partition, {90, 60, 30});

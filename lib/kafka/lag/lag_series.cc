@@ -22,6 +22,8 @@ constexpr LagFamily kLagFamilies[] = {
     {LagSeries::kMembers, "kafka_consumergroup_members", "The number of members of the group."},
     {LagSeries::kIdleMembers, "dohle_consumergroup_idle_members",
      "The number of members of the group that have no partition and wait for none."},
+    {LagSeries::kGroupInfo, "dohle_consumergroup_info",
+     "1 for each group. The type is classic, consumer, share or streams."},
     {LagSeries::kStalePartitions, "dohle_consumergroup_stale_partitions",
      "The number of partitions whose lag is unknown, a lower bound, or from an earlier measurement."},
     {LagSeries::kRecordAge, "dohle_consumergroup_record_age_seconds",
@@ -92,12 +94,17 @@ void VisitSamples(const LagSnapshot& snapshot, LagSeries series, SampleLabels la
                   const SampleVisitor& visit) {
   const size_t common = labels.size();
   LabelBudget group_labels;
-  if (series == LagSeries::kMembers || series == LagSeries::kIdleMembers) {
+  if (series == LagSeries::kMembers || series == LagSeries::kIdleMembers || series == LagSeries::kGroupInfo) {
     for (const GroupSize& group : snapshot.groups) {
       if (!group_labels.Take(group.group, "", 1)) continue;
       labels.resize(common);
       labels.emplace_back("consumergroup", group.group);
-      visit(labels, series == LagSeries::kMembers ? group.members : group.idle_members);
+      if (series == LagSeries::kGroupInfo) {
+        labels.emplace_back("type", GroupTypeName(group.type));
+        visit(labels, 1);
+      } else {
+        visit(labels, series == LagSeries::kMembers ? group.members : group.idle_members);
+      }
     }
     return;
   }

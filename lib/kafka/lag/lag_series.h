@@ -27,6 +27,7 @@ enum class LagSeries {
   kLagSum,            // The number of unread records, for each group and topic.
   kMembers,           // The number of members, for each group.
   kIdleMembers,       // The number of members without partitions, for each group.
+  kGroupInfo,         // The value 1 for each group, with the group's type as the label "type".
   kStalePartitions,   // The number of partitions whose lag is stale, for each group and topic.
   kLeftOut,           // One sample with the number of pairs of group and partition that have no series.
 };

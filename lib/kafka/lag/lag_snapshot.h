@@ -2,15 +2,20 @@
 //
 // A group consumes a topic if it has committed an offset for the topic, or if one of its members is
 // subscribed or assigned to the topic. The group then has a lag in every partition of that topic.
+//
+// The start offset of a share group (KIP-932) takes the place of the committed offset. Such a group may have
+// finished records after that offset, and these records do not count as lag.
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "lib/base/ids.h"
+#include "lib/kafka/lag/group_type.h"
 
 namespace dohle::kafka::lag {
 
@@ -86,6 +91,7 @@ struct GroupSize {
   std::string group;
   int32_t members = 0;
   int32_t idle_members = 0;  // See ConsumerGroup::idle_members.
+  GroupType type = GroupType::kClassic;
 };
 
 // The last known bounds of each partition of a topic. An entry is empty if no leader has ever responded.
@@ -101,6 +107,12 @@ struct LagSnapshot {
   std::vector<GroupSize> groups;     // Sorted by group.
   std::vector<TopicBounds> topics;   // Sorted by topic.
   size_t unmeasured_partitions = 0;  // The pairs of group and partition that are missing from `lags`.
+
+  // Returns the entry of `groups` with this id, or null if there is none.
+  const GroupSize* FindGroup(std::string_view id) const {
+    const auto found = std::ranges::lower_bound(groups, id, {}, &GroupSize::group);
+    return found != groups.end() && found->group == id ? &*found : nullptr;
+  }
 };
 
 }  // namespace dohle::kafka::lag

@@ -33,15 +33,26 @@ double SecondsBetween(int64_t from_ms, int64_t to_ms) {
   return static_cast<double>(std::max<int64_t>(to_ms - from_ms, 0)) / 1000;
 }
 
-std::optional<int64_t> OffsetIn(const TopicOffsets& offsets, const std::string& topic, size_t partition) {
-  const auto partitions = offsets.find(topic);
-  if (partitions == offsets.end()) return std::nullopt;
+template <typename Value>
+std::optional<Value> EntryIn(const std::map<std::string, std::map<int32_t, Value>, std::less<>>& topics,
+                             const std::string& topic, size_t partition) {
+  const auto partitions = topics.find(topic);
+  if (partitions == topics.end()) return std::nullopt;
   const auto found = partitions->second.find(static_cast<int32_t>(partition));
   return found == partitions->second.end() ? std::nullopt : std::optional(found->second);
 }
 
 bool IsSettled(PositionSource source) {
   return source == PositionSource::kCommit || source == PositionSource::kObserved;
+}
+
+// Returns the number of records that a share group with this start offset has not finished.
+int64_t UnfinishedRecords(int64_t start_offset, const ShareProgress& progress, const LogBounds& bounds) {
+  const int64_t stored = std::max<int64_t>(bounds.end - std::max(start_offset, bounds.start), 0);
+  // The finished records may be among those that retention has deleted, so they are not subtracted from `stored`.
+  const int64_t unfinished =
+      progress.reported_lag.value_or(bounds.end - start_offset - progress.delivery_complete_count);
+  return std::clamp<int64_t>(unfinished, 0, stored);
 }
 
 }  // namespace
@@ -79,9 +90,16 @@ void LagTracker::AddPositions(const ConsumerGroup& group, const std::string& nam
   const bool has_commits = !group.topics.at(name).empty();
   for (size_t i = 0; i < topic.partitions.size(); ++i) {
     Position position{&group, 0, has_commits ? PositionSource::kLogStart : PositionSource::kUnknown};
-    if (const std::optional<int64_t> committed = OffsetIn(group.topics, name, i)) {
+    const std::optional<ShareProgress> progress = EntryIn(group.share_progress, name, i);
+    if (progress && !progress->known) {
+      position = {&group, 0, PositionSource::kUnknown, true};
+    } else if (const std::optional<int64_t> committed = EntryIn(group.topics, name, i)) {
       position = {&group, *committed, PositionSource::kCommit};
-    } else if (const std::optional<int64_t> start = OffsetIn(group.start_offsets, name, i)) {
+    } else if (group.type == GroupType::kShare) {
+      // The partition's leader chooses the start offset at the first fetch. Only a partition that was added later,
+      // and that has no state yet, is expected to start at its beginning.
+      if (progress) position.source = PositionSource::kUnknown;
+    } else if (const std::optional<int64_t> start = EntryIn(group.start_offsets, name, i)) {
       position = {&group, *start, PositionSource::kObserved};
     } else if (previous != nullptr && i >= previous->partitions.size()) {
       position.source = PositionSource::kObserved;
@@ -184,12 +202,17 @@ void LagTracker::SetHistory(const TopicPartition& name, std::optional<PartitionH
   int64_t oldest = partition->bounds->end;
   for (Position& position : partition->positions) {
     const ConsumerGroup& group = *position.group;
-    const bool has_times = history && group.assigned_ms;
+    const bool is_share = group.type == GroupType::kShare;
+    const bool has_times = history && group.assigned_ms && !is_share;
     if (has_times && !IsSettled(position.source)) {
       if (const std::optional<int64_t> start = history->lookups.StartOf(group.clients, *group.assigned_ms))
         position = {&group, *start, PositionSource::kObserved};
     }
-    if (position.source == PositionSource::kUnknown) {
+    if (position.source == PositionSource::kUnknown && is_share) {
+      // An empty log has no lag, wherever the group will start.
+      if (!position.unreadable && partition->bounds->start == partition->bounds->end)
+        position = {&group, partition->bounds->end, PositionSource::kJoin};
+    } else if (position.source == PositionSource::kUnknown) {
       const int64_t joined =
           has_times ? history->arrivals.FirstAfter(*group.assigned_ms) : partition->bounds->end;
       const int64_t wait_ms = group.clients.empty() ? kAssignmentWaitMs : kLookupWaitMs;
@@ -277,12 +300,11 @@ void LagTracker::FillSeconds(const Partition& partition, int64_t offset, std::op
   if (lower_bound >= kMinLowerBoundSeconds) lag->seconds = lower_bound;
 }
 
-void LagTracker::FillLag(const Partition& partition, const PartitionLag* previous, int64_t now_ms,
-                         PartitionLag* lag) const {
+void LagTracker::FillLag(const Partition& partition, int64_t end, const PartitionLag* previous,
+                         int64_t now_ms, PartitionLag* lag) const {
   if (!partition.bounds_are_current || lag->source == PositionSource::kUnknown) lag->stale = true;
   if (!partition.bounds || lag->source == PositionSource::kUnknown) return;
   lag->position = std::max(lag->position, partition.bounds->start);
-  const int64_t end = partition.bounds->EndFor(lag->position);
   lag->records = std::max<int64_t>(end - lag->position, 0);
   if (*lag->records == 0) {
     lag->seconds = 0;
@@ -291,6 +313,7 @@ void LagTracker::FillLag(const Partition& partition, const PartitionLag* previou
   std::optional<double> carried;
   if (previous != nullptr && previous->position == lag->position && previous->seconds > 0.0)
     carried = *previous->seconds + SecondsBetween(previous_->time_ms, now_ms);
+  int64_t searched_to = lag->position;
   if (const auto found = partition.results.find(lag->position); found != partition.results.end()) {
     const SearchResult& result = found->second;
     lag->records = std::max<int64_t>(end - result.next_offset, 0);
@@ -310,7 +333,11 @@ void LagTracker::FillLag(const Partition& partition, const PartitionLag* previou
       lag->seconds = 0;  // Only transaction markers and aborted records are left.
       return;
     }
+    searched_to = result.next_offset;
   }
+  // A share group also counts the records of open transactions, which no search reaches.
+  if (searched_to >= partition.bounds->EndFor(lag->position))
+    return FillSeconds(partition, searched_to, carried, now_ms, lag);
   // The record has not been read yet. Unless the group has just moved, its position may be at a transaction marker
   // that is much older than the record.
   lag->stale = true;
@@ -325,7 +352,7 @@ std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
   snapshot->unmeasured_partitions = unmeasured_partitions_;
   std::map<const Topic*, size_t> visited_groups;
   for (const ConsumerGroup& group : groups_) {
-    snapshot->groups.push_back({group.id, group.members, group.idle_members});
+    snapshot->groups.push_back({group.id, group.members, group.idle_members, group.type});
     for (const auto& [name, offsets] : group.topics) {
       const auto topic = topics_.find(name);
       if (topic == topics_.end()) continue;
@@ -342,7 +369,16 @@ std::shared_ptr<const LagSnapshot> LagTracker::Finish(int64_t now_ms) {
         lag.source = partition.positions[group_index].source;
         if (lag.source == PositionSource::kCommit) lag.committed = lag.position;
         const bool was_known = previous != nullptr && i < previous->partitions.size() && !partition.truncated;
-        FillLag(partition, was_known ? &previous->partitions[i] : nullptr, now_ms, &lag);
+        const LogBounds bounds = partition.bounds.value_or(LogBounds());
+        int64_t end = bounds.EndFor(std::max(lag.position, bounds.start));
+        int64_t max_records = INT64_MAX;
+        if (group.type == GroupType::kShare) {
+          const ShareProgress progress = EntryIn(group.share_progress, name, i).value_or(ShareProgress());
+          max_records = UnfinishedRecords(lag.position, progress, bounds);
+          end = max_records > 0 ? bounds.end : lag.position;
+        }
+        FillLag(partition, end, was_known ? &previous->partitions[i] : nullptr, now_ms, &lag);
+        if (lag.records) lag.records = std::min(*lag.records, max_records);
       }
     }
   }

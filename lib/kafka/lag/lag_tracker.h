@@ -30,6 +30,16 @@ struct TopicLeaders {
 // Maps topics to offsets by partition.
 using TopicOffsets = std::map<std::string, std::map<int32_t, int64_t>, std::less<>>;
 
+// The part of a share group's state in one partition that its start offset does not describe.
+struct ShareProgress {
+  // False if the state could not be read. The lag is then unknown.
+  bool known = true;
+  // The number of records after the start offset that are acknowledged or archived.
+  int64_t delivery_complete_count = 0;
+  // The lag that DescribeShareGroupOffsets has reported, which that API returns instead of the count.
+  std::optional<int64_t> reported_lag = std::nullopt;
+};
+
 struct ConsumerGroup {
   std::string id;
   int32_t members = 0;
@@ -46,6 +56,10 @@ struct ConsumerGroup {
   std::vector<uint32_t> clients =
       {};                           // OffsetLookups::HashClientId() of the members that have an assignment.
   TopicOffsets start_offsets = {};  // The positions that the group's coordinator has determined.
+
+  GroupType type = GroupType::kClassic;
+  // The progress of a share group by topic and partition. `topics` holds its start offsets.
+  std::map<std::string, std::map<int32_t, ShareProgress>, std::less<>> share_progress = {};
 };
 
 // The search for the oldest record that a group has not read.
@@ -111,6 +125,8 @@ class LagTracker {
     const ConsumerGroup* group = nullptr;
     int64_t offset = 0;
     PositionSource source = PositionSource::kUnknown;
+    bool unreadable =
+        false;  // True if the state of a share group could not be read, so `source` stays unknown.
   };
   struct Partition {
     NodeId leader = kNoNode;
@@ -136,7 +152,8 @@ class LagTracker {
   void AddPositions(const ConsumerGroup& group, const std::string& name, Topic& topic) const;
   Partition* Find(const TopicPartition& partition);
   const TopicLag* PreviousLag(const std::string& group, const std::string& topic) const;
-  void FillLag(const Partition& partition, const PartitionLag* previous, int64_t now_ms,
+  // `end` is the offset up to which the group is expected to read.
+  void FillLag(const Partition& partition, int64_t end, const PartitionLag* previous, int64_t now_ms,
                PartitionLag* lag) const;
   // Sets the lag in seconds from the arrival of the record at `offset`. `carried` is the lag that follows from
   // the previous snapshot if the group has not moved.

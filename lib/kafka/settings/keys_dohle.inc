@@ -118,3 +118,7 @@ DOHLE_SETTING(dohle_restore_take_over_from, kString, "", kLow, kReadOnly, Any(),
  "The owner whose archive the restored cluster may take over, although that owner has written to it recently.")
 DOHLE_KEY(dohle_restore_state, kString, "", kLow, kClusterWide, Any(), kHonoured, kStoredOnly,
  "The point from which this cluster was restored, and the phase of that restore. Only the controller can change it.")
+DOHLE_SETTING(dohle_client_metrics_enable, kBoolean, "false", kMedium, kReadOnly, Any(), kHonoured, kPlain,
+ "Whether the broker collects the metrics of its clients (KIP-714) and publishes them on metrics.port.")
+DOHLE_SETTING(dohle_client_metrics_max_series, kInt, "10000", kLow, kReadOnly, AtLeast("1"), kHonoured, kPlain,
+ "The maximum number of series that one broker publishes for the metrics of its clients.")

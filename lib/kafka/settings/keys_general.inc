@@ -70,8 +70,8 @@ DOHLE_KEY(metrics_recording_level, kString, "INFO", kLow, kReadOnly, Any(), kAcc
  "This setting has no effect, because all metrics are always recorded.")
 DOHLE_KEY(metrics_sample_window_ms, kLong, "30000", kLow, kReadOnly, AtLeast("1"), kAccepted, kPlain,
  "This setting has no effect, because the monitoring system computes rates from the counters.")
-DOHLE_KEY(telemetry_max_bytes, kInt, "1048576", kLow, kReadOnly, AtLeast("1"), kAccepted, kPlain,
- "The maximum size of one push of client metrics, in bytes. This setting has no effect.")
+DOHLE_SETTING(telemetry_max_bytes, kInt, "1048576", kLow, kReadOnly, AtLeast("1"), kHonoured, kPlain,
+ "The maximum size of one push of client metrics, in bytes.")
 DOHLE_KEY(config_providers, kList, "", kLow, kClusterWide, ListOf("", kMayBeEmpty), kHonoured, kStaticOnly,
  "The names of the providers that resolve placeholders. Only the static value has an effect.")
 DOHLE_KEY(create_topic_policy_class_name, kClass, kNull, kLow, kReadOnly, Any(), kRefused, kPlain,

@@ -35,7 +35,7 @@ DOHLE_KEY(group_coordinator_background_threads, kInt, "2", kHigh, kReadOnly, AtL
 DOHLE_KEY(group_coordinator_threads, kInt, "4", kHigh, kReadOnly, AtLeast("1"), kAccepted, kPlain,
  "This setting has no effect, because groups share the event loops.")
 DOHLE_KEY(group_coordinator_rebalance_protocols, kList, "classic,consumer,streams", kMedium, kReadOnly, ListOf("consumer,classic,share,streams", kNeverEmpty), kHonoured, kPlain,
- "The enabled group protocols. Dohle always serves classic, serves consumer if it is listed, and ignores share and streams.")
+ "The enabled group protocols. Dohle always serves classic, and serves consumer and streams if they are listed. Share groups depend only on the feature share.version.")
 DOHLE_KEY(group_consumer_assignment_interval_ms, kInt, "1000", kMedium, kClusterWide, AtLeast("0"), kHonoured, kPlain,
  "The shortest time between two target assignments of a consumer group. Unless it is set, it applies only to a burst of changes.")
 DOHLE_KEY(group_consumer_assignors, kList, "uniform,range", kMedium, kReadOnly, ListOf("", kNeverEmpty), kHonoured, kPlain,

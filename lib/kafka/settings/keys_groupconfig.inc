@@ -6,31 +6,31 @@ DOHLE_KEY(consumer_heartbeat_interval_ms, kInt, "5000", kMedium, kDynamic, AtLea
  "The heartbeat interval that is sent to members. Members whose partitions are moving get a shorter one.")
 DOHLE_KEY(consumer_session_timeout_ms, kInt, "45000", kMedium, kDynamic, AtLeast("1"), kHonoured, kPlain,
  "The time without a heartbeat after which a member is removed.")
-DOHLE_KEY(share_assignment_interval_ms, kInt, "1000", kMedium, kDynamic, AtLeast("0"), kAccepted, kPlain,
+DOHLE_KEY(share_assignment_interval_ms, kInt, "1000", kMedium, kDynamic, AtLeast("0"), kHonoured, kPlain,
  "The shortest time between two assignments.")
-DOHLE_KEY(share_auto_offset_reset, kString, "latest", kMedium, kDynamic, OffsetReset(), kAccepted, kPlain,
+DOHLE_KEY(share_auto_offset_reset, kString, "latest", kMedium, kDynamic, OffsetReset(), kHonoured, kPlain,
  "Where a share group without a position starts.")
-DOHLE_KEY(share_delivery_count_limit, kInt, "5", kMedium, kDynamic, AtLeast("2"), kAccepted, kPlain,
+DOHLE_KEY(share_delivery_count_limit, kInt, "5", kMedium, kDynamic, AtLeast("2"), kHonoured, kPlain,
  "The maximum number of delivery attempts for a record.")
-DOHLE_KEY(share_heartbeat_interval_ms, kInt, "5000", kMedium, kDynamic, AtLeast("1"), kAccepted, kPlain,
+DOHLE_KEY(share_heartbeat_interval_ms, kInt, "5000", kMedium, kDynamic, AtLeast("1"), kHonoured, kPlain,
  "The heartbeat interval that is sent to members.")
-DOHLE_KEY(share_isolation_level, kString, "read_uncommitted", kMedium, kDynamic, OneOf("read_committed,read_uncommitted"), kAccepted, kPlain,
+DOHLE_KEY(share_isolation_level, kString, "read_uncommitted", kMedium, kDynamic, OneOf("read_committed,read_uncommitted"), kHonoured, kPlain,
  "Whether records of open and aborted transactions are delivered.")
-DOHLE_KEY(share_partition_max_record_locks, kInt, "2000", kMedium, kDynamic, AtLeast("100"), kAccepted, kPlain,
+DOHLE_KEY(share_partition_max_record_locks, kInt, "2000", kMedium, kDynamic, AtLeast("100"), kHonoured, kPlain,
  "The maximum number of locked records per partition.")
-DOHLE_KEY(share_record_lock_duration_ms, kInt, "30000", kMedium, kDynamic, AtLeast("1000"), kAccepted, kPlain,
+DOHLE_KEY(share_record_lock_duration_ms, kInt, "30000", kMedium, kDynamic, AtLeast("1000"), kHonoured, kPlain,
  "How long a record stays locked for a member.")
-DOHLE_KEY(share_renew_acknowledge_enable, kBoolean, "true", kMedium, kDynamic, Any(), kAccepted, kPlain,
+DOHLE_KEY(share_renew_acknowledge_enable, kBoolean, "true", kMedium, kDynamic, Any(), kHonoured, kPlain,
  "Whether a member may renew the lock of a record.")
-DOHLE_KEY(share_session_timeout_ms, kInt, "45000", kMedium, kDynamic, AtLeast("1"), kAccepted, kPlain,
+DOHLE_KEY(share_session_timeout_ms, kInt, "45000", kMedium, kDynamic, AtLeast("1"), kHonoured, kPlain,
  "The time without a heartbeat after which a member is removed.")
-DOHLE_KEY(streams_assignment_interval_ms, kInt, "1000", kMedium, kDynamic, AtLeast("0"), kAccepted, kPlain,
+DOHLE_KEY(streams_assignment_interval_ms, kInt, "1000", kMedium, kDynamic, AtLeast("0"), kHonoured, kPlain,
  "The shortest time between two assignments.")
-DOHLE_KEY(streams_heartbeat_interval_ms, kInt, "5000", kMedium, kDynamic, AtLeast("1"), kAccepted, kPlain,
+DOHLE_KEY(streams_heartbeat_interval_ms, kInt, "5000", kMedium, kDynamic, AtLeast("1"), kHonoured, kPlain,
  "The heartbeat interval that is sent to members.")
-DOHLE_KEY(streams_initial_rebalance_delay_ms, kInt, "3000", kMedium, kDynamic, AtLeast("0"), kAccepted, kPlain,
+DOHLE_KEY(streams_initial_rebalance_delay_ms, kInt, "3000", kMedium, kDynamic, AtLeast("0"), kHonoured, kPlain,
  "How long a new group waits for more members.")
-DOHLE_KEY(streams_num_standby_replicas, kInt, "0", kMedium, kDynamic, AtLeast("0"), kAccepted, kPlain,
+DOHLE_KEY(streams_num_standby_replicas, kInt, "0", kMedium, kDynamic, AtLeast("0"), kHonoured, kPlain,
  "The number of standby replicas of each task.")
-DOHLE_KEY(streams_session_timeout_ms, kInt, "45000", kMedium, kDynamic, AtLeast("1"), kAccepted, kPlain,
+DOHLE_KEY(streams_session_timeout_ms, kInt, "45000", kMedium, kDynamic, AtLeast("1"), kHonoured, kPlain,
  "The time without a heartbeat after which a member is removed.")

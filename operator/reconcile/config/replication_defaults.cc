@@ -78,14 +78,15 @@ std::optional<PlannedStep> ChangeMinInSyncReplicas(const ReplicationDefaultsInpu
   return PlannedStep{{"AlterConfig", ObjectText(input.cluster), reason}, KafkaAction(change)};
 }
 
-std::optional<PlannedStep> ChangeTransactionLog(const ReplicationDefaultsInput& input) {
+std::optional<PlannedStep> ChangeInternalTopic(const ReplicationDefaultsInput& input) {
   if (input.topology == nullptr) return std::nullopt;
-  const std::optional<int32_t> wanted = TransactionLogMinInSyncReplicas(input.cluster.spec, *input.topology);
+  const std::optional<MinInSyncReplicasChange> wanted =
+      InternalMinInSyncReplicas(input.cluster.spec, *input.topology);
   if (!wanted) return std::nullopt;
   const std::string reason = fmt::format("{} of {} changes to {}, because its replication factor has changed",
-                                         kMinInSyncReplicasKey, kTransactionLogTopic, *wanted);
-  const AlterConfigs change{{{AlterConfigs::Kind::kTopic, kTransactionLogTopic, kMinInSyncReplicasKey,
-                              fmt::format("{}", *wanted)}}};
+                                         kMinInSyncReplicasKey, wanted->topic, wanted->value);
+  const AlterConfigs change{{{AlterConfigs::Kind::kTopic, std::string(wanted->topic), kMinInSyncReplicasKey,
+                              fmt::format("{}", wanted->value)}}};
   return PlannedStep{{"AlterConfig", ObjectText(input.cluster), reason}, KafkaAction(change)};
 }
 
@@ -115,7 +116,7 @@ ReplicationDefaultSteps PlanReplicationDefaults(const ReplicationDefaultsInput& 
     wait = fmt::format("{} is changed first", kMinInSyncReplicasKey);
     steps.change.push_back(*std::move(change));
   }
-  if (std::optional<PlannedStep> change = ChangeTransactionLog(input))
+  if (std::optional<PlannedStep> change = ChangeInternalTopic(input))
     steps.change.push_back(*std::move(change));
   for (PendingRestart& restart : restarts) {
     if (wait.empty() || !Has(outdated, restart.action.node)) {

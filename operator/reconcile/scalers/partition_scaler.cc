@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "lib/base/log.h"
+#include "operator/reconcile/scalers/partition_inputs.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -13,21 +14,6 @@ constexpr absl::Duration kPartitionSampleInterval = absl::Seconds(1);
 constexpr absl::Duration kNewSampleCheckInterval = absl::Milliseconds(200);
 // A request for more partitions expires if it has not been applied within this time.
 constexpr int64_t kGrowthRequestTtlMs = 60'000;
-
-// Returns the groups whose lag in `topic` is known. The number of their members is not filled in.
-std::vector<GroupLag> GroupsOn(const kafka::lag::LagSnapshot& snapshot, std::string_view topic) {
-  std::vector<GroupLag> groups;
-  for (const kafka::lag::TopicLag& lag : snapshot.lags) {
-    if (lag.topic != topic || !lag.Records()) continue;
-    GroupLag& group = groups.emplace_back();
-    group.group = lag.group;
-    for (const kafka::lag::PartitionLag& partition : lag.partitions) {
-      group.partitions.push_back({partition.partition, partition.committed.value_or(partition.position),
-                                  *partition.records, partition.seconds.value_or(0)});
-    }
-  }
-  return groups;
-}
 
 bool IsBehind(const GroupLag& group, double seconds) {
   return std::any_of(group.partitions.begin(), group.partitions.end(),
@@ -144,7 +130,7 @@ PartitionScaler::GroupsByTopic PartitionScaler::NewLag(const std::string& key, C
   if (lag == nullptr || lag == cluster.lag) return groups;
   cluster.lag = lag;
   for (const auto& [name, autoscaling] : names) {
-    if (autoscaling->target_lag_seconds) groups[name] = GroupsOn(*lag, name);
+    if (autoscaling->target_lag_seconds) groups[name] = GroupsThatNeedPartitions(*lag, name);
   }
   return groups;
 }
@@ -162,13 +148,17 @@ env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, Gro
     }
   }
   if (requested.empty()) co_return;
-  // Each of the two requests describes the groups of one protocol. DescribeGroups may report a group of the
-  // consumer protocol (KIP-848) as dead, so the other response takes precedence.
+  // Each request describes the groups of one protocol. DescribeGroups may report a group of another protocol as
+  // dead, so the other responses take precedence.
   const auto classic = co_await admin->DescribeGroups(requested);
   const auto modern = co_await admin->DescribeConsumerGroups(requested);
+  std::vector<kafka::client::GroupListing> as_streams;
+  for (const std::string& id : requested) as_streams.push_back({.id = id, .type = "streams"});
+  const auto streams = co_await admin->DescribeListedGroups(std::move(as_streams));
   for (size_t i = 0; i < behind.size(); ++i) {
-    const StatusOr<kafka::client::GroupDescription>& described = modern[i].ok() ? modern[i] : classic[i];
-    if (described.ok()) behind[i]->members = described->members;
+    for (const auto* described : {&classic[i], &modern[i], &streams[i]}) {
+      if (described->ok()) behind[i]->members = (*described)->members;
+    }
   }
 }
 

@@ -17,6 +17,8 @@ constexpr std::string_view kPartitionBytesInMetric = "dohle_partition_bytes_in_t
 constexpr std::string_view kPartitionBytesOutMetric = "dohle_partition_bytes_out_total";
 constexpr std::string_view kPartitionKeysMetric = "dohle_partition_keys";
 constexpr std::string_view kGroupStartMetric = "dohle_consumergroup_start_offset";
+constexpr std::string_view kRedeliveriesMetric = "dohle_sharegroup_redeliveries_total";
+constexpr std::string_view kDeliveryLimitMetric = "dohle_sharegroup_delivery_limit_reached_total";
 constexpr std::string_view kRemoteBytesMetric = "kafka_server_brokertopicmetrics_remotelogsizebytes";
 constexpr std::string_view kBacklogMetric = "kafka_server_brokertopicmetrics_remotecopylagbytes";
 constexpr std::string_view kUploadedMetric = "dohle_partition_uploaded_local_bytes";
@@ -31,6 +33,8 @@ constexpr double kMaxReportedBytes = 1e16;  // The sum over all brokers must fit
 constexpr size_t kMaxProblemBytes = 800;
 
 int64_t ReportedBytes(double value) { return static_cast<int64_t>(std::min(value, kMaxReportedBytes)); }
+
+void AddToCount(double value, int64_t& count) { count = ReportedBytes(static_cast<double>(count) + value); }
 
 void AddTieredSize(std::string_view metric, double value, TieredSizes& sizes) {
   if (metric == kRemoteBytesMetric) sizes.remote = ReportedBytes(value);
@@ -68,6 +72,8 @@ void AddToPage(const MetricSample& sample, BrokerPage& page) {
   BrokerPage::Topic& topic = page.topics[name];
   if (sample.name == kBytesInMetric) topic.bytes.in = value;
   if (sample.name == kBytesOutMetric) topic.bytes.out = value;
+  if (sample.name == kRedeliveriesMetric) AddToCount(value, topic.redeliveries);
+  if (sample.name == kDeliveryLimitMetric) AddToCount(value, topic.records_at_delivery_limit);
   AddTieredSize(sample.name, value, topic.tiered);
 
   int32_t index = 0;
@@ -96,7 +102,8 @@ MetricsParser BrokerPageParser(BrokerPage* page) {
   return MetricsParser(
       {kStartTimeMetric, kCpuMetric, kBytesInMetric, kBytesOutMetric, kPartitionBytesInMetric,
        kPartitionBytesOutMetric, kPartitionKeysMetric, kGroupStartMetric, kRemoteBytesMetric, kBacklogMetric,
-       kUploadedMetric, kStoreCacheMetric, kStoreHealthyMetric, kStoreProblemMetric},
+       kUploadedMetric, kStoreCacheMetric, kStoreHealthyMetric, kStoreProblemMetric, kRedeliveriesMetric,
+       kDeliveryLimitMetric},
       [page](const MetricSample& sample) { AddToPage(sample, *page); });
 }
 

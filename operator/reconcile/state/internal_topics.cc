@@ -14,17 +14,37 @@ namespace {
 struct InternalTopic {
   std::string_view name;
   std::string_view factor_key;  // The broker property that sets the replication factor, if there is one.
+  std::string_view min_in_sync_key = {};  // The same for min.insync.replicas.
 };
 
 constexpr InternalTopic kInternalTopics[] = {
     {"__consumer_offsets", "offsets.topic.replication.factor"},
-    {kTransactionLogTopic, "transaction.state.log.replication.factor"},
-    {"__share_group_state", "share.coordinator.state.topic.replication.factor"},
+    {"__transaction_state", "transaction.state.log.replication.factor", "transaction.state.log.min.isr"},
+    {"__share_group_state", "share.coordinator.state.topic.replication.factor",
+     "share.coordinator.state.topic.min.isr"},
     {kCanaryTopic, ""}};
 
 const InternalTopic* FindInternalTopic(std::string_view name) {
   const auto* found = std::ranges::find(kInternalTopics, name, &InternalTopic::name);
   return found == std::end(kInternalTopics) ? nullptr : found;
+}
+
+std::optional<int32_t> ChangedMinInSyncReplicas(const Topology& topology, std::string_view name) {
+  const auto topic = std::ranges::find(topology.topics, name, &TopicInfo::name);
+  if (topic == topology.topics.end()) return std::nullopt;
+  int32_t replicas = INT32_MAX;
+  bool all_in_sync = true;
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (&topology.topics[partition.topic] != &*topic) continue;
+    replicas =
+        std::min(replicas, static_cast<int32_t>(partition.replicas.size() - partition.removing.size()));
+    all_in_sync = all_in_sync && partition.in_sync.size() == partition.replicas.size();
+  }
+  const int32_t wanted = resources::DefaultMinInSyncReplicasFor(replicas);
+  // A higher value must wait for the new replicas, or writes would fail until those have caught up.
+  if (wanted == 2 && topic->min_in_sync_replicas == 1 && all_in_sync) return wanted;
+  if (wanted == 1 && topic->min_in_sync_replicas == 2) return wanted;
+  return std::nullopt;
 }
 
 }  // namespace
@@ -65,23 +85,13 @@ absl::flat_hash_map<std::string, int32_t> InternalReplicationFactors(const api::
   return factors;
 }
 
-std::optional<int32_t> TransactionLogMinInSyncReplicas(const api::ClusterSpec& spec,
-                                                       const Topology& topology) {
-  const auto topic = std::ranges::find(topology.topics, kTransactionLogTopic, &TopicInfo::name);
-  if (topic == topology.topics.end() || ConfiguredInteger(spec, "transaction.state.log.min.isr"))
-    return std::nullopt;
-  int32_t replicas = INT32_MAX;
-  bool all_in_sync = true;
-  for (const PartitionInfo& partition : topology.partitions) {
-    if (&topology.topics[partition.topic] != &*topic) continue;
-    replicas =
-        std::min(replicas, static_cast<int32_t>(partition.replicas.size() - partition.removing.size()));
-    all_in_sync = all_in_sync && partition.in_sync.size() == partition.replicas.size();
+std::optional<MinInSyncReplicasChange> InternalMinInSyncReplicas(const api::ClusterSpec& spec,
+                                                                 const Topology& topology) {
+  for (const InternalTopic& internal : kInternalTopics) {
+    if (internal.min_in_sync_key.empty() || ConfiguredInteger(spec, internal.min_in_sync_key)) continue;
+    if (const std::optional<int32_t> value = ChangedMinInSyncReplicas(topology, internal.name))
+      return MinInSyncReplicasChange{internal.name, *value};
   }
-  const int32_t wanted = resources::DefaultMinInSyncReplicasFor(replicas);
-  // A higher value must wait for the new replicas, or transactions would fail until those have caught up.
-  if (wanted == 2 && topic->min_in_sync_replicas == 1 && all_in_sync) return wanted;
-  if (wanted == 1 && topic->min_in_sync_replicas == 2) return wanted;
   return std::nullopt;
 }
 

@@ -28,12 +28,15 @@ absl::flat_hash_map<std::string, int32_t> InternalReplicationFactors(const api::
                                                                      const Topology& topology,
                                                                      int32_t brokers);
 
-inline constexpr const char* kTransactionLogTopic = "__transaction_state";
+struct MinInSyncReplicasChange {
+  std::string_view topic;  // It refers to static text.
+  int32_t value = 0;
+};
 
-// Returns the min.insync.replicas that the transaction log must be changed to, if any. The topic keeps the value
-// with which it was created, whereas its replication factor follows the number of brokers. The value is 2 with three
-// or more replicas and 1 otherwise, unless spec.config sets transaction.state.log.min.isr.
-std::optional<int32_t> TransactionLogMinInSyncReplicas(const api::ClusterSpec& spec,
-                                                       const Topology& topology);
+// Returns the next change of min.insync.replicas that __transaction_state or __share_group_state needs, if any. These
+// topics keep the value with which they were created, whereas their replication factor follows the number of brokers.
+// The value is 2 with three or more replicas and 1 otherwise, unless spec.config sets the topic's broker property.
+std::optional<MinInSyncReplicasChange> InternalMinInSyncReplicas(const api::ClusterSpec& spec,
+                                                                 const Topology& topology);
 
 }  // namespace dohle::reconcile

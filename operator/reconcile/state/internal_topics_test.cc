@@ -24,17 +24,18 @@ TEST(InternalReplicationFactorsTest, RiseAsBrokersArrive) {
               UnorderedElementsAre(Pair(kOffsetsTopic, 3), Pair("__transaction_state", 3)));
 }
 
-TEST(TransactionLogMinInSyncReplicasTest, FollowsTheReplicationFactor) {
+TEST(InternalMinInSyncReplicasTest, FollowsTheReplicationFactor) {
   const auto wanted = [](std::vector<std::vector<int32_t>> replicas, int32_t current,
-                         const api::ClusterSpec& spec) {
+                         const api::ClusterSpec& spec, const char* topic = "__transaction_state") {
     Topology topology;
-    topology.topics.push_back({kTransactionLogTopic, TopicId(), current});
+    topology.topics.push_back({topic, TopicId(), current});
     for (const std::vector<int32_t>& ids : replicas) {
       PartitionInfo& partition = topology.partitions.emplace_back();
       for (const int32_t id : ids) partition.replicas.push_back(NodeId(id));
       partition.in_sync = partition.replicas;
     }
-    return TransactionLogMinInSyncReplicas(spec, topology);
+    const auto change = InternalMinInSyncReplicas(spec, topology);
+    return change && change->topic == topic ? std::optional(change->value) : std::nullopt;
   };
   EXPECT_EQ(wanted({{0, 1, 2}, {0}}, 1, {}), std::nullopt);
   EXPECT_EQ(wanted({{0, 1, 2}, {0, 1, 2}}, 1, {}), 2);
@@ -43,6 +44,7 @@ TEST(TransactionLogMinInSyncReplicasTest, FollowsTheReplicationFactor) {
   api::ClusterSpec configured;
   configured.config = {{"transaction.state.log.min.isr", "1"}};
   EXPECT_EQ(wanted({{0, 1, 2}}, 1, configured), std::nullopt);
+  EXPECT_EQ(wanted({{0, 1, 2}}, 1, configured, "__share_group_state"), 2);
 }
 
 TEST(InternalReplicationFactorsTest, FinishAnInterruptedChange) {

@@ -20,9 +20,13 @@ constexpr std::string_view kOtherRetentionKeys[] = {
     "log.cleaner.delete.retention.ms", "log.cleaner.min.compaction.lag.ms", "offsets.retention.minutes"};
 constexpr std::string_view kCleanupPolicyKey = "log.cleanup.policy";
 // The defaults of these keys depend on the number of brokers (resources::DefaultConfig).
-constexpr std::string_view kReplicationKeys[] = {
-    "default.replication.factor", "min.insync.replicas", "offsets.topic.replication.factor",
-    "transaction.state.log.min.isr", "transaction.state.log.replication.factor"};
+constexpr std::string_view kReplicationKeys[] = {"default.replication.factor",
+                                                 "min.insync.replicas",
+                                                 "offsets.topic.replication.factor",
+                                                 "share.coordinator.state.topic.min.isr",
+                                                 "share.coordinator.state.topic.replication.factor",
+                                                 "transaction.state.log.min.isr",
+                                                 "transaction.state.log.replication.factor"};
 
 std::optional<int64_t> IntegerAt(const resources::ConfigValues& values, std::string_view key) {
   const auto found = values.find(std::string(key));

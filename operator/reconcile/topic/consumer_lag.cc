@@ -1,8 +1,9 @@
 #include "operator/reconcile/topic/consumer_lag.h"
 
-#include <algorithm>
 #include <tuple>
 #include <utility>
+
+#include "absl/strings/ascii.h"
 
 namespace dohle::reconcile {
 
@@ -23,11 +24,13 @@ StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapsho
   }
   for (auto& [topic, lag] : largest) {
     if (!lag) continue;
-    const auto size =
-        std::ranges::lower_bound(snapshot.groups, lag->group, {}, &kafka::lag::GroupSize::group);
-    if (size == snapshot.groups.end() || size->group != lag->group) continue;
+    const kafka::lag::GroupSize* size = snapshot.FindGroup(lag->group);
+    if (size == nullptr) continue;
     lag->members = size->members;
     lag->idle_members = size->idle_members;
+    // Kubernetes writes the values of an enumeration in CamelCase.
+    lag->group_type = kafka::lag::GroupTypeName(size->type);
+    lag->group_type[0] = absl::ascii_toupper(static_cast<unsigned char>(lag->group_type[0]));
   }
   return largest;
 }

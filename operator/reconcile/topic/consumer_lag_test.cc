@@ -22,12 +22,13 @@ TEST(ConsumerLagTest, TheLargestLagIsACompleteSumOverPartitions) {
   kafka::lag::LagSnapshot snapshot;
   snapshot.lags = {GroupLagOf("a", "orders", {50, 0}), GroupLagOf("b", "offline", {10, std::nullopt}),
                    GroupLagOf("b", "orders", {40, 30}), GroupLagOf("c", "orders", {0, 0})};
-  snapshot.groups = {{"a", 1, 0}, {"b", 3, 1}, {"c", 0, 0}};
+  snapshot.groups = {{"a", 1, 0}, {"b", 3, 1, kafka::lag::GroupType::kShare}, {"c", 0, 0}};
   const auto largest = LargestLags(snapshot);
   ASSERT_TRUE(largest.at("orders").has_value());
   EXPECT_EQ(largest.at("orders")->members, 3);
   EXPECT_EQ(largest.at("orders")->idle_members, 1);
   EXPECT_EQ(largest.at("orders")->group, "b");
+  EXPECT_EQ(largest.at("orders")->group_type, "Share");
   EXPECT_EQ(largest.at("orders")->records, 70);
   EXPECT_EQ(largest.at("orders")->seconds, 4);
   EXPECT_FALSE(largest.at("offline").has_value());

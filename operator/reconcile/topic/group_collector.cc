@@ -4,67 +4,105 @@
 #include <set>
 #include <utility>
 
-#include "absl/strings/match.h"
-
 namespace dohle::reconcile {
+namespace {
+
+using kafka::client::ShareOffset;
+using kafka::lag::GroupType;
+
+template <typename Results>
+bool AnyFetchFailed(const Results& results) {
+  return std::ranges::any_of(results, [](const auto& result) { return !result.ok(); });
+}
+
+// Apache Kafka reports a state that it cannot read like a partition in which the group has no position yet. A
+// position never disappears, so the earlier response tells the two cases apart.
+void MarkLostPositions(const std::vector<ShareOffset>& before, std::vector<ShareOffset>& now) {
+  std::set<std::pair<std::string_view, int32_t>> positioned;
+  for (const ShareOffset& offset : before) {
+    if (offset.start_offset || !offset.status.ok()) positioned.emplace(offset.topic, offset.partition);
+  }
+  for (ShareOffset& offset : now) {
+    if (!offset.start_offset && positioned.contains({offset.topic, offset.partition}))
+      offset.status.Update(UnavailableError("the state of the share partition cannot be read"));
+  }
+}
+
+}  // namespace
 
 env::Task<Status> GroupCollector::Refresh(kafka::client::ClusterClient* client) {
   kafka::client::Admin admin(*client);
   const kafka::client::GroupListings listings = co_await admin.ListGroups();
   Status status = listings.status;
-  std::set<std::string> listed;
-  for (const kafka::client::GroupListing& listing : listings.groups) {
-    // Share groups (KIP-932) have no committed offsets.
-    if (!absl::EqualsIgnoreCase(listing.type, "share")) listed.insert(listing.id);
-  }
+  GroupTypes listed;
+  for (const kafka::client::GroupListing& listing : listings.groups)
+    listed[listing.id] = kafka::lag::GroupTypeFromName(listing.type);
   // No broker lists a group while its coordinator changes, so the known groups are queried as well.
-  std::vector<std::string> ids(listed.begin(), listed.end());
-  for (const auto& [id, group] : groups_) {
-    if (!listed.contains(id)) ids.push_back(id);
-  }
-  auto offsets = co_await admin.FetchOffsets(ids);
+  GroupTypes queried = listed;
+  for (const auto& [id, group] : groups_) queried.try_emplace(id, group.type);
+  std::vector<std::string> ids, share_ids;
+  for (const auto& [id, type] : queried) (type == GroupType::kShare ? share_ids : ids).push_back(id);
+
   // The client forgets a coordinator that has failed, so a second attempt finds the new coordinator.
-  const bool retry = std::ranges::any_of(offsets, [](const auto& result) { return !result.ok(); });
-  if (retry) offsets = co_await admin.FetchOffsets(ids);
-  for (size_t i = 0; i < ids.size(); ++i) {
-    const bool has_none = offsets[i].ok() ? offsets[i]->empty() : absl::IsNotFound(offsets[i].status());
-    if (has_none && !listed.contains(ids[i])) {
-      groups_.erase(ids[i]);
-      client->ForgetCoordinator(ids[i]);
-    } else if (offsets[i].ok()) {
-      Group& group = groups_[ids[i]];
-      group.offsets = *std::move(offsets[i]);
-      group.stale = false;
-    } else {
-      if (const auto known = groups_.find(ids[i]); known != groups_.end()) known->second.stale = true;
-      status.Update(offsets[i].status());
-    }
+  auto offsets = co_await admin.FetchOffsets(ids);
+  if (AnyFetchFailed(offsets)) offsets = co_await admin.FetchOffsets(ids);
+  for (size_t i = 0; i < ids.size(); ++i)
+    status.Update(StoreOffsets(client, listed, ids[i], std::move(offsets[i]), &Group::offsets));
+
+  auto shared = co_await admin.FetchShareOffsets(share_ids);
+  if (AnyFetchFailed(shared)) shared = co_await admin.FetchShareOffsets(share_ids);
+  for (size_t i = 0; i < share_ids.size(); ++i) {
+    // A cluster can list share groups although it has turned their APIs off.
+    if (absl::IsUnimplemented(shared[i].status())) shared[i].emplace();
+    const auto known = groups_.find(share_ids[i]);
+    if (shared[i].ok() && known != groups_.end()) MarkLostPositions(known->second.share_offsets, *shared[i]);
+    status.Update(StoreOffsets(client, listed, share_ids[i], std::move(shared[i]), &Group::share_offsets));
   }
   co_await Describe(&admin, &listings.groups);
   co_return status;
 }
 
+template <typename Offsets>
+Status GroupCollector::StoreOffsets(kafka::client::ClusterClient* client, const GroupTypes& listed,
+                                    const std::string& id, StatusOr<Offsets> response,
+                                    Offsets Group::* field) {
+  const auto listing = listed.find(id);
+  const bool has_none = response.ok() ? response->empty() : absl::IsNotFound(response.status());
+  if (has_none && listing == listed.end()) {
+    groups_.erase(id);
+    client->ForgetCoordinator(id);
+    return OkStatus();
+  }
+  if (!response.ok()) {
+    if (const auto known = groups_.find(id); known != groups_.end()) known->second.stale = true;
+    return response.status();
+  }
+  Group& group = groups_[id];
+  if (listing != listed.end()) group.type = listing->second;
+  // The id may have belonged to a group of another type.
+  group.offsets.clear();
+  group.share_offsets.clear();
+  group.*field = *std::move(response);
+  group.stale = false;
+  return OkStatus();
+}
+
 env::Task<void> GroupCollector::Describe(kafka::client::Admin* admin,
                                          const std::vector<kafka::client::GroupListing>* listings) {
-  std::vector<std::string> ids, consumer_protocol_ids;
+  std::vector<kafka::client::GroupListing> active;
   for (const kafka::client::GroupListing& listing : *listings) {
     const auto group = groups_.find(listing.id);
     if (group == groups_.end()) continue;
     if (listing.state == "Empty") {
       group->second.description = {};
-    } else if (absl::EqualsIgnoreCase(listing.type, "consumer")) {
-      consumer_protocol_ids.push_back(listing.id);
     } else {
-      ids.push_back(listing.id);
+      active.push_back(listing);
     }
   }
-  auto descriptions = co_await admin->DescribeGroups(ids);
-  auto more = co_await admin->DescribeConsumerGroups(consumer_protocol_ids);
-  std::ranges::move(more, std::back_inserter(descriptions));
-  std::ranges::move(consumer_protocol_ids, std::back_inserter(ids));
-  for (size_t i = 0; i < ids.size(); ++i) {
+  auto descriptions = co_await admin->DescribeListedGroups(active);
+  for (size_t i = 0; i < active.size(); ++i) {
     if (!descriptions[i].ok()) continue;
-    kafka::client::GroupDescription& known = groups_[ids[i]].description;
+    kafka::client::GroupDescription& known = groups_[active[i].id].description;
     // A group that is rebalancing reports members but no subscriptions.
     if (descriptions[i]->members > 0 && descriptions[i]->topics.empty())
       descriptions[i]->topics = known.topics;
@@ -81,12 +119,20 @@ std::vector<kafka::lag::ConsumerGroup> GroupCollector::groups() const {
   for (const auto& [id, known] : groups_) {
     kafka::lag::ConsumerGroup& group = groups.emplace_back();
     group.id = id;
+    group.type = known.type;
     group.members = known.description.members;
     group.idle_members = known.description.idle_members;
     group.stale = known.stale;
     for (const std::string& topic : known.description.topics) group.topics.try_emplace(topic);
     for (const kafka::client::CommittedOffset& committed : known.offsets) {
       group.topics[committed.topic][committed.partition] = committed.offset;
+    }
+    for (const ShareOffset& offset : known.share_offsets) {
+      // An old lag would hide the records that have arrived since.
+      group.share_progress[offset.topic][offset.partition] = {
+          .known = offset.status.ok(), .reported_lag = known.stale ? std::nullopt : offset.lag};
+      if (offset.start_offset) group.topics[offset.topic][offset.partition] = *offset.start_offset;
+      if (!offset.status.ok()) group.topics.try_emplace(offset.topic);
     }
   }
   return groups;

@@ -1,4 +1,4 @@
-// Reads the consumer groups of a Kafka cluster, with their committed offsets and subscribed topics.
+// Reads the groups of every type of a Kafka cluster, with their offsets and subscribed topics.
 //
 // A group whose coordinator does not respond keeps its last known values and is marked as stale. A group is
 // dropped only after its coordinator has confirmed that the group has no offsets, and no broker lists it.
@@ -28,10 +28,18 @@ class GroupCollector {
 
  private:
   struct Group {
+    kafka::lag::GroupType type = kafka::lag::GroupType::kClassic;
     std::vector<kafka::client::CommittedOffset> offsets;
+    std::vector<kafka::client::ShareOffset> share_offsets;  // A share group has these instead of `offsets`.
     kafka::client::GroupDescription description;
     bool stale = false;
   };
+  using GroupTypes = std::map<std::string, kafka::lag::GroupType>;
+
+  // Stores the response of the coordinator of the group `id` in the group's `field`, and returns its error.
+  template <typename Offsets>
+  Status StoreOffsets(kafka::client::ClusterClient* client, const GroupTypes& listed, const std::string& id,
+                      StatusOr<Offsets> response, Offsets Group::* field);
   env::Task<void> Describe(kafka::client::Admin* admin,
                            const std::vector<kafka::client::GroupListing>* listings);
 

@@ -2,16 +2,20 @@
 
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/group_partition.h"
 #include "lib/kafka/growth_announcement.h"
+#include "lib/kafka/lag/group_type.h"
+#include "lib/kafka/messages/alter_share_group_offsets_request.h"
+#include "lib/kafka/messages/alter_share_group_offsets_response.h"
 #include "lib/kafka/messages/offset_commit_request.h"
 #include "lib/kafka/messages/offset_commit_response.h"
 
 namespace dohle::reconcile {
 namespace {
+
+using kafka::lag::GroupType;
 
 // A coordinator refuses offsets until it has learned of the new partitions. All groups share these retries.
 constexpr int kMaxStartOffsetRetries = 25;
@@ -24,26 +28,29 @@ constexpr kafka::VersionRange kStartOffsetCommitVersions{7, 9};
 env::Task<void> GrowthFallback::FindConsumers(CoordinatorShards shards) {
   const kafka::client::GroupListings listings = co_await kafka_.admin.ListGroups();
   lookup_.Update(listings.status);
-  std::vector<std::string> group_ids, active_classic, active_consumer;
+  std::vector<std::string> group_ids, share_ids;
+  std::vector<kafka::client::GroupListing> active;
   for (const kafka::client::GroupListing& group : listings.groups) {
     const int32_t shard = kafka::PartitionForGroup(group.id, shards.count).value();
     if (!shards.selected.contains(shard) || kafka::IsGrowthGroup(group.id)) continue;
-    // Share groups do not keep committed offsets.
-    if (absl::EqualsIgnoreCase(group.type, "share")) continue;
-    group_ids.push_back(group.id);
-    if (group.protocol_type != "consumer" || group.state == "Empty") continue;
-    (absl::EqualsIgnoreCase(group.type, "consumer") ? active_consumer : active_classic).push_back(group.id);
+    const GroupType type = kafka::lag::GroupTypeFromName(group.type);
+    (type == GroupType::kShare ? share_ids : group_ids).push_back(group.id);
+    if (group.state != "Empty" && (type != GroupType::kClassic || group.protocol_type == "consumer"))
+      active.push_back(group);
   }
-  RecordSubscriptions(co_await kafka_.admin.DescribeGroups(active_classic));
-  RecordSubscriptions(co_await kafka_.admin.DescribeConsumerGroups(active_consumer));
-  const auto offsets = co_await kafka_.admin.FetchOffsets(group_ids);
-  for (size_t i = 0; i < group_ids.size(); ++i) {
-    if (!offsets[i].ok()) {
-      if (!absl::IsNotFound(offsets[i].status())) lookup_.Update(offsets[i].status());
-      continue;
+  share_groups_.insert(share_ids.begin(), share_ids.end());
+  RecordSubscriptions(co_await kafka_.admin.DescribeListedGroups(std::move(active)));
+  const auto record_offsets = [this](const std::vector<std::string>& ids, const auto& offsets) {
+    for (size_t i = 0; i < ids.size(); ++i) {
+      if (offsets[i].ok()) {
+        for (const auto& offset : *offsets[i]) groups_by_topic_[offset.topic].insert(ids[i]);
+      } else if (!absl::IsNotFound(offsets[i].status())) {
+        lookup_.Update(offsets[i].status());
+      }
     }
-    for (const auto& offset : *offsets[i]) groups_by_topic_[offset.topic].insert(group_ids[i]);
-  }
+  };
+  record_offsets(group_ids, co_await kafka_.admin.FetchOffsets(group_ids));
+  record_offsets(share_ids, co_await kafka_.admin.FetchShareOffsets(share_ids));
 }
 
 void GrowthFallback::RecordSubscriptions(
@@ -74,6 +81,7 @@ env::Task<GroupsAtRisk> GrowthFallback::CommitStartOffsets(PartitionGrowth growt
 }
 
 env::Task<Status> GrowthFallback::CommitForGroup(std::string group_id, PartitionGrowth growth) {
+  if (share_groups_.contains(group_id)) co_return co_await AlterShareOffsets(group_id, growth);
   // The protocol has no conditional commit, so the offsets are read immediately before every attempt.
   const std::vector<std::string> one_group = {group_id};
   const auto offsets = co_await kafka_.admin.FetchOffsets(one_group);
@@ -95,6 +103,34 @@ env::Task<Status> GrowthFallback::CommitForGroup(std::string group_id, Partition
     for (const auto& partition : result.partitions) {
       status.Update(kafka::client::StatusFromKafka(partition.error_code));
     }
+  }
+  co_return status;
+}
+
+env::Task<Status> GrowthFallback::AlterShareOffsets(std::string group_id, PartitionGrowth growth) {
+  const std::vector<std::string> one_group = {group_id};
+  const auto offsets = co_await kafka_.admin.FetchShareOffsets(one_group);
+  if (!offsets[0].ok()) co_return offsets[0].status();
+  std::vector<kafka::client::CommittedOffset> positions;
+  for (const kafka::client::ShareOffset& offset : *offsets[0]) {
+    if (offset.topic == growth.topic && !offset.status.ok()) co_return offset.status;
+    if (offset.start_offset) positions.push_back({offset.topic, offset.partition, *offset.start_offset});
+  }
+  kafka::AlterShareGroupOffsetsRequest request;
+  request.group_id = group_id;
+  auto& topic = request.topics.emplace_back();
+  topic.topic_name = growth.topic;
+  for (const int32_t partition : PartitionsWithoutOffset(growth, positions))
+    topic.partitions.push_back({partition, 0});
+  if (topic.partitions.empty()) co_return OkStatus();
+  kafka::client::Route route = kafka::client::Route::Coordinator(group_id);
+  const auto response = co_await kafka_.client.Call<kafka::AlterShareGroupOffsetsResponse>(
+      std::move(route), std::move(request));
+  if (!response.ok()) co_return response.status();
+  Status status = kafka::client::StatusFromKafka(response->message.error_code);
+  for (const auto& result : response->message.responses) {
+    for (const auto& partition : result.partitions)
+      status.Update(kafka::client::StatusFromKafka(partition.error_code));
   }
   co_return status;
 }

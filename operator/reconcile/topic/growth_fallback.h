@@ -40,9 +40,11 @@ class GrowthFallback {
  private:
   void RecordSubscriptions(const std::vector<StatusOr<kafka::client::GroupDescription>>& groups);
   env::Task<Status> CommitForGroup(std::string group_id, PartitionGrowth growth);
+  env::Task<Status> AlterShareOffsets(std::string group_id, PartitionGrowth growth);
 
   KafkaClient& kafka_;
   StringMap<std::set<std::string>> groups_by_topic_;
+  std::set<std::string> share_groups_;
   Status lookup_;  // The first error of FindConsumers.
   int retries_ = 0;
 };

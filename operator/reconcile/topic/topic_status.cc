@@ -20,6 +20,13 @@ bool DiffersByOverTenPercent(const api::Observed<T>& a, const api::Observed<T>& 
   return DiffersByOverTenPercent(static_cast<double>(*a.get()), static_cast<double>(*b.get()));
 }
 
+// Every record that is given up must appear, but redeliveries can be too frequent for a write each time.
+bool SameQueue(const std::optional<api::TopicQueue>& a, const std::optional<api::TopicQueue>& b) {
+  if (!a || !b) return a == b;
+  return a->records_at_delivery_limit == b->records_at_delivery_limit &&
+         !DiffersByOverTenPercent(static_cast<double>(a->redeliveries), static_cast<double>(b->redeliveries));
+}
+
 }  // namespace
 
 bool IsReady(const api::TopicStatus& status) {
@@ -65,9 +72,11 @@ bool SameStatus(const api::TopicStatus& a, const api::TopicStatus& b) {
   };
   if (restore_stage(a) != restore_stage(b)) return false;
   if (!SameScaling(a.autoscaling, b.autoscaling)) return false;
+  if (!SameQueue(a.queue, b.queue)) return false;
   if (a.largest_lag.has_value() != b.largest_lag.has_value()) return false;
   return !a.largest_lag ||
          (a.largest_lag->group == b.largest_lag->group && a.largest_lag->records == b.largest_lag->records &&
+          a.largest_lag->group_type == b.largest_lag->group_type &&
           a.largest_lag->members == b.largest_lag->members &&
           a.largest_lag->idle_members == b.largest_lag->idle_members &&
           !DiffersByOverTenPercent(a.largest_lag->seconds, b.largest_lag->seconds));

@@ -25,6 +25,8 @@ constexpr DefaultLevel kDefaultLevels[] = {
     {"group.version", 1, 22},                     // KIP-848, from 4.0-IV0 on.
     {"transaction.version", 2, 24},               // KIP-890, from 4.0-IV2 on.
     {"eligible.leader.replicas.version", 1, 26},  // KIP-966, from 4.1-IV0 on.
+    {"share.version", 1, 28},                     // KIP-932, from 4.2-IV0 on.
+    {"streams.version", 1, 29},                   // KIP-1071, from 4.2-IV1 on.
 };
 
 int16_t LevelIn(const api::StringPairs& levels, std::string_view feature) {

@@ -53,8 +53,8 @@ struct UpgradePlan {
 // required.
 UpgradePlan PlanUpgrade(const UpgradeInput& input, const api::UpgradeStatus& before);
 
-// Returns the levels that a new cluster would get from the broker version that reported `features`. Only
-// metadata.version, eligible.leader.replicas.version, group.version and transaction.version are covered.
+// Returns the levels that a new cluster would get from the broker version that reported `features`. It
+// omits kraft.version and the features that the operator does not know.
 FeatureLevels LevelsOfNewClusters(const Features& features);
 
 // Checks whether `image` is known not to support the finalized feature levels. Returns a sentence that

@@ -26,7 +26,7 @@ class UpgradePlanTest : public testing::Test {
   void SetFeatureLevels(int16_t metadata, int16_t eligible) {
     input_.features["metadata.version"].max = metadata;
     input_.features["eligible.leader.replicas.version"].max = eligible;
-    input_.features["share.version"].max = 1;
+    input_.features["unknown.version"].max = 1;
   }
   void Finalize(int16_t metadata, int16_t eligible) {
     input_.features["metadata.version"].level = metadata;
@@ -216,6 +216,16 @@ TEST(LevelsOfNewClustersTest, EnableConsumerGroupsFromKafka4On) {
   EXPECT_FALSE(LevelsOfNewClusters(features).contains("group.version"));
   features[kMetadataVersion].max = 22;
   EXPECT_EQ(LevelsOfNewClusters(features)["group.version"], 1);
+}
+
+TEST(LevelsOfNewClustersTest, EnableShareAndStreamsGroupsFromKafka42On) {
+  Features features;
+  features["share.version"].max = features["streams.version"].max = 1;
+  features[kMetadataVersion].max = 27;
+  EXPECT_EQ(LevelsOfNewClusters(features), (FeatureLevels{{kMetadataVersion, 27}}));
+  features[kMetadataVersion].max = 29;
+  EXPECT_EQ(LevelsOfNewClusters(features),
+            (FeatureLevels{{kMetadataVersion, 29}, {"share.version", 1}, {"streams.version", 1}}));
 }
 
 }  // namespace

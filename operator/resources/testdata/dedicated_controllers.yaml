@@ -32,6 +32,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=1
+    share.coordinator.state.topic.replication.factor=1
     transaction.state.log.min.isr=1
     transaction.state.log.replication.factor=1
 kind: ConfigMap
@@ -66,6 +68,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=1
+    share.coordinator.state.topic.replication.factor=1
     transaction.state.log.min.isr=1
     transaction.state.log.replication.factor=1
 immutable: true
@@ -78,7 +82,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-543d4546cd6f0225
+  name: demo-config-25d71cd26af71792
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -293,7 +297,7 @@ metadata:
     dohle.dev/desired-state: b95fb1a95636c029
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":\"internal\",\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"1000,1001,1002\",\"roles\":\"controller\"},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\"}"
-    dohle.dev/revision: b2e178938fa53185
+    dohle.dev/revision: "6beb68e5f8abd4ba"
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -441,7 +445,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-543d4546cd6f0225
+        name: demo-config-25d71cd26af71792
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -487,7 +491,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "6caa67a4666ffe65"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":\"internal\",\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"roles\":\"controller\"},\"resources\":{\"limits\":{\"memory\":\"256Mi\"}},\"roll\":\"\"}"
-    dohle.dev/revision: cc9cc506bb84629b
+    dohle.dev/revision: d0b751435ce122f8
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -629,7 +633,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-543d4546cd6f0225
+        name: demo-config-25d71cd26af71792
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -703,7 +707,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "0a37c06441d88d46"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":[{\"operator\":\"Exists\"}],\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"roles\":\"broker\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "6101328316301096"
+    dohle.dev/revision: a8842818b54f99bf
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -850,7 +854,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-543d4546cd6f0225
+        name: demo-config-25d71cd26af71792
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -32,6 +32,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=1
+    share.coordinator.state.topic.replication.factor=1
     transaction.state.log.min.isr=1
     transaction.state.log.replication.factor=1
 kind: ConfigMap
@@ -66,6 +68,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=1
+    share.coordinator.state.topic.replication.factor=1
     transaction.state.log.min.isr=1
     transaction.state.log.replication.factor=1
 immutable: true
@@ -78,7 +82,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-543d4546cd6f0225
+  name: demo-config-25d71cd26af71792
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -287,7 +291,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: f27667e4fdfbb330
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":\"internal\",\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"roles\":\"controller\"},\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\"}"
-    dohle.dev/revision: a71deebcb5edcbe2
+    dohle.dev/revision: bbef6ea57ed7566b
   labels:
     app.kubernetes.io/component: controller
     app.kubernetes.io/instance: demo
@@ -429,7 +433,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-543d4546cd6f0225
+        name: demo-config-25d71cd26af71792
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -475,7 +479,7 @@ metadata:
     dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "9dcd7d1fe88892a6"
+    dohle.dev/revision: "8968d8a32cfce9ef"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -628,7 +632,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-543d4546cd6f0225
+        name: demo-config-25d71cd26af71792
       name: config
     - name: volume-data
       persistentVolumeClaim:

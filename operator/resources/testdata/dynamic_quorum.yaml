@@ -32,6 +32,8 @@ data:
     min.insync.replicas=2
     offsets.topic.replication.factor=3
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=2
+    share.coordinator.state.topic.replication.factor=3
     transaction.state.log.min.isr=2
     transaction.state.log.replication.factor=3
 kind: ConfigMap
@@ -66,6 +68,8 @@ data:
     min.insync.replicas=2
     offsets.topic.replication.factor=3
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=2
+    share.coordinator.state.topic.replication.factor=3
     transaction.state.log.min.isr=2
     transaction.state.log.replication.factor=3
 immutable: true
@@ -78,7 +82,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-45ff9aefd4f08605
+  name: demo-config-0328ec2145a9f0c5
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -223,7 +227,7 @@ metadata:
     dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: fa03dba6c8b4b261
+    dohle.dev/revision: cbdbef2f807cd221
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -374,7 +378,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-45ff9aefd4f08605
+        name: demo-config-0328ec2145a9f0c5
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -419,7 +423,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "92a58bda90113b61"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "18d321edc7c10b5d"
+    dohle.dev/revision: c0764f8639115821
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -564,7 +568,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-45ff9aefd4f08605
+        name: demo-config-0328ec2145a9f0c5
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -32,6 +32,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=1
+    share.coordinator.state.topic.replication.factor=1
     transaction.state.log.min.isr=1
     transaction.state.log.replication.factor=1
 kind: ConfigMap
@@ -66,6 +68,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=1
+    share.coordinator.state.topic.replication.factor=1
     transaction.state.log.min.isr=1
     transaction.state.log.replication.factor=1
 immutable: true
@@ -78,7 +82,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-543d4546cd6f0225
+  name: demo-config-25d71cd26af71792
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -223,7 +227,7 @@ metadata:
     dohle.dev/desired-state: d1a049c9e3a362a2
     dohle.dev/initial-controllers: "0@demo-broker-0.demo-brokers.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: d80346a0b4dde80c
+    dohle.dev/revision: "7df3a7c8a6a87b3d"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -376,7 +380,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-543d4546cd6f0225
+        name: demo-config-25d71cd26af71792
       name: config
     - name: volume-data
       persistentVolumeClaim:

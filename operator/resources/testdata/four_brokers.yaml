@@ -32,6 +32,8 @@ data:
     min.insync.replicas=2
     offsets.topic.replication.factor=3
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=2
+    share.coordinator.state.topic.replication.factor=3
     transaction.state.log.min.isr=2
     transaction.state.log.replication.factor=3
 kind: ConfigMap
@@ -66,6 +68,8 @@ data:
     min.insync.replicas=2
     offsets.topic.replication.factor=3
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=2
+    share.coordinator.state.topic.replication.factor=3
     transaction.state.log.min.isr=2
     transaction.state.log.replication.factor=3
 immutable: true
@@ -78,7 +82,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-c0e1badf196451cf
+  name: demo-config-90cd1700234f6f2f
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -404,7 +408,7 @@ metadata:
     dohle.dev/desired-state: "768bbb911339570b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30000,\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "4d7594bd7f56e584"
+    dohle.dev/revision: "4c1e6c3d126936d4"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -558,7 +562,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-c0e1badf196451cf
+        name: demo-config-90cd1700234f6f2f
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -604,7 +608,7 @@ metadata:
     dohle.dev/desired-state: "71965d1d7ab42469"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30001,\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "501eff18956f730f"
+    dohle.dev/revision: dd7aef55fdea2fe1
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -758,7 +762,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-c0e1badf196451cf
+        name: demo-config-90cd1700234f6f2f
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -804,7 +808,7 @@ metadata:
     dohle.dev/desired-state: "3038227c0b040e7b"
     dohle.dev/initial-controllers: ""
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"nodePort\":30002,\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0,1,2\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "8bb013387c78b82a"
+    dohle.dev/revision: "4fa8c6f9f8059ade"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -958,7 +962,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-c0e1badf196451cf
+        name: demo-config-90cd1700234f6f2f
       name: config
     - name: volume-data
       persistentVolumeClaim:
@@ -1003,7 +1007,7 @@ metadata:
   annotations:
     dohle.dev/desired-state: "92a58bda90113b61"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":3,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"name\":\"outside\",\"port\":9094,\"type\":\"NodePort\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "1c7ab0f770a87143"
+    dohle.dev/revision: "5fe8a56037cd0715"
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -1151,7 +1155,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-c0e1badf196451cf
+        name: demo-config-90cd1700234f6f2f
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -32,6 +32,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=1
+    share.coordinator.state.topic.replication.factor=1
     transaction.state.log.min.isr=1
     transaction.state.log.replication.factor=1
 kind: ConfigMap
@@ -66,6 +68,8 @@ data:
     min.insync.replicas=1
     offsets.topic.replication.factor=1
     process.roles=broker,controller
+    share.coordinator.state.topic.min.isr=1
+    share.coordinator.state.topic.replication.factor=1
     transaction.state.log.min.isr=1
     transaction.state.log.replication.factor=1
 immutable: true
@@ -78,7 +82,7 @@ metadata:
     app.kubernetes.io/name: dohle
     app.kubernetes.io/part-of: dohle
     dohle.dev/cluster: demo
-  name: demo-config-6e69e80ebf788a29
+  name: demo-config-a47d8bdaf425f79e
   namespace: kafka
   ownerReferences:
     - apiVersion: dohle.dev/v1alpha1
@@ -368,7 +372,7 @@ metadata:
     dohle.dev/desired-state: d1a049c9e3a362a2
     dohle.dev/initial-controllers: "0@demo-broker-0.demo-brokers.kafka.svc:9093:5zDm3gD7TV2b9fTbpwqWtg"
     dohle.dev/pod-settings: "{\"authorization\":null,\"config\":{},\"controllers.resources\":null,\"defaultReplicas\":1,\"image\":\"dohle-broker:latest\",\"imagePullPolicy\":\"IfNotPresent\",\"imagePullSecrets\":null,\"internalTls\":\"Disabled\",\"listeners\":[{\"name\":\"internal\",\"port\":9092,\"type\":\"Internal\"},{\"balancer\":\"198.51.100.7\",\"name\":\"public\",\"port\":9094,\"type\":\"LoadBalancer\"},{\"advertisedHost\":\"b{id}.{cluster}.example\",\"advertisedPort\":\"443\",\"name\":\"named\",\"port\":9095,\"type\":\"LoadBalancer\"}],\"objectStorage\":null,\"podTemplate\":\"\",\"podTemplate.livenessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.readinessProbe\":{\"failureThreshold\":6,\"periodSeconds\":5,\"timeoutSeconds\":3},\"podTemplate.spec.affinity\":null,\"podTemplate.spec.nodeSelector\":null,\"podTemplate.spec.priorityClassName\":null,\"podTemplate.spec.terminationGracePeriodSeconds\":60,\"podTemplate.spec.tolerations\":null,\"podTemplate.spec.topologySpreadConstraints\":null,\"quorum\":{\"id\":\"AAAAAAAAQACAAAAAAAAAAQ\",\"initialVoters\":\"0\"},\"rack.topologyKey\":null,\"resources\":{\"requests\":{\"cpu\":\"100m\",\"memory\":\"128Mi\"}},\"roll\":\"\",\"storage.volumes\":[{\"name\":\"data\"}]}"
-    dohle.dev/revision: "6ea557c465594123"
+    dohle.dev/revision: de8b7393d2022552
   labels:
     app.kubernetes.io/component: broker
     app.kubernetes.io/instance: demo
@@ -525,7 +529,7 @@ spec:
       whenUnsatisfiable: ScheduleAnyway
   volumes:
     - configMap:
-        name: demo-config-6e69e80ebf788a29
+        name: demo-config-a47d8bdaf425f79e
       name: config
     - name: volume-data
       persistentVolumeClaim:

@@ -5,32 +5,41 @@ import java.io.InputStreamReader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.locks.LockSupport;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 
-/** Runs the everyday load with the Java clients. everyday.c describes the arguments and the output. */
+/**
+ * Runs the everyday load with the Java clients. everyday.c describes the arguments and the output. With the system
+ * property share.consumers, that many members of a share group replace the consumer.
+ */
 public final class Everyday {
   private static final String PREFIX = "{\"due_ns\":";
   private static final int KEYS = 100_000;
   private static final int BUCKETS_PER_E = 100;
   private static final Duration POLL = Duration.ofMillis(100);
+  private static final Duration SHARE_POLL = Duration.ofSeconds(1);
 
   private final String topic;
   private final double rate;
   private final List<String> values;
   private final KafkaProducer<String, String> producer;
-  private final KafkaConsumer<String, String> consumer;
+  private final Map<String, Object> consumerProperties;
+  private final CountDownLatch firstRecord = new CountDownLatch(1);
   // Bucket i counts the latencies up to e^(i / BUCKETS_PER_E) ns.
   private final AtomicLongArray latencies = new AtomicLongArray(3000);
   private volatile boolean stopping;
@@ -41,8 +50,7 @@ public final class Everyday {
     values = Files.readAllLines(Path.of(args[2]));
     producer = new KafkaProducer<>(properties(args, Map.of("compression.type", "lz4", "linger.ms", "5")),
         new StringSerializer(), new StringSerializer());
-    consumer = new KafkaConsumer<>(properties(args, Map.of("group.id", topic, "auto.offset.reset", "earliest")),
-        new StringDeserializer(), new StringDeserializer());
+    consumerProperties = properties(args, Map.of("group.id", topic));
   }
 
   private static Map<String, Object> properties(String[] args, Map<String, String> own) {
@@ -76,14 +84,27 @@ public final class Everyday {
     }
   }
 
-  private void consume() {
-    while (!stopping) {
-      for (ConsumerRecord<String, String> record : consumer.poll(POLL)) {
-        long dueNs = Long.parseLong(record.value(), PREFIX.length(), record.value().indexOf(','), 10);
-        latencies.incrementAndGet((int) Math.ceil(Math.log(Math.max(System.nanoTime() - dueNs, 1)) * BUCKETS_PER_E));
-      }
+  private void count(Iterable<ConsumerRecord<String, String>> records) {
+    for (ConsumerRecord<String, String> record : records) {
+      long dueNs = Long.parseLong(record.value(), PREFIX.length(), record.value().indexOf(','), 10);
+      latencies.incrementAndGet((int) Math.ceil(Math.log(Math.max(System.nanoTime() - dueNs, 1)) * BUCKETS_PER_E));
+      firstRecord.countDown();
     }
-    consumer.close();
+  }
+
+  private void consume() {
+    try (var consumer = new KafkaConsumer<>(consumerProperties, new StringDeserializer(), new StringDeserializer())) {
+      consumer.subscribe(List.of(topic));
+      while (!stopping) count(consumer.poll(POLL));
+    }
+  }
+
+  // Each poll accepts the records of the previous one.
+  private void consumeShared() {
+    try (var consumer = new KafkaShareConsumer<>(consumerProperties, new StringDeserializer(), new StringDeserializer())) {
+      consumer.subscribe(List.of(topic));
+      while (!stopping) count(consumer.poll(SHARE_POLL));
+    }
   }
 
   private static double percentileMs(long[] counts, long total, double fraction) {
@@ -104,12 +125,15 @@ public final class Everyday {
   }
 
   private void run() throws Exception {
-    // The load starts only when the group has formed, so that it does not begin with a backlog.
-    consumer.subscribe(List.of(topic));
-    send(System.nanoTime(), 0);
-    while (consumer.poll(POLL).isEmpty()) continue;
-    List<Thread> threads = List.of(new Thread(this::produce), new Thread(this::consume));
+    List<Thread> threads = new ArrayList<>();
+    int shareConsumers = Integer.getInteger("share.consumers", 0);
+    for (int i = 0; i < shareConsumers; i++) threads.add(new Thread(this::consumeShared));
+    if (shareConsumers == 0) threads.add(new Thread(this::consume));
     threads.forEach(Thread::start);
+    // The load starts only when the group has formed, so that it does not begin with a backlog.
+    while (!firstRecord.await(100, TimeUnit.MILLISECONDS)) send(System.nanoTime(), 0);
+    threads.add(new Thread(this::produce));
+    threads.get(threads.size() - 1).start();
     System.out.println("ready");
     BufferedReader input = new BufferedReader(new InputStreamReader(System.in, UTF_8));
     while (input.readLine() != null) report();

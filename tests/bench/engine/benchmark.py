@@ -8,6 +8,7 @@ import typing
 SECTIONS = (
     "everyday",
     "light",
+    "queues",
     "replication",
     "groups",
     "failover",

@@ -19,6 +19,7 @@ RECORDS_PER_S = 5000
 # Apache Kafka saturates two cores at the everyday rate, so latencies are compared at this one.
 LIGHT_RECORDS_PER_S = 200
 MAX_LIGHT_UTILIZATION = 0.7
+QUEUE_PARTITIONS = 6
 WARMUP_WINDOW_S = 4
 JAVA_CLIENT_WARMUP_S = 8
 
@@ -27,10 +28,10 @@ def librdkafka():
     return [packages.c_program(CLIENTS / "everyday.c", ["rdkafka", "m", "pthread"])]
 
 
-def _java():
+def _java(*options):
     # The clients run without the optimizing compiler, which would compete with the brokers for a minute.
     classes = packages.javac("bench-everyday", servers.class_path(), [CLIENTS / "Everyday.java"])
-    return ["java", *jvm.OPTIONS, "-cp", f"{classes}:{servers.class_path()}", "Everyday"]
+    return ["java", *jvm.OPTIONS, *options, "-cp", f"{classes}:{servers.class_path()}", "Everyday"]
 
 
 class EverydayLoad:
@@ -99,9 +100,11 @@ def _measure(trial, command, topic, properties, pids, warmup_limit_s, rate=RECOR
     return results
 
 
-def _on_cluster(trial, cluster, command, properties, warmup_limit_s, rate=RECORDS_PER_S):
+def _on_cluster(
+    trial, cluster, command, properties, warmup_limit_s, rate=RECORDS_PER_S, partitions=PARTITIONS
+):
     topic = trial.new_name()
-    cluster.state.create_topic(topic, PARTITIONS, 3)
+    cluster.state.create_topic(topic, partitions, 3)
     cluster.await_whole(topic)
     results = _measure(
         trial,
@@ -128,10 +131,10 @@ def _with_java(trial):
     return _on_cluster(trial, trial.cluster, _java(), {}, trial.sizes.cluster_warmup_s)
 
 
-def _light(trial, command):
+def _light(trial, command, partitions=PARTITIONS):
     """Measures the light load, and fails if its latency would mostly show the wait for a core."""
     results = _on_cluster(
-        trial, trial.cluster, command, {}, trial.sizes.cluster_warmup_s, LIGHT_RECORDS_PER_S
+        trial, trial.cluster, command, {}, trial.sizes.cluster_warmup_s, LIGHT_RECORDS_PER_S, partitions
     )
     cores = statistics.median(result["cores"] + result["client_cores"] for result in results)
     if cores > MAX_LIGHT_UTILIZATION * len(os.sched_getaffinity(0)) and not trial.sizes.quick:
@@ -166,6 +169,22 @@ def _variant(name):
 def _light_rows(client):
     name = f"{client} at {LIGHT_RECORDS_PER_S} records/s"
     return [*_variant(name), Row(f"{name}: p50 from produce to consume", "p50_ms", "ms")]
+
+
+def _queue(consumers):
+    """Returns the benchmark of a share group (KIP-932) under the light load."""
+
+    def measure(trial):
+        results = _light(trial, _java(f"-Dshare.consumers={consumers}"), QUEUE_PARTITIONS)
+        return [{**r, "record_us": 1e6 * r["cores"] / r["records_per_s"]} for r in results]
+
+    name = f"{consumers} share consumer{'s' if consumers > 1 else ''}"
+    rows = [
+        Row(f"{name}: CPU time of the three brokers for a record", "record_us", "µs", to_apache=1 / 3),
+        Row(f"{name}: p50 from produce to delivery", "p50_ms", "ms"),
+        Row(f"{name}: p99 from produce to delivery", "p99_ms", "ms", to_apache=0.5),
+    ]
+    return Benchmark(f"queue-{consumers}", measure, "queues", rows, uses=CLUSTER)
 
 
 BENCHMARKS = [
@@ -215,4 +234,5 @@ BENCHMARKS = [
     Benchmark(
         "light-java", lambda trial: _light(trial, _java()), "light", _light_rows("Java clients"), uses=CLUSTER
     ),
+    *map(_queue, (1, 10, 100)),
 ]

@@ -6,6 +6,9 @@ import re
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 NAMES = ["broker", "cluster-overview", "consumer-lag", "operator", "topics"]
+# Matches the queries that have data only while clients push metrics. tests/interop/test_client_metrics.py
+# checks them.
+NEEDS_CLIENT_METRICS = re.compile(r"org_apache_kafka_|dohle_client_metrics_")
 
 
 def load(name):

@@ -21,6 +21,7 @@ from harness.local_operator import LocalOperator
 from harness.process import die_with_parent, run
 from harness.prometheus import Prometheus, Target, check_metrics
 from harness.scenario import check, equal, eventually
+from harness.share_consumer import RELEASE, ShareConsumer
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[2]
@@ -52,6 +53,10 @@ class Load:
             stderr=subprocess.DEVNULL,
             preexec_fn=die_with_parent,
         )
+        with ShareConsumer(bootstrap, GROUP + ".queue", [TOPIC]) as worker:
+            worker.configure(auto_offset_reset="earliest", delivery_count_limit=2)
+            for _ in range(2):
+                worker.acknowledge(worker.take(1), RELEASE)
 
     def produce(self, count):
         """Produces `count` records, each in its own request."""
@@ -215,6 +220,7 @@ def test_documented_metrics_are_the_served_ones(page):
     )
     described |= documented_families("Metrics of tiered storage")  # This broker must serve none of them.
     described |= documented_families("Metrics of the backup")
+    described |= documented_families("Metrics of clients")
     wrong += [
         f"{name} is in the catalogue or in docs/metrics.md, but not in both"
         for name in sorted(known ^ described.keys())
@@ -383,6 +389,8 @@ def test_boards_have_working_queries(operator_prometheus):
                 for place, query in boards.queries(dashboard)
                 if not has_data(prometheus, boards.expand(query, dashboard, choices))
                 and not NEEDS_SCENARIO.search(query)
+                and not boards.NEEDS_CLIENT_METRICS.search(query)
+                and not ("_sharegroup_" in query and "group" in choices)  # GROUP is not a share group.
             ]
         for variable in dashboard["templating"]["list"]:
             if variable["type"] == "query":

@@ -19,6 +19,7 @@ STABLE_LABELS = {
     "dohle_broker",
     "topic",
     "consumergroup",
+    "client_id",
     "request",
     "error",
     "controller",

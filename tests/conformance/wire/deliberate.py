@@ -1,19 +1,10 @@
 """Lists the intentional differences between Dohle's responses and Apache Kafka's. All others must be equal.
 
 expected() applies these differences to Apache Kafka's transcript, and the result is compared exactly.
-test_consumer_groups.py and group_member.py describe two further differences, which concern only timing.
+The tests of consumer, share and streams groups describe further differences, which concern only timing.
 """
 
 import re
-
-from harness.unserved import NOT_ANNOUNCED, SHARE, STREAMS
-
-# Apache Kafka's storage tool finalizes these features. Dohle leaves them at level 0, so that clients do not
-# try to use them.
-NOT_FINALIZED = {
-    "share.version": SHARE,
-    "streams.version": STREAMS,
-}
 
 # The harness sets these keys only for Dohle. DescribeConfigs must not return any other key that Apache Kafka
 # lacks.
@@ -96,6 +87,46 @@ ANSWERS = {
         "Either SubscribedTopicNames or SubscribedTopicRegex must be non-null",
         "a null list of partitions is accepted, so the next check fails",
     ),
+    (
+        "share_groups/first_join",
+        'ShareGroupHeartbeat 1 {"groupId": "first_join", "memberId": "<member 1>", "memberEpoch": 0',
+    ): (
+        '"heartbeatIntervalMs": 5000',
+        '"heartbeatIntervalMs": 50',
+        "the first member must not wait five seconds for partitions whose states already exist",
+    ),
+    (
+        "share_groups/invalid_heartbeats",
+        'ShareGroupHeartbeat 1 {"groupId": "invalid_heartbeats", "memberId": "<member 1>", "memberEpoch": 1}',
+    ): (
+        r", and it does not match the previous member epoch \(0\)",
+        "",
+        "all kinds of group have the same message",
+    ),
+    (
+        "share_groups/fetch_limits",
+        'ShareFetch 2 {"groupId": "fetch_limits", "memberId": "<member 1>", "shareSessionEpoch": 4,',
+    ): (
+        r'"lastOffset": 27, "deliveryCount": 1}, {"firstOffset": 28, ',
+        "",
+        "adjacent ranges are joined, which gives the member the same records",
+    ),
+    **{
+        (
+            "share_groups/unknown_partitions",
+            'ShareFetch 2 {"groupId": "unknown_partitions", "memberId": "<member 1>", '
+            f'"shareSessionEpoch": 0, "topics": [{{"topicId": "{topic_id}"',
+        ): (
+            r'"errorCode": -1, .*',
+            '"errorCode": 0, "errorMessage": null, "acquisitionLockTimeoutMs": 30000, "responses": '
+            f'[{{"topicId": "{topic_id}", "partitions": [{{"partitionIndex": 0, "errorCode": 100, '
+            '"errorMessage": null, "acknowledgeErrorCode": 0, "acknowledgeErrorMessage": null, '
+            '"currentLeader": {"leaderId": 0, "leaderEpoch": 0}, "records": "<hidden>", '
+            '"acquiredRecords": []}]}], "nodeEndpoints": []}',
+            "a deleted topic must not fail the fetches of the other topics with UNKNOWN_SERVER_ERROR",
+        )
+        for topic_id in ("<topic id 2>", "0" * 32)
+    },
     **{
         (f"transactions/{name}", request): (
             '"errorCode": 48',
@@ -111,22 +142,6 @@ ANSWERS = {
         )
     },
 }
-
-_KEYS = {str(key) for key, _ in NOT_ANNOUNCED}
-_NAMES = {name for _, name in NOT_ANNOUNCED}
-_LEVEL = re.compile(r'\{"name": "([^"]*)", "maxVersionLevel": [1-9]\d*, "minVersionLevel": \d+\}(, )?')
-_RANGE = re.compile(r'\{"apiKey": (\d+), "minVersion": \d+, "maxVersion": \d+\}(, )?')
-
-
-def _announced(line):
-    """Removes the APIs and features that Dohle does not support from an ApiVersions response."""
-    ranges = {match[1] for match in _RANGE.finditer(line)}
-    assert len(ranges) < 2 or _KEYS <= ranges, (
-        f"Apache Kafka does not announce {sorted(_KEYS - ranges)} either"
-    )
-    line = _RANGE.sub(lambda match: "" if match[1] in _KEYS else match[0], line)
-    line = _LEVEL.sub(lambda match: "" if match[1] in NOT_FINALIZED else match[0], line)
-    return line.replace("}, ]", "}]")
 
 
 def _without_abort_by_old_epoch(lines):
@@ -155,10 +170,6 @@ def expected(scenario, lines):
         if line.startswith("> "):
             request = line[2:]
         elif line.startswith("< "):
-            if request.split(" ", 1)[0] in _NAMES:
-                line = "< closed"
-            elif request.startswith("ApiVersions"):
-                line = _announced(line)
             for (name, begin), (found, instead, _) in ANSWERS.items():
                 if name == scenario and request.startswith(begin):
                     assert re.search(found, line), (

@@ -8,6 +8,7 @@ name "secret".
 import collections
 import struct
 
+from conformance.wire.streams_member import subtopology, topology
 from conformance.wire.transcript import RECORD_TIME
 from harness import acls, wire
 
@@ -16,6 +17,9 @@ GROUPS = ["acl.group", "secret", "acl.missing"]  # The first two have committed 
 TRANSACTIONAL_IDS = ["acl.open", "secret", "acl.missing"]  # The first two have an open transaction.
 # Maps each group that has a member with the consumer protocol to the topic that is assigned to that member.
 CONSUMER_GROUPS = {"acl.consumers": "acl.topic", "acl.secret.consumers": "secret"}
+SHARE_GROUPS = {"acl.queue": "acl.topic", "acl.secret.queue": "secret"}  # The same for share groups.
+EMPTY_SHARE_GROUPS = ["acl.altered.queue", "acl.unused.queue"]
+STREAMS_GROUPS = {"acl.application": "acl.topic", "acl.secret.application": "secret"}
 UNKNOWN_ID = "1" * 32
 _METADATA_LOG = "__cluster_metadata"
 # Nodes reject quorum requests with this cluster id after authorizing them.
@@ -280,6 +284,88 @@ def _groups(ids):
     ]
 
 
+def _share_groups(ids):
+    member = {"groupId": "acl.queue", "memberId": "nobody"}
+    # Apache Kafka fails a whole ShareFetch request that has an unknown topic id.
+    by_id = [{"topicId": ids[t], "partitions": [{"partitionIndex": 7}]} for t in TOPICS[:2]]
+    by_name = [{"topicName": t, "partitions": [1]} for t in TOPICS]
+    state = {"groupId": "acl.queue", "topics": [{"topicId": UNKNOWN_ID, "partitions": [{"partition": 0}]}]}
+    return [
+        Case(
+            "FindCoordinator",
+            "share partition",
+            {"coordinatorKeys": ["acl.queue:AAAAAAAAAAAAAAAAAAAAAQ:0"], "keyType": 2},
+            first_version=6,
+        ),
+        *(
+            Case("ShareGroupHeartbeat", name, {**member, "memberEpoch": 1, "subscribedTopicNames": names})
+            for name, names in (
+                ("unchanged subscription", None),
+                ("one topic", TOPICS[:1]),
+                ("topics", TOPICS),
+            )
+        ),
+        Case(
+            "ShareGroupDescribe",
+            "groups",
+            {"groupIds": [*SHARE_GROUPS, *GROUPS], "includeAuthorizedOperations": True},
+            hide=("memberEpoch", "groupEpoch", "assignmentEpoch"),
+        ),
+        Case("ShareFetch", "topics", {**member, "maxRecords": 1, "batchSize": 1, "topics": by_id}),
+        Case("ShareAcknowledge", "no session", {**member, "memberId": "other", "shareSessionEpoch": 1}),
+        Case(
+            "DescribeShareGroupOffsets",
+            "by name",
+            {"groups": [{"groupId": g, "topics": by_name} for g in ("acl.queue", "secret")]},
+        ),
+        Case(
+            "DescribeShareGroupOffsets",
+            "all topics",
+            {"groups": [{"groupId": g, "topics": None} for g in SHARE_GROUPS]},
+            hide=("partitions",),
+        ),
+        Case(
+            "AlterShareGroupOffsets",
+            "topics",
+            {
+                "groupId": EMPTY_SHARE_GROUPS[0],
+                "topics": [{"topicName": t, "partitions": [{}]} for t in TOPICS],
+            },
+            hide=("topicId",),  # Apache Kafka reveals the ids of forbidden topics.
+        ),
+        # Apache Kafka omits the errors of other topics if one is forbidden, so each request has one topic.
+        *(
+            Case(
+                "DeleteShareGroupOffsets", t, {"groupId": EMPTY_SHARE_GROUPS[1], "topics": [{"topicName": t}]}
+            )
+            for t in TOPICS
+        ),
+        *(
+            Case(f"{verb}ShareGroupState", "unknown topic", state)
+            for verb in ("Initialize", "Read", "Write", "Delete")
+        ),
+        Case("ReadShareGroupStateSummary", "unknown topic", state),
+    ]
+
+
+def _streams_groups():
+    member = {"groupId": "acl.application", "memberId": "member", "memberEpoch": 1}
+    return [
+        Case("StreamsGroupHeartbeat", "no topology", {**member, "memberId": "nobody"}),
+        # Only a join may have a topology, so an authorized request fails without an effect.
+        *(
+            Case("StreamsGroupHeartbeat", name, {**member, "topology": topology(subtopology("0", names))})
+            for name, names in (("one topic", TOPICS[:1]), ("topics", TOPICS))
+        ),
+        Case(
+            "StreamsGroupDescribe",
+            "groups",
+            {"groupIds": [*STREAMS_GROUPS, *GROUPS], "includeAuthorizedOperations": True},
+            hide=("assignmentEpoch", "groupState", "members"),
+        ),
+    ]
+
+
 def _topics_and_configs(ids):
     new = [{"name": t, "numPartitions": 1, "replicationFactor": 1} for t in TOPICS]
     resources = [
@@ -439,6 +525,8 @@ def all_cases(protocol, ids):
         *_transactions(ids),
         *_metadata(ids),
         *_groups(ids),
+        *_share_groups(ids),
+        *_streams_groups(),
         *_topics_and_configs(ids),
         *_administration(),
         *_between_nodes(protocol),

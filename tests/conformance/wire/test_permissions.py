@@ -16,6 +16,8 @@ import pytest
 
 from conformance.wire import permission_cases
 from conformance.wire.group_member import ConsumerMember
+from conformance.wire.share_member import ShareMember, acknowledgement
+from conformance.wire.streams_member import StreamsMember, subtopology, topology
 from conformance.wire.test_wire import EXPECTED, compare
 from conformance.wire.transactional_producer import TransactionalProducer
 from conformance.wire.transcript import Transcript
@@ -23,7 +25,7 @@ from harness import acls
 from harness.acls import CLUSTER, GROUP, TOPIC, TRANSACTIONAL_ID, acl, acl_filter
 from harness.broker import KINDS
 from harness.scenario import equal, eventually
-from harness.unserved import NOT_ANNOUNCED
+from harness.share_consumer import ACCEPT
 
 pytestmark = pytest.mark.quick
 
@@ -91,6 +93,16 @@ class Session:
             self.admin.ask("OffsetCommit", 8, groupId=group, topics=offsets)
         for group, topic in permission_cases.CONSUMER_GROUPS.items():
             ConsumerMember(self.admin, group, group, [topic]).join()
+        for group, topic in permission_cases.SHARE_GROUPS.items():
+            ShareMember(self.admin, group, group, [topic]).await_partitions(2)
+        for group in permission_cases.EMPTY_SHARE_GROUPS:
+            member = ShareMember(self.admin, group, group, ["acl.topic"])
+            member.await_partitions(2).leave()
+            self.admin.ask("DeleteShareGroupOffsets", 0, groupId=group, topics=[{"topicName": "acl.topic"}])
+        for group, topic in permission_cases.STREAMS_GROUPS.items():
+            member = StreamsMember(self.admin, group, group, topology(subtopology("0", [topic])))
+            member.join()
+            member.leave()
         self.admin.await_transaction_coordinator()
         for transactional_id in permission_cases.TRANSACTIONAL_IDS[:2]:
             producer = TransactionalProducer(self.admin, transactional_id, None).start()
@@ -125,7 +137,7 @@ class Session:
         return contextlib.closing(transcript)
 
     def served_apis(self, port):
-        """Returns {API name: versions} for a listener, without the APIs that only Apache Kafka serves."""
+        """Returns {API name: versions} for a listener."""
         with self.client(port=port) as client:
             announced = {api["apiKey"]: api for api in client.ask("ApiVersions", 0)["apiKeys"]}
         return {
@@ -135,7 +147,7 @@ class Session:
                 if announced[message.key]["minVersion"] <= v <= announced[message.key]["maxVersion"]
             ]
             for name, message in self.protocol.requests.items()
-            if message.key in announced and (message.key, name) not in NOT_ANNOUNCED
+            if message.key in announced
         }
 
 
@@ -149,6 +161,9 @@ def session(protocol, broker_kind, tmp_path_factory):
             "log.retention.ms": "-1",
             "group.consumer.session.timeout.ms": "3600000",
             "group.consumer.max.session.timeout.ms": "3600000",
+            "group.share.session.timeout.ms": "3600000",
+            "group.share.max.session.timeout.ms": "3600000",
+            "share.coordinator.state.topic.num.partitions": "1",
         },
     )
     broker.environment = _LOG_AUDIT_LINES
@@ -381,6 +396,16 @@ def test_every_api_is_guarded(session, listener, record):
                 )
                 lines += [f"{case.api} {version}: {case.name}", *_responses(senders, case, version)]
     _check(f"permissions_of_{listener}_apis", lines, record)
+
+
+def test_acknowledgement_needs_permission_for_the_topic(session, record):
+    """The case of ShareAcknowledge cannot show this, because the broker first looks for a share session."""
+    with session.client(_ADDRESSES["all"]) as client:
+        member = ShareMember(client, "acl.secret.queue", "a", topic_id=session.ids["secret"])
+        member.fetch(topics=[], empty=True)
+        member.acknowledge(acknowledgement(0, 0, ACCEPT))
+        member.fetch(acknowledgement(0, 0, ACCEPT), empty=True)
+        _check("permissions_share_acknowledgement", client.lines, record)
 
 
 def test_regular_expression_omits_forbidden_topics(session):

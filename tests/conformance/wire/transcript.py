@@ -2,6 +2,7 @@
 between runs.
 """
 
+import copy
 import json
 import re
 import struct
@@ -63,6 +64,12 @@ class Transcript:
         if self._connection is not None:
             self._connection.close()
             self._connection = None
+
+    def on_new_connection(self):
+        """Returns a transcript that has its own connection, but shares this one's lines and placeholders."""
+        other = copy.copy(self)
+        other._connection = None
+        return other
 
     def name_topic_ids(self, ids):
         """Assigns the placeholders of these topic ids now, so that they do not depend on the later

@@ -15,14 +15,15 @@ class FakeConsumerMetadata final : public ConsumerMetadata, public TopicLookup {
  public:
   // Creates the topic or changes its size. Topics get ascending IDs in the order of their creation. A topic with
   // zero partitions is deleted.
-  void SetTopic(const std::string& name, int32_t partitions) {
+  void SetTopic(const std::string& name, int32_t partitions, bool restoring = false) {
     ++version_;
     Topic& topic = current_.topics.try_emplace(name, Topic{Uuid(7, version_), 0}).first->second;
     topic.partition_count = partitions;
+    topic.restoring = restoring;
     if (partitions == 0) current_.topics.erase(name);
   }
   // Sets the settings of all groups.
-  void SetSettings(const ConsumerGroupSettings& settings) {
+  void SetSettings(const GroupSettings& settings) {
     ++version_;
     settings_ = settings;
   }
@@ -31,7 +32,7 @@ class FakeConsumerMetadata final : public ConsumerMetadata, public TopicLookup {
   std::shared_ptr<const TopicSnapshot> Topics() const override {
     return std::make_shared<Snapshot>(current_);
   }
-  ConsumerGroupSettings SettingsOf(std::string_view) const override { return settings_; }
+  GroupSettings SettingsOf(GroupType, std::string_view) const override { return settings_; }
   std::optional<Topic> Find(std::string_view name) const override { return current_.Find(name); }
   std::optional<std::string> NameOf(const Uuid& id) const override { return current_.NameOf(id); }
 
@@ -64,7 +65,7 @@ class FakeConsumerMetadata final : public ConsumerMetadata, public TopicLookup {
 
   uint64_t version_ = 0;
   Snapshot current_;
-  ConsumerGroupSettings settings_;
+  GroupSettings settings_;
 };
 
 }  // namespace dohle::coordinator

@@ -2,20 +2,20 @@
 groups:
   - name: dohle-recording
     rules:
-      # A broker's totals include the offset commits of consumers, which are not traffic of producers. The totals
+      # A broker's totals include offset commits and acknowledgements, which are not traffic of producers. The totals
       # are used because a topic's own counters only appear on a broker with the first request.
       - record: dohle_cluster:bytes_in:rate5m
         expr: >-
           clamp_min(sum by (namespace, dohle_cluster) (
             rate(kafka_server_brokertopicmetrics_bytesin_total{topic=""}[5m])
-            or -rate(kafka_server_brokertopicmetrics_bytesin_total{topic="__consumer_offsets"}[5m])), 0)
+            or -rate(kafka_server_brokertopicmetrics_bytesin_total{topic=~"__consumer_offsets|__share_group_state"}[5m])), 0)
       - record: dohle_cluster:bytes_out:rate5m
         expr: sum by (namespace, dohle_cluster) (rate(kafka_server_brokertopicmetrics_bytesout_total{topic=""}[5m]))
       - record: dohle_cluster:records_in:rate5m
         expr: >-
           clamp_min(sum by (namespace, dohle_cluster) (
             rate(kafka_server_brokertopicmetrics_messagesin_total{topic=""}[5m])
-            or -rate(kafka_server_brokertopicmetrics_messagesin_total{topic="__consumer_offsets"}[5m])), 0)
+            or -rate(kafka_server_brokertopicmetrics_messagesin_total{topic=~"__consumer_offsets|__share_group_state"}[5m])), 0)
       - record: dohle_cluster:stored_bytes:sum
         expr: sum by (namespace, dohle_cluster) (kafka_log_log_size)
       # The share of the group coordinators that the latest scrapes have reached. Below 1, some groups may be missing.
@@ -45,7 +45,7 @@ groups:
         expr: >-
           clamp_min(sum by (namespace, dohle_cluster, dohle_broker) (
             rate(kafka_server_brokertopicmetrics_bytesin_total{topic=""}[2m])
-            or -rate(kafka_server_brokertopicmetrics_bytesin_total{topic="__consumer_offsets"}[2m])), 0)
+            or -rate(kafka_server_brokertopicmetrics_bytesin_total{topic=~"__consumer_offsets|__share_group_state"}[2m])), 0)
           and on (namespace, dohle_cluster, dohle_broker) kafka_broker_info
       - record: dohle_broker:bytes_out:rate2m
         expr: >-

@@ -190,6 +190,8 @@ func main() {
 		member(arguments[1], arguments[2])
 	case "group-member":
 		groupMember(arguments[1], arguments[2], arguments[3], arguments[4], arguments[5:])
+	case "share-member":
+		shareMember(arguments[1], arguments[2], arguments[3])
 	case "transact":
 		transact(arguments[1], arguments[2], arguments[3], time.Duration(number(arguments[4]))*time.Millisecond)
 	default:

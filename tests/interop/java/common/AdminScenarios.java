@@ -396,12 +396,8 @@ final class AdminScenarios {
     for (Map.Entry<String, FinalizedVersionRange> e : features.finalizedFeatures().entrySet()) {
       finalized.put(e.getKey(), e.getValue().minVersionLevel() + "-" + e.getValue().maxVersionLevel());
     }
-    // A broker finalizes these features only if it supports them, and then at these levels.
-    for (var e : Map.of("group.version", "1-1", "share.version", "1-1", "streams.version", "1-1", "transaction.version", "2-2").entrySet()) {
-      String level = finalized.remove(e.getKey());
-      Check.that(level == null || level.equals(e.getValue()), e.getKey() + " is " + level);
-    }
-    Check.equal("{eligible.leader.replicas.version=1-1, kraft.version=1-1, metadata.version=30-30}", finalized.toString(), "finalized features");
+    Check.equal("{eligible.leader.replicas.version=1-1, group.version=1-1, kraft.version=1-1, metadata.version=30-30, "
+        + "share.version=1-1, streams.version=1-1, transaction.version=2-2}", finalized.toString(), "finalized features");
     Check.that(features.finalizedFeaturesEpoch().get() > 0, "epoch");
     SupportedVersionRange range = features.supportedFeatures().get("metadata.version");
     Check.equal("7-30", range.minVersion() + "-" + range.maxVersion(), "supported metadata.version");

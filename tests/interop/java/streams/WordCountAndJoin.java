@@ -1,7 +1,10 @@
+import static org.apache.kafka.streams.CloseOptions.GroupMembershipOperation.LEAVE_GROUP;
+
 import java.time.Duration;
 import java.util.List;
 import java.util.Properties;
 import org.apache.kafka.common.serialization.Serdes;
+import org.apache.kafka.streams.CloseOptions;
 import org.apache.kafka.streams.KafkaStreams;
 import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.kstream.JoinWindows;
@@ -9,7 +12,8 @@ import org.apache.kafka.streams.kstream.KStream;
 
 /**
  * Runs a word count and a windowed join with exactly-once processing until the process is killed. The arguments are
- * BOOTSTRAP STATE_DIRECTORY LEFT RIGHT COUNTS JOINED, of which the last four are topics.
+ * BOOTSTRAP STATE_DIRECTORY LEFT RIGHT COUNTS JOINED PROTOCOL. LEFT to JOINED are topics, and PROTOCOL is the
+ * value of group.protocol.
  *
  * <p>The words are the parts of the values in LEFT, which are separated by dots. The join pairs the records of LEFT
  * and RIGHT that have equal values.
@@ -25,8 +29,9 @@ public final class WordCountAndJoin {
     properties.put("default.value.serde", Serdes.StringSerde.class);
     // Without a cache, every increment is written, so the test can check the whole sequence of counts.
     properties.put("statestore.cache.max.bytes", 0);
+    properties.put("group.protocol", args[6]);
     // With the default, the tasks of a killed instance would wait for 45 seconds.
-    properties.put("session.timeout.ms", 10_000);
+    if (args[6].equals("classic")) properties.put("session.timeout.ms", 10_000);
 
     StreamsBuilder builder = new StreamsBuilder();
     KStream<String, String> left = builder.stream(args[2]);
@@ -42,6 +47,7 @@ public final class WordCountAndJoin {
       Runtime.getRuntime().halt(1);
       return null;
     });
+    Runtime.getRuntime().addShutdownHook(new Thread(() -> streams.close(CloseOptions.groupMembershipOperation(LEAVE_GROUP))));
     streams.start();
   }
 }

@@ -18,7 +18,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 
 /** The group member for Apache's Java client. See "Group members" in tests/interop/clients/README.md. */
 public final class GroupMember implements ConsumerRebalanceListener {
-  private static volatile boolean ending;
+  static volatile boolean ending;
 
   public static void main(String[] args) {
     Properties properties = new Properties();
@@ -29,9 +29,7 @@ public final class GroupMember implements ConsumerRebalanceListener {
     if (args.length > 4) properties.put("group.instance.id", args[4]);
     properties.put("auto.offset.reset", "earliest");
     properties.put("enable.auto.commit", "false");
-    Thread input = new Thread(GroupMember::awaitEndOfInput, "input");
-    input.setDaemon(true);
-    input.start();
+    watchInput();
     try (var consumer = new KafkaConsumer<>(properties, new StringDeserializer(), new StringDeserializer())) {
       if (args[3].startsWith("^")) {
         consumer.subscribe(new SubscriptionPattern(args[3]), new GroupMember());
@@ -54,6 +52,13 @@ public final class GroupMember implements ConsumerRebalanceListener {
     }
   }
 
+  /** Sets {@code ending} when the standard input ends. */
+  static void watchInput() {
+    Thread input = new Thread(GroupMember::awaitEndOfInput, "input");
+    input.setDaemon(true);
+    input.start();
+  }
+
   private static void awaitEndOfInput() {
     try {
       System.in.transferTo(OutputStream.nullOutputStream());
@@ -63,7 +68,7 @@ public final class GroupMember implements ConsumerRebalanceListener {
     ending = true;
   }
 
-  private static void print(String kind, String details) {
+  static void print(String kind, String details) {
     System.out.println(kind + " " + ChronoUnit.MICROS.between(Instant.EPOCH, Instant.now()) + " " + details);
   }
 

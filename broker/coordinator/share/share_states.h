@@ -1,0 +1,65 @@
+// ShareStates keeps the list of the partitions for which a share group has a state in a share coordinator (KIP-932).
+// A change takes three steps, so that the list always includes every state that may exist:
+//
+// 1. A Plan method accepts a ShareStateJob, and writes that its topics are being initialised or deleted.
+// 2. After that write is committed, the caller runs the job outside the lane.
+// 3. The caller passes the job to Finish(), even if the write or the job has failed.
+//
+// A group has one job at a time. The class is part of a shard's state machine: it acts on a ShardCore, performs no I/O
+// and is not thread-safe.
+#pragma once
+
+#include <optional>
+#include <vector>
+
+#include "broker/coordinator/share/share_membership.h"
+#include "broker/coordinator/share/share_state_job.h"
+
+namespace dohle::coordinator {
+
+class ShareStates {
+ public:
+  // All arguments must outlive this object. `topics` tells which topics are being restored, and may be null.
+  ShareStates(ShardCore& core, ShareMembership& membership, const TopicLookup* topics)
+      : core_(core), membership_(membership), topics_(topics) {}
+
+  // Returns a job for the subscribed partitions that have no state, unless the group must wait. A partition that was
+  // added to an initialised topic starts at the offset 0, so that the group skips none of its records. The caller
+  // must raise the group epoch, and then call StartInitialization(). The method usually takes constant time.
+  std::optional<ShareStateJob> PlanInitialization(const Call& call, ShareGroup& group);
+  void StartInitialization(ShareGroup& group, ShareStateJob* job);
+
+  // The next three methods respond with a ShareJobResponse. They report COORDINATOR_LOAD_IN_PROGRESS while the group
+  // has another job.
+
+  // `job` must hold the group ID and the distinct, existing topics with the partitions to replace. The group is
+  // created if necessary. It must have no members, unless the call comes from a restore. A restore gets
+  // UNKNOWN_TOPIC_ID for a topic that is not being restored.
+  void PlanAlteration(const Call& call, ShareStateJob* job);
+  // `job` must hold the group ID and distinct topics without partitions. If `all_topics` is true, the method fills in
+  // the topics itself. The group must have no members.
+  void PlanDeletion(const Call& call, bool all_topics, ShareStateJob* job);
+  // Records the topics that have succeeded. Reports COORDINATOR_NOT_AVAILABLE if the group has forgotten the job.
+  void Finish(const Call& call, const ShareStateJob& job);
+
+  // Removes the topics from the lists. The share coordinators delete their states without a request. Returns false if
+  // the method has stopped after kMaxBytesPerTurn and must be called again.
+  bool OnTopicsDeleted(const std::vector<TopicId>& deleted);
+
+ private:
+  bool IsBusy(const ShareGroup& group) const;
+  bool IsRestoring(std::string_view topic) const;
+  // Returns the reason why an administrator cannot change the states of `group`, which may be null.
+  std::optional<MemberError> CheckChange(const Call& call, std::string_view group_id,
+                                         const Group* group) const;
+  void Accept(ShareGroup& group, ShareStateJob* job);
+  void Refuse(const Call& call, const MemberError& error);
+  // Writes `topics` as the group's list, unless they equal it.
+  static void Write(ShareGroupWriter& writer, ShareTopics topics);
+
+  ShardCore& core_;
+  ShareMembership& membership_;
+  const TopicLookup* const topics_;
+};
+
+}  // namespace dohle::coordinator

@@ -1,0 +1,119 @@
+#include "broker/coordinator/streams/streams_group.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "broker/coordinator/streams/streams_records.h"
+
+namespace dohle::coordinator {
+namespace {
+
+StreamsTask AsActiveTask(StreamsTask task) {
+  task.role = TaskRole::kActive;
+  return task;
+}
+
+std::vector<std::string> RequiredTopicNames(const Topology& topology) {
+  return {topology.required_topics().begin(), topology.required_topics().end()};
+}
+
+}  // namespace
+
+GroupState StreamsGroup::state() const {
+  const bool ready = topology_ != nullptr && topology_->epoch() == epoch_inputs_.validated_topology_epoch;
+  return ready || member_count() == 0 ? MemberGroup::state() : GroupState::kNotReady;
+}
+
+bool StreamsGroup::IsSubscribedTo(std::string_view topic) const {
+  return member_count() > 0 && topology_ != nullptr && !topology_->ReadersOf(topic).empty();
+}
+
+std::vector<std::string_view> StreamsGroup::Subscriptions(const SubscriptionParser::Filter& keep) const {
+  std::vector<std::string_view> topics = MemberGroup::Subscriptions(keep);
+  std::erase_if(topics, [this](std::string_view topic) { return !IsSubscribedTo(topic); });
+  return topics;
+}
+
+MemberSummary StreamsGroup::SummarizeMembers(const SubscriptionParser::Filter& keep) const {
+  MemberSummary summary = MemberGroup::SummarizeMembers(keep);
+  summary.topics = Subscriptions(keep);
+  return summary;
+}
+
+std::vector<Record> StreamsGroup::Tombstones() const {
+  std::vector<Record> records = MemberGroup::Tombstones();
+  records.push_back(KeyedTombstone({kTopologyRecordType, id()}));
+  return records;
+}
+
+Record StreamsGroup::EncodeEpoch() const { return StreamsEpochRecord(*this); }
+Record StreamsGroup::EncodeMetadata(const Member& member) const { return StreamsMemberRecord(id(), member); }
+Record StreamsGroup::EncodeTarget(const Member& member) const { return StreamsTargetRecord(id(), member); }
+Record StreamsGroup::EncodeCurrent(const Member& member) const { return StreamsCurrentRecord(id(), member); }
+
+size_t StreamsGroup::MemberBytes(std::string_view member_id, const Metadata& metadata) const {
+  size_t bytes = BareMemberBytes(id().size(), member_id.size()) + metadata.client_id.size() +
+                 metadata.client_host.size() + metadata.process_id.size();
+  for (const auto* text : {&metadata.instance_id, &metadata.rack_id}) bytes += *text ? (*text)->size() : 0;
+  if (metadata.endpoint) bytes += metadata.endpoint->host.size();
+  for (const auto& [key, value] : metadata.client_tags) bytes += 128 + key.size() + value.size();
+  return bytes;
+}
+
+const StreamsMember* StreamsGroup::BlockerOf(const Member& member, const StreamsTask& task) const {
+  const auto is_neighbor = [&member](const Member* other) {
+    return other != &member && other->metadata.process_id == member.metadata.process_id;
+  };
+  const StreamsTask active = AsActiveTask(task);
+  const Member* owner = OwnerOf(active);
+  if (owner != nullptr && (IsExclusive(task) ? owner != &member : is_neighbor(owner))) return owner;
+  const auto holders = copies_.find(active);
+  if (holders == copies_.end()) return nullptr;
+  const auto found = std::ranges::find_if(holders->second, is_neighbor);
+  return found == holders->second.end() ? nullptr : *found;
+}
+
+size_t StreamsGroup::NewTopologyBytes(const Topology& topology) const {
+  return topology.memory_bytes() + NewTopicBytes(RequiredTopicNames(topology));
+}
+
+void StreamsGroup::SetTopology(std::shared_ptr<const Topology> topology) {
+  std::swap(topology_, topology);
+  const auto count = [this](const Topology* counted, bool add) {
+    if (counted == nullptr) return;
+    CountBytes(counted->memory_bytes(), add);
+    CountTopics(RequiredTopicNames(*counted), add);
+  };
+  count(topology_.get(), true);
+  count(topology.get(), false);
+  runtime.configured = nullptr;
+  runtime.configured_hash.reset();
+  Remember([this, old = std::move(topology)] { SetTopology(old); });
+}
+
+void StreamsGroup::SetEpochInputs(const StreamsEpochInputs& inputs) {
+  Remember([this, old = std::exchange(epoch_inputs_, inputs)] { SetEpochInputs(old); });
+}
+
+void StreamsGroup::IndexMember(const Member& member, bool add) {
+  if (member.metadata.endpoint) AdjustCounter(endpoint_count_, 1, add);
+  for (const auto* tasks : {&member.current.assigned, &member.current.revoking}) {
+    for (const OwnedUnit<StreamsTask>& owned : *tasks) {
+      if (IsExclusive(owned.id)) continue;
+      const auto entry = copies_.try_emplace(AsActiveTask(owned.id)).first;
+      auto& holders = entry->second;
+      if (add) {
+        holders.push_back(&member);
+        continue;
+      }
+      const auto held = std::ranges::find(holders, &member);
+      DOHLE_CHECK(held != holders.end());
+      holders.erase(held);
+      if (holders.empty()) copies_.erase(entry);
+    }
+  }
+  // A member is removed before each of its changes, and the table must not shrink and grow for that.
+  if (add || member_count() == 0) ShrinkIfSparse(copies_);
+}
+
+}  // namespace dohle::coordinator

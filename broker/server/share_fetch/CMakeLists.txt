@@ -1,0 +1,8 @@
+# Delivers records to share groups: the sessions of the members, and the leaders of the share partitions.
+dohle_library(broker_share_fetch
+  SRCS fetched_batches.cc share_leader.cc share_leaders.cc share_metrics.cc share_sessions.cc share_settings.cc
+  DEPS broker_fetch broker_share_delivery)
+
+dohle_test(broker_share_fetch_test
+  SRCS fetched_batches_test.cc share_sessions_test.cc waiting_fetches_test.cc
+  DEPS broker_share_fetch env_sim)

@@ -1,0 +1,43 @@
+// Counts the deliveries to share groups for each group and topic. The counters outlive the leaders of the share
+// partitions, so that they do not fall when a group has no members for a while. The classes are thread-safe.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <map>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "broker/metadata/image.h"
+#include "broker/share/delivery/share_partition.h"
+#include "lib/base/metrics.h"
+
+namespace dohle::server {
+
+struct DeliverySeries {
+  void Add(const share::DeliveryCounts& counts);
+
+  std::array<std::atomic<int64_t>, 7> counters{};  // One for each field of DeliveryCounts.
+  std::atomic<int64_t> in_flight_records = 0;
+};
+
+class ShareMetrics {
+ public:
+  // Further pairs of group and topic share one series, whose labels are empty.
+  static constexpr size_t kMaxSeries = 1000;
+
+  // Returns the series of a group in a topic. A series that no caller holds can be removed to make room.
+  std::shared_ptr<DeliverySeries> SeriesOf(const std::string& group, const std::string& topic);
+  // Writes all series, and removes the unused ones whose topic is missing from `image`.
+  void Write(const metadata::MetadataImage& image, metrics::Exposition& out);
+
+ private:
+  using Table = std::map<std::pair<std::string, std::string>, std::shared_ptr<DeliverySeries>>;
+
+  std::mutex mutex_;
+  Table series_;
+};
+
+}  // namespace dohle::server

@@ -1,0 +1,2 @@
+add_subdirectory(persister)
+add_subdirectory(delivery)

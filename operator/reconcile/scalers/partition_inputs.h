@@ -1,0 +1,17 @@
+// Converts a measurement of lag into the input of the partition autoscaler. The function is pure.
+#pragma once
+
+#include <string_view>
+#include <vector>
+
+#include "lib/kafka/lag/lag_snapshot.h"
+#include "operator/reconcile/autoscaling/partition_decider.h"
+
+namespace dohle::reconcile::autoscaling {
+
+// Returns the groups that need a partition for each member, and whose lag in `topic` is known. The number of
+// their members is not filled in.
+std::vector<GroupLag> GroupsThatNeedPartitions(const kafka::lag::LagSnapshot& snapshot,
+                                               std::string_view topic);
+
+}  // namespace dohle::reconcile::autoscaling

@@ -1,0 +1,145 @@
+"""Runs exactly-once applications on a Ground, and checks their output."""
+
+import collections
+import contextlib
+
+from harness import packages
+from harness.process import Child
+from harness.scenario import check, equal, eventually
+from interop import drivers, jvm, tools, transactions
+
+_TIMEOUT_S = 300
+LOGGER = "org.slf4j:slf4j-simple:1.7.36"
+JAVA = [
+    "java",
+    *jvm.OPTIONS,
+    "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn",
+    "-Dorg.slf4j.simpleLogger.showDateTime=true",
+]
+
+
+class Instances:
+    """Runs two instances of an application, as a context manager. command(i) returns the command of instance
+    i.
+    """
+
+    def __init__(self, ground, command):
+        self._directory, self._command = ground.directory, command
+        self._children = [self._start(i) for i in range(2)]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for child in self._children:
+            child.kill()
+
+    def _start(self, i):
+        return Child(self._command(i), self._directory / f"instance-{i}.log")
+
+    def counts(self, prefix):
+        """Returns how many lines with the prefix each instance has printed."""
+        return [sum(line.startswith(prefix) for line in list(child.lines)) for child in self._children]
+
+    def stop(self):
+        """Ends both instances with SIGTERM."""
+        for child in self._children:
+            child.process.terminate()
+            child.finish()
+
+    def kill_and_restart(self, i):
+        self._children[i].kill()
+        self._children[i] = self._start(i)
+
+    def wait_until(self, condition, what, interval_s=0.1, timeout_s=_TIMEOUT_S):
+        """Waits like eventually(), but fails at once if an instance has exited by itself."""
+
+        def exited():
+            return [child.log_tail() for child in self._children if child.process.poll() is not None]
+
+        eventually(lambda: exited() or condition(), what, timeout_s, interval_s)
+        check(not exited(), "An instance has exited.\n" + "\n".join(exited()))
+
+
+def await_committed_output(ground, instances, topic, what, feed=lambda: None):
+    """Waits until the last stable offset of the topic's first partition has advanced.
+
+    Calls feed() meanwhile.
+    """
+    goal = eventually(lambda: ground.state.high_watermark(topic, 0) + 20, f"{topic} has a leader")
+
+    def advanced():
+        feed()
+        return ground.state.last_stable_offset(topic, 0) >= goal
+
+    instances.wait_until(advanced, f"the application commits output {what}")
+
+
+def check_output(ground, instances, topic, expected):
+    """Checks that the committed lines "KEY VALUE" of the topic are `expected`, in any order, and returns
+    them.
+    """
+
+    def read():
+        return transactions.read(ground, topic, line_format="%k %s")
+
+    instances.wait_until(
+        lambda: set(expected) <= set(read()), f"{topic} has all expected records", interval_s=2
+    )
+    for partition in ground.state.partitions(topic):
+        transactions.await_stable(ground, topic, partition)
+    lines = read()
+    equal(
+        [],
+        list((collections.Counter(lines) - collections.Counter(expected)).items()),
+        f"the surplus records in {topic}",
+    )
+    return lines
+
+
+class WordCountAndJoin(Instances):
+    """Runs two instances of java/streams/WordCountAndJoin.java, and produces their input.
+
+    `protocol` is "classic" or "streams". A streams group gets one standby for each task. The input comes from
+    transactions, so the application must also skip aborted records.
+    """
+
+    GROUP = "word-count-and-join"
+
+    def __init__(self, ground, protocol):
+        artifacts = [f"org.apache.kafka:kafka-streams:{packages.KAFKA_VERSION}", LOGGER]
+        jars = f"{packages.maven_jars('kafka-streams', artifacts)}/*"
+        classes = packages.javac("interop-streams", jars, (jvm.SOURCES / "streams").glob("*.java"))
+        self._ground = ground
+        topics = [ground.topic(name, 2) for name in ("left", "right", "counts", "joined")]
+        self.left, right, self._counts, self._joined = topics
+        if protocol == "streams":
+            group = ("--entity-type", "groups", "--entity-name", self.GROUP)
+            ground.tools.ask(
+                tools.CONFIG, *group, "--alter", "--add-config", "streams.num.standby.replicas=1"
+            )
+        # RocksDB unpacks its library into the temporary directory, and a killed process leaves it there.
+        java = [*JAVA, f"-Djava.io.tmpdir={ground.directory}", "-cp", f"{classes}:{jars}", "WordCountAndJoin"]
+        bootstrap = ground.cluster.bootstrap
+        super().__init__(
+            ground, lambda i: [*java, bootstrap, ground.directory / f"state-{i}", *topics, protocol]
+        )
+        self._stack = contextlib.ExitStack()
+        self._load = self._stack.enter_context(
+            transactions.Load(ground, [drivers.CONFLUENT], [(self.left, 0), (self.left, 1), (right, 1)])
+        )
+
+    def __exit__(self, *_):
+        self._stack.close()
+        super().__exit__()
+
+    def await_output(self, what):
+        await_committed_output(self._ground, self, self._joined, what)
+
+    def finish(self):
+        """Stops the input, and checks that the output is exact."""
+        values = self._load.finish() * 2  # Each value is in both partitions of the left topic.
+        words = collections.Counter(word for value in values for word in value.split("."))
+        counts = [f"{word} {count + 1}" for word, total in words.items() for count in range(total)]
+        check_output(self._ground, self, self._counts, counts)
+        check_output(self._ground, self, self._joined, [f"{value} {value}+{value}" for value in values])
