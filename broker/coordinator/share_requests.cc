@@ -209,8 +209,11 @@ env::Task<kafka::DescribeShareGroupOffsetsResponse> ShareRequests::DescribeOffse
     TopicFilter may_describe, EndOffsetReader end_offsets, ResponseGate may_hold) const {
   kafka::DescribeShareGroupOffsetsResponse response;
   size_t elements = request.groups.size();
-  for (const auto& requested : request.groups)
-    elements += requested.topics ? CountShareElements(*requested.topics) : 0;
+  for (const auto& requested : request.groups) {
+    // The key of each partition holds a copy of the group ID.
+    if (requested.topics)
+      elements += CountShareElements(*requested.topics) * (1 + requested.group_id.size() / 250);
+  }
   if (elements > kMaxGroupRequestElements) {
     response.groups.push_back(
         {.group_id = Own(request.groups.front().group_id), .error_code = Code(ErrorCode::kInvalidRequest)});

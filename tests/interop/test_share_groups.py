@@ -7,7 +7,10 @@ again after a confirmed acknowledgement.
 import collections
 import re
 
+import pytest
+
 from harness.scenario import check, contains, equal, eventually
+from harness.share_consumer import Record, ShareConsumer
 from interop import migration, tools
 from interop.ground import Ground
 from interop.queues import CLIENTS, PARTITIONS, Queue
@@ -68,6 +71,29 @@ def test_queue_survives_kills(ground):
     text = ground.tools.call(tools.DUMP, "--share-group-state-decoder", "--files", files)
     contains(text, queue.id, "the output of DumpLogSegments")
     check(not re.search("Error at offset|Unknown record", text), "DumpLogSegments cannot decode a record")
+
+
+@pytest.mark.parametrize("delete_group", [False, True])
+def test_expelled_member_cannot_undo_a_reset(ground, delete_group):
+    if "apache" in ground.testbed.nodes:
+        pytest.skip("Apache Kafka does not fence the state of a deleted group")
+
+    def member():
+        return ShareConsumer(ground.cluster.bootstrap, topic, [topic])
+
+    topic = ground.topic("reset", 1)
+    ground.tools.produce(topic, [f"key:{i}" for i in range(20)])
+    with member().configure(auto_offset_reset="earliest") as old:
+        equal(10, len(old.acknowledge(old.take(20)[:10])), "the confirmed acknowledgements")
+        leave = {"groupId": topic, "memberId": old.member_id, "memberEpoch": -1}
+        ground.state.ask(ground.state.group_coordinator(topic), "ShareGroupHeartbeat", 1, leave)
+        reset = ("--reset-offsets", "--topic", topic, "--to-earliest", "--execute")
+        for words in [("--delete",), reset][not delete_group :]:
+            ground.tools.ask(migration.SHARE_GROUP, "--group", topic, *words)
+        stale = old.acknowledge([Record(topic, 0, 10, None, None, 1)])
+        equal([], stale, "the confirmed acknowledgements after the reset")
+    with member() as new:
+        equal(list(range(20)), [record.offset for record in new.take(20)], "the records after the reset")
 
 
 def test_kafka_share_groups_sh(ground):

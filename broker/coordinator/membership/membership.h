@@ -96,9 +96,11 @@ class Membership : public EpochKind, protected GroupRestore<G> {
   static bool IsDelayed(const Member& member, int32_t epoch) {
     return epoch != member.current.epoch && member.session.confirmed_epoch == member.current.epoch;
   }
-  // Calls Advance() for a member that has joined, and appends the records.
+  // Calls Advance() for a member that has joined, and appends the records. The caller must have admitted the member
+  // with Admit(), and must have stored its metadata with `writer`. `address` is the client that pays for the memory.
   void CompleteJoin(Writer& writer, const Update& update, std::string_view address);
-  // Calls Advance() for any other heartbeat that is not delayed, and appends the records.
+  // Calls Advance() for any other heartbeat that is not delayed, and appends the records. `epoch` and `owned`
+  // are the arguments that have passed CheckEpoch().
   Progress Serve(Writer& writer, const Update& update, int32_t epoch, const Units* owned,
                  std::string_view address);
   // Returns the assignment for the response to a heartbeat that Serve() has handled, or nullopt if the member needs
@@ -119,7 +121,8 @@ class Membership : public EpochKind, protected GroupRestore<G> {
   // Raises the group epoch if `force` is true, if the subscribed topics have changed, or if PrepareEpoch() says so.
   void UpdateEpoch(Writer& writer, bool force);
   // Computes the target if it is outdated and the pause after the last computation has ended. Call UpdateEpoch()
-  // first. The memory of the target is charged to `address`. A very large target is appended in parts.
+  // first. The memory of the target is charged to `address`. If the budget refuses it, the group keeps its
+  // previous target, and a later call tries again. A very large target is appended in parts.
   void UpdateTarget(Writer& writer, std::string_view address);
 
   // Removes the distinct `members`, raises the group epoch, appends the records and logs `reason`, which completes
@@ -158,7 +161,8 @@ class Membership : public EpochKind, protected GroupRestore<G> {
   virtual int32_t SessionTimeoutMs(G& group, const Member& /*member*/) const {
     return SettingsOf(group).session_timeout_ms;
   }
-  // Returns a short heartbeat interval while `member` waits for a step that only this kind has.
+  // Proposes a short heartbeat interval while `member` waits for a step that only this kind has, and otherwise returns
+  // INT32_MAX. NextHeartbeatIntervalMs() decides the actual interval.
   virtual int64_t WantedIntervalMs(G& /*group*/, const Member& /*member*/) const { return INT32_MAX; }
   // Returns whether `member` has owned all partitions of `request` since `epoch`. No other member can have owned
   // one of them in that time, so the commit cannot overwrite the progress of another member.

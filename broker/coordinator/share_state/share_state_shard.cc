@@ -120,6 +120,11 @@ ShareStateShard::Effects ShareStateShard::Handle(RequestId request, const ShareS
   const bool known = entry != entries_.end();
   ShareStateTransition transition =
       DecideShareCall(call, known ? entry->second.stored.Latest() : nullptr, context);
+  if (known && transition.result.error == ErrorCode::kNone) {
+    if (call.kind == ShareStateCall::Kind::kRead) entry->second.awaits_reader = false;
+    if (call.kind == ShareStateCall::Kind::kWrite && entry->second.awaits_reader)
+      transition = {ShareStateError(ErrorCode::kFencedStateEpoch)};
+  }
   // A share partition whose records are all unreadable has no state, but needs a tombstone too.
   if (known && call.kind == ShareStateCall::Kind::kDelete && transition.result.error == ErrorCode::kNone)
     transition.record.emplace();
@@ -129,6 +134,7 @@ ShareStateShard::Effects ShareStateShard::Handle(RequestId request, const ShareS
       writes_.Respond(request, std::move(refusal));
       return writes_.TakeEffects();
     }
+    if (call.kind == ShareStateCall::Kind::kInitialize) entries_.at(call.key).awaits_reader = true;
   }
   writes_.RespondWhenCommitted(request, std::move(transition.result), now.monotonic + config_.write_timeout);
   return writes_.TakeEffects();

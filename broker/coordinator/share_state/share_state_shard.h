@@ -6,6 +6,10 @@
 // answered at once, from the replicated state. A write that the log refuses is reverted. A write that times out stays
 // in effect, because it may still be committed.
 //
+// A state that was initialised accepts no write until a leader has read it. The state epoch starts again when a group
+// is deleted and created again, so it cannot fence the leaders of the deleted state. The records cannot store this
+// rule, so a leader also compares its state with the stored one from time to time.
+//
 // The shard prunes its log below the oldest record that any share partition needs. Only committed snapshots and
 // tombstones make earlier records unnecessary. Replication does not imply that they are on a disk, so the shard
 // applies each result one pruning interval after it has computed it.
@@ -95,8 +99,9 @@ class ShareStateShard final : public ReplayTarget {
     int uncommitted_writes = 0;
     // The offset of the first committed record that the state needs, which is normally its last snapshot.
     Offset needed_from = kNoOffset;
-    bool unreadable = false;  // True if a record from `needed_from` on was skipped.
-    size_t bytes = 0;         // The memory of the key and the newest version.
+    bool unreadable = false;     // True if a record from `needed_from` on was skipped.
+    bool awaits_reader = false;  // True from an initialisation until the next read.
+    size_t bytes = 0;            // The memory of the key and the newest version.
   };
   // The map is ordered, so that a scan can continue from a key after a pause.
   using Entries = std::map<share::SharePartitionKey, Entry>;

@@ -75,8 +75,18 @@ TEST_F(ShareStateShardTest, EarlierLeadersAndEarlierStatesAreFenced) {
   EXPECT_EQ(Stored()->start_offset, kNoOffset);
 }
 
+TEST_F(ShareStateShardTest, TheLeaderOfADeletedStateCannotChangeItsSuccessor) {
+  Send(kInitialize, {2});
+  Send(kRead, {.leader_epoch = LeaderEpoch(0)});
+  Send(kDelete);
+  Send(kInitialize, {2, kNoLeaderEpoch, Offset(0)});
+  EXPECT_EQ(Send(kWrite, {2, LeaderEpoch(0), Offset(90)}), ErrorCode::kFencedStateEpoch);
+  EXPECT_EQ(Stored()->start_offset, Offset(0));
+}
+
 TEST_F(ShareStateShardTest, LateRequestsDoNotUndoProgress) {
   Send(kInitialize, {2});
+  Send(kRead);
   Send(kWrite, {2, LeaderEpoch(0), Offset(9)});
   EXPECT_EQ(Send(kWrite, {2, LeaderEpoch(0), Offset(5)}), ErrorCode::kNone);
   EXPECT_EQ(Send(kInitialize, {2}), ErrorCode::kNone);
@@ -95,6 +105,7 @@ TEST_F(ShareStateShardTest, AcknowledgementsAreStoredWhenTheMemoryIsExhausted) {
   int32_t partitions = 0;
   while (Send(kInitialize, {}, partitions) == ErrorCode::kNone) ASSERT_LT(++partitions, 10'000);
   EXPECT_EQ(result_.error, ErrorCode::kCoordinatorNotAvailable);
+  Send(kRead);
   EXPECT_EQ(Send(kWrite, {0, LeaderEpoch(0), Offset(9)}), ErrorCode::kNone);
 }
 

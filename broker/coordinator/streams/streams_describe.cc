@@ -70,18 +70,33 @@ StreamsDescription::Member DescribeStreamsMember(const StreamsMember& member) {
   return described;
 }
 
-// Adds the partitions that `tasks` read. They must all have the same subtopology, and be in ascending order.
-void AddServedPartitions(const StreamsGroup& group, std::span<const OwnedUnit<StreamsTask>> tasks,
+struct InputTopic {
+  std::string_view name;
+  int32_t partition_count = 0;
+};
+
+// Returns the existing input topics of each subtopology, with the largest topics first.
+std::vector<std::vector<InputTopic>> InputsBySubtopology(const StreamsGroup& group) {
+  std::vector<std::vector<InputTopic>> inputs(group.topology()->subtopologies().size());
+  for (const Topology::Source& source : group.topology()->sources()) {
+    if (const auto topic = group.cache.topics.find(source.topic); topic != group.cache.topics.end())
+      inputs[source.subtopology].push_back({source.topic, topic->second.partition_count});
+  }
+  for (std::vector<InputTopic>& topics : inputs)
+    std::ranges::stable_sort(topics, std::greater(), &InputTopic::partition_count);
+  return inputs;
+}
+
+// Adds the partitions that `tasks` read from `inputs`. The tasks must all have the same subtopology, and be in
+// ascending order. The time is proportional to the size of the result.
+void AddServedPartitions(std::span<const InputTopic> inputs, std::span<const OwnedUnit<StreamsTask>> tasks,
                          ServedPartitions& served) {
-  const std::optional<size_t> index = group.topology()->IndexOf(tasks.front().id.subtopology);
-  if (!index) return;
-  for (const std::string_view name : InputTopicsOf(group.topology()->subtopologies()[*index])) {
-    const auto topic = group.cache.topics.find(name);
-    if (topic == group.cache.topics.end()) continue;
+  for (const InputTopic& topic : inputs) {
     std::vector<int32_t> partitions;
-    for (size_t i = 0; i < tasks.size() && tasks[i].id.partition < topic->second.partition_count; ++i)
+    for (size_t i = 0; i < tasks.size() && tasks[i].id.partition < topic.partition_count; ++i)
       partitions.push_back(tasks[i].id.partition);
-    if (!partitions.empty()) served.push_back({Own(name), std::move(partitions)});
+    if (partitions.empty()) return;
+    served.push_back({Own(topic.name), std::move(partitions)});
   }
 }
 
@@ -133,6 +148,7 @@ std::vector<kafka::StreamsGroupHeartbeatResponse::EndpointToPartitions> Describe
     const StreamsGroup& group) {
   std::vector<kafka::StreamsGroupHeartbeatResponse::EndpointToPartitions> endpoints;
   if (group.endpoint_count() == 0) return endpoints;
+  const std::vector<std::vector<InputTopic>> inputs = InputsBySubtopology(group);
   for (const StreamsMember* member : group.SortedMembers()) {
     const std::optional<UserEndpoint>& endpoint = member->metadata.endpoint;
     if (!endpoint) continue;
@@ -143,9 +159,11 @@ std::vector<kafka::StreamsGroupHeartbeatResponse::EndpointToPartitions> Describe
       const auto end = std::find_if(first, tasks.end(), [first](const auto& task) {
         return task.id.role != first->id.role || task.id.subtopology != first->id.subtopology;
       });
-      AddServedPartitions(
-          group, {first, end},
-          first->id.role == TaskRole::kActive ? entry.active_partitions : entry.standby_partitions);
+      if (const std::optional<size_t> index = group.topology()->IndexOf(first->id.subtopology)) {
+        AddServedPartitions(
+            inputs[*index], {first, end},
+            first->id.role == TaskRole::kActive ? entry.active_partitions : entry.standby_partitions);
+      }
       first = end;
     }
   }

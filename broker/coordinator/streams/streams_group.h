@@ -50,17 +50,18 @@ struct StreamsMember : BasicMember<StreamsMemberMetadata, StreamsTask> {
 // The fields of a StreamsGroupMetadataValue (record type 17) that other kinds of group lack.
 struct StreamsEpochInputs {
   int32_t validated_topology_epoch = -1;  // It is -1 while a topic is missing or has the wrong size.
-  int32_t standby_replicas = -1;          // It is -1 if the record has other settings for the assignor.
+  int32_t standby_replicas = -1;  // It is -1 unless num.standby.replicas is the record's only setting.
 
   friend bool operator==(const StreamsEpochInputs&, const StreamsEpochInputs&) = default;
 };
 
-// The state of a group that is neither written to the log nor reverted.
+// The state of a group that is not written to the log. A failed write does not restore it.
 struct StreamsRuntime {
-  // The result of ConfigureTopology() for the topics with `configured_hash`. It is null before the first heartbeat.
+  // The result of ConfigureTopology() for the topics with `configured_hash`. It is null before the first heartbeat,
+  // and again after SetTopology().
   StatusOr<std::shared_ptr<const ConfiguredTopology>> configured = nullptr;
   std::optional<int64_t> configured_hash;
-  env::MonotonicTime configured_at;
+  env::MonotonicTime configured_at;  // The time at which `configured` was computed.
   env::MonotonicTime initial_delay_ends;
   std::optional<std::string> shutdown_requester;  // The member that has asked all members to stop.
   int32_t endpoint_epoch = 0;  // It changes with the tasks of the members that have an endpoint.
@@ -71,7 +72,7 @@ class StreamsGroup final : public MemberGroup<StreamsMember> {
   static constexpr GroupType kType = GroupType::kStreams;
   static constexpr MemberRecordTypes kRecordTypes{17, 20, 19, 21, 22};
   static constexpr int16_t kTopologyRecordType = 23;
-  static constexpr size_t kBytesPerUnit = 384;
+  static constexpr size_t kBytesPerUnit = 384;  // An estimate of the memory of one task.
 
   explicit StreamsGroup(std::string id) : MemberGroup(kType, kRecordTypes, std::move(id)) {}
 

@@ -14,8 +14,9 @@ namespace dohle::coordinator {
 // Kafka Streams numbers its subtopologies. The limit matters because every task holds a copy of the ID.
 inline constexpr size_t kMaxSubtopologyIdBytes = 32;
 // The subtopologies of a group may read this many partitions in total, which also limits the number of tasks.
-// The assignment of a single member then fits into one batch.
 inline constexpr size_t kMaxStreamsInputPartitions = 50'000;
+// Within all three limits, the assignment of a single member fits into one batch.
+inline constexpr size_t kMaxSubtopologies = 2'000;
 
 enum class TaskRole : uint8_t {
   kActive,   // The member processes the records.

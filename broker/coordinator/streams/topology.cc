@@ -95,6 +95,10 @@ std::vector<std::string_view> InHashMapOrder(const std::vector<Topology::Subtopo
 StatusOr<std::shared_ptr<const Topology>> Topology::FromRequest(
     const HeartbeatOfStreams::Topology& topology) {
   if (CountTopologyElements(topology.subtopologies) > kMaxTopologyElements) return TopologyTooLarge();
+  if (topology.subtopologies.size() > kMaxSubtopologies) {
+    return absl::InvalidArgumentError(fmt::format(
+        "The topology has more than {} subtopologies. Split the application.", kMaxSubtopologies));
+  }
   kafka::StreamsGroupTopologyValue value{.epoch = topology.epoch};
   for (const HeartbeatOfStreams::Subtopology& part : topology.subtopologies) {
     value.subtopologies.push_back({part.subtopology_id, part.source_topics, part.source_topic_regex,

@@ -58,16 +58,17 @@ struct ClientMetrics::Parts {
 env::Task<StatusOr<Samples>> ClientMetrics::Parts::Read(const kafka::PushTelemetryRequest& request,
                                                         const TelemetryClient& client,
                                                         const ClientSubscription& subscription) {
-  const auto read = [&](size_t max_bytes) {
+  const auto read = [&](const SampleLimits& within) {
     return ReadSamples(*kafka::CodecFromId(request.compression_type), request.metrics, client, subscription,
-                       {max_bytes, SeriesTable::MaxSeriesPerClient(limits.max_series)});
+                       within);
   };
+  const size_t max_series = SeriesTable::MaxSeriesPerClient(limits.max_series);
   StatusOr<Samples> samples;
   if (request.metrics.size() <= kMaxInlinePushBytes) {
-    samples = read(std::min(kMaxInlinePushBytes, limits.max_push_bytes));
+    samples = read({std::min(kMaxInlinePushBytes, limits.max_push_bytes), max_series, kMaxInlineSamples});
     if (samples.status().code() != StatusCode::kResourceExhausted) co_return samples;
   }
-  const auto read_all = [&] { samples = read(limits.max_push_bytes); };
+  const auto read_all = [&] { samples = read({limits.max_push_bytes, max_series}); };
   co_await workers.light.Run(std::string(client.address), read_all);
   co_return samples;
 }

@@ -37,7 +37,8 @@ class ClientMetrics final : public metadata::MetadataPublisher {
   env::Task<kafka::GetTelemetrySubscriptionsResponse> GetSubscriptions(
       RequestContext& context, const kafka::GetTelemetrySubscriptionsRequest& request);
   // Records the pushed metrics. A push with an error records nothing. Series that exceed a limit are dropped
-  // without an error, because the client could do nothing about it.
+  // without an error, because the client could do nothing about it. If the memory of the connection is
+  // exhausted, nothing is recorded either, and the connection is closed instead of receiving the response.
   env::Task<kafka::PushTelemetryResponse> Push(RequestContext& context,
                                                const kafka::PushTelemetryRequest& request);
 

@@ -14,6 +14,8 @@ namespace dohle::server {
 namespace {
 
 constexpr std::string_view kClientMetricPrefix = "org.apache.kafka.";
+// Larger increases could make a counter infinite, which would remove it for all clients that share its series.
+constexpr double kMaxDelta = 0x1p53;
 constexpr std::string_view kSummedSuffixes[] = {"_total", "_total_value", "_rate",      "_per_hour", "_count",
                                                 "_bytes", "_partitions",  "_in_flight", "_threads",  "_lag"};
 
@@ -125,10 +127,12 @@ StatusOr<Samples> ReadSamples(kafka::Codec codec, std::string_view payload, cons
   if (payload.empty()) return samples;
   DOHLE_ASSIGN_OR_RETURN(const std::string message,
                          kafka::Decompress(codec, payload, limits.max_decompressed_bytes));
+  size_t points = 0;
   const auto add = [&](const OtlpPoint& point) {
-    if (!subscription.Includes(point.name)) return;
+    if (points > limits.max_points || !subscription.Includes(point.name) || ++points > limits.max_points)
+      return;
     const std::optional<SeriesKey> key = SeriesKeyOf(point, client);
-    if (!key) {
+    if (!key || (point.is_delta && point.value > kMaxDelta)) {
       ++samples.invalid;
     } else if (samples.values.size() >= limits.max_series && !samples.values.contains(*key)) {
       ++samples.over_limit;
@@ -140,6 +144,8 @@ StatusOr<Samples> ReadSamples(kafka::Codec codec, std::string_view payload, cons
   };
   if (!DecodeOtlp(message, add))
     return MakeStatus(StatusCode::kInvalidArgument, "the OTLP message is malformed");
+  if (points > limits.max_points)
+    return MakeStatus(StatusCode::kResourceExhausted, "the push has too many data points");
   return samples;
 }
 

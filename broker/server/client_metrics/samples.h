@@ -54,7 +54,7 @@ class CombinedValue {
 struct Samples {
   // Data points that differ only in attributes that are not published share an entry.
   std::map<SeriesKey, CombinedValue> values;
-  int64_t invalid = 0;     // The number of points whose name or labels cannot be published.
+  int64_t invalid = 0;     // The number of points whose name, labels or value cannot be published.
   int64_t over_limit = 0;  // The number of points that exceeded SampleLimits::max_series.
 
   // Returns an upper bound of the memory that `values` uses.
@@ -64,10 +64,12 @@ struct Samples {
 struct SampleLimits {
   size_t max_decompressed_bytes = 0;
   size_t max_series = 0;
+  // The number of subscribed data points. It limits the time, because a point can be as small as two bytes.
+  size_t max_points = 20'000;
 };
 
 // Returns the samples in `payload` that `subscription` includes. Returns kResourceExhausted if the payload
-// decompresses to more than the limit, and kInvalidArgument if it is malformed.
+// exceeds the limit on bytes or on points, and kInvalidArgument if it is malformed.
 StatusOr<Samples> ReadSamples(kafka::Codec codec, std::string_view payload, const TelemetryClient& client,
                               const ClientSubscription& subscription, SampleLimits limits);
 

@@ -67,6 +67,21 @@ TEST_F(SamplesTest, PointsOfOneSeriesAreCombinedByName) {
             "a_avg 3\na_max 6\na_min 1\na_rate 9\nidle none\n");
 }
 
+TEST_F(SamplesTest, ADeltaThatCouldOverflowACounterIsDropped) {
+  EXPECT_EQ(Read(otlp::Delta("a", 1e308) + otlp::Delta("a", 1)), "a_total 1\n1 invalid\n");
+}
+
+TEST_F(SamplesTest, ThePointsOfOneSeriesCountAgainstTheLimit) {
+  const std::string payload = otlp::Gauge("a", 1) + otlp::Gauge("a", 2) + otlp::Gauge("a", 3);
+  const auto read = [&](size_t max_points) {
+    return ReadSamples(kafka::Codec::kNone, payload, client_, subscription_, {1 << 20, 5, max_points})
+        .status()
+        .code();
+  };
+  EXPECT_EQ(read(3), StatusCode::kOk);
+  EXPECT_EQ(read(2), StatusCode::kResourceExhausted);
+}
+
 TEST_F(SamplesTest, HostileNamesCannotImitateOtherMetrics) {
   const std::string point = otlp::Bytes(5, otlp::Bytes(1, otlp::Fixed64(4, 1.0)));
   EXPECT_EQ(

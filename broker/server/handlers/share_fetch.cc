@@ -123,7 +123,7 @@ class ShareExchange {
   void Subscribe(const SharePartitionId& id, ShareSession::Entry& entry);
   // Reads each partition once. Returns true if the request is ready for its response.
   env::Task<bool> ReadPartitions(const ShareFetchRequest& request, bool is_last, RemoteReads& remote);
-  env::Task<void> WaitForRecords(const RemoteReads& remote, absl::Duration timeout);
+  env::Task<void> WaitForRecords(const RemoteReads& remote, bool may_decline, absl::Duration timeout);
   env::Task<void> ChargeQuotaAndCount();
   void CheckPermissionsAgain();
 
@@ -263,13 +263,14 @@ env::Task<bool> ShareExchange::ReadPartitions(const ShareFetchRequest& request, 
   co_return ready;
 }
 
-env::Task<void> ShareExchange::WaitForRecords(const RemoteReads& remote, absl::Duration timeout) {
+env::Task<void> ShareExchange::WaitForRecords(const RemoteReads& remote, bool may_decline,
+                                              absl::Duration timeout) {
   const auto waiter =
       remote.waiter() != nullptr ? remote.waiter() : std::make_shared<replica::FetchWaiter>(1);
   for (const ShareItem* item : fetched_) {
     if (!item->is_readable()) continue;
     if (item->delivery.has_more ||
-        !item->subscription->leader->waiting().Add(waiter->signal(), item->changes)) {
+        !item->subscription->leader->waiting().Add(waiter->signal(), item->changes, may_decline)) {
       waiter->Wake();
       // The pause keeps a long run of aborted records from occupying the event loop.
       co_await env::Sleep(absl::ZeroDuration());
@@ -303,13 +304,14 @@ env::Task<void> ShareExchange::Fetch(const ShareFetchRequest& request) {
     std::ranges::rotate(fetched_, fetched_.begin() + request.share_session_epoch % std::ssize(fetched_));
   uint64_t acl_generation = AclGeneration(context_);
   while (!context_.connection.closed && session().generation == use_.generation) {
-    if (std::exchange(acl_generation, AclGeneration(context_)) != acl_generation) CheckPermissionsAgain();
+    const uint64_t checked_generation = std::exchange(acl_generation, AclGeneration(context_));
+    if (checked_generation != acl_generation) CheckPermissionsAgain();
     const absl::Duration remaining = deadline - components_.clock.Now();
     const bool is_last = remaining <= absl::ZeroDuration();
     RemoteReads remote(nullptr);
     const bool ready = co_await ReadPartitions(request, is_last, remote);
     if (ready || is_last) break;
-    co_await WaitForRecords(remote, remaining);
+    co_await WaitForRecords(remote, /*may_decline=*/request.min_bytes > 1, remaining);
     for (ShareItem* item : fetched_) item->delivery.has_more = true;
   }
   for (const ShareItem* item : fetched_) {
@@ -330,6 +332,7 @@ env::Task<void> ShareExchange::ChargeQuotaAndCount() {
       item->delivery = {};
       continue;
     }
+    leader.CountSent(item->delivery.ranges);
     const uint64_t length = item->delivery.records.length;
     components_.topic_metrics.Of(*leader.partition()).BytesOut(length);
     TopicMetricsTable::TrafficOf(*leader.partition())->bytes_out.fetch_add(length, std::memory_order_relaxed);

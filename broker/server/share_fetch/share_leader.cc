@@ -15,6 +15,8 @@ using kafka::ErrorCode;
 // A client repeats a failed fetch at once, so a failed load is reported only after this time.
 constexpr absl::Duration kLoadFailureDelay = absl::Milliseconds(100);
 constexpr int64_t kVerificationRetryDelayMs = 100;
+constexpr int64_t kVerificationIntervalMs = 5000;
+constexpr int64_t kLocksWhenMemoryIsLow = 128;
 constexpr int64_t kBareLeaderBytes = 4096;
 constexpr uint64_t kMinShareReadBytes = 64 * 1024;
 
@@ -96,8 +98,8 @@ env::Task<void> ShareLeader::Run() {
     const auto [ticket, departed] = TakeSessionChanges(state_->is_idle());
     for (const share::MemberHandle member : departed) state_->ReleaseMember(member, now_ms);
     state_->ExpireLocks(now_ms);
-    const bool unverified = ticket > verified_ticket_;
-    // The verification comes first, because the coordinator would accept a write into a state that was created again.
+    const bool unverified = ticket > verified_ticket_ || now_ms >= stale_at_ms_;
+    // The verification comes first, because a coordinator can accept a write into a state that was created again.
     // It takes turns with the writes, so that a stream of new sessions cannot starve them.
     verifies = !verifies && unverified && now_ms >= verify_at_ms;
     std::optional<share::ShareState> update = verifies ? std::nullopt : state_->TakeWrite(now_ms);
@@ -148,6 +150,7 @@ env::Task<void> ShareLeader::Load() {
   state_.emplace(stored.state, *reset_offset, context_.rules);
   state_->set_settings(initial_settings_.delivery);
   verified_ticket_ = ticket;
+  stale_at_ms_ = NowMs() + kVerificationIntervalMs;
   waiting_->Wake();
 }
 
@@ -169,8 +172,8 @@ env::Task<bool> ShareLeader::Verify(uint64_t ticket) {
   if (summary.error != ErrorCode::kNone && !EndsLeadership(summary.error)) co_return false;
   const env::LaneGuard in_lane = co_await lane_.Enter();
   if (summary.error == ErrorCode::kNone && state_->Continues(summary.state)) {
-    verified_ticket_ = ticket;
-    waiting_->Wake();
+    stale_at_ms_ = NowMs() + kVerificationIntervalMs;
+    if (std::exchange(verified_ticket_, ticket) != ticket) waiting_->Wake();
   } else {
     Retire(ErrorCode::kNone);
   }
@@ -190,19 +193,24 @@ env::Task<void> ShareLeader::Write(share::ShareState update, Confirmations confi
   }
   const env::LaneGuard in_lane = co_await lane_.Enter();
   state_->OnWriteEnded(error == ErrorCode::kNone, NowMs());
+  if (error == ErrorCode::kNone) stale_at_ms_ = NowMs() + kVerificationIntervalMs;
   Settle();
   for (const auto& confirmation : confirmations) confirmation->Set(error);
 }
 
 std::optional<share::ReadPlan> ShareLeader::Plan(share::AcquireOptions& options) const {
-  if (context_.memory_bytes < ShareLeaderContext::kMaxMemoryBytes) return state_->PlanRead(options);
-  log::LimitedWarning("server",
-                      "The memory for share partitions is exhausted, so deliveries to share groups are "
-                      "delayed. Lower share.partition.max.record.locks, or add brokers.");
-  // Only a redelivery can free the memory of the finished records behind it.
+  const int64_t used_bytes = context_.memory_bytes;
+  if (used_bytes < ShareLeaderContext::kMaxMemoryBytes / 2) return state_->PlanRead(options);
+  log::LimitedWarning(
+      "server",
+      "The memory for share partitions is low, so share groups receive fewer records at a time. "
+      "Lower share.partition.max.record.locks, or add brokers.");
   const share::InFlightRecords& records = state_->records();
-  if (records.acquired() > 0 || records.available() == 0) return std::nullopt;
-  options.max_records = 1;
+  int64_t max_locks = kLocksWhenMemoryIsLow;
+  // Only a redelivery can free the memory of the finished records behind it.
+  if (used_bytes >= ShareLeaderContext::kMaxMemoryBytes) max_locks = records.available() > 0 ? 1 : 0;
+  if (records.acquired() >= max_locks) return std::nullopt;
+  options.max_records = std::min(options.max_records, max_locks - records.acquired());
   options.record_limit = true;
   return state_->PlanRead(options);
 }
@@ -226,13 +234,14 @@ env::Task<ShareDelivery> ShareLeader::Acquire(const ShareRead& read, const Share
     const env::LaneGuard in_lane = co_await lane_.Enter();
     if (retired_) co_return ShareDelivery{error_};
     if (!state_ || read.ticket > verified_ticket_) co_return ShareDelivery();
+    if (NowMs() >= stale_at_ms_) wake_.Notify();
     state_->set_settings(settings.delivery);
     plan = Plan(options);
     // Without a plan, the fetch reads nothing. It still reports the leadership and the log start offset.
     fetch.offset = plan ? plan->offset : state_->records().end();
     if (plan) {
       const uint64_t expected_bytes =
-          static_cast<uint64_t>(std::min<int64_t>(plan->records, INT32_MAX)) * bytes_per_offset_;
+          static_cast<uint64_t>(std::min<int64_t>(plan->offsets, INT32_MAX)) * bytes_per_offset_;
       fetch.max_bytes = std::min(read.max_bytes, std::max(kMinShareReadBytes, 2 * expected_bytes));
       fetch.min_one_batch = read.min_one_batch;
     }
@@ -245,7 +254,7 @@ env::Task<ShareDelivery> ShareLeader::Acquire(const ShareRead& read, const Share
     delivery.withheld_bytes = fetched.records.length;
   } else if (plan) {
     StatusOr<FetchedBatches> batches = ListBatches(std::move(fetched.records), std::move(fetched.aborted),
-                                                   plan->offset + (plan->records - 1));
+                                                   plan->offset + (plan->offsets - 1));
     if (!batches.ok()) delivery.error = ErrorOfShareRead(batches.status());
     if (batches.ok()) listed = *std::move(batches);
   }
@@ -279,6 +288,12 @@ env::Task<void> ShareLeader::UndoAcquire(share::MemberHandle member,
   if (retired_) co_return;
   state_->UndoAcquire(member, ranges);
   Settle();
+}
+
+void ShareLeader::CountSent(std::span<const share::AcquiredRange> ranges) {
+  for (const share::AcquiredRange& range : ranges) {
+    if (range.delivery_count > 1) series_->Add({.redelivered = range.size()});
+  }
 }
 
 env::Task<PendingAcknowledgement> ShareLeader::Acknowledge(

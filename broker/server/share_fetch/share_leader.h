@@ -27,7 +27,8 @@ namespace dohle::server {
 
 // The components that all leaders of a broker use. The references must stay valid until the leaders have stopped.
 struct ShareLeaderContext {
-  // While the leaders hold this much memory, they start no further deliveries.
+  // From half of this memory on, each leader has only a few records in flight, so that no group can take all of it.
+  // Beyond the limit, the leaders start no further deliveries.
   static constexpr int64_t kMaxMemoryBytes = int64_t{512} << 20;
 
   NodeId node_id;
@@ -53,14 +54,16 @@ struct ShareDelivery {
   std::vector<share::AcquiredRange> ranges;
   env::FileSlice records;       // The whole batches that hold `ranges`.
   uint64_t withheld_bytes = 0;  // The bytes that were found, but were fewer than ShareRead::min_bytes.
-  bool has_more = false;        // True if another attempt may acquire records at once.
+  // True if another attempt may acquire records at once. A request that makes none must call WaitingFetches::WakeOne().
+  bool has_more = false;
 };
 
 // The result of ShareLeader::Acknowledge().
 struct PendingAcknowledgement {
   share::AcknowledgeResult result;
-  // If it is not null, it receives the final error once the write has ended. An error other than
-  // NOT_LEADER_OR_FOLLOWER leaves the records with the member, which may acknowledge them again.
+  // If it is not null, it receives the final error once the write has ended. NOT_LEADER_OR_FOLLOWER means
+  // that the leader has retired, for any reason. Any other error leaves the records with the member, which may
+  // acknowledge them again. After either kind of error, the write may have taken effect nevertheless.
   std::shared_ptr<env::OneShot<kafka::ErrorCode>> written;
 };
 
@@ -73,13 +76,15 @@ class ShareLeader {
 
   // Loads the state, and then performs the background work until the leader has retired. Call it once.
   env::Task<void> Run();
-  // Ends Run() soon. Waiting fetches get `error`, which may be kNone. Only the first call has an effect.
+  // Ends Run() soon. Waiting fetches get `error`, which may be kNone. A fetch must then respond as soon as it sees
+  // retired(), so that the next request finds the new leader. Only the first call has an effect.
   void Retire(kafka::ErrorCode error);
 
   // Registers a session, and returns a ticket for its reads. Returns nullopt if the leader has retired.
   //
   // An administrator may have replaced the state since it was loaded, if only the sessions of former members were left.
   // A ticket therefore acquires nothing until the leader has compared its state with that of the share coordinator.
+  // A leader that is in use repeats this comparison whenever it has not reached the coordinator for five seconds.
   std::optional<uint64_t> Attach();
   // Reverts Attach(), and releases the records of `member` in the background unless it is kNoMember.
   void Detach(share::MemberHandle member);
@@ -88,6 +93,8 @@ class ShareLeader {
   env::Task<ShareDelivery> Acquire(const ShareRead& read, const ShareSettings& settings, RemoteReads& remote);
   // Reverts an acquisition whose records will not be sent.
   env::Task<void> UndoAcquire(share::MemberHandle member, std::span<const share::AcquiredRange> ranges);
+  // Counts the redeliveries among records that are being sent.
+  void CountSent(std::span<const share::AcquiredRange> ranges);
   // Applies well-formed acknowledgements, and starts their write.
   env::Task<PendingAcknowledgement> Acknowledge(share::MemberHandle member,
                                                 std::span<const share::AcknowledgementBatch> batches,
@@ -96,6 +103,7 @@ class ShareLeader {
   const share::SharePartitionKey& key() const { return key_; }
   const std::shared_ptr<replica::Partition>& partition() const { return partition_; }
   bool retired() const { return retired_; }
+  // Returns the queue in which requests wait for the records of this leader.
   WaitingFetches& waiting() { return *waiting_; }
 
  private:
@@ -139,6 +147,7 @@ class ShareLeader {
   std::optional<share::SharePartition> state_;
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
   uint64_t verified_ticket_ = 0;
+  int64_t stale_at_ms_ = 0;      // From this time on, the state needs a verification before its next write.
   Confirmations confirmations_;  // They wait for the next write.
   int64_t wake_at_ms_ = 0;  // The time at which Run() looks at the state again, even without a notification.
   uint64_t bytes_per_offset_ = 1024;  // An estimate from the last read.

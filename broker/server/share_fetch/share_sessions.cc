@@ -33,7 +33,8 @@ void ShareSession::Account(int64_t partitions) {
 bool ShareSession::Fetch(const PartitionId& partition) {
   auto found = entries_.find(partition);
   if (found == entries_.end()) {
-    if (usage_->memory_bytes >= ShareSessionUsage::kMaxMemoryBytes) return false;
+    const bool is_large = entries_.size() >= ShareSessionUsage::kLargeSessionPartitions;
+    if (usage_->memory_bytes >= ShareSessionUsage::kMaxMemoryBytes / (is_large ? 2 : 1)) return false;
     found = entries_.try_emplace(partition).first;
     Account(1);
   }

@@ -22,6 +22,9 @@ inline constexpr int32_t kCloseShareSession = -1;
 // The resources that all sessions of a broker hold.
 struct ShareSessionUsage {
   static constexpr int64_t kMaxMemoryBytes = int64_t{128} << 20;
+  // A session with this many partitions can grow only while less than half of the memory is used. The other half
+  // suffices for the default number of smaller sessions.
+  static constexpr size_t kLargeSessionPartitions = 120;
 
   std::atomic<int64_t> memory_bytes = 0;
   std::atomic<int64_t> partitions = 0;

@@ -36,13 +36,18 @@ TEST_F(ShareSessionsTest, ASessionEndsWithTheConnectionThatHasOpenedItLast) {
   EXPECT_EQ(sessions_->Open("g", "c", other).error, kNone);
 }
 
-TEST_F(ShareSessionsTest, PartitionsCountAgainstTheMemoryOfAllSessions) {
-  const std::shared_ptr<ShareSession> session = sessions_->Open("g", "a", connection_).session;
-  int32_t partitions = 0;
-  while (session->Fetch({TopicId(1, 1), partitions})) ASSERT_LT(++partitions, 1'000'000);
-  EXPECT_EQ(sessions_->Open("g", "b", connection_).error, kShareSessionLimitReached);
-  session->ForgetAll();
-  EXPECT_EQ(sessions_->Open("g", "b", connection_).error, kNone);
+TEST_F(ShareSessionsTest, ALargeSessionLeavesMemoryForSmallOnes) {
+  const auto fill = [](ShareSession& session) {
+    int32_t partitions = 0;
+    while (partitions < 1'000'000 && session.Fetch({TopicId(1, 1), partitions})) ++partitions;
+    return partitions;
+  };
+  const std::shared_ptr<ShareSession> large = sessions_->Open("g", "a", connection_).session;
+  EXPECT_LT(fill(*large), 1'000'000);
+  const std::shared_ptr<ShareSession> small = sessions_->Open("g", "b", connection_).session;
+  EXPECT_EQ(fill(*small), ShareSessionUsage::kLargeSessionPartitions);
+  large->ForgetAll();
+  EXPECT_GT(fill(*small), 100'000);
 }
 
 }  // namespace

@@ -23,14 +23,17 @@ class WaitingFetches final : public replica::FetchListener {
 
   // Queues a request, and returns true. Returns false if something has changed since changes() returned `seen`. The
   // request must then look again. It leaves the queue when anything sets its signal.
-  bool Add(Signal signal, uint64_t seen) {
+  //
+  // `may_decline` must be true if the request may leave new records alone, because it waits for more bytes. A change
+  // then also wakes the next request.
+  bool Add(Signal signal, uint64_t seen, bool may_decline = false) {
     const std::lock_guard lock(mutex_);
     if (changes_.load() != seen) return false;
     if (queue_.size() >= prune_at_) {
-      std::erase_if(queue_, [](const Signal& queued) { return queued->settled(); });
+      std::erase_if(queue_, [](const Request& queued) { return queued.signal->settled(); });
       prune_at_ = std::max(kMinPruneSize, 2 * queue_.size());
     }
-    queue_.push_back(std::move(signal));
+    queue_.push_back({std::move(signal), may_decline});
     return true;
   }
 
@@ -50,17 +53,21 @@ class WaitingFetches final : public replica::FetchListener {
   bool is_persistent() const override { return true; }
 
  private:
+  struct Request {
+    Signal signal;
+    bool may_decline = false;
+  };
   static constexpr size_t kMinPruneSize = 8;
 
   void WakeWaiting(bool all) {
     const std::lock_guard lock(mutex_);
     for (bool woken = false; !queue_.empty() && (all || !woken); queue_.pop_front())
-      woken = queue_.front()->Set(true);
+      woken = queue_.front().signal->Set(true) && !queue_.front().may_decline;
   }
 
   std::atomic<uint64_t> changes_ = 0;
   std::mutex mutex_;  // It guards the following members.
-  std::deque<Signal> queue_;
+  std::deque<Request> queue_;
   size_t prune_at_ = kMinPruneSize;
 };
 

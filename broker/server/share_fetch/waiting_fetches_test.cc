@@ -5,9 +5,9 @@
 namespace dohle::server {
 namespace {
 
-WaitingFetches::Signal Enqueue(WaitingFetches& waiting) {
+WaitingFetches::Signal Enqueue(WaitingFetches& waiting, bool may_decline = false) {
   const auto signal = std::make_shared<env::OneShot<bool>>();
-  EXPECT_TRUE(waiting.Add(signal, waiting.changes()));
+  EXPECT_TRUE(waiting.Add(signal, waiting.changes(), may_decline));
   return signal;
 }
 
@@ -21,6 +21,13 @@ TEST(WaitingFetchesTest, NewRecordsWakeTheOldestRequestThatStillWaits) {
   EXPECT_FALSE(signals[2]->settled());
   waiting.Wake();
   EXPECT_TRUE(signals[2]->settled() && signals[3]->settled());
+}
+
+TEST(WaitingFetchesTest, ARequestThatWaitsForMoreBytesDoesNotDelayTheNextOne) {
+  WaitingFetches waiting;
+  const WaitingFetches::Signal signals[] = {Enqueue(waiting, /*may_decline=*/true), Enqueue(waiting)};
+  waiting.AddReadable(100);
+  EXPECT_TRUE(signals[0]->settled() && signals[1]->settled());
 }
 
 TEST(WaitingFetchesTest, ARequestThatHasMissedAChangeDoesNotWait) {

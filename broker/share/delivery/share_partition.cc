@@ -118,7 +118,7 @@ std::optional<ReadPlan> SharePartition::PlanRead(const AcquireOptions& options) 
   int64_t wanted = options.max_records;
   const auto include = [&](Offset first, int64_t records) {
     if (!plan) plan = ReadPlan{first};
-    plan->records = first.value() + records - plan->offset.value();
+    plan->offsets = first.value() + records - plan->offset.value();
     wanted -= records;
   };
   if (records_.available() > 0 || !rules_.lock_acquired_records) {
@@ -194,7 +194,6 @@ std::vector<AcquiredRange> SharePartition::Acquire(const AcquireOptions& options
       run.may_undo = true;
       StartLock(run, now_ms);
     });
-    if (range.delivery_count > 1) counts_.redelivered += range.size();
   }
   return ranges;
 }

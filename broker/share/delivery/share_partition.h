@@ -36,7 +36,7 @@ struct LogBatch {
 // The part of the log that an acquisition needs.
 struct ReadPlan {
   Offset offset;
-  int64_t records = 0;  // The number of offsets from `offset` on.
+  int64_t offsets = 0;  // The number of offsets to read from `offset` on. Some of them may not be available.
 };
 
 struct AcknowledgementBatch {
@@ -61,7 +61,7 @@ struct DeliveryCounts {
   int64_t released = 0;
   int64_t rejected = 0;
   int64_t renewed = 0;
-  int64_t redelivered = 0;
+  int64_t redelivered = 0;  // SharePartition leaves this count to the caller, which knows what it has sent.
   int64_t lock_timeouts = 0;
   int64_t reached_limit = 0;
 };
@@ -100,9 +100,11 @@ class SharePartition {
   // Gives up the records that retention or DeleteRecords has removed.
   void SetLogStart(Offset log_start, int64_t now_ms);
 
-  // Returns false if the result of SharePersister::ReadSummary() shows that the stored state has been replaced.
+  // Returns false if the result of SharePersister::ReadSummary() shows that the stored state has been replaced. A
+  // replacement with the same state epoch and the same start offset cannot be recognised.
   bool Continues(const ShareState& summary) const {
-    return summary.state_epoch == state_epoch_ && summary.start_offset >= stored_start_;
+    return summary.state_epoch == state_epoch_ && summary.start_offset >= stored_start_ &&
+           summary.start_offset <= written_start_;
   }
   // Returns the update for SharePersister::Write() if one is due. Only one write is in progress at a time, and the
   // next one combines all changes since then.

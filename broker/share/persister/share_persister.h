@@ -50,7 +50,8 @@ struct StateBatch {
 };
 
 struct ShareState {
-  // Each initialisation raises this epoch, which fences the writes of leaders that have read an earlier state.
+  // Each initialisation raises this epoch, which fences the writes of leaders that have read an earlier state. The
+  // epoch starts again after Delete(), so it does not fence the leaders of a deleted state.
   int32_t state_epoch = 0;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;  // The epoch of the leader of the topic's partition.
   // The group has finished all records below this offset. kNoOffset means that share.auto.offset.reset decides.
@@ -97,7 +98,8 @@ class SharePersister {
   virtual env::Task<PersisterResult> Write(SharePartitionKey key, ShareState update) = 0;
   // Succeeds for states that do not exist.
   virtual env::Task<std::vector<PersisterResult>> Delete(std::vector<SharePartitionKey> keys) = 0;
-  // Returns the states without their batches. A state that does not exist has the start offset kNoOffset.
+  // Returns the states without their batches. A state that does not exist has the state epoch 0 and the start
+  // offset kNoOffset.
   virtual env::Task<std::vector<PersisterResult>> ReadSummary(std::vector<SharePartitionKey> keys) = 0;
 };
 
