@@ -78,8 +78,9 @@ class Queue:
         """
         self._producer.drain()
         ends = self._ends()
-        finished = {(self.topic, p): (end, 0) for p, end in enumerate(ends)}
-        eventually(lambda: equal(finished, self._admin.offsets(), "the offsets") or True, "the lag is 0", 90)
+        eventually(
+            lambda: [lag for _, lag in self._admin.offsets().values()] == [0] * PARTITIONS, "the lag is 0", 90
+        )
         for member in self.members:
             if member.active:
                 member.leave()

@@ -135,10 +135,8 @@ def _check_cluster(ground):
     """Runs the first command of the guide, whose output must be the one that the guide shows."""
 
     def without_details(text):
-        """Removes the first line, the addresses and the list of ignored settings."""
-        return re.sub(
-            r"--bootstrap-server \S+|buffers: .*?\. ", "", " ".join(text.strip().split("\n", 1)[1].split())
-        )
+        """Removes the first line and the addresses."""
+        return re.sub(r"--bootstrap-server \S+", "", " ".join(text.strip().split("\n", 1)[1].split()))
 
     command, expected = _blocks("Check the cluster")[0], _blocks("Check the cluster", "text")[0]
     equal(without_details(expected), without_details(_run(ground, command)), "the output of the check")

@@ -131,7 +131,7 @@ class _Writer:
     """
 
     def __init__(self, ground, client, partitions):
-        self.name = client.name
+        self.name = f"{client.name}-{partitions[0][0]}"  # The topic keeps the ids of several loads apart.
         # The first two hold the numbers of transactions.
         self.committed, self.unknown, self.errors = [], [], []
         self._ground, self._client, self._partitions = ground, client, partitions
