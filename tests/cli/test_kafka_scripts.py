@@ -114,12 +114,13 @@ def test_records_and_groups(script, cluster, new_topic, unique):
     assert group not in script("kafka-consumer-groups --list").splitlines()
 
 
-def test_share_groups(script, dohle, cluster, new_topic, unique):
+def test_share_groups(script, cluster, new_topic, unique):
     topic, queue, other = new_topic(1), unique("queue"), unique("group")
-    dohle("topic", "produce", topic, stdin="a\nb\nc\n")
-    dohle("group", "reset", other, "-t", topic, "--to", "start", "--yes")
+    script(f"kafka-console-producer --topic {topic}", stdin="a\nb\nc\n")
+    script(f"kafka-console-consumer --topic {topic} --group {other} --from-beginning --max-messages 1")
     with ShareConsumer(cluster.bootstrap, queue, [topic]).configure(auto_offset_reset="earliest") as worker:
-        worker.acknowledge(worker.take(3)[::2])
+        for record in worker.take(3)[::2]:
+            worker.acknowledge([record])
         worker.leave()
     assert {queue, other} & set(script("kafka-share-groups --list").splitlines()) == {queue}
     lag = script(f"kafka-share-groups --describe --group {queue}").splitlines()[2]

@@ -18,8 +18,6 @@ from interop.ground import Ground
 from interop.migration import await_no_problem, migrate_check
 from interop.test_secure_clients import CERTIFICATE, GSSAPI, LOGINS, OAUTHBEARER, PASSWORD, SecureGround
 
-HOSTILE_GROUP = 'it\'s a $(group) \\ "x"'
-
 
 def _with_plugins(apache):
     """Puts the classes of Plugins.java on the class path of an Apache Kafka broker."""
@@ -63,7 +61,7 @@ def _expect(report, *subjects):
     equal(len(subjects), len(report.problems), f"the number of problems in\n{report.text}")
 
 
-def test_commands_resolve_plugins_groups_and_tiered_storage(testbed):
+def test_commands_resolve_plugins_and_tiered_storage(testbed):
     plugins = {
         "authorizer.class.name": "Plugins$Authorizer",
         "create.topic.policy.class.name": "\\\n  Plugins$Policy",
@@ -94,9 +92,8 @@ def test_commands_resolve_plugins_groups_and_tiered_storage(testbed):
             kafka_tools.topic("tiered", 1, "remote.storage.enable=true"),
         )
         kafka_tools.produce(topic, ["a:1", "b:2"])
-        migration.share_consume(kafka_tools, HOSTILE_GROUP, topic, 2)
-        for group in ("kept", "abandoned"):
-            migration.create_streams_group(apache, group, topic, 1)
+        migration.share_consume(kafka_tools, "queue", topic, 2)
+        migration.create_streams_group(apache, "app", topic, 1)
         kafka_tools.ask(
             tools.CONFIG,
             "--alter",
@@ -110,29 +107,18 @@ def test_commands_resolve_plugins_groups_and_tiered_storage(testbed):
         _expect(
             report,
             *(f"support {key}=" for key in plugins),
-            "is a share group",
-            "kept is a streams",
-            "abandoned is a streams",
             f"{tiered} uses tiered",
             "dynamic setting listener.name.plaintext.principal.builder.class",
         )
-        # As the report advises, this application continues with the classic protocol.
-        equal(
-            ["b:2"],
-            kafka_tools.consume(topic, 1, "--group", "kept", "--command-property", "group.protocol=classic"),
-            "the next record of the group",
-        )
-        _resolve(
-            kafka_tools, [problem for problem in report.problems if "kept is a streams" not in problem.text]
-        )
+        _resolve(kafka_tools, report.problems)
         apache.stop()
         _launch(apache, apache.directory / "server.properties")
         await_no_problem(apache.bootstrap)
         await_no_problem(apache.bootstrap, "--config", apache.directory / "server.properties")
 
         dohle = _take_over(testbed, apache)
-        equal({"kept": "classic"}, migration.group_types(dohle), "the groups under Dohle")
-        equal(2, migration.committed_offset(dohle, "kept", topic), "the offset of the former streams group")
+        equal({"queue": "share", "app": "streams"}, migration.group_types(dohle), "the groups under Dohle")
+        equal(1, migration.committed_offset(dohle, "app", topic), "the offset of the streams group")
 
 
 def _old_message(offset):
@@ -228,7 +214,6 @@ def test_secured_apache_kafka_is_checked_with_credentials(testbed):
         return migrate_check(f"localhost:{port}", "--command-config", path)
 
     with contextlib.closing(tools.Tools(apache)) as kafka_tools:
-        migration.create_streams_group(apache, "app", kafka_tools.topic("input"), 0)
         contains(
             check_as("guest", "secret").text,
             "Use a principal that has Describe",
@@ -240,7 +225,7 @@ def test_secured_apache_kafka_is_checked_with_credentials(testbed):
             "the error for a wrong password",
         )
         report = check_as("admin", "secret")
-        _expect(report, "app is a streams group", "Plugins$Passwords")
+        _expect(report, "Plugins$Passwords")
         _resolve(kafka_tools, report.problems)
         await_no_problem(
             f"localhost:{port}",

@@ -15,6 +15,7 @@ from harness.scenario import check, contains, equal
 each_dashboard = pytest.mark.parametrize("name", boards.NAMES)
 # A restart of a Pod does not change the values of these labels.
 STABLE_LABELS = {
+    "group",
     "protocol",
     "dohle_broker",
     "topic",
