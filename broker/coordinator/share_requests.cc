@@ -134,15 +134,18 @@ struct WantedSharePartition {
   DescribedSharePartition* entry;
 };
 
-// Fills in the start offsets and the lag of the `wanted` partitions.
-env::Task<void> ReadShareProgress(share::SharePersister& persister, const EndOffsetReader& end_offsets,
+// Fills in the start offsets and the lag of the `wanted` partitions. Returns false if a share coordinator was
+// unavailable, for which the persister has then waited several seconds.
+env::Task<bool> ReadShareProgress(share::SharePersister& persister, const EndOffsetReader& end_offsets,
                                   std::string_view group_id, std::span<const WantedSharePartition> wanted) {
   std::vector<share::SharePartitionKey> keys;
   for (const auto& [topic, entry] : wanted)
     keys.push_back({std::string(group_id), topic->topic_id, PartitionIndex(entry->partition_index)});
   const std::vector<share::PersisterResult> results = co_await persister.ReadSummary(std::move(keys));
   std::map<TopicPartition, std::vector<size_t>> lagging;  // A request may repeat a partition.
+  bool available = true;
   for (size_t i = 0; i < wanted.size(); ++i) {
+    if (results[i].error == ErrorCode::kCoordinatorNotAvailable) available = false;
     if (results[i].error != ErrorCode::kNone) continue;
     const auto& [topic, entry] = wanted[i];
     const share::ShareState& state = results[i].state;
@@ -151,7 +154,7 @@ env::Task<void> ReadShareProgress(share::SharePersister& persister, const EndOff
     if (entry->start_offset >= 0 && state.delivery_complete_count >= 0)
       lagging[{std::string(topic->topic_name.view()), PartitionIndex(entry->partition_index)}].push_back(i);
   }
-  if (!end_offsets || lagging.empty()) co_return;
+  if (!end_offsets || lagging.empty()) co_return available;
   std::vector<TopicPartition> partitions;
   for (const auto& [partition, indexes] : lagging) partitions.push_back(partition);
   const std::vector<std::optional<int64_t>> ends = co_await end_offsets(std::move(partitions));
@@ -165,9 +168,11 @@ env::Task<void> ReadShareProgress(share::SharePersister& persister, const EndOff
     }
     ++end;
   }
+  co_return available;
 }
 
-env::Task<void> ReadShareProgress(share::SharePersister& persister, const EndOffsetReader& end_offsets,
+// Does the same for all partitions of `group`, but stops when a share coordinator is unavailable.
+env::Task<bool> ReadShareProgress(share::SharePersister& persister, const EndOffsetReader& end_offsets,
                                   DescribedShareGroup& group) {
   std::vector<WantedSharePartition> wanted;
   for (auto& topic : group.topics) {
@@ -175,11 +180,13 @@ env::Task<void> ReadShareProgress(share::SharePersister& persister, const EndOff
     for (DescribedSharePartition& partition : topic.partitions) {
       wanted.push_back({&topic, &partition});
       if (wanted.size() < kMaxKeysPerPersisterCall) continue;
-      co_await ReadShareProgress(persister, end_offsets, group.group_id, wanted);
+      const bool available = co_await ReadShareProgress(persister, end_offsets, group.group_id, wanted);
+      if (!available) co_return false;
       wanted.clear();
     }
   }
-  if (!wanted.empty()) co_await ReadShareProgress(persister, end_offsets, group.group_id, wanted);
+  if (wanted.empty()) co_return true;
+  co_return co_await ReadShareProgress(persister, end_offsets, group.group_id, wanted);
 }
 
 }  // namespace
@@ -220,13 +227,15 @@ env::Task<kafka::DescribeShareGroupOffsetsResponse> ShareRequests::DescribeOffse
     co_return response;
   }
   size_t response_bytes = 0;
+  bool available =
+      true;  // A request waits only once for a share coordinator. The client asks again for the rest.
   auto slice = env::TimeSlice::WithMaxWork(kShareElementsPerTurn);
   for (const auto& requested : request.groups) {
     DescribedShareGroup& group = response.groups.emplace_back();
     group.group_id = Own(requested.group_id);
     if (may_describe_group && !may_describe_group(requested.group_id)) {
       group.error_code = Code(ErrorCode::kGroupAuthorizationFailed);
-    } else if (response_bytes >= kMaxGroupResponseBytes) {
+    } else if (response_bytes >= kMaxGroupResponseBytes || !available) {
       group.error_code = Code(ErrorCode::kCoordinatorLoadInProgress);
     } else if (requested.topics) {
       co_await ListRequestedPartitions(*requested.topics, topics_, may_describe, group);
@@ -238,7 +247,8 @@ env::Task<kafka::DescribeShareGroupOffsetsResponse> ShareRequests::DescribeOffse
       response_bytes +=
           sizeof(topic) + topic.topic_name.size() + topic.partitions.size() * sizeof(DescribedSharePartition);
     if (may_hold && !may_hold(response_bytes)) co_return kafka::DescribeShareGroupOffsetsResponse();
-    if (persister_ != nullptr) co_await ReadShareProgress(*persister_, end_offsets, group);
+    if (persister_ != nullptr && available)
+      available = co_await ReadShareProgress(*persister_, end_offsets, group);
     if (slice.IsOver(1 + CountShareElements(group.topics))) co_await slice.Pause();
   }
   co_return response;

@@ -117,7 +117,7 @@ def test_records_and_groups(script, cluster, new_topic, unique):
 def test_share_groups(script, cluster, new_topic, unique):
     topic, queue, other = new_topic(1), unique("queue"), unique("group")
     script(f"kafka-console-producer --topic {topic}", stdin="a\nb\nc\n")
-    script(f"kafka-console-consumer --topic {topic} --group {other} --from-beginning --max-messages 1")
+    run(["kcat", "-b", cluster.bootstrap, "-G", other, "-X", "auto.offset.reset=earliest", "-e", topic])
     with ShareConsumer(cluster.bootstrap, queue, [topic]).configure(auto_offset_reset="earliest") as worker:
         for record in worker.take(3)[::2]:
             worker.acknowledge([record])
