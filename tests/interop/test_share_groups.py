@@ -96,6 +96,21 @@ def test_expelled_member_cannot_undo_a_reset(ground, delete_group):
         equal(list(range(20)), [record.offset for record in new.take(20)], "the records after the reset")
 
 
+def test_fetch_quota_throttles_a_member(ground):
+    topic = ground.topic("quota", 1)
+    client = ("--entity-type", "clients", "--entity-name", topic)
+    ground.tools.ask(tools.CONFIG, *client, "--alter", "--add-config", "consumer_byte_rate=2000")
+    with ShareConsumer(ground.cluster.bootstrap, topic, [topic], client_id=topic) as member:
+        member.configure(auto_offset_reset="earliest")
+        ground.tools.produce(topic, ["key:" + "x" * 1000] * 100)
+
+        def throttled():
+            member.acknowledge(member.poll())
+            return member.throttle_ms > 0
+
+        eventually(throttled, "a response has a throttle time")
+
+
 def test_kafka_share_groups_sh(ground):
     def share_groups(*words, **options):
         return ground.tools.ask(migration.SHARE_GROUP, "--group", queue.id, *words, **options)

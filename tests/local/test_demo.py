@@ -239,7 +239,9 @@ def test_dashboards_queries_have_data(replay, name):
     dashboard, wrong = boards.load(name), []
     for place, query in boards.queries(dashboard):
         series = history(replay, dashboard, query)
-        if not series and not boards.NEEDS_CLIENT_METRICS.search(query):
+        # The demo has no backup and no share group, and it collects no metrics from its clients.
+        unused = re.search("dohle_backup_|_sharegroup_", query) or boards.NEEDS_CLIENT_METRICS.search(query)
+        if not series and not unused:
             wrong.append(f"{place} has no data: {query}")
         if any({"instance", "pod", "job"} & labels.keys() for labels, _ in series):
             wrong.append(f"{place} has a series for each Pod: {query}")

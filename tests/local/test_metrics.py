@@ -80,7 +80,8 @@ def test_metrics_throughput_matches_the_producer(world):
         world.produce("streamed", ["x" * 1000] * 200)
         time.sleep(0.3)
         rate = world.metric("dohle_topic_records_in_per_second", topic="streamed")
-        if rate:
+        # The producer was mostly idle in the time of the first rate, so that rate must count only once.
+        if rate and rate not in dict(rates):
             rates.append((rate, world.metric("dohle_topic_bytes_in_per_second", topic="streamed")))
     done = len(world.consume("streamed")) / (time.monotonic() - begin)
     check(rates, "the operator published no rate")

@@ -367,6 +367,12 @@ def _responses(clients, case, version):
     ]
 
 
+def test_controller_announces_the_apis_of_apache_kafka(session, record):
+    served = session.served_apis(session.broker.controller_port)
+    lines = [f"{api} {versions[0]} to {versions[-1]}" for api, versions in sorted(served.items())]
+    _check("api_versions_of_the_controller", lines, record)
+
+
 @pytest.mark.parametrize("listener", ["broker", "controller"])
 def test_every_api_is_guarded(session, listener, record):
     port = session.broker.port if listener == "broker" else session.broker.controller_port
