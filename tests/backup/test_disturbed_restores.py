@@ -76,6 +76,8 @@ def test_partition_moves_during_its_restore(cluster, store):
     cluster.await_restored()
     records = cluster.read("orders")
     equal(records, cluster.read("copy"), "the restored records")
+    # The follower may not know the last high watermark yet, so it must be able to raise it alone.
+    cluster.dohle("topic", "alter", "copy", "--config=min.insync.replicas=1", "--yes")
     cluster.state.leader("copy").stop()
     equal(records, cluster.read("copy"), "the records of the other replica")
 

@@ -60,8 +60,9 @@ class GroupRestore {
   // Leaves `out` unchanged after an error.
   template <typename Value, typename Out>
   static Status Store(StatusOr<Value> decoded, Out* out) {
-    if (decoded.ok()) *out = *std::move(decoded);
-    return decoded.status();
+    if (!decoded.ok()) return decoded.status();
+    *out = *std::move(decoded);
+    return OkStatus();
   }
   Status AddPart(std::string_view key_bytes, std::string_view value, int64_t offset, Parts& parts) const;
   // Returns the highest epoch of a restored member.

@@ -40,7 +40,7 @@ struct ShareLeaderContext {
   std::atomic<int64_t> memory_bytes = 0;
 };
 
-// What a ShareFetch request asks of one share partition.
+// The limits of one attempt to acquire records from a share partition.
 struct ShareRead {
   share::AcquireOptions options;
   uint64_t ticket = 0;  // The result of ShareLeader::Attach().
