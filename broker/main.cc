@@ -19,6 +19,7 @@
 #include "broker/recover_command.h"
 #include "broker/server/config/config_sources.h"
 #include "broker/server/config/environment.h"
+#include "broker/server/network/limits.h"
 #include "broker/storage/registry/disk_diagnosis.h"
 #include "broker/storage_command.h"
 #include "broker/version.h"
@@ -26,6 +27,7 @@
 #include "lib/env/posix/environment_variable.h"
 #include "lib/env/posix/posix_env.h"
 #include "lib/env/posix/posix_process_launcher.h"
+#include "lib/env/posix/resource_limits.h"
 #include "lib/env/posix/standard_streams.h"
 #include "lib/env/sleep.h"
 
@@ -135,6 +137,19 @@ env::Task<void> ReturnFreeMemoryPeriodically() {
   }
 }
 
+// The default pool for requests and responses alone could fill a small container.
+void FitIntoMemoryLimit(server::BrokerConfig& config) {
+  const std::optional<int64_t> limit_bytes = env::ReadResourceLimits().memory_bytes;
+  if (config.queued_max_request_bytes > 0 || !limit_bytes ||
+      *limit_bytes / 4 >= server::kDefaultMemoryBudgetBytes)
+    return;
+  config.queued_max_request_bytes = *limit_bytes / 4;
+  log::Info("config",
+            "The default of queued.max.request.bytes is {} MiB, which is a quarter of the container's memory "
+            "limit.",
+            config.queued_max_request_bytes >> 20);
+}
+
 // `arguments` is the command line, with which the process restarts itself during a recovery of the quorum.
 int Serve(env::PosixEnv& posix, server::LoadedConfig config, const container::Adapted& adapted,
           const std::vector<std::string>& arguments) {
@@ -233,6 +248,7 @@ int Main(int argc, char** argv, char** variables) {
     const Status planned = RunBackupPlan(*line, *config);
     return planned.ok() ? 0 : Fail(planned);
   }
+  if (serve) FitIntoMemoryLimit(config->config);
   const server::BrokerConfig& own = config->config;
   env::PosixEnv posix({.event_loops = own.dohle_event_loops,
                        .io_threads = own.dohle_io_threads > 0 ? own.dohle_io_threads : 8,

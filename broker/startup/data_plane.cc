@@ -33,7 +33,7 @@ std::optional<env::Endpoint> DataPlane::InterBrokerEndpoint(NodeId broker) const
 void DataPlane::MakeReplicas(const Uuid& incarnation_id) {
   replica::ReplicaSetOptions options;
   options.node_id = config_.node_id;
-  // By default, one core has no executor, and recovery should use that core too.
+  // Recovery should use every core, even while one of its threads waits for the disk.
   options.recovery_threads =
       std::max(config_.num_recovery_threads_per_data_dir, static_cast<int32_t>(env_.executors.size()) + 1);
   options.incarnation_id = incarnation_id;

@@ -12,16 +12,17 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include <thread>
+#include <list>
 #include <utility>
 #include <vector>
 
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/base/xoshiro.h"
-#include "lib/env/posix/event_loop.h"
+#include "lib/env/posix/loop_group.h"
 #include "lib/env/posix/posix_file_system.h"
 #include "lib/env/posix/posix_transport.h"
+#include "lib/env/posix/resource_limits.h"
 #include "lib/env/posix/thread_pool.h"
 
 namespace dohle::env {
@@ -80,14 +81,13 @@ struct PosixEnv::Parts {
       : own_process(options.own_process),
         pool(std::max(options.io_threads, 1)),
         transport(resolver_threads, options.resolve) {
-    const int cores = static_cast<int>(std::thread::hardware_concurrency());
-    const int count = options.event_loops > 0 ? options.event_loops : DefaultEventLoopCount(cores);
-    for (int i = 0; i < count; ++i) {
-      loops.push_back(std::make_unique<EventLoop>(clock, i));
-      env.executors.push_back(loops.back().get());
-    }
+    const bool adaptive = options.event_loops <= 0;
+    const int count = adaptive ? UsableCores(ReadResourceLimits()) : options.event_loops;
+    for (const auto& loop : groups.emplace_back(clock, count, adaptive).loops())
+      env.executors.push_back(loop.get());
     if (options.background_loop)
-      env.background_executor = loops.emplace_back(std::make_unique<EventLoop>(clock, count)).get();
+      env.background_executor =
+          groups.emplace_back(clock, 1, /*adaptive=*/false, count).loops().front().get();
   }
 
   const bool own_process;
@@ -98,7 +98,7 @@ struct PosixEnv::Parts {
   // Lookups have their own pool, because an unresponsive name server must not delay fsync calls.
   ThreadPool resolver_threads{kResolverThreads};
   PosixTransport transport;
-  std::vector<std::unique_ptr<EventLoop>> loops;
+  std::list<LoopGroup> groups;
   Env env{clock, random, file_system, transport, pool, {}};
   bool stopped = false;
 };
@@ -118,18 +118,20 @@ PosixEnv::~PosixEnv() { Stop(); }
 Env& PosixEnv::env() { return parts_->env; }
 
 void PosixEnv::Start() {
-  for (auto& loop : parts_->loops) loop->Start();
+  for (LoopGroup& group : parts_->groups) group.Start();
 }
 
 void PosixEnv::Stop() {
   if (std::exchange(parts_->stopped, true)) return;
-  for (auto& loop : parts_->loops) loop->Stop();
+  for (LoopGroup& group : parts_->groups) group.Stop();
   parts_->pool.Stop();
   parts_->transport.ForgetLookups();
   parts_->resolver_threads.Abandon();
   // Coroutines of different loops may wait in the same lane, so destroy them only after all loops have
   // stopped.
-  for (auto& loop : parts_->loops) loop->DiscardPendingWork();
+  for (const LoopGroup& group : parts_->groups) {
+    for (const auto& loop : group.loops()) loop->DiscardPendingWork();
+  }
 }
 
 int PosixEnv::WaitForTermination() {
@@ -152,8 +154,6 @@ void PosixEnv::ExitOnNextSignal() {
   for (const int signal : {SIGINT, SIGTERM}) ::signal(signal, SIG_DFL);
   ::pthread_sigmask(SIG_UNBLOCK, &set, nullptr);
 }
-
-int DefaultEventLoopCount(int cores) { return std::max(cores - 1, 1); }
 
 std::string LocalHostName() {
   std::array<char, 256> name{};

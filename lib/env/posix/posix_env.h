@@ -20,7 +20,9 @@ namespace dohle::env {
 class PosixEnv {
  public:
   struct Options {
-    int event_loops = 0;           // 0 selects DefaultEventLoopCount() for the cores of this machine.
+    // The number of event loops, each of which has its own thread. 0 selects one loop for each core that the
+    // process may use, and lets those loops share threads while the load is light.
+    int event_loops = 0;
     int io_threads = 8;            // The maximum number of I/O threads. They are started on demand.
     bool background_loop = false;  // If true, one more event loop serves as Env::background_executor.
     // If true, the constructor changes process-wide settings. It blocks SIGINT and SIGTERM, so that
@@ -59,11 +61,6 @@ class PosixEnv {
   struct Parts;
   std::unique_ptr<Parts> parts_;
 };
-
-// Returns the default number of event loops for a machine with `cores` cores. That is one fewer than `cores`,
-// but at least 1. If every core had a loop, the I/O threads and other processes would have to preempt a loop,
-// which delays all of its connections.
-int DefaultEventLoopCount(int cores);
 
 // Returns the host name of this machine, or "localhost" if it is unavailable.
 std::string LocalHostName();

@@ -22,13 +22,6 @@ PosixEnv::Options Small(int loops = 2) {
   return {.event_loops = loops, .io_threads = 2, .own_process = false};
 }
 
-TEST(PosixEnv, LeavesOneCoreWithoutAnEventLoop) {
-  EXPECT_EQ(DefaultEventLoopCount(0), 1);  // The standard library reports 0 if it cannot count the cores.
-  EXPECT_EQ(DefaultEventLoopCount(1), 1);
-  EXPECT_EQ(DefaultEventLoopCount(2), 1);
-  EXPECT_EQ(DefaultEventLoopCount(8), 7);
-}
-
 TEST(PosixEnv, PostsFromOutsideRunInOrderOnTheLoopsThread) {
   PosixEnv posix(Small());
   posix.Start();

@@ -13,9 +13,15 @@
 namespace dohle::kafka::client {
 namespace {
 
-// All connections of a thread share this buffer. That is safe because the data is copied out after each read
-// without a suspension in between.
-thread_local std::array<char, size_t{16} << 10> t_chunk;
+// Appends the bytes that have arrived to `arrived`. It reads a large chunk, which usually contains a whole response.
+// All connections of a thread share the buffer. This function must not be a coroutine, because an event loop can move
+// to another thread while a coroutine is suspended.
+env::IoResult::Kind TryReadChunk(env::Connection& stream, std::string& arrived) {
+  thread_local std::array<char, size_t{16} << 10> chunk;
+  const env::IoResult got = stream.TryRead(chunk.data(), chunk.size());
+  if (got.kind == env::IoResult::Kind::kDone) arrived.append(chunk.data(), got.bytes);
+  return got.kind;
+}
 
 }  // namespace
 
@@ -133,13 +139,12 @@ env::Task<void> BrokerConnection::WriteRequests(std::shared_ptr<State> state) {
 env::Task<StatusOr<std::string>> BrokerConnection::ReadResponse(State& state, std::string& arrived) {
   constexpr size_t kSizeBytes = sizeof(int32_t);
   while (arrived.size() < kSizeBytes) {
-    // Read a large chunk, because it usually contains the whole response.
-    const StatusOr<size_t> got = co_await env::ReadSome(*state.stream, t_chunk.data(), t_chunk.size());
-    if (!got.ok()) co_return got.status();
-    if (*got == 0) {
+    const env::IoResult::Kind result = TryReadChunk(*state.stream, arrived);
+    if (result == env::IoResult::Kind::kEndOfStream)
       co_return UnavailableError("{} closed the connection", env::ToString(state.stream->peer()));
-    }
-    arrived.append(t_chunk.data(), *got);
+    if (result == env::IoResult::Kind::kFailed)
+      co_return UnavailableError("the connection to {} was lost", env::ToString(state.stream->peer()));
+    if (result == env::IoResult::Kind::kWouldBlock) co_await env::Readable{state.stream.get()};
   }
   const auto size = LoadBigEndian<int32_t>(arrived.data());
   if (size < 4 || static_cast<size_t>(size) > state.options.max_response_bytes) {

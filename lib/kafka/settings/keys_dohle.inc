@@ -55,7 +55,8 @@ DOHLE_KEY(dohle_ssl_mode, kString, "require", kLow, kReadOnly, OneOf("require,pr
  "Whether a TLS listener also accepts plaintext. With prefer and allow, it does. With allow, this node also connects "
  "in plaintext to that listener of other nodes. Use them only while a cluster switches between plaintext and TLS.")
 DOHLE_SETTING(dohle_event_loops, kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPlain,
- "The number of event loops, each of which has its own thread. Use 0 for one fewer than the number of cores, but at least one.")
+ "The number of event loops, each of which has its own thread. With 0, the broker has one loop for each core that it may use, "
+ "and the loops share threads while the load is light.")
 DOHLE_SETTING(dohle_io_threads, kInt, "0", kLow, kReadOnly, Between("0", "1024"), kHonoured, kPlain,
  "The number of threads for syncs, uncached reads and recovery. Use 0 to let the broker choose.")
 DOHLE_SETTING(dohle_object_storage_url, kString, "", kMedium, kReadOnly, Any(), kHonoured, kPlain,

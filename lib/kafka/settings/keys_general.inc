@@ -33,7 +33,8 @@ DOHLE_SETTING(num_recovery_threads_per_data_dir, kInt, "2", kHigh, kClusterWide,
 DOHLE_KEY(queued_max_requests, kInt, "500", kHigh, kReadOnly, AtLeast("1"), kAccepted, kPlain,
  "This setting has no effect, because requests are bounded by memory, not by a queue length.")
 DOHLE_SETTING(queued_max_request_bytes, kLong, "-1", kMedium, kReadOnly, Any(), kHonoured, kPlain,
- "The memory that clients may hold in requests, long polls and unsent responses. A value below 1 means 256 MiB.")
+ "The memory that clients may hold in requests, long polls and unsent responses. A value below 1 means 256 MiB, "
+ "or a quarter of the container's memory limit if that is less.")
 DOHLE_SETTING(request_timeout_ms, kInt, "30000", kHigh, kReadOnly, Any(), kHonoured, kPlain,
  "How long a transaction marker waits to be replicated. Other requests between nodes have their own timeouts.")
 DOHLE_SETTING(controlled_shutdown_enable, kBoolean, "true", kMedium, kReadOnly, Any(), kHonoured, kPlain,

@@ -248,7 +248,7 @@ class Dohle(Broker):
     name = "dohle"
 
     def __init__(self, directory, overrides=None):
-        # On two cores, the default is a single event loop, which would hide the races between loops.
+        # By default, the event loops share a thread under a light load, which would hide their races.
         super().__init__(directory, {"metrics.port": "0", "dohle.event.loops": "2", **(overrides or {})})
 
     def format(self, properties, *words):

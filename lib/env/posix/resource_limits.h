@@ -1,0 +1,24 @@
+// Finds out how much of the machine this process may use. In a container, the limits come from Linux control groups
+// (version 1 or 2). The functions read a few small files, and are meant for the start of a program.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+namespace dohle::env {
+
+struct ResourceLimits {
+  std::optional<double> cores;  // The CPU time that the process may use in each second, in seconds.
+  std::optional<int64_t> memory_bytes;
+};
+
+// Returns the lowest limits of the process's control groups and their visible ancestors. A limit is absent if none is
+// set or if it cannot be read. Tests can set `root` to a directory that replaces "/".
+ResourceLimits ReadResourceLimits(const std::string& root = "");
+
+// Returns the number of threads of this process that can run at the same time, which is at least 1. That is the
+// number of cores in the process's affinity mask, or its CPU limit rounded up if that is lower.
+int UsableCores(const ResourceLimits& limits);
+
+}  // namespace dohle::env

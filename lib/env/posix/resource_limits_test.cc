@@ -1,0 +1,60 @@
+#include "lib/env/posix/resource_limits.h"
+
+#include <gtest/gtest.h>
+
+#include <cstdlib>
+#include <filesystem>
+#include <fstream>
+
+namespace dohle::env {
+namespace {
+
+class ResourceLimitsTest : public testing::Test {
+ protected:
+  void SetUp() override { ASSERT_NE(::mkdtemp(root_.data()), nullptr); }
+  void TearDown() override { std::filesystem::remove_all(root_); }
+
+  void Write(const std::string& path, const std::string& text) {
+    std::filesystem::create_directories(std::filesystem::path(root_ + path).parent_path());
+    std::ofstream(root_ + path) << text;
+  }
+
+  std::string root_ = testing::TempDir() + "limits.XXXXXX";
+};
+
+TEST_F(ResourceLimitsTest, FindsNoLimitsWithoutControlGroups) {
+  const ResourceLimits limits = ReadResourceLimits(root_);
+  EXPECT_EQ(limits.cores, std::nullopt);
+  EXPECT_EQ(limits.memory_bytes, std::nullopt);
+}
+
+TEST_F(ResourceLimitsTest, TakesTheLowestLimitOfAllAncestorsInVersion2) {
+  Write("/proc/self/cgroup", "0::/pods/broker\n");
+  Write("/sys/fs/cgroup/pods/cpu.max", "250000 100000\n");
+  Write("/sys/fs/cgroup/pods/memory.max", "2147483648\n");
+  Write("/sys/fs/cgroup/pods/broker/cpu.max", "max 100000\n");
+  Write("/sys/fs/cgroup/pods/broker/memory.max", "1073741824\n");
+  const ResourceLimits limits = ReadResourceLimits(root_);
+  EXPECT_EQ(limits.cores, 2.5);
+  EXPECT_EQ(limits.memory_bytes, int64_t{1} << 30);
+}
+
+TEST_F(ResourceLimitsTest, ReadsTheTopOfAContainersMountInVersion1) {
+  Write("/proc/self/cgroup", "4:cpu,cpuacct:/docker/abc\n3:memory:/docker/abc\nnot a group\n");
+  Write("/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_quota_us", "50000\n");
+  Write("/sys/fs/cgroup/cpu,cpuacct/cpu.cfs_period_us", "100000\n");
+  Write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "9223372036854771712\n");
+  const ResourceLimits limits = ReadResourceLimits(root_);
+  EXPECT_EQ(limits.cores, 0.5);
+  EXPECT_EQ(limits.memory_bytes, std::nullopt);
+}
+
+TEST(UsableCores, RoundsTheLimitUpAndNeverExceedsTheMachine) {
+  const int all = UsableCores({});
+  EXPECT_EQ(UsableCores({.cores = 0.1}), 1);
+  EXPECT_EQ(UsableCores({.cores = 1.1}), std::min(all, 2));
+  EXPECT_EQ(UsableCores({.cores = 1e6}), all);
+}
+
+}  // namespace
+}  // namespace dohle::env
