@@ -102,7 +102,8 @@ class Snappy : public Decompressor {
       if (data_.empty()) return 0;
       std::string_view compressed;
       DOHLE_ASSIGN_OR_RETURN(compressed, NextBlock());
-      DOHLE_RETURN_IF_ERROR(Uncompress(compressed));
+      DOHLE_ASSIGN_OR_RETURN(const size_t direct_bytes, Uncompress(compressed, buffer, size));
+      if (direct_bytes > 0) return direct_bytes;
     }
     const size_t n = std::min(size, block_.size() - used_);
     std::memcpy(buffer, block_.data() + used_, n);
@@ -131,10 +132,11 @@ class Snappy : public Decompressor {
     return block;
   }
 
-  Status Uncompress(std::string_view compressed) {
+  // Decompresses a block into `buffer` and returns its size if it fits. Otherwise stores it in block_ and returns 0.
+  StatusOr<size_t> Uncompress(std::string_view compressed, char* buffer, size_t buffer_bytes) {
     used_ = 0;
     block_.clear();
-    if (compressed.empty()) return OkStatus();
+    if (compressed.empty()) return 0;
     size_t size = 0;
     if (!snappy::GetUncompressedLength(compressed.data(), compressed.size(), &size)) {
       return Malformed("snappy", "invalid block length");
@@ -146,12 +148,13 @@ class Snappy : public Decompressor {
       return MakeStatus(StatusCode::kResourceExhausted, "a snappy block exceeds {} bytes", max_block_size_);
     }
     if (size / kMaxRatio > compressed.size()) return Malformed("snappy", "invalid block length");
-    block_.resize(size);
-    if (!snappy::RawUncompress(compressed.data(), compressed.size(), block_.data())) {
+    const bool fits = size <= buffer_bytes;
+    if (!fits) block_.resize(size);
+    if (!snappy::RawUncompress(compressed.data(), compressed.size(), fits ? buffer : block_.data())) {
       block_.clear();
       return Malformed("snappy", "block");
     }
-    return OkStatus();
+    return fits ? size : 0;
   }
 
   std::string_view data_;
@@ -160,6 +163,17 @@ class Snappy : public Decompressor {
   std::string block_;  // The current block, of which used_ bytes have been returned.
   size_t used_ = 0;
 };
+
+// Creating the context of a codec costs more than decompressing a small batch, so each thread keeps one. A context is
+// kept only if its buffers are small, and it is reset before its next use.
+struct FreeContext {
+  void operator()(LZ4F_dctx* context) const { LZ4F_freeDecompressionContext(context); }
+  void operator()(ZSTD_DStream* context) const { ZSTD_freeDStream(context); }
+};
+thread_local std::unique_ptr<LZ4F_dctx, FreeContext> t_spare_lz4;
+thread_local std::unique_ptr<ZSTD_DStream, FreeContext> t_spare_zstd;
+// This is enough for the window of zstd's default level.
+constexpr size_t kMaxSpareZstdBytes = size_t{3} << 20;
 
 constexpr std::string_view kLz4Magic = "\x04\x22\x4d\x18";
 constexpr int kIndependentBlocks = 0x20;  // A bit in the flag byte that follows the magic number.
@@ -172,16 +186,27 @@ class Lz4 : public Decompressor {
   explicit Lz4(std::string_view data) : data_(data) {}
   Lz4(const Lz4&) = delete;
   Lz4& operator=(const Lz4&) = delete;
-  ~Lz4() override { LZ4F_freeDecompressionContext(context_); }
+  ~Lz4() override {
+    if (frame_ended_ && has_small_blocks_) t_spare_lz4 = std::move(context_);
+  }
 
-  bool Open() { return LZ4F_isError(LZ4F_createDecompressionContext(&context_, LZ4F_VERSION)) == 0; }
+  bool Open() {
+    context_ = std::move(t_spare_lz4);
+    if (LZ4F_dctx* created = nullptr;
+        context_ == nullptr && LZ4F_isError(LZ4F_createDecompressionContext(&created, LZ4F_VERSION)) == 0)
+      context_.reset(created);
+    if (context_ == nullptr) return false;
+    LZ4F_resetDecompressionContext(context_.get());
+    return true;
+  }
 
   StatusOr<size_t> Read(char* buffer, size_t size) override {
     if (!frame_begun_) DOHLE_RETURN_IF_ERROR(CheckFrame());
     while (!frame_ended_) {
       size_t produced = size;
       size_t consumed = data_.size();
-      const size_t result = LZ4F_decompress(context_, buffer, &produced, data_.data(), &consumed, nullptr);
+      const size_t result =
+          LZ4F_decompress(context_.get(), buffer, &produced, data_.data(), &consumed, nullptr);
       if (LZ4F_isError(result) != 0) return Malformed("lz4", LZ4F_getErrorName(result));
       data_.remove_prefix(consumed);
       frame_ended_ = result == 0;
@@ -199,27 +224,36 @@ class Lz4 : public Decompressor {
     const int flags = data_[kLz4Magic.size()];
     if ((flags & kIndependentBlocks) == 0) return Malformed("lz4", "dependent blocks are not supported");
     if ((flags & kReservedFlags) != 0) return Malformed("lz4", "reserved flags are set");
+    constexpr char kBlocksOf64KiB = LZ4F_max64KB << 4;  // The byte after the flags holds the block size.
+    has_small_blocks_ = data_.substr(kLz4Magic.size() + 1).starts_with(kBlocksOf64KiB);
     frame_begun_ = true;
     return OkStatus();
   }
 
   std::string_view data_;
-  LZ4F_dctx* context_ = nullptr;
+  std::unique_ptr<LZ4F_dctx, FreeContext> context_;
+  bool has_small_blocks_ = false;
   bool frame_begun_ = false;
   bool frame_ended_ = false;
 };
+
+constexpr std::string_view kZstdMagic = "\x28\xb5\x2f\xfd";
 
 class Zstd : public Decompressor {
  public:
   explicit Zstd(std::string_view data) : input_{data.data(), data.size(), 0} {}
   Zstd(const Zstd&) = delete;
   Zstd& operator=(const Zstd&) = delete;
-  ~Zstd() override { ZSTD_freeDStream(stream_); }
+  ~Zstd() override {
+    if (stream_ != nullptr && !has_other_frames_ && ZSTD_sizeof_DStream(stream_.get()) <= kMaxSpareZstdBytes)
+      t_spare_zstd = std::move(stream_);
+  }
 
   bool Open() {
-    stream_ = ZSTD_createDStream();
-    return stream_ != nullptr &&
-           ZSTD_isError(ZSTD_DCtx_setParameter(stream_, ZSTD_d_windowLogMax, kMaxZstdWindowLog)) == 0;
+    stream_ = std::move(t_spare_zstd);
+    if (stream_ == nullptr) stream_.reset(ZSTD_createDStream());
+    return stream_ != nullptr && ZSTD_isError(ZSTD_DCtx_reset(stream_.get(), ZSTD_reset_session_only)) == 0 &&
+           ZSTD_isError(ZSTD_DCtx_setParameter(stream_.get(), ZSTD_d_windowLogMax, kMaxZstdWindowLog)) == 0;
   }
 
   StatusOr<size_t> Read(char* buffer, size_t size) override {
@@ -227,7 +261,10 @@ class Zstd : public Decompressor {
     while (output.pos == 0) {
       if (input_.pos == input_.size && frame_ended_) return 0;
       const size_t before = input_.pos;
-      const size_t result = ZSTD_decompressStream(stream_, &output, &input_);
+      // The library also decodes its formats before version 0.8, whose windows ZSTD_sizeof_DStream() does not count.
+      const std::string_view input(static_cast<const char*>(input_.src), input_.size);
+      if (before == 0 || frame_ended_) has_other_frames_ |= !input.substr(before).starts_with(kZstdMagic);
+      const size_t result = ZSTD_decompressStream(stream_.get(), &output, &input_);
       if (ZSTD_isError(result) != 0) return Malformed("zstd", ZSTD_getErrorName(result));
       frame_ended_ = result == 0;
       if (output.pos == 0 && input_.pos == before && !frame_ended_)
@@ -238,7 +275,8 @@ class Zstd : public Decompressor {
 
  private:
   ZSTD_inBuffer input_;
-  ZSTD_DStream* stream_ = nullptr;
+  std::unique_ptr<ZSTD_DStream, FreeContext> stream_;
+  bool has_other_frames_ = false;  // True if a frame has not started with kZstdMagic.
   bool frame_ended_ = false;
 };
 

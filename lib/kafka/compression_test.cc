@@ -64,6 +64,20 @@ TEST_P(CodecTest, BoundsItsOutput) {
   EXPECT_FALSE(Decompress(GetParam(), bomb, zeros.size() - 1).ok());
 }
 
+// A thread reuses the contexts of the codecs, so one client's batch must not affect that of the next client.
+TEST_P(CodecTest, IsNotAffectedByEarlierOrConcurrentStreams) {
+  const std::string data = Words(200000);
+  const std::string compressed = *Compress(GetParam(), data);
+  for (const std::string& earlier :
+       {compressed, compressed.substr(0, 3000), compressed + compressed.substr(0, 9)}) {
+    Decompress(GetParam(), earlier, kMax).IgnoreError();
+    const auto unfinished = Decompressor::Open(GetParam(), compressed, kMax);
+    char start[10];
+    ASSERT_TRUE((*unfinished)->Read(start, sizeof(start)).ok());
+    EXPECT_EQ(Decompress(GetParam(), compressed, kMax).value_or(""), data);
+  }
+}
+
 TEST_P(CodecTest, DetectsTruncatedInput) {
   if (GetParam() == Codec::kNone) return;
   const std::string data = Words(70000);

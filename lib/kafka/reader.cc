@@ -38,6 +38,9 @@ Uuid Reader::ReadUuid() {
 }
 
 uint64_t Reader::VarintBits(int max_bytes) {
+  // Most numbers need only one byte.
+  if (!empty() && static_cast<uint8_t>(*cursor_) < 0x80) [[likely]]
+    return static_cast<uint8_t>(*cursor_++);
   uint64_t value = 0;
   for (int i = 0; i < max_bytes; ++i) {
     const auto byte = BigEndian<uint8_t>();

@@ -11,7 +11,11 @@
 namespace dohle::kafka {
 namespace {
 
-constexpr size_t kStreamReadBytes = 16 * 1024;
+// The codecs write a block directly into a buffer that has room for it. The usual blocks of lz4 and snappy have at most
+// this size.
+constexpr size_t kStreamReadBytes = 64 * 1024;
+// Skim() discards a larger record in pieces.
+constexpr size_t kMaxBufferedSkimBytes = 16 * 1024;
 constexpr size_t kMaxVarintSize = 5;
 constexpr size_t kMaxVarlongSize = 10;
 constexpr size_t kMinHeaderSize = 2;
@@ -60,7 +64,7 @@ bool RecordReader::MakeRoom(size_t size) {
   if (kept != 0 && available_.data() != buffer_.get()) std::memmove(buffer_.get(), available_.data(), kept);
   // The buffer grows with the data that really arrives, and not with the length that a record announces.
   if (capacity_ < kept + kStreamReadBytes) {
-    const size_t capacity = std::min(2 * kept, size) + 2 * kStreamReadBytes;
+    const size_t capacity = std::min(2 * kept, size) + kStreamReadBytes + kMaxBufferedSkimBytes;
     char* const grown = static_cast<char*>(std::realloc(buffer_.get(), capacity));
     if (grown == nullptr) {
       status_ = MakeStatus(StatusCode::kResourceExhausted, "Cannot allocate {} bytes for a record", capacity);
@@ -121,7 +125,7 @@ bool RecordReader::Next(Record* record) {
 bool RecordReader::Skim(RecordOutline* outline) {
   size_t length = 0;
   if (!BeginRecord(&length)) return false;
-  if (stream_ != nullptr && length > kStreamReadBytes) return SkimLargeRecord(length, outline);
+  if (stream_ != nullptr && length > kMaxBufferedSkimBytes) return SkimLargeRecord(length, outline);
   Record record;
   if (!Parse(length, &record)) return false;
   *outline = {record.offset, record.timestamp_ms, record.key.has_value()};

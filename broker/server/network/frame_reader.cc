@@ -36,8 +36,12 @@ std::optional<std::string_view> ExplainOtherProtocol(std::string_view start) {
 
 Status ConnectionEnded() { return UnavailableError("The connection failed or ended inside a request."); }
 
-// All connections of a thread share this buffer. Its content is copied out before the next suspension.
-thread_local std::array<char, kReadChunkBytes> t_chunk;
+// All connections of a thread share this buffer. The caller must copy its content out before the next suspension, after
+// which the event loop may run on another thread.
+std::span<char> ThreadChunk() {
+  thread_local std::array<char, kReadChunkBytes> chunk;
+  return chunk;
+}
 
 }  // namespace
 
@@ -95,15 +99,16 @@ void FrameReader::UpdateBufferCharge() {
   if (now < before) account_.Release(before - now);
 }
 
-std::optional<Frame> FrameReader::TakeWhole(std::string_view bytes) {
+std::optional<Frame> FrameReader::TryBeginFrame(std::string_view bytes) {
   if (bytes.size() <= kFrameSizeBytes) return std::nullopt;
-  const std::string_view request = bytes.substr(kFrameSizeBytes);
-  const bool whole = kafka::LoadBigEndian<int32_t>(bytes.data()) == static_cast<int64_t>(request.size());
-  if (!whole || request.size() > max_frame_bytes_ || !account_.TryChargeAhead(request.size()))
+  const std::string_view start = bytes.substr(kFrameSizeBytes);
+  const size_t size = kafka::LoadBigEndian<uint32_t>(bytes.data());
+  if (size < start.size() || size > std::min(max_frame_bytes_, kMaxMediumRequestBytes) ||
+      !account_.TryChargeAhead(size))
     return std::nullopt;
   Frame frame(account_);
-  frame.Grow(request.size());
-  request.copy(frame.writable().data(), request.size());
+  frame.Grow(size);
+  start.copy(frame.writable().data(), start.size());
   return frame;
 }
 
@@ -116,23 +121,29 @@ Status FrameReader::InvalidSize(int32_t size) const {
       size, max_frame_bytes_, limited_ ? "the limit during SASL authentication" : "socket.request.max.bytes");
 }
 
-env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {
+env::Task<StatusOr<Frame>> FrameReader::ReadBufferedFrame(size_t size) {
   const size_t buffered_bytes = std::min(size, unconsumed().size() - kFrameSizeBytes);
   Frame frame(account_);
-  if (size <= kMaxMediumRequestBytes && account_.TryChargeAhead(size)) frame.Grow(size);
-  size_t filled = 0;
-  bool buffer_consumed = false;
+  size_t first_step = size;
+  if (size > kMaxMediumRequestBytes || !account_.TryChargeAhead(size)) {
+    first_step = std::min(size, std::max(buffered_bytes, kMinReadBytes));
+    const bool charged = co_await account_.ChargeForRequest(first_step, size, size);
+    if (!charged) co_return ConnectionEnded();
+  }
+  frame.Grow(first_step);
+  unconsumed().copy(frame.writable().data(), buffered_bytes, kFrameSizeBytes);
+  Consume(kFrameSizeBytes + buffered_bytes);
+  if (buffered_bytes == size) co_return std::move(frame);
+  co_return co_await FinishFrame(std::move(frame), buffered_bytes, size);
+}
+
+env::Task<StatusOr<Frame>> FrameReader::FinishFrame(Frame frame, size_t filled, size_t size) {
   while (filled < size) {
     if (filled == frame.bytes().size()) {
-      const size_t step = std::min(size - filled, std::max({filled, buffered_bytes, kMinReadBytes}));
+      const size_t step = std::min(size - filled, filled);
       const bool charged = co_await account_.ChargeForRequest(step, size, size - filled);
       if (!charged) co_return ConnectionEnded();
       frame.Grow(step);
-    }
-    if (!std::exchange(buffer_consumed, true)) {
-      filled = unconsumed().copy(frame.writable().data(), buffered_bytes, kFrameSizeBytes);
-      Consume(kFrameSizeBytes + buffered_bytes);
-      continue;
     }
     const std::span<char> space = frame.writable().subspan(filled);
     const env::IoResult got = connection_.TryRead(space.data(), space.size());
@@ -152,8 +163,9 @@ env::Task<StatusOr<Frame>> FrameReader::ReadFrame(size_t size) {
 
 env::Task<StatusOr<Frame>> FrameReader::Next() {
   while (unconsumed().size() < kFrameSizeBytes) {
-    const size_t max_bytes = limited_ || account_.memory_is_short() ? kMinReadBytes : t_chunk.size();
-    const env::IoResult got = connection_.TryRead(t_chunk.data(), max_bytes);
+    const std::span<char> chunk = ThreadChunk();
+    const size_t max_bytes = limited_ || account_.memory_is_short() ? kMinReadBytes : chunk.size();
+    const env::IoResult got = connection_.TryRead(chunk.data(), max_bytes);
     if (got.kind == env::IoResult::Kind::kWouldBlock) {
       waited_ = true;
       if (!buffered_.empty()) {
@@ -166,12 +178,16 @@ env::Task<StatusOr<Frame>> FrameReader::Next() {
     if (got.kind == env::IoResult::Kind::kEndOfStream && buffered_.empty())
       co_return absl::OutOfRangeError("The client closed the connection.");
     if (got.kind != env::IoResult::Kind::kDone) co_return ConnectionEnded();
-    if (buffered_.empty()) {
-      std::optional<Frame> whole = TakeWhole({t_chunk.data(), got.bytes});
-      if (whole) co_return *std::move(whole);
+    if (std::optional<Frame> begun =
+            buffered_.empty() ? TryBeginFrame({chunk.data(), got.bytes}) : std::nullopt) {
+      const size_t size = begun->bytes().size();
+      if (size == got.bytes - kFrameSizeBytes) co_return *std::move(begun);
+      StatusOr<Frame> frame = co_await FinishFrame(*std::move(begun), got.bytes - kFrameSizeBytes, size);
+      account_.EndRequest();
+      co_return std::move(frame);
     }
     buffered_.erase(0, std::exchange(consumed_, 0));
-    buffered_.append(t_chunk.data(), got.bytes);
+    buffered_.append(chunk.data(), got.bytes);
     UpdateBufferCharge();
   }
   const int32_t size = kafka::LoadBigEndian<int32_t>(unconsumed().data());
@@ -181,7 +197,7 @@ env::Task<StatusOr<Frame>> FrameReader::Next() {
     co_return Frame(account_);
   }
   if (size <= 0 || static_cast<size_t>(size) > max_frame_bytes_) co_return InvalidSize(size);
-  StatusOr<Frame> frame = co_await ReadFrame(static_cast<size_t>(size));
+  StatusOr<Frame> frame = co_await ReadBufferedFrame(static_cast<size_t>(size));
   account_.EndRequest();
   co_return std::move(frame);
 }

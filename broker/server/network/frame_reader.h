@@ -92,10 +92,12 @@ class FrameReader {
  private:
   std::string_view unconsumed() const { return std::string_view(buffered_).substr(consumed_); }
 
-  // Returns a frame if `bytes` are exactly one frame, which is true for most reads.
-  std::optional<Frame> TakeWhole(std::string_view bytes);
+  // Returns a frame of the announced size that starts with the contents of `bytes`. `bytes` must be a size followed by at most that many bytes, which is true for most reads. Returns nothing if they are not, if the size exceeds kMaxMediumRequestBytes, or if memory is not plentiful.
+  std::optional<Frame> TryBeginFrame(std::string_view bytes);
   // Reads the frame whose size is at the start of the buffered bytes.
-  env::Task<StatusOr<Frame>> ReadFrame(size_t size);
+  env::Task<StatusOr<Frame>> ReadBufferedFrame(size_t size);
+  // Reads the remainder of a frame of `size` bytes, of which `frame` holds the first `filled`.
+  env::Task<StatusOr<Frame>> FinishFrame(Frame frame, size_t filled, size_t size);
   // Returns the error for an invalid size at the start of the buffered bytes.
   Status InvalidSize(int32_t size) const;
   void Consume(size_t bytes);
