@@ -14,7 +14,7 @@ WORKDIR /src
 # The packages have their own layer, so a change to the sources does not install them again.
 COPY cmake/dependencies.txt cmake/install_dependencies.sh cmake/
 RUN apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends ca-certificates make \
- && cmake/install_dependencies.sh build image
+ && cmake/install_dependencies.sh build dist image
 COPY . .
 # JOBS limits the number of compiler processes. The default is one for each processor.
 ARG JOBS

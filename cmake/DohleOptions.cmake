@@ -13,6 +13,8 @@ option(DOHLE_WERROR "Treat warnings as errors" ${is_tested_compiler})
 option(DOHLE_HARDEN "Build with a stack protector, checked library calls and control-flow protection" ON)
 option(DOHLE_FUZZ "Build the fuzz targets (Clang only)" OFF)
 set(DOHLE_SANITIZE "" CACHE STRING "Sanitizers to build with: empty, 'address;undefined' or 'thread'")
+option(DOHLE_LTO "Optimise across sources when linking (Clang only)" OFF)
+set(DOHLE_PGO "" CACHE STRING "Profile-guided optimisation (Clang only): empty, 'use' or 'generate'")
 
 # Object files do not contain the path of the checkout, so that all checkouts can share one compiler cache.
 add_compile_options(-ffile-prefix-map=${CMAKE_SOURCE_DIR}=.)
@@ -42,6 +44,32 @@ endif()
 if(DOHLE_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all)
   add_link_options(-fsanitize=address,undefined)
+endif()
+
+if(DOHLE_LTO)
+  add_compile_options(-flto=thin)
+  add_link_options(-flto=thin LINKER:-plugin-opt=cache-dir=${CMAKE_BINARY_DIR}/lto-cache)
+  # Only LLVM's archiver can index the objects.
+  set(CMAKE_AR ${CMAKE_CXX_COMPILER_AR})
+  set(CMAKE_RANLIB ${CMAKE_CXX_COMPILER_RANLIB})
+endif()
+# The profile names a private function by its source's name without the directory, so that it fits every checkout.
+if(DOHLE_PGO)
+  add_compile_options("SHELL:-mllvm -static-func-full-module-prefix=false")
+endif()
+if(DOHLE_PGO STREQUAL "generate")
+  add_compile_options(-fprofile-generate)
+  add_link_options(-fprofile-generate)
+elseif(DOHLE_PGO STREQUAL "use")
+  # The name of the converted profile contains its checksum, so that a new profile recompiles all sources.
+  set(text_profile ${CMAKE_SOURCE_DIR}/cmake/broker.proftext)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${text_profile})
+  file(SHA1 ${text_profile} checksum)
+  set(binary_profile ${CMAKE_BINARY_DIR}/${checksum}.profdata)
+  find_program(DOHLE_PROFDATA NAMES llvm-profdata-19 llvm-profdata REQUIRED)
+  execute_process(COMMAND ${DOHLE_PROFDATA} merge -o ${binary_profile} ${text_profile} COMMAND_ERROR_IS_FATAL ANY)
+  # A function that has changed since the training is compiled as if it had no profile, which is no error.
+  add_compile_options(-fprofile-use=${binary_profile} -Wno-backend-plugin)
 endif()
 
 # Hardening turns many memory errors into a crash that cannot be exploited. docs/robustness.md describes the options, and
