@@ -4,7 +4,7 @@ SHELL := /bin/bash
 # The targets share one build directory, and the suites must not compete for the processor.
 .NOTPARALLEL:
 .PHONY: run demo run-broker programs build configure shipped-programs image package push manifests clean help
-.PHONY: test test-all unit unit-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench
+.PHONY: test test-all unit unit-all conformance robustness local cli-tests object-stores tiering backup interop chaos soak containers e2e install-tests arm64 sanitizers fuzz sim bench instructions profile
 .PHONY: format format-check compile-commands self-contained tidy
 .PHONY: cli-reference docs screenshots
 
@@ -67,7 +67,7 @@ configure:
 	  { $(call ANNOUNCE,the tests,$(TEST_MINUTES) + $(if $(wildcard build/bin/dohle-operator),0,$(PROGRAM_MINUTES))); \
 	    cmake --preset release -Wno-dev --log-level=WARNING -DDOHLE_TESTS=ON; }
 
-shipped-programs: deps-build $(if $(call FOREIGN,$(ARCHS)),deps-cross) $(ARCHS:%=programs-for-%)
+shipped-programs: deps-build $(if $(filter dist,$(PRESET)),deps-dist) $(if $(call FOREIGN,$(ARCHS)),deps-cross) $(ARCHS:%=programs-for-%)
 
 programs-for-%:
 	@$(if $(call FOREIGN,$*),packaging/sysroot.py $* >/dev/null)
@@ -177,9 +177,20 @@ sim: build  ## Runs the simulations with new seeds: the broker's for SIM_SECONDS
 	  DOHLE_DAMAGE_COMBINATIONS=$(COMBINATIONS) \
 	  DOHLE_TEST_SCALE=full ctest --test-dir build --output-on-failure -L sim --no-tests=error
 
-bench: deps-test-all configure programs  ## Measures Dohle beside Apache Kafka and a bare loop, and updates docs/performance.md (ARGS=--help)
+bench: deps-test-all configure programs shipped-programs  ## Measures Dohle beside Apache Kafka and a bare loop, and updates docs/performance.md (PRESET, ARGS=--help)
 	@$(NINJA) -C build dohle-load dohle-image-load dohle-balance-bench
-	@tests/bench/run $(ARGS)
+	@bin=$(CURDIR)/$(call BUILD_DIR,$(NATIVE_ARCH))/bin; \
+	  DOHLE_BROKER=$$bin/dohle-broker DOHLE_OPERATOR=$$bin/dohle-operator tests/bench/run $(ARGS)
+
+instructions: deps-check configure  ## Checks the instructions for each Produce and Fetch request against their budgets
+	@$(NINJA) -C build dohle-broker dohle-load
+	@tests/bench/instructions
+
+profile: deps-test-all deps-check deps-dist configure  ## Trains an instrumented broker, and updates the profile that optimises releases
+	@cmake --preset train -Wno-dev --log-level=WARNING
+	@$(NINJA) -C build-train dohle-broker
+	@$(NINJA) -C build dohle-load
+	@DOHLE_BROKER=$(CURDIR)/build-train/bin/dohle-broker tests/bench/train
 
 ## Style
 format: deps-check  ## Formats every C++ and Python file

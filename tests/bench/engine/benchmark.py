@@ -13,6 +13,7 @@ SECTIONS = (
     "groups",
     "failover",
     "single-node",
+    "apache-tools",
     "security",
     "transactions",
     "cold-read",
@@ -37,8 +38,9 @@ class Row:
     """Describes a row of a table, which shows the median of the value `key` in the results of each server.
 
     The targets are upper limits for Dohle's value: `to_apache` times Apache Kafka's value, `to_bare` times
-    the bare loop's value, and `limit` in the row's unit. All must be met, or only one of them if `either` is
-    set. Only the output of a run shows them. The documentation does not.
+    the bare loop's value, and `limit` in the row's unit. With `higher_is_better`, they are lower limits. All
+    must be met, or only one of them if `either` is set. Only the output of a run shows them. The
+    documentation does not.
     """
 
     title: str

@@ -181,6 +181,11 @@ class Dohle(Broker):
     binary = pathlib.Path(os.environ.get("DOHLE_BROKER") or ROOT / "build/bin/dohle-broker")
     extra = {"metrics.port": "{metrics_port}"}
 
+    @classmethod
+    def preset(cls):
+        """Returns the CMake preset of the executable, as the name of its build directory shows."""
+        return cls.binary.resolve().parents[1].name.removeprefix("build").removeprefix("-") or "release"
+
     def prepare(self):
         super().prepare()
         run([self.binary, "storage", "format", "--standalone", "-t", CLUSTER_ID, "-c", self.config])

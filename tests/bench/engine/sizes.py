@@ -29,6 +29,7 @@ class Sizes:
         self.many_partitions = 1000 if quick else 10_000
         self.many_connections = 1000 if quick else 10_000
         self.printed_records = 200_000 if quick else 2_000_000
+        self.round_trips = 2000 if quick else 20_000
         self.clusters = 4 if quick else 20
         self.scaled_bytes = GB // 2 if quick else 10 * GB
         self.refilled_bytes = GB // 4 if quick else GB

@@ -43,12 +43,14 @@ def plot_path(benchmark):
     return f"images/performance-{benchmark.name.removeprefix('curve-')}.svg"
 
 
+def describe_run(about):
+    """Returns the end of the sentence "The results come from a run on ..."."""
+    return f"{about['date']}, with the preset `{about['preset']}` on a machine with {about['machine']}"
+
+
 def _about(results):
     about = results.about
-    text = (
-        about.get("note")
-        or f"The results come from one run on {about['date']}, on a machine with {about['machine']}."
-    )
+    text = about.get("note") or f"The results come from one run on {describe_run(about)}."
     later = about.get("later", {})
     for origin in dict.fromkeys(later.values()):
         names = ", ".join(f"`{name}`" for name in later if later[name] == origin)

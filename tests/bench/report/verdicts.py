@@ -35,7 +35,8 @@ def meets_target(row, values):
     limits = [limit for _, limit in _limits(row, values)]
     if values.get("dohle") is None or not limits:
         return None
-    met = [values["dohle"] <= limit for limit in limits if limit is not None]
+    sign = -1 if row.higher_is_better else 1
+    met = [sign * values["dohle"] <= sign * limit for limit in limits if limit is not None]
     # One met target decides an alternative, and one missed target decides a conjunction.
     if row.either in met:
         return row.either

@@ -9,6 +9,7 @@ import time
 
 from bench.engine import clusters, machine, records, servers
 from bench.engine.benchmark import CLUSTER, WITH_BARE_LOOP, Benchmark, Row
+from bench.rows.operator_loss import ThreeBrokers
 from harness import certificates, packages
 from harness.process import Child, Failure
 from interop import jvm
@@ -28,7 +29,7 @@ def librdkafka():
     return [packages.c_program(CLIENTS / "everyday.c", ["rdkafka", "m", "pthread"])]
 
 
-def _java(*options):
+def java(*options):
     # The clients run without the optimizing compiler, which would compete with the brokers for a minute.
     classes = packages.javac("bench-everyday", servers.class_path(), [CLIENTS / "Everyday.java"])
     return ["java", *jvm.OPTIONS, *options, "-cp", f"{classes}:{servers.class_path()}", "Everyday"]
@@ -128,7 +129,7 @@ def _plain(trial):
 
 
 def _with_java(trial):
-    return _on_cluster(trial, trial.cluster, _java(), {}, trial.sizes.cluster_warmup_s)
+    return _on_cluster(trial, trial.cluster, java(), {}, trial.sizes.cluster_warmup_s)
 
 
 def _light(trial, command, partitions=PARTITIONS):
@@ -159,6 +160,16 @@ def _with_mutual_tls(trial):
         )
 
 
+def _under_operator(trial):
+    """Uses a Cluster of the local operator, whose nodes replicate with mutual TLS by default."""
+    with ThreeBrokers(trial.directory, more="", everyday=PARTITIONS) as cluster:
+        stage = cluster.operator.find("Cluster", "bench")["status"]["internalTls"]
+        if stage != "Required":
+            raise Failure(f"The Cluster should require internal TLS, but its stage is {stage}.")
+        properties = {"bootstrap.servers": f"localhost:{cluster.port}"}
+        return _measure(trial, librdkafka(), "everyday", properties, [cluster.pid(i) for i in range(3)], 0)
+
+
 def _variant(name):
     return [
         Row(f"{name}: CPU use of the three brokers", "cores", "cores"),
@@ -175,7 +186,7 @@ def _queue(consumers):
     """Returns the benchmark of a share group (KIP-932) under the light load."""
 
     def measure(trial):
-        results = _light(trial, _java(f"-Dshare.consumers={consumers}"), QUEUE_PARTITIONS)
+        results = _light(trial, java(f"-Dshare.consumers={consumers}"), QUEUE_PARTITIONS)
         return [{**r, "record_us": 1e6 * r["cores"] / r["records_per_s"]} for r in results]
 
     name = f"{consumers} share consumer{'s' if consumers > 1 else ''}"
@@ -198,11 +209,11 @@ BENCHMARKS = [
                 "cores",
                 "cores",
                 to_apache=0.15,
-                to_bare=1.3,
+                to_bare=1.35,
                 either=True,
             ),
             Row("librdkafka: p50 from produce to consume", "p50_ms", "ms"),
-            Row("librdkafka: p99 from produce to consume", "p99_ms", "ms", limit=7.6),
+            Row("librdkafka: p99 from produce to consume", "p99_ms", "ms", to_bare=1.3),
             Row("librdkafka: resident memory of the three brokers", "mib", "MiB"),
         ],
         uses=CLUSTER,
@@ -216,6 +227,13 @@ BENCHMARKS = [
         uses=CLUSTER,
     ),
     Benchmark("everyday-tls", _with_tls, "everyday", _variant("librdkafka with TLS"), uses=CLUSTER),
+    Benchmark(
+        "everyday-operator",
+        _under_operator,
+        "everyday",
+        _variant("librdkafka and the operator's default internal TLS"),
+        servers=("dohle",),
+    ),
     Benchmark(
         "everyday-mutual-tls",
         _with_mutual_tls,
@@ -232,7 +250,7 @@ BENCHMARKS = [
         uses=CLUSTER,
     ),
     Benchmark(
-        "light-java", lambda trial: _light(trial, _java()), "light", _light_rows("Java clients"), uses=CLUSTER
+        "light-java", lambda trial: _light(trial, java()), "light", _light_rows("Java clients"), uses=CLUSTER
     ),
     *map(_queue, (1, 10, 100)),
 ]

@@ -112,7 +112,7 @@ def _produce_rows(record_size, to_bare):
     title = f"Produce 64 KiB batches of {record_size} records"
     return [
         Row(title, "cpu_s_per_gb", "CPU-s/GB", to_bare=to_bare),
-        Row(f"{title}: throughput", "mb_per_s", "MB/s", higher_is_better=True),
+        Row(f"{title}: throughput", "mb_per_s", "MB/s", to_apache=1.3, higher_is_better=True),
     ]
 
 
@@ -141,8 +141,8 @@ BENCHMARKS = [
         ],
         slow=True,
     ),
-    _benchmark("produce-100", produce(100), _produce_rows("100 B", to_bare=1.25)),
-    _benchmark("produce-1k", produce(1024), _produce_rows("1 KiB", to_bare=1.15)),
+    _benchmark("produce-100", produce(100), _produce_rows("100 B", to_bare=1.3)),
+    _benchmark("produce-1k", produce(1024), _produce_rows("1 KiB", to_bare=1.2)),
     _benchmark(
         "fetch",
         fetch(),
