@@ -123,7 +123,7 @@ struct Broker::Parts {
   env::Task<Status> WaitForMetadata();
   env::Task<Status> Register();
   void ServeMetrics();
-  env::Task<std::string> Scrape();
+  env::Task<std::string> Scrape(server::MetricsView view);
 
   void Fail(const Status& status) {
     if (!stopping && !reported_failure.exchange(true)) on_failure(status);
@@ -511,13 +511,15 @@ void Broker::Parts::ServeMetrics() {
   }
   metrics_source =
       std::make_unique<server::BrokerMetricsSource>(security.inter_broker_env(), std::move(components));
-  admin->Ready([this] { return Scrape(); }, [this] { return progress.Check(); });
+  admin->Ready([this](server::MetricsView view) { return Scrape(view); },
+               [this] { return progress.Check(); });
 }
 
-env::Task<std::string> Broker::Parts::Scrape() {
-  std::string page = co_await metrics_source->Scrape(registry);
+env::Task<std::string> Broker::Parts::Scrape(server::MetricsView view) {
+  std::string page = co_await metrics_source->Scrape(registry, view);
   page += co_await shares->Scrape();
-  if (client_metrics != nullptr) page += co_await client_metrics->Scrape();
+  if (client_metrics != nullptr && view == server::MetricsView::kAll)
+    page += co_await client_metrics->Scrape();
   co_return page;
 }
 

@@ -41,6 +41,7 @@ bool ParseRequestLine(std::string_view line, HttpRequest& request) {
   const std::string_view version = line.substr(last + 1);
   request.method = std::string(line.substr(0, first));
   if (!IsToken(request.method) || !IsToken(target) || target.front() != '/') return false;
+  request.target = std::string(target);
   request.path = std::string(target.substr(0, target.find('?')));
   if (version != "HTTP/1.1" && version != "HTTP/1.0") return false;
   request.keep_alive = version == "HTTP/1.1";

@@ -12,7 +12,8 @@ inline constexpr size_t kMaxHttpRequestBytes = 8192;
 
 struct HttpRequest {
   std::string method;
-  std::string path;  // The path without the query.
+  std::string path;    // The path without the query.
+  std::string target;  // The path with the query, if there is one.
   bool keep_alive = true;
   bool has_body = false;  // The server does not read bodies, and closes the connection after responding.
 };

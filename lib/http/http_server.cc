@@ -141,7 +141,8 @@ env::Task<void> HttpServer::Serve(std::shared_ptr<Shared> shared,
     received.erase(0, parse.bytes);
     const env::Deadline deadline(*connection, shared->limits.response_timeout);
     const HttpRequest& request = parse.request;
-    const HttpRoute* route = shared->Find(request.path);
+    const HttpRoute* route = shared->Find(request.target);
+    if (route == nullptr) route = shared->Find(request.path);
     HttpResponse response;
     ConnectionTable::Page page;
     if (parse.kind == HttpParse::Kind::kTooLarge) {

@@ -46,7 +46,8 @@ enum class RouteCost {
 };
 
 struct HttpRoute {
-  std::string path;  // The request's path must match exactly.
+  // The request's path must match exactly. Its query is ignored, unless a route has that path and that query.
+  std::string path;
   HttpHandler handler;
   RouteCost cost = RouteCost::kCheap;
 };

@@ -18,6 +18,8 @@ namespace {
 constexpr absl::Duration kActivityCheckInterval = absl::Milliseconds(250);
 // All intervals are rounded up to a multiple of this one.
 constexpr absl::Duration kPollInterval = absl::Seconds(1);
+// A broker that does not know this view ignores the query, and returns all its metrics.
+constexpr const char* kPagePath = "/metrics?view=operator";
 constexpr absl::Duration kPageTimeout = absl::Seconds(3);
 constexpr size_t kMaxPageBytes = size_t{32} << 20;
 constexpr size_t kConcurrentPages = 8;
@@ -162,7 +164,7 @@ env::Task<void> Measurements::FetchPage(env::Endpoint endpoint, reconcile::Clust
   // The broker reads its counters when the request arrives, however long the page then takes to transfer.
   const env::MonotonicTime requested = options_.env.clock.Now();
   const StatusOr<http::HttpClientResponse> response =
-      co_await http::HttpGet(options_.env.transport, options_.executor, endpoint, "/metrics", options);
+      co_await http::HttpGet(options_.env.transport, options_.executor, endpoint, kPagePath, options);
   if (!response.ok() || response->status != 200) co_return;
   parser.Finish();
   sample->brokers[endpoint.host] = {requested, page};

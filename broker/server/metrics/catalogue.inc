@@ -48,7 +48,7 @@
 {"dohle_memory_pool_used_bytes", kGauge, "pool", "The memory that is charged to a pool. It can exceed the limit for a short time."},
 {"dohle_metadata_limit", kGauge, "kind", "The total limit of a kind of metadata, in the unit of dohle_metadata_used."},
 {"dohle_metadata_used", kGauge, "kind", "The amount of a kind of metadata. It counts entries, unless the name of the kind ends in bytes."},
-{"dohle_metrics_scrapes_total", kCounter, "", "The number of times that the node has generated this page."},
+{"dohle_metrics_scrapes_total", kCounter, "", "The number of times that the node has generated a page of metrics."},
 {"dohle_object_storage_cache_bytes", kGauge, "", "The memory that downloaded records and indexes use."},
 {"dohle_object_storage_healthy", kGauge, "", "1 unless the broker reports a problem with object storage. It is absent for up to 30 seconds while the state of the journal is unknown."},
 {"dohle_object_storage_problem", kGauge, "kind,message", "1 for each kind of problem that currently affects tiered storage on this broker."},

@@ -47,9 +47,11 @@ std::optional<int64_t> NumberAfter(std::string_view text, std::string_view key) 
   return std::nullopt;
 }
 
-// Writes the metrics from /proc/self/stat. Fields are numbered from 1, as in proc(5). Parsing starts after
-// field 2, because that is the process name and may contain spaces.
-void WriteStat(env::FileSystem& file_system, metrics::Exposition& out) {
+}  // namespace
+
+// Fields are numbered from 1, as in proc(5). Parsing starts after field 2, because that is the process name and
+// may contain spaces.
+void WriteProcessStat(env::FileSystem& file_system, metrics::Exposition& out) {
   const auto stat = ReadProc(file_system, "/proc/self/stat");
   const size_t name_end = stat ? stat->rfind(')') : std::string::npos;
   if (name_end == std::string::npos) return;
@@ -75,12 +77,9 @@ void WriteStat(env::FileSystem& file_system, metrics::Exposition& out) {
                   static_cast<double>(*boot) + static_cast<double>(field(kStart)) / kTicksPerSecond);
     }
   }
-  WriteMetric(out, "dohle_heap_allocated_bytes", AllocatedHeapBytes());
   WriteMetric(out, "process_threads", field(kThreads));
   WriteMetric(out, "process_virtual_memory_bytes", field(kVirtual));
 }
-
-}  // namespace
 
 std::optional<int64_t> MaxOpenFiles(env::FileSystem& file_system) {
   const auto limits = ReadProc(file_system, "/proc/self/limits");
@@ -100,7 +99,8 @@ void WriteProcessMetrics(env::FileSystem& file_system, metrics::Exposition& out)
   if (const auto open = file_system.List("/proc/self/fd"); open.ok()) {
     WriteMetric(out, "process_open_fds", static_cast<int64_t>(open->size()));
   }
-  WriteStat(file_system, out);
+  WriteMetric(out, "dohle_heap_allocated_bytes", AllocatedHeapBytes());
+  WriteProcessStat(file_system, out);
 }
 
 }  // namespace dohle::server

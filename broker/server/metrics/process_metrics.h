@@ -13,6 +13,8 @@ namespace dohle::server {
 // Writes the process metrics to `out`. Metrics that cannot be read are omitted, for example if /proc is
 // missing.
 void WriteProcessMetrics(env::FileSystem& file_system, metrics::Exposition& out);
+// Writes only those that take constant time to read, such as the CPU time and the start time.
+void WriteProcessStat(env::FileSystem& file_system, metrics::Exposition& out);
 
 // Returns how many file descriptors this process may open, or nothing if /proc does not provide the limit.
 std::optional<int64_t> MaxOpenFiles(env::FileSystem& file_system);

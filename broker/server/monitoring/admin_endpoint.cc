@@ -21,7 +21,12 @@ StatusOr<std::unique_ptr<AdminEndpoint>> AdminEndpoint::Listen(env::Env& env, co
   std::unique_ptr<AdminEndpoint> made(new AdminEndpoint());
   AdminEndpoint* self = made.get();
   std::vector<http::HttpRoute> routes;
-  routes.push_back({"/metrics", [self] { return self->Metrics(); }, http::RouteCost::kExpensive});
+  const auto add_metrics = [&](std::string path, MetricsView view) {
+    routes.push_back(
+        {std::move(path), [self, view] { return self->Metrics(view); }, http::RouteCost::kExpensive});
+  };
+  add_metrics("/metrics", MetricsView::kAll);
+  add_metrics("/metrics?view=operator", MetricsView::kOperator);
   routes.push_back({"/healthz", [] { return RespondWith("alive\n"); }});
   routes.push_back({"/readyz", [self] { return self->Readiness(); }});
   routes.push_back({"/version", [line = std::move(version) + "\n"] { return RespondWith(line); }});
@@ -44,7 +49,8 @@ void AdminEndpoint::ServeCertificates(std::function<std::string()> page) {
   has_certificates_ = true;
 }
 
-void AdminEndpoint::Ready(std::function<env::Task<std::string>()> scrape, std::function<Status()> check) {
+void AdminEndpoint::Ready(std::function<env::Task<std::string>(MetricsView)> scrape,
+                          std::function<Status()> check) {
   check_ = std::move(check);
   scrape_ = std::move(scrape);
   ready_ = true;
@@ -91,11 +97,17 @@ env::Task<http::HttpResponse> AdminEndpoint::Restore() {
   co_return Text(200, state->second);
 }
 
-env::Task<http::HttpResponse> AdminEndpoint::Metrics() {
-  if (!ready_) co_return Text(503, "The broker is not ready, because it is starting or stopping.\n");
-  http::HttpResponse response;
-  response.content_type = http::kMetricsContentType;
-  response.body = co_await scrape_();
+env::Task<http::HttpResponse> AdminEndpoint::Metrics(MetricsView view) {
+  // The HTTP server renders different routes concurrently. A lane cannot order them, because a scrape enters lanes.
+  const auto ended = std::make_shared<env::OneShot<bool>>();
+  const std::shared_ptr<env::OneShot<bool>> previous = last_scrape_ended_.exchange(ended);
+  if (previous != nullptr) (void)co_await previous->WaitForever();
+  http::HttpResponse response = Text(503, "The broker is not ready, because it is starting or stopping.\n");
+  if (ready_) {
+    response = {.content_type = std::string(http::kMetricsContentType)};
+    response.body = co_await scrape_(view);
+  }
+  ended->Set(true);
   co_return response;
 }
 

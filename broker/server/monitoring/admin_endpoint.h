@@ -13,8 +13,10 @@
 
 #include "broker/metadata/publisher.h"
 #include "broker/metadata/quorum_api.h"
+#include "broker/server/monitoring/metrics_view.h"
 #include "lib/base/status.h"
 #include "lib/env/env.h"
+#include "lib/env/one_shot.h"
 #include "lib/http/http_server.h"
 
 namespace dohle::server {
@@ -38,10 +40,11 @@ class AdminEndpoint {
   // alive until the environment has stopped.
   void ServeRestore(const metadata::MetadataCache* metadata) { metadata_ = metadata; }
   // Marks the broker as ready, so that /readyz and /metrics return 200. Must be called at most once.
-  // `scrape` returns the body of /metrics. Its calls never overlap. While `check` returns an error, /readyz
-  // returns 503 with its message. `check` may be empty. Both functions are called on any executor until the
-  // environment has stopped.
-  void Ready(std::function<env::Task<std::string>()> scrape, std::function<Status()> check = nullptr);
+  // `scrape` returns the body of a view of /metrics. Its calls never overlap. While `check` returns an error,
+  // /readyz returns 503 with its message. `check` may be empty. Both functions are called on any executor until
+  // the environment has stopped.
+  void Ready(std::function<env::Task<std::string>(MetricsView)> scrape,
+             std::function<Status()> check = nullptr);
   // Marks the broker as shutting down, so that /readyz and /metrics return 503.
   void NotReady() { ready_ = false; }
   // Marks the broker as not ready and stops accepting connections, without waiting for the open ones. May be
@@ -53,7 +56,7 @@ class AdminEndpoint {
 
  private:
   AdminEndpoint() = default;
-  env::Task<http::HttpResponse> Metrics();
+  env::Task<http::HttpResponse> Metrics(MetricsView view);
   env::Task<http::HttpResponse> Readiness();
   env::Task<http::HttpResponse> Certificates();
   env::Task<http::HttpResponse> Quorum();
@@ -64,9 +67,11 @@ class AdminEndpoint {
   std::function<std::string()> certificates_page_;  // It may be read once `has_certificates_` is true.
   std::atomic<bool> has_certificates_{false};
   // These two functions may be read once `ready_` is true.
-  std::function<env::Task<std::string>()> scrape_;
+  std::function<env::Task<std::string>(MetricsView)> scrape_;
   std::function<Status()> check_;
   std::atomic<bool> ready_{false};
+  // The latest scrape sets this signal when it ends. It is null before the first scrape.
+  std::atomic<std::shared_ptr<env::OneShot<bool>>> last_scrape_ended_;
   std::unique_ptr<http::HttpServer> http_;
 };
 

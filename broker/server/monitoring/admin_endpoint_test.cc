@@ -22,12 +22,12 @@ using ::testing::StartsWith;
 
 // Delays each scrape briefly, and records whether two scrapes overlapped.
 struct SlowSource {
-  env::Task<std::string> Scrape() {
+  env::Task<std::string> Scrape(MetricsView view) {
     if (++under_way > 1) overlapped = true;
     co_await env::Sleep(absl::Milliseconds(5));
     --under_way;
     ++scrapes;
-    co_return "scraped 1\n";
+    co_return view == MetricsView::kAll ? "scraped 1\n" : "scraped 2\n";
   }
 
   std::atomic<int> under_way{0};
@@ -72,9 +72,11 @@ TEST_F(AdminEndpointTest, IsReadyWhileTheBrokerServes) {
   EXPECT_THAT(Ask("/healthz").get(), StartsWith("HTTP/1.1 200"));
   EXPECT_THAT(Ask("/readyz").get(), StartsWith("HTTP/1.1 503"));
   EXPECT_THAT(Ask("/metrics").get(), StartsWith("HTTP/1.1 503"));
-  admin_->Ready([this] { return source_.Scrape(); });
+  admin_->Ready([this](MetricsView view) { return source_.Scrape(view); });
   EXPECT_THAT(Ask("/readyz").get(), StartsWith("HTTP/1.1 200"));
   EXPECT_THAT(Ask("/metrics").get(), HasSubstr("scraped 1\n"));
+  EXPECT_THAT(Ask("/metrics?view=operator").get(), HasSubstr("scraped 2\n"));
+  EXPECT_THAT(Ask("/metrics?view=unknown").get(), HasSubstr("scraped 1\n"));
   admin_->NotReady();
   EXPECT_THAT(Ask("/readyz").get(), StartsWith("HTTP/1.1 503"));
   EXPECT_THAT(Ask("/metrics").get(), StartsWith("HTTP/1.1 503"));
@@ -92,9 +94,9 @@ TEST_F(AdminEndpointTest, ServesCertificatesOnceTheyAreLoaded) {
 }
 
 TEST_F(AdminEndpointTest, ScrapesDoNotOverlap) {
-  admin_->Ready([this] { return source_.Scrape(); });
+  admin_->Ready([this](MetricsView view) { return source_.Scrape(view); });
   std::vector<std::future<std::string>> answers;
-  for (int i = 0; i < 8; ++i) answers.push_back(Ask("/metrics"));
+  for (int i = 0; i < 8; ++i) answers.push_back(Ask(i % 2 == 0 ? "/metrics" : "/metrics?view=operator"));
   for (auto& response : answers) EXPECT_THAT(response.get(), StartsWith("HTTP/1.1 200"));
   EXPECT_GE(source_.scrapes, 1);
   EXPECT_FALSE(source_.overlapped);

@@ -39,7 +39,7 @@ struct GroupCounts {
 // The groups that this broker coordinates.
 struct GroupsSample {
   GroupCounts counts;
-  std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // Null means that there are no groups.
+  std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // It is null if the lag was not measured.
   int64_t offsets_partitions = 0;                      // The number of partitions of __consumer_offsets.
   std::vector<int32_t> loaded_partitions;  // The partitions of __consumer_offsets whose groups are in `lag`.
 };
@@ -86,12 +86,26 @@ kafka::lag::ConsumerGroup ToConsumerGroup(const coordinator::GroupView& view,
   return group;
 }
 
-void WriteLag(const GroupsSample& groups, Exposition& out) {
+// Returns true if the group consumes a partition in which it has not committed. Only such a group has start offsets.
+bool LacksCommit(const kafka::lag::ConsumerGroup& group, const metadata::MetadataImage& image) {
+  if (group.type == kafka::lag::GroupType::kShare) return false;
+  return std::ranges::any_of(group.topics, [&](const auto& entry) {
+    const metadata::TopicImage* topic = image.topics.Find(entry.first);
+    if (topic == nullptr) return false;
+    // The group can also have offsets for partitions that do not exist yet.
+    const auto& offsets = entry.second;
+    const int32_t count = topic->partition_count();
+    return std::distance(offsets.lower_bound(0), offsets.lower_bound(count)) < count;
+  });
+}
+
+void WriteLag(const GroupsSample& groups, MetricsView view, Exposition& out) {
   WriteMetric(out, "dohle_group_coordinator_partitions", groups.offsets_partitions);
   BeginFamily(out, "dohle_group_coordinator_partition_loaded");
   for (const int32_t partition : groups.loaded_partitions) {
     out.Sample({{"partition", std::to_string(partition)}}, int64_t{1});
   }
+  if (groups.lag == nullptr) return;
   metrics::Labels labels;
   const kafka::lag::SampleVisitor write = [&](const kafka::lag::SampleLabels& views, double value) {
     labels.resize(views.size());
@@ -99,8 +113,9 @@ void WriteLag(const GroupsSample& groups, Exposition& out) {
     out.Sample(labels, value);
   };
   for (const kafka::lag::LagFamily& family : kafka::lag::LagFamilies()) {
+    if (view == MetricsView::kOperator && family.series != kafka::lag::LagSeries::kStartOffset) continue;
     BeginFamily(out, family.name);
-    if (groups.lag != nullptr) kafka::lag::VisitSamples(*groups.lag, family.series, {}, write);
+    kafka::lag::VisitSamples(*groups.lag, family.series, {}, write);
   }
 }
 
@@ -325,13 +340,33 @@ BrokerMetricsSource::BrokerMetricsSource(env::Env& env, Components components)
   idle_since_ = rate_since_ = env_.clock.Now();
 }
 
-env::Task<std::string> BrokerMetricsSource::Scrape(metrics::Registry& registry) {
+env::Task<std::string> BrokerMetricsSource::Scrape(metrics::Registry& registry, MetricsView view) {
+  return view == MetricsView::kAll ? ScrapeAll(registry) : ScrapeForOperator(registry);
+}
+
+env::Task<std::string> BrokerMetricsSource::ScrapeForOperator(metrics::Registry& registry) {
+  const metadata::ImagePtr image = components_.metadata_log.cache().Current();
+  const auto partitions = co_await SamplePartitions(components_.partitions, env_.blocking_pool);
+  const GroupsSample groups = co_await CollectGroups(*image, MetricsView::kOperator);
+  Exposition out;
+  WriteMetric(out, "dohle_metrics_scrapes_total", ++scrapes_);
+  co_await replica::OnIoThread(env_.blocking_pool, [&] {
+    registry.Collect(env_.clock.WallTimeMs(), out);
+    WriteLag(groups, MetricsView::kOperator, out);
+    if (components_.write_archive) components_.write_archive(out);
+    WritePartitionTraffic(partitions, out);
+    WriteProcessStat(env_.file_system, out);
+  });
+  co_return out.Take();
+}
+
+env::Task<std::string> BrokerMetricsSource::ScrapeAll(metrics::Registry& registry) {
   const env::MonotonicTime started = env_.clock.Now();
   const metadata::ImagePtr image = components_.metadata_log.cache().Current();
   // Apache Kafka measures each kind of thread separately. The event loops do the work of all of them.
   const double idle_ratio = TakeIdleRatio();
   auto partitions = co_await SamplePartitions(components_.partitions, env_.blocking_pool);
-  const GroupsSample groups = co_await CollectGroups(*image);
+  const GroupsSample groups = co_await CollectGroups(*image, MetricsView::kAll);
   coordinator::TransactionStats transactions;
   if (components_.transactions != nullptr) transactions = co_await components_.transactions->Stats();
   const replica::LogsHealth logs = co_await components_.check_logs();
@@ -354,7 +389,7 @@ env::Task<std::string> BrokerMetricsSource::Scrape(metrics::Registry& registry) 
     const int64_t now_ms = env_.clock.WallTimeMs();
     registry.Collect(now_ms, out);
     WriteFetchers(logs.fetchers, out);
-    WriteLag(groups, out);
+    WriteLag(groups, MetricsView::kAll, out);
     if (components_.write_archive) components_.write_archive(out);
     if (components_.include_archive) std::ranges::for_each(partitions, components_.include_archive);
     WritePartitionMetrics(partitions, *image, now_ms, config_.transaction_max_timeout_ms, out);
@@ -376,7 +411,8 @@ double BrokerMetricsSource::TakeIdleRatio() {
   return std::clamp(ratio, 0.0, 1.0);
 }
 
-env::Task<GroupsSample> BrokerMetricsSource::CollectGroups(const metadata::MetadataImage& image_before) {
+env::Task<GroupsSample> BrokerMetricsSource::CollectGroups(const metadata::MetadataImage& image_before,
+                                                           MetricsView metrics_view) {
   GroupsSample sample;
   // The visit skips partitions of __consumer_offsets that are still loading, but ListGroups reports them as
   // an error. The filter keeps the response empty.
@@ -404,6 +440,12 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups(const metadata::Metad
         sample.loaded_partitions.push_back(index.value());
     }
   }
+  // A measurement sends requests to all other brokers. The operator measures the lag itself, and needs only the
+  // start offsets.
+  const auto lacks_commit = [&](const kafka::lag::ConsumerGroup& group) {
+    return LacksCommit(group, *image);
+  };
+  if (metrics_view == MetricsView::kOperator && std::ranges::none_of(groups, lacks_commit)) co_return sample;
   sample.lag = co_await lag_monitor_.Measure(std::move(image), std::move(groups));
   co_return sample;
 }

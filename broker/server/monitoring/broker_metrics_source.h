@@ -12,6 +12,7 @@
 
 #include "broker/metadata/image.h"
 #include "broker/server/monitoring/group_lag_monitor.h"
+#include "broker/server/monitoring/metrics_view.h"
 #include "lib/base/ids.h"
 #include "lib/base/metrics.h"
 #include "lib/env/clock.h"
@@ -65,14 +66,17 @@ class BrokerMetricsSource {
   BrokerMetricsSource(env::Env& env, Components components);
 
   // Returns the body of the /metrics response in the Prometheus text format, including the series of `registry`.
-  env::Task<std::string> Scrape(metrics::Registry& registry);
+  // Calls must not overlap.
+  env::Task<std::string> Scrape(metrics::Registry& registry, MetricsView view);
 
   // Closes the connections that measure lag. Must be called on the environment's first executor.
   void Stop() { lag_monitor_.Stop(); }
 
  private:
+  env::Task<std::string> ScrapeAll(metrics::Registry& registry);
+  env::Task<std::string> ScrapeForOperator(metrics::Registry& registry);
   // `image_before` is the metadata at the start of the scrape.
-  env::Task<GroupsSample> CollectGroups(const metadata::MetadataImage& image_before);
+  env::Task<GroupsSample> CollectGroups(const metadata::MetadataImage& image_before, MetricsView view);
   void WriteController(const metadata::MetadataImage& image, double idle_ratio,
                        metrics::Exposition& out) const;
   void WriteRaft(double idle_ratio, metrics::Exposition& out);

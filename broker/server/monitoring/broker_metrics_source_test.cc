@@ -188,7 +188,9 @@ class BrokerMetricsSourceTest : public ::testing::Test {
     }
   }
 
-  const std::string& Scrape() { return page_ = Run(source_->Scrape(registry_)); }
+  const std::string& Scrape(MetricsView view = MetricsView::kAll) {
+    return page_ = Run(source_->Scrape(registry_, view));
+  }
   // Returns the value of `series` in the last scrape, or NaN if it is absent.
   double Value(const std::string& series) const {
     const size_t at = page_.find("\n" + series + " ");
@@ -266,6 +268,29 @@ TEST_F(BrokerMetricsSourceTest, ReportsLagInRecordsAndSeconds) {
   Commit(0, 9);
   Scrape();
   EXPECT_EQ(Value("kafka_consumergroup_lag" + known), 0) << "The lag must not be negative.";
+}
+
+TEST_F(BrokerMetricsSourceTest, OperatorViewOmitsExpensiveSeries) {
+  Append(*AddPartition(0), 1000);
+  Commit(0, 0);
+  Scrape(MetricsView::kOperator);
+  EXPECT_EQ(Value(R"(dohle_partition_bytes_in_total{topic="t",partition="0"})"), 0);
+  EXPECT_GE(Value("process_cpu_seconds_total"), 0);
+  EXPECT_GT(Value("process_start_time_seconds"), 0);
+  for (const char* omitted : {"kafka_consumergroup_lag", "kafka_log_log_size", "process_open_fds"})
+    EXPECT_EQ(page_.find(omitted), std::string::npos) << omitted;
+}
+
+TEST_F(BrokerMetricsSourceTest, OperatorViewMeasuresLagOnlyWhileAGroupLacksACommit) {
+  const auto zero = AddPartition(0);
+  Append(*zero, 1000);
+  Commit(1, 0);
+  Scrape(MetricsView::kOperator);
+  EXPECT_EQ(Value(R"(dohle_consumergroup_start_offset{consumergroup="g\"1",topic="t",partition="0"})"), 0);
+
+  Commit(0, 0);
+  Scrape(MetricsView::kOperator);
+  EXPECT_EQ(page_.find("dohle_consumergroup_start_offset"), std::string::npos);
 }
 
 TEST_F(BrokerMetricsSourceTest, ReportsControllerQuorumAndServerMetrics) {

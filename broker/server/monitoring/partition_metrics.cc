@@ -88,6 +88,12 @@ void WriteAllReplicas(const ReplicaRows& all) {
   all.WriteEach("kafka_log_log_size", [](Row r) { return r.local.size_bytes; });
 }
 
+void WriteTraffic(const ReplicaRows& led) {
+  led.WriteEach("dohle_partition_bytes_in_total", [](Row r) { return r.local.bytes_in; });
+  led.WriteEach("dohle_partition_bytes_out_total", [](Row r) { return r.local.bytes_out; });
+  led.WriteEach("dohle_partition_keys", [](Row r) { return r.local.has_keys ? int{*r.local.has_keys} : -1; });
+}
+
 void WriteLeaders(const ReplicaRows& led, int64_t late_before_ms) {
   WriteMetric(led.out, "kafka_server_replicamanager_leadercount", led.rows.size());
   led.WriteSum("kafka_server_replicamanager_atminisrpartitioncount", AtMinIsr);
@@ -97,9 +103,7 @@ void WriteLeaders(const ReplicaRows& led, int64_t late_before_ms) {
   led.WriteSum("kafka_server_replicamanager_reassigningpartitions", [](Row r) { return r.reassigning; });
   led.WriteSum("kafka_server_replicamanager_underminisrpartitioncount", UnderMinIsr);
   led.WriteSum("kafka_server_replicamanager_underreplicatedpartitions", UnderReplicated);
-  led.WriteEach("dohle_partition_bytes_in_total", [](Row r) { return r.local.bytes_in; });
-  led.WriteEach("dohle_partition_bytes_out_total", [](Row r) { return r.local.bytes_out; });
-  led.WriteEach("dohle_partition_keys", [](Row r) { return r.local.has_keys ? int{*r.local.has_keys} : -1; });
+  WriteTraffic(led);
   led.WriteEach("kafka_cluster_partition_atminisr", AtMinIsr);
   led.WriteEach("kafka_cluster_partition_insyncreplicascount", [](Row r) { return r.in_sync; });
   led.WriteEach("kafka_cluster_partition_laststableoffsetlag",
@@ -141,6 +145,14 @@ void WriteRetention(const ReplicaRows& led, int64_t now_ms) {
 }
 
 }  // namespace
+
+void WritePartitionTraffic(std::span<const PartitionSample> samples, Exposition& out) {
+  std::vector<ReplicaRow> led;
+  for (const PartitionSample& sample : samples) {
+    if (sample.leader) led.push_back({sample, std::to_string(sample.partition.partition.value())});
+  }
+  WriteTraffic({out, led});
+}
 
 void WritePartitionMetrics(std::span<const PartitionSample> samples, const metadata::MetadataImage& image,
                            int64_t now_ms, int64_t max_transaction_ms, Exposition& out) {

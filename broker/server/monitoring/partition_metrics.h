@@ -21,4 +21,7 @@ struct PartitionSample : replica::PartitionSummary {
 void WritePartitionMetrics(std::span<const PartitionSample> samples, const metadata::MetadataImage& image,
                            int64_t now_ms, int64_t max_transaction_ms, metrics::Exposition& out);
 
+// Writes only the series about the traffic and the keys of the partitions that this broker leads.
+void WritePartitionTraffic(std::span<const PartitionSample> samples, metrics::Exposition& out);
+
 }  // namespace dohle::server
