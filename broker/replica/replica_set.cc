@@ -298,6 +298,8 @@ env::Task<void> ReplicaSet::ApplyBrokerChanges(const MetadataUpdate& update) {
     const bool is_back = serves(update.after->cluster.Broker(broker));
     if (serves(update.before->cluster.Broker(broker)) == is_back) continue;
     const auto concerned = [&](const Partition& partition) {
+      // A rolling restart changes many brokers at once, and this check saves two of three lookups for each.
+      if (!partition.has_followers()) return false;
       const TopicPartition& name = partition.name();
       const auto* registration = update.after->topics.Partition(name.topic, name.partition);
       return registration != nullptr && registration->leader == options_.node_id &&

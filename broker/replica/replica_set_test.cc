@@ -47,6 +47,24 @@ TEST_F(ReplicaSetTest, LeadsAndFollowsAccordingToMetadata) {
   EXPECT_TRUE(Follows("2: 1, 3: 1"));
 }
 
+TEST_F(ReplicaSetTest, RegistryListsCurrentPartitionsInOrder) {
+  const auto listed = [&] {
+    std::vector<int> indexes;
+    for (const auto& partition : partitions_->All()) indexes.push_back(partition->name().partition.value());
+    return indexes;
+  };
+  Publish(true);
+  Assign(0, {kTwo, kThree}, kTwo);
+  Assign(1, {kSelf, kTwo}, kSelf);
+  Assign(2, {kSelf, kTwo}, kSelf);
+  Publish();
+  EXPECT_EQ(listed(), (std::vector{1, 2}));
+  Assign(0, {kTwo, kSelf}, kTwo);
+  Assign(1, {kTwo, kThree}, kTwo);
+  Publish();
+  EXPECT_EQ(listed(), (std::vector{0, 2}));
+}
+
 TEST_F(ReplicaSetTest, FullCopiesUseSeparateFetcher) {
   Publish(true);
   Assign(0, {kSelf, kTwo}, kTwo);

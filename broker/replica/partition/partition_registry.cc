@@ -1,6 +1,8 @@
 #include "broker/replica/partition/partition_registry.h"
 
+#include <algorithm>
 #include <array>
+#include <mutex>
 
 #include "absl/container/flat_hash_map.h"
 #include "lib/base/check.h"
@@ -38,6 +40,30 @@ struct PartitionRegistry::Table {
   using ById = absl::flat_hash_map<TopicId, std::shared_ptr<const Topic>>;
   Shards<ByName> by_name;
   Shards<ById> by_id;
+  // The first call of Sorted() fills this list. A copy of the table is about to change, so it starts without one.
+  mutable std::once_flag sorted_once;
+  mutable std::vector<std::shared_ptr<Partition>> sorted;
+
+  Table() = default;
+  Table(const Table& other) : by_name(other.by_name), by_id(other.by_id) {}
+
+  // Returns all partitions in the order of All(). Background jobs visit them several times a second. In a large
+  // cluster, a broker has few partitions of each topic, so a walk through the topics would mostly find null.
+  const std::vector<std::shared_ptr<Partition>>& Sorted() const {
+    std::call_once(sorted_once, [this] {
+      std::vector<const Topic*> topics;
+      for (const auto& shard : by_name) {
+        if (shard == nullptr) continue;
+        for (const auto& [name, topic] : *shard) topics.push_back(topic.get());
+      }
+      std::ranges::sort(topics, {}, &Topic::name);
+      for (const Topic* topic : topics) {
+        std::ranges::copy_if(topic->partitions, std::back_inserter(sorted),
+                             [](const auto& partition) { return partition != nullptr; });
+      }
+    });
+    return sorted;
+  }
 
   const Topic* Find(std::string_view name) const { return FindIn(by_name, name); }
   const Topic* Find(const TopicId& id) const { return FindIn(by_id, id); }
@@ -90,23 +116,10 @@ std::vector<std::shared_ptr<Partition>> PartitionRegistry::All() const {
 std::vector<std::shared_ptr<Partition>> PartitionRegistry::Filter(
     absl::FunctionRef<bool(const Partition&)> chosen) const {
   const auto table = table_.load();
-  // The filter runs before the sort, because it usually selects only a few of many partitions.
-  std::vector<std::pair<std::string_view, std::shared_ptr<Partition>>> named;
-  for (const auto& shard : table->by_name) {
-    if (shard == nullptr) continue;
-    for (const auto& [name, topic] : *shard) {
-      for (const auto& partition : topic->partitions) {
-        if (partition != nullptr && chosen(*partition)) named.emplace_back(name, partition);
-      }
-    }
-  }
-  std::sort(named.begin(), named.end(), [](const auto& one, const auto& other) {
-    const int names = one.first.compare(other.first);
-    return names != 0 ? names < 0 : one.second->name().partition < other.second->name().partition;
-  });
   std::vector<std::shared_ptr<Partition>> some;
-  some.reserve(named.size());
-  for (auto& [name, partition] : named) some.push_back(std::move(partition));
+  for (const auto& partition : table->Sorted()) {
+    if (chosen(*partition)) some.push_back(partition);
+  }
   return some;
 }
 
