@@ -134,6 +134,21 @@ TEST_F(AdminTest, UnavailablePreferredReplicaIsNotAnError) {
   EXPECT_FALSE(Run(admin.ElectPreferredLeaders({{"t", 0}})).ok());
 }
 
+TEST_F(AdminTest, SplitsElectionsThatExceedTheLimitOfTheController) {
+  std::vector<int> sizes;  // A request for all partitions has the size -1.
+  broker_->On<ElectLeadersRequest, ElectLeadersResponse>([&](const ElectLeadersRequest& request, int16_t) {
+    const auto& topics = request.topic_partitions;
+    sizes.push_back(topics ? static_cast<int>(topics->at(0).partitions.size()) : -1);
+    return std::optional(ElectLeadersResponse());
+  });
+  ClusterAdmin admin(*client_);
+  std::vector<std::pair<std::string, int32_t>> partitions;
+  for (int32_t i = 0; i < 10'001; ++i) partitions.emplace_back("t", i);
+  EXPECT_TRUE(Run(admin.ElectPreferredLeaders(partitions)).ok());
+  EXPECT_TRUE(Run(admin.ElectPreferredLeaders({})).ok());
+  EXPECT_EQ(sizes, (std::vector{8000, 2001, -1}));
+}
+
 TEST_F(AdminTest, FailedRequestFailsAllRemainingItems) {
   int requests = 0;
   broker_->On<CreateTopicsRequest, CreateTopicsResponse>(
@@ -202,6 +217,11 @@ TEST_F(AdminTest, QueriesNewlyAddedBrokers) {
     EXPECT_EQ(Run(admin_->DescribeLogDirs()).dirs.size(), brokers);
     EXPECT_EQ(Run(admin_->ListGroups()).groups.size(), brokers);
   }
+  // The time of the request must not grow with the number of brokers.
+  brokers = 4;
+  broker_->delay = absl::Seconds(1);
+  EXPECT_EQ(Run(admin_->DescribeLogDirs()).dirs.size(), brokers);
+  EXPECT_EQ(broker_->peak_in_flight, 4);
 }
 
 TEST_F(AdminTest, UnreachableClusterFailsEveryItem) {

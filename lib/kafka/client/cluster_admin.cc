@@ -218,26 +218,33 @@ env::Task<Status> ClusterAdmin::AlterReassignments(std::vector<Reassignment> rea
 
 env::Task<Status> ClusterAdmin::ElectPreferredLeaders(
     std::vector<std::pair<std::string, int32_t>> partitions) {
-  ElectLeadersRequest request;
-  request.election_type = 0;  // ElectionType.PREFERRED
-  request.timeout_ms = kControllerTimeoutMs;
-  request.topic_partitions.reset();
-  if (!partitions.empty()) request.topic_partitions.emplace();
-  std::map<std::string_view, size_t> topics;
-  for (const auto& [name, index] : partitions) {
-    const auto [topic, added] = topics.try_emplace(name, request.topic_partitions->size());
-    if (added) request.topic_partitions->emplace_back().topic = name;
-    (*request.topic_partitions)[topic->second].partitions.push_back(index);
-  }
-  const VersionRange versions{1, 2};  // These versions have the election type.
-  auto response =
-      co_await client_.Call<ElectLeadersResponse>(Route::Controller(), std::move(request), versions);
-  if (!response.ok()) co_return response.status();
-  Status first = StatusFromKafka(response->message.error_code);
-  for (const auto& topic : response->message.replica_election_results) {
-    for (const auto& partition : topic.partition_result) {
-      first.Update(Ignoring(StatusOfEntry(partition), ErrorCode::kElectionNotNeeded,
-                            ErrorCode::kPreferredLeaderNotAvailable));
+  // A controller rejects a request that would change more than 10,000 partitions.
+  std::vector<Slice> slices = SplitByCount(partitions.size(), kMaxRecordsPerAdminRequest);
+  if (partitions.empty()) slices.push_back({0, 0});
+  Status first;
+  for (const Slice slice : slices) {
+    ElectLeadersRequest request;
+    request.election_type = 0;  // ElectionType.PREFERRED
+    request.timeout_ms = kControllerTimeoutMs;
+    request.topic_partitions.reset();
+    if (!partitions.empty()) request.topic_partitions.emplace();
+    std::map<std::string_view, size_t> topics;
+    for (size_t i = slice.begin; i < slice.end; ++i) {
+      const auto& [name, index] = partitions[i];
+      const auto [topic, added] = topics.try_emplace(name, request.topic_partitions->size());
+      if (added) request.topic_partitions->emplace_back().topic = name;
+      (*request.topic_partitions)[topic->second].partitions.push_back(index);
+    }
+    const VersionRange versions{1, 2};  // These versions have the election type.
+    auto response =
+        co_await client_.Call<ElectLeadersResponse>(Route::Controller(), std::move(request), versions);
+    if (!response.ok()) co_return response.status();
+    first.Update(StatusFromKafka(response->message.error_code));
+    for (const auto& topic : response->message.replica_election_results) {
+      for (const auto& partition : topic.partition_result) {
+        first.Update(Ignoring(StatusOfEntry(partition), ErrorCode::kElectionNotNeeded,
+                              ErrorCode::kPreferredLeaderNotAvailable));
+      }
     }
   }
   co_return first;

@@ -1,9 +1,12 @@
 #include "lib/kafka/client/log_admin.h"
 
+#include <algorithm>
+#include <iterator>
 #include <map>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
+#include "lib/env/for_each_bounded.h"
 #include "lib/kafka/client/admin_requests.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/serving_brokers.h"
@@ -18,6 +21,7 @@ namespace {
 constexpr int64_t kLatest = -1;    // ListOffsetsRequest.LATEST_TIMESTAMP
 constexpr int64_t kEarliest = -2;  // ListOffsetsRequest.EARLIEST_TIMESTAMP
 constexpr size_t kMaxPartitionsPerRequest = 10'000;
+constexpr size_t kMaxConcurrentBrokers = 16;
 constexpr int32_t kTimeoutMs = 20'000;
 
 using Key = std::pair<std::string_view, int32_t>;
@@ -53,6 +57,15 @@ LogDirDescription Describe(NodeId broker, const DescribeLogDirsResponse::Describ
     }
   }
   return dir;
+}
+
+env::Task<void> DescribeLogDirsOf(ClusterClient* client, NodeId broker, LogDirs* log_dirs) {
+  DescribeLogDirsRequest request;
+  request.topics.reset();  // Null requests all topics.
+  auto response = co_await client->Call<DescribeLogDirsResponse>(Route::Broker(broker), std::move(request));
+  log_dirs->status = response.ok() ? StatusFromKafka(response->message.error_code) : response.status();
+  if (!log_dirs->status.ok()) co_return;
+  for (const auto& result : response->message.results) log_dirs->dirs.push_back(Describe(broker, result));
 }
 
 }  // namespace
@@ -111,17 +124,14 @@ env::Task<LogDirs> LogAdmin::DescribeLogDirs() {
     log_dirs.status = view.status();
     co_return log_dirs;
   }
-  for (const BrokerAddress& broker : view->brokers) {
-    DescribeLogDirsRequest request;
-    request.topics.reset();  // Null requests all topics.
-    auto response =
-        co_await client_.Call<DescribeLogDirsResponse>(Route::Broker(broker.id), std::move(request));
-    const Status status = response.ok() ? StatusFromKafka(response->message.error_code) : response.status();
-    if (!status.ok()) {
-      log_dirs.status.Update(status);
-      continue;
-    }
-    for (const auto& result : response->message.results) log_dirs.dirs.push_back(Describe(broker.id, result));
+  std::vector<LogDirs> results(view->brokers.size());
+  const auto describe = [&](size_t i) {
+    return DescribeLogDirsOf(&client_, view->brokers[i].id, &results[i]);
+  };
+  co_await env::ForEachBounded(results.size(), kMaxConcurrentBrokers, describe);
+  for (LogDirs& result : results) {
+    log_dirs.status.Update(result.status);
+    std::ranges::move(result.dirs, std::back_inserter(log_dirs.dirs));
   }
   co_return log_dirs;
 }
