@@ -5,14 +5,15 @@
 #include "lib/base/log.h"
 #include "lib/env/run_on.h"
 #include "lib/env/sleep.h"
+#include "lib/kafka/messages/api_versions_request.h"
+#include "lib/kafka/messages/api_versions_response.h"
 
 namespace dohle::replica {
 namespace {
 
 constexpr int64_t kFirstReconnectMs = 20;
-// The minimum interval between two fetches that are aborted for new partitions. Each abort discards the fetch
-// session.
-constexpr int64_t kAbortIntervalMs = 200;
+// The fetcher closes the connection if the leader has not ended an interrupted fetch after this time.
+constexpr absl::Duration kInterruptTimeout = absl::Milliseconds(200);
 
 // A host that has lost power does not reject connections. The timeout is short, so that a new attempt reaches
 // the leader soon after it has returned at the same address.
@@ -62,7 +63,7 @@ void ReplicaFetcher::PostChanges(std::vector<Change> changes) {
   executor_.Post([this, self = shared_from_this(), changes = std::move(changes)] {
     changes_.insert(changes_.end(), changes.begin(), changes.end());
     Wake();
-    if (std::ranges::any_of(changes, &Change::follow)) AbortFetch();
+    if (std::ranges::any_of(changes, &Change::follow)) env::Spawn(executor_, InterruptFetch(self));
   });
 }
 
@@ -146,22 +147,18 @@ env::Task<void> ReplicaFetcher::WaitForChange(std::optional<int64_t> until_ms) {
   change_ = nullptr;
 }
 
-void ReplicaFetcher::AbortFetch() {
-  if (!waiting_at_leader_ || fetch_aborted_) return;
-  const int64_t now_ms = NowMs();
-  const int64_t due_ms = last_abort_ms_ + kAbortIntervalMs;
-  if (due_ms > now_ms) {
-    if (std::exchange(abort_scheduled_, true)) return;
-    executor_.RunAfter(absl::Milliseconds(due_ms - now_ms), [self = shared_from_this()] {
-      self->abort_scheduled_ = false;
-      if (!self->changes_.empty() && !self->stopped_) self->AbortFetch();
-    });
-    return;
-  }
-  DOHLE_CHECK(!connecting_);
-  last_abort_ms_ = now_ms;
-  fetch_aborted_ = true;
-  leader_.Disconnect();
+// Dohle ends the long poll when another request arrives on the connection. For Apache Kafka, the connection must be
+// closed, which costs the fetch session and a new handshake.
+env::Task<void> ReplicaFetcher::InterruptFetch(std::shared_ptr<ReplicaFetcher> self) {
+  if (!waiting_at_leader_ || !leader_.connected() || std::exchange(fetch_interrupted_, true)) co_return;
+  executor_.RunAfter(kInterruptTimeout, [this, self, requests = requests_] {
+    if (stopped_ || !waiting_at_leader_ || !fetch_interrupted_ || requests_ != requests) return;
+    DOHLE_CHECK(!connecting_);
+    fetch_aborted_ = true;
+    leader_.Disconnect();
+  });
+  const kafka::VersionRange oldest{0, 0};
+  (void)co_await leader_.Call<kafka::ApiVersionsResponse>(kafka::ApiVersionsRequest(), oldest);
 }
 
 env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
@@ -170,7 +167,7 @@ env::Task<void> ReplicaFetcher::FetchOnce(kafka::FetchRequest request) {
   // A fetch session allows only one request in flight.
   DOHLE_CHECK(!waiting_at_leader_ && !connecting_);
   waiting_at_leader_ = true;
-  fetch_aborted_ = false;
+  fetch_interrupted_ = fetch_aborted_ = false;
   auto reply = co_await leader_.Call<kafka::FetchResponse>(std::move(request), only_version);
   waiting_at_leader_ = false;
   if (!reply.ok()) {

@@ -4,7 +4,7 @@
 // Only one fetch is in flight at a time, as a fetch session requires. The next fetch is sent as soon as the
 // records of the previous one are appended. Logs that must be truncated or reset are handled by a separate
 // coroutine, so that they do not delay the other partitions. If a partition is added while a fetch is waiting
-// at the leader, that fetch is aborted, so that the new partition does not have to wait for it.
+// at the leader, that fetch is interrupted, so that the new partition does not have to wait for it.
 //
 // The fetcher runs on one executor. Its public methods may be called from any thread.
 #pragma once
@@ -43,6 +43,8 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   env::Task<void> RunStarts(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> CopyArrivalTimes(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> OpenConnection(std::shared_ptr<ReplicaFetcher> self);
+  // Ends the fetch that is waiting at the leader, if there is one.
+  env::Task<void> InterruptFetch(std::shared_ptr<ReplicaFetcher> self);
 
   // Spawns RunStarts() if a tiered log needs its starting state, unless it is running.
   void MaybeRunStarts();
@@ -50,8 +52,6 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   void Wake();
   // Waits until Wake() is called, or until the monotonic time `until_ms` if that is set.
   env::Task<void> WaitForChange(std::optional<int64_t> until_ms);
-  // Closes the connection, now or soon, if a fetch is waiting at the leader.
-  void AbortFetch();
   kafka::client::NodeClientOptions ClientOptions() const;
   void OnConnectionLost(std::string_view what, const Status& cause);
   void ReportLeaderLost();
@@ -73,10 +73,9 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   std::optional<kafka::client::NodeClient> start_client_;
   int connect_failures_ = 0;
   int64_t connect_at_ms_ = 0;
-  int64_t last_abort_ms_ = INT64_MIN / 2;
   bool waiting_at_leader_ = false;
-  bool fetch_aborted_ = false;
-  bool abort_scheduled_ = false;
+  bool fetch_interrupted_ = false;  // True if the leader was asked to end the current fetch.
+  bool fetch_aborted_ = false;      // True if the connection was closed to end the current fetch.
   bool connecting_ = false;
   bool truncating_ = false;
   bool copying_times_ = false;

@@ -101,22 +101,30 @@ TEST_F(ReplicaFetchersTest, FollowsTheNextLeader) {
   EXPECT_EQ(leader_.led[Key(1)].asked, asked_one);
 }
 
+// Like Apache Kafka, the fake leader does not end a long poll when another request arrives.
 TEST_F(ReplicaFetchersTest, NewPartitionDoesNotWaitForLongPoll) {
-  leader_.broker.delay = absl::Milliseconds(500);
+  leader_.broker.delay = absl::Seconds(10);
   Lead(0);
   Follow({0});
   world_.RunFor(absl::Seconds(1));
   AppendTo(Lead(1), LeaderEpoch(0), 3);
-  AppendTo(Lead(2), LeaderEpoch(0), 3);
   leader_.broker.delay = absl::ZeroDuration();
   Follow({1});
-  EXPECT_TRUE(CatchesUp(1, absl::Milliseconds(10)));
-  leader_.broker.delay = absl::Milliseconds(500);
-  world_.RunFor(absl::Milliseconds(10));
-  leader_.broker.delay = absl::ZeroDuration();
-  // Aborting a fetch discards the session, so the second abort is delayed.
-  Follow({2});
-  EXPECT_TRUE(CatchesUp(2, absl::Milliseconds(220)));
+  EXPECT_TRUE(CatchesUp(1, absl::Milliseconds(220)));
+}
+
+TEST_F(ReplicaFetchersTest, NewPartitionKeepsTheConnectionIfTheLeaderEndsTheLongPoll) {
+  leader_.broker.delay = absl::Milliseconds(100);
+  Lead(0);
+  Follow({0});
+  world_.RunFor(absl::Seconds(1));
+  AppendTo(Lead(1), LeaderEpoch(0), 3);
+  Follow({1});
+  EXPECT_TRUE(CatchesUp(1, absl::Seconds(1)));
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_EQ(leader_.broker.peak_in_flight, 2) << "A second request must interrupt the fetch.";
+  EXPECT_EQ(leader_.broker.connections, 1);
+  EXPECT_EQ(leader_.full_fetches, 1);
 }
 
 TEST_F(ReplicaFetchersTest, AnIdleClusterIsCheap) {

@@ -291,6 +291,8 @@ env::Task<void> ClientConnection::Serve(std::shared_ptr<ClientConnection> self) 
     // A request that follows a closing one would take effect without ever getting a response.
     if (closing_) co_await NextRequestAllowed{this};
     if (info_.closed) break;
+    // Responses are sent in order, so a follower interrupts its own long poll with any further request.
+    if (is_node_) EndLongPolls();
     has_sent_request_ = true;
     last_active_ = clock.Now();
     if (frames_.TakeWaited()) turn_began = last_active_;

@@ -355,6 +355,15 @@ TEST_F(KafkaServerTest, LongPollsEndWhenTheirClientDisconnects) {
   }
 }
 
+TEST_F(KafkaServerTest, OnlyTheNextRequestOfANodeEndsItsLongPoll) {
+  Start({});
+  Client& node = ConnectAndWrite(HeartbeatFrame("broker-1") + HeartbeatFrame("poll") + HeartbeatFrame());
+  Client& consumer = ConnectAndWrite(HeartbeatFrame() + HeartbeatFrame("poll") + HeartbeatFrame());
+  world_.RunFor(absl::Seconds(1));
+  EXPECT_GT(consumer.received, 0u);
+  EXPECT_EQ(node.received, 3 * consumer.received);
+}
+
 TEST_F(KafkaServerTest, NewConnectionsReplaceOldOnesWhenDescriptorsRunOut) {
   shared_listener_ = true;
   KafkaServerOptions options;
