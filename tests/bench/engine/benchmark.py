@@ -23,6 +23,7 @@ SECTIONS = (
     "tiered-storage",
     "backup",
     "operator",
+    "large-clusters",
 )
 
 BROKERS = ("dohle", "apache")

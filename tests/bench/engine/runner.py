@@ -19,6 +19,7 @@ def applies(benchmark, kind):
     if kind == "baseline":
         return "dohle" in benchmark.servers and benchmark.section not in (
             "operator",
+            "large-clusters",
             "tiered-storage",
             "backup",
         )

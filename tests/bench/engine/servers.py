@@ -52,10 +52,10 @@ def tls_settings(directory):
 class Door:
     """Lets ClusterState use one listener both as the cluster and as its only node."""
 
-    node_id, host = -1, "localhost"
+    node_id = -1
 
-    def __init__(self, port):
-        self.port = port
+    def __init__(self, port, host="localhost"):
+        self.port, self.host = port, host
 
     def serves(self):
         return True

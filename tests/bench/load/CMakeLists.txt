@@ -4,8 +4,8 @@ dohle_library(bench_load
   DEPS base kafka OpenSSL::SSL PkgConfig::LZ4)
 dohle_program(dohle-load ON_REQUEST SRCS load_main.cc DEPS bench_load)
 
-dohle_program(dohle-image-load ON_REQUEST SRCS image_load.cc DEPS broker_metadata env_posix)
+dohle_program(dohle-image-load ON_REQUEST SRCS image_load.cc DEPS broker_controller env_posix)
 
 dohle_test(bench_test SRCS bare_leader_test.cc bench_test.cc DEPS bench_load)
 
-dohle_program(dohle-balance-bench ON_REQUEST SRCS balance_bench.cc DEPS reconcile_balancing)
+dohle_program(dohle-balance-bench ON_REQUEST SRCS balance_bench.cc DEPS reconcile_balancing reconcile_rolling)

@@ -1,6 +1,6 @@
 // Measures the time and memory that a balancing plan needs, by default for 100 brokers and 100,000
 // partitions. Prints one line of JSON for each case. resident_mib is the peak memory of the process so far,
-// which includes the topology.
+// which includes the topology. The case "roll" plans a wave of a rolling restart instead, and runs only on request.
 //
 //   dohle-balance-bench [PARTITIONS [BROKERS [CASE]]]
 
@@ -13,8 +13,10 @@
 #include <cstdlib>
 #include <random>
 #include <string>
+#include <vector>
 
 #include "operator/reconcile/balancing/balance_plan.h"
+#include "operator/reconcile/rolling/wave.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -97,7 +99,18 @@ void Measure(const std::string& name, const Topology& topology, const BalanceGoa
       bytes.max / bytes.mean, plan.blocks.size());
 }
 
+void MeasureRoll(Topology topology) {
+  for (TopicInfo& topic : topology.topics) topic.min_in_sync_replicas = kReplicas - 1;
+  std::vector<NodeId> brokers;
+  for (const BrokerInfo& broker : topology.brokers) brokers.push_back(broker.id);
+  const double cpu = CpuSeconds(Usage());
+  const Wave wave = NextWave(topology, brokers, (brokers.size() + 2) / 3);
+  fmt::print("{{\"case\": \"roll\", \"cpu_s\": {:.3f}, \"waves\": {}}}\n", CpuSeconds(Usage()) - cpu,
+             wave.waves_after + 1);
+}
+
 void Run(const Size& size, const std::string& only) {
+  if (only == "roll") return MeasureRoll(Make(size, size.brokers, false, false));
   const int tenth = std::max(1, size.brokers / 10);
   const auto wanted = [&](const char* name) { return only.empty() || only == name; };
   if (wanted("balanced")) Measure("balanced", Make(size, size.brokers, false, false), {});

@@ -29,9 +29,9 @@ double CpuSeconds(pid_t pid);
 // Returns the resident memory (VmRSS) of a process in bytes, or 0 if it does not exist.
 int64_t ResidentBytes(pid_t pid);
 
-// Connects to a loopback port and returns a blocking socket with TCP_NODELAY, or -1 if the connection fails.
-// The caller owns the socket.
-int Connect(int port);
+// Connects to a port of the IPv4 address `host`. Returns a blocking socket with TCP_NODELAY, or -1 if the
+// connection fails. The caller owns the socket.
+int Connect(int port, const std::string& host = "127.0.0.1");
 // Sends one request, blocks until the response arrives, and returns it without its size prefix. Calls Die()
 // if the connection breaks.
 std::string Call(int fd, std::string_view request);

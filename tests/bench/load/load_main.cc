@@ -37,7 +37,8 @@ modes
   create    --topic T  --partitions N                       one topic, and waits until all its partitions have leaders
   delete    --topic T
   handshakes --seconds 5                connects with TLS, sends one request and disconnects, again and again
-  led       --prefix P --topics N --partitions M [--without ID]     waits until all partitions of P0, P1, … have a leader,
+  led       --prefix P --topics N --partitions M [--without ID] [--host 127.0.0.1]
+                                        waits until all partitions of P0, P1, … have a leader,
                                         another than ID; prints the monotonic clock in ns
   first     [--topic T --partition P]   says "ready", then tries until a request is served (Metadata, or with a topic
                                         Produce to it); prints the monotonic clock in ns
@@ -206,7 +207,7 @@ int Create(const Flags& flags) {
 }
 
 int Led(const Flags& flags) {
-  const int fd = Connect(flags.Integer("port", 0));
+  const int fd = Connect(flags.Integer("port", 0), flags.Text("host", "127.0.0.1"));
   if (fd < 0) Die("nobody listens");
   const auto partitions = flags.Integer<size_t>("partitions", 8);
   const int32_t gone = flags.Integer("without", -1);

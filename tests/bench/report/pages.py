@@ -128,7 +128,7 @@ def _part(name, results, benchmarks):
         return _curve(results, curves[name])
     if not set(name.split()) <= set(SECTIONS):
         raise Failure(f"A page asks for the generated part '{name}', which is neither a section nor a curve.")
-    return _sections(results, [benchmark for benchmark in benchmarks if benchmark.section in name.split()])
+    return _sections(results, [b for b in benchmarks if b.section in name.split() and not b.axis])
 
 
 def update(text, results, benchmarks):

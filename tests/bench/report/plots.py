@@ -4,6 +4,7 @@ It needs the packages of requirements.txt.
 """
 
 import json
+import math
 import sys
 
 import matplotlib
@@ -17,6 +18,7 @@ STYLES = {
     "Bare loop": ("#777777", "^"),
     "Baseline": ("#009E73", "v"),
 }
+MAX_COLUMNS = 4
 PLAIN_NUMBERS = ticker.FuncFormatter(lambda value, _: f"{value:,.0f}" if value >= 1000 else f"{value:g}")
 
 
@@ -33,7 +35,7 @@ def draw_lines(axes, points, series):
         axes.plot(points, values, label=name, color=STYLES[name][0], marker=STYLES[name][1])
     axes.set_xscale("log")
     axes.xaxis.set_major_formatter(PLAIN_NUMBERS)
-    values = [value for values in series.values() for value in values]
+    values = [value for values in series.values() for value in values if value is not None]
     # A linear scale would hide the lower curve if the values span orders of magnitude.
     if max(values) > 20 * min(values):
         axes.set_yscale("log")
@@ -43,9 +45,11 @@ def draw_lines(axes, points, series):
 
 
 def draw(plot):
-    figure = Figure(figsize=(9, 3.2), layout="constrained")
+    columns = min(len(plot["panels"]), MAX_COLUMNS)
+    lines = math.ceil(len(plot["panels"]) / columns)
+    figure = Figure(figsize=(9, 0.8 + 2.4 * lines), layout="constrained")
     draw_panel = draw_bars if isinstance(plot["points"][0], str) else draw_lines
-    for axes, panel in zip(figure.subplots(1, len(plot["panels"]), squeeze=False)[0], plot["panels"]):
+    for axes, panel in zip(figure.subplots(lines, columns, squeeze=False).flat, plot["panels"]):
         draw_panel(axes, plot["points"], panel["series"])
         axes.set(title=panel["title"], xlabel=plot["axis"], axisbelow=True)
         axes.yaxis.set_major_formatter(PLAIN_NUMBERS)
