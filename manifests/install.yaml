@@ -180,9 +180,9 @@ spec:
                 description: Configures how the operator moves replicas between brokers.
                 properties:
                   maxMovesInFlight:
+                    default: 50
                     description: The largest number of partitions that are copied
-                      at the same time. If omitted, it is 10 for each broker, but
-                      at least 50.
+                      at the same time.
                     format: int32
                     maximum: 10000
                     minimum: 1

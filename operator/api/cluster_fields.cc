@@ -216,13 +216,11 @@ void DescribeBalance(FieldVisitor& v, Balance& b) {
             .minimum = 1,
             .maximum = 100},
            b.tolerance_percent);
-  v.Scalar(
-      {.name = "maxMovesInFlight",
-       .doc = "The largest number of partitions that are copied at the same time. If omitted, it is 10 for "
-              "each broker, but at least 50.",
-       .minimum = 1,
-       .maximum = 10000},
-      b.max_moves_in_flight);
+  v.Scalar({.name = "maxMovesInFlight",
+            .doc = "The largest number of partitions that are copied at the same time.",
+            .minimum = 1,
+            .maximum = 10000},
+           b.max_moves_in_flight);
   v.Scalar({.name = "throttle",
             .doc = "Limits the bytes per second that each broker sends and receives for replicas that are "
                    "being copied. `Auto` uses 80% of the part of `networkBytesPerSecond` that the busiest "

@@ -329,7 +329,7 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   }
   const BalancePlan& plan = approval.plan;
   DOHLE_CHECK(spec.mode != api::BalanceMode::kDisabled || !MovesForLoad(plan));
-  BalanceWave wave = NextWave(topology, plan, MoveLimitsOf(topology, spec.max_moves_in_flight));
+  BalanceWave wave = NextWave(topology, plan, {.partitions = spec.max_moves_in_flight});
 
   Steps steps(cluster);
   steps.Throttle(PlanThrottle(spec, topology, throttle, plan, wave, &planned));

@@ -81,18 +81,6 @@ TEST_F(BalanceStepsTest, RespectsMaxMovesInFlight) {
   EXPECT_TRUE(next.steps[0].waiting);
 }
 
-TEST_F(BalanceStepsTest, DefaultOfMaxMovesInFlightGrowsWithTheBrokers) {
-  const auto first_wave = [this](int brokers, const std::string& balance) {
-    std::string scenario;
-    for (int id = 0; id < brokers; ++id) scenario += "broker " + std::to_string(id) + "\n";
-    const BalanceSteps planned = Plan(scenario + "topic a\na-0..999 over=0\n", balance);
-    return planned.steps.at(0).request<ReassignPartitions>()->moves.size();
-  };
-  EXPECT_EQ(first_wave(3, "{}"), 50U);
-  EXPECT_EQ(first_wave(20, "{}"), 200U);
-  EXPECT_EQ(first_wave(20, R"({"maxMovesInFlight":50})"), 50U);
-}
-
 TEST_F(BalanceStepsTest, WaitsForMovesInProgress) {
   EXPECT_EQ(Text("broker 0\nbroker 1\ntopic a\na-0 1,0 adding=1 removing=0 isr=0 leader=0 bytes=1G\na-1 0 "
                  "bytes=1G\n"),

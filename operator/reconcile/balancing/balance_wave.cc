@@ -149,15 +149,6 @@ class Wave {
 
 }  // namespace
 
-// The work of scaling grows with the number of brokers, and so must the waves. Otherwise their number would.
-MoveLimits MoveLimitsOf(const Topology& topology, std::optional<int32_t> max_moves_in_flight) {
-  MoveLimits limits;
-  const int32_t for_all_brokers =
-      limits.partitions_per_broker * static_cast<int32_t>(topology.brokers.size());
-  limits.partitions = max_moves_in_flight.value_or(std::max(limits.partitions, for_all_brokers));
-  return limits;
-}
-
 Topology TopologyAfterStart(Topology topology, const BalancePlan& plan, const BalanceWave& wave) {
   for (const size_t i : wave.started) {
     const BalanceMove& move = plan.moves[i];

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,9 +22,6 @@ struct MoveLimits {
   int64_t small_bytes = 16 << 20;  // The size up to which a partition is small.
   int32_t reordered = 500;         // The maximum number of moves without copying in one wave.
 };
-
-// Returns the limits for `topology`. `max_moves_in_flight` is the field of spec.balance, which may be omitted.
-MoveLimits MoveLimitsOf(const Topology& topology, std::optional<int32_t> max_moves_in_flight);
 
 struct BalanceWave {
   ReassignPartitions reassign;  // The reassignments to start. It may be empty.

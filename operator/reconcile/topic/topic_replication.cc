@@ -139,7 +139,9 @@ ReplicationStep PlanReplication(const Topology& observed, const StringMap<Replic
   goals.only_factors = true;
   for (const auto& [topic, target] : wanted) goals.replication_factors[topic] = target.replicas;
   const BalancePlan plan = MakeBalancePlan(topology, goals);
-  BalanceWave wave = NextWave(topology, plan, MoveLimitsOf(topology, max_moves_in_flight));
+  MoveLimits limits;
+  limits.partitions = max_moves_in_flight.value_or(limits.partitions);
+  BalanceWave wave = NextWave(topology, plan, limits);
   ReplicationStep step;
   DOHLE_CHECK(wave.started.size() == wave.reassign.moves.size());
   for (size_t i = 0; i < wave.started.size(); ++i) {

@@ -60,7 +60,8 @@ class LargeCluster:
         self.operator.stop()
 
     def _manifests(self, topics):
-        cluster = CLUSTER.format(name="bench", brokers=self.brokers, port=self.port, more=self._more)
+        more = f"  balance: {{maxMovesInFlight: {max(50, 10 * self.brokers)}}}\n{self._more}"
+        cluster = CLUSTER.format(name="bench", brokers=self.brokers, port=self.port, more=more)
         return cluster + "".join(TOPIC.format(name=name, partitions=PARTITIONS) for name in topics)
 
     def _pid(self, broker):

@@ -144,7 +144,8 @@ spec:
                   description: Configures how the operator moves replicas between brokers.
                   properties:
                     maxMovesInFlight:
-                      description: The largest number of partitions that are copied at the same time. If omitted, it is 10 for each broker, but at least 50.
+                      default: 50
+                      description: The largest number of partitions that are copied at the same time.
                       format: int32
                       maximum: 10000
                       minimum: 1
