@@ -1,5 +1,6 @@
-// An Executor is an event loop that runs on one thread. It runs posted functions, timers and coroutines. A
-// connection and the coroutines that serve it always stay on the same executor.
+// An Executor is an event loop that runs on one thread at a time, which the comments below call its thread. It
+// runs posted functions, timers and coroutines. A connection and the coroutines that serve it always stay on the
+// same executor, but the executor may move to another thread while they are suspended.
 #pragma once
 
 #include <coroutine>
