@@ -17,6 +17,7 @@
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/node_text.h"
+#include "operator/resources/objects.h"
 
 namespace dohle::reconcile {
 namespace {
