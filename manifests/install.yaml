@@ -8249,7 +8249,7 @@ spec:
           timeoutSeconds: 2
         resources:
           limits:
-            memory: 128Mi
+            memory: 512Mi
           requests:
             cpu: 50m
             memory: 32Mi

@@ -74,9 +74,10 @@ fullnameOverride: ""
 # Additional arguments for the operator, such as --log-format=json.
 extraArgs: []
 
+# The operator needs about 25 MiB, and 3 MiB for every 1,000 partitions in its Clusters.
 resources:
   requests: {cpu: 50m, memory: 32Mi}
-  limits: {memory: 128Mi}
+  limits: {memory: 512Mi}
 # Additions to the security context of the operator's Pod, the test Pod and the uninstall Job, such as runAsUser.
 podSecurityContext: {}
 podLabels: {}

@@ -307,7 +307,7 @@ spec:
             capabilities: {drop: [ALL]}
           resources:
             limits:
-              memory: 128Mi
+              memory: 512Mi
             requests:
               cpu: 50m
               memory: 32Mi
