@@ -1,7 +1,7 @@
 """Defines the fixtures of the end-to-end suite. All tests share one Kubernetes, which the first test starts.
 
-The modules run in alphabetical order. test_charts.py is meant to run before the operator is installed, and
-test_uninstall.py must run last, because it removes the operator and the quickstart.
+The modules run in alphabetical order. test_uninstall.py must run last, because it removes the operator and
+the quickstart.
 """
 
 import contextlib

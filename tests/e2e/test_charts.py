@@ -141,8 +141,10 @@ def test_install_runbook_links_cover_every_alert(world):
 
 def test_install_manifests_are_accepted(world):
     world.namespace(OPERATOR_NAMESPACE)
-    world.kubectl("apply", "--server-side", "--dry-run=server", "-k", ROOT / "manifests")
-    world.kubectl("apply", "--server-side", "--dry-run=server", "-f", ROOT / "manifests/install.yaml")
+    # Helm owns the same objects if an earlier module has installed the chart.
+    dry_run = ["apply", "--server-side", "--force-conflicts", "--dry-run=server"]
+    world.kubectl(*dry_run, "-k", ROOT / "manifests")
+    world.kubectl(*dry_run, "-f", ROOT / "manifests/install.yaml")
 
 
 def test_install_crds_are_the_manifests(world):

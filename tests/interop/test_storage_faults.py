@@ -165,10 +165,11 @@ def _check_refused_for_a_while(testbed, how, advice):
             f"the producer's output during {how}",
         )
     equal(values(0, 20), consume(broker, "t", 0), "the records that are readable during the fault")
-    logged = lines_with(broker, "t-0", advice)
+    # docs/robustness.md promises at most 10 such lines a minute.
+    logged = lines_with(broker, "failed for partition t-0", advice)
     check(
-        1 <= len(logged) <= 3,
-        f"expected 1 to 3 log lines with {advice!r} for 90 rejected writes, found {len(logged)}\n"
+        1 <= len(logged) <= 10,
+        f"expected 1 to 10 log lines with {advice!r} for 90 rejected writes, found {len(logged)}\n"
         f"{broker.log_tail()}",
     )
     check(

@@ -2,10 +2,11 @@
 
 import asyncio
 
+import common  # It comes first, because aiokafka looks for the Kerberos module when it is imported.
+
+# isort: split
 from aiokafka import AIOKafkaConsumer, AIOKafkaProducer, ConsumerRebalanceListener, TopicPartition
 from aiokafka.admin import AIOKafkaAdminClient, NewTopic
-
-import common  # It comes first, because aiokafka looks for the Kerberos module when it is imported.
 
 
 async def administrate(body):
