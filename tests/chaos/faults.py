@@ -60,6 +60,7 @@ class Clock:
 
 class Fault:
     what = "?"
+    starves_clients = False  # True if the node keeps its partitions, although clients can hardly reach it.
 
     def __init__(self, ground, node, chance):
         self.ground, self.node = ground, node
@@ -158,6 +159,8 @@ class Lossy(_NetworkFault):
         super().__init__(ground, node, chance)
         self._share = chance.choice([0.02, 0.1, 0.3])
         self.what = f"{self._share:.0%} of its packets are lost"
+        # Single pings still arrive, but TCP can then need longer for a batch than the clients wait.
+        self.starves_clients = self._share > 0.1
 
     def _hurt(self, source, target):
         self.ground.cluster.network.lose(source, target, self._share)
@@ -196,5 +199,6 @@ class WrongClock(Fault):
 
 _ALL = [Killed, Killed, Paused, CutFromNodes, CutFromAll, Deaf, Mute, CutFromOne, Lossy, FullDisk, WrongClock]
 # The faults that each kind of node can survive. Apache Kafka exits when its only log directory rejects a
-# write.
-BORNE_BY = {DOHLE: _ALL, APACHE: [fault for fault in _ALL if fault is not FullDisk]}
+# write. If one of its fetches fails while its clock is ahead, its follower stays out of sync after the clock
+# has been set back.
+BORNE_BY = {DOHLE: _ALL, APACHE: [fault for fault in _ALL if fault not in (FullDisk, WrongClock)]}

@@ -54,7 +54,7 @@ def test_single_fault_loses_no_record(testbed, fault, of_controller, goes_on):
         victim = controller if of_controller else ground.chance.choice(others)
         hurt = fault(ground, victim, ground.chance)
         ground.begin(hurt)
-        if goes_on:
+        if goes_on and not hurt.starves_clients:
             ground.progress(f"while {hurt}", 90)
         else:
             time.sleep(ground.chance.uniform(2, 8))

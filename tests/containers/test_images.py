@@ -1,5 +1,7 @@
 """Checks volumes, refusals and entry points with single containers."""
 
+import urllib.request
+
 import pytest
 
 from containers.engine import BROKER_IMAGE, KAFKA_IMAGE, kcat, read, write
@@ -35,6 +37,17 @@ def test_refusals_say_what_to_change(engine, tmp_path, image):
         container = engine.podman("run", "--detach", *options.split(), image)[1].strip()
         assert engine.podman("wait", container)[1].strip() != "0"
         assert advice in engine.podman("logs", container)[2]
+
+
+def test_broker_fits_into_the_limits_of_its_container(engine):
+    metrics = ["--env=KAFKA_METRICS_PORT=9404", "--publish=9404:9404"]
+    start(engine, "--name=small", "--cpus=1", "--memory=128m", *metrics, KAFKA_IMAGE)
+    write(9092, "fits")
+    threads = engine.podman("exec", "small", "sh", "-c", "cat /proc/1/task/*/comm")[1].split()
+    # One event loop serves the clients, and another one does the background work.
+    assert {name for name in threads if name.startswith("loop-")} == {"loop-0", "loop-1"}
+    with urllib.request.urlopen("http://127.0.0.1:9404/metrics", timeout=60) as response:
+        assert f'dohle_memory_pool_limit_bytes{{pool="clients"}} {32 << 20}\n' in response.read().decode()
 
 
 def test_own_script_formats_and_starts_the_broker(engine):
