@@ -13,6 +13,8 @@ from harness.scenario import check, equal, eventually
 
 pytestmark = [pytest.mark.story, pytest.mark.usefixtures("quickstart")]
 
+# Another module restores the quickstart's Topics. They then adopt their topics, and need no finalizer.
+OWN_TOPIC = "after-the-lease"
 EVERYTHING = (
     "deployments",
     "services",
@@ -58,7 +60,7 @@ def test_chart_upgraded_over_a_lease(world):
             f"{deadlines.HELM}s",
         )
         eventually(own, f"the operator still owns the Lease after the {turn} upgrade", deadlines.TAKE_OVER)
-    world.topic("after-the-lease")
+    world.topic(OWN_TOPIC)
     # Let Helm create the Lease again, so that uninstalling the release removes it.
     world.kubectl("scale", "-n", OPERATOR_NAMESPACE, "deploy/dohle-operator", "--replicas=0")
     eventually(world.no_operator_left, "all Pods of the operator are deleted", deadlines.GONE)
@@ -204,7 +206,7 @@ def test_chart_uninstalled_in_one_namespace(world):
         f"{deadlines.HELM}s",
     )
     eventually(
-        lambda: "orders" in _finalized_topics(world),
+        lambda: OWN_TOPIC in _finalized_topics(world),
         "the new operator adds the finalizer again",
         deadlines.TOPIC_READY,
     )
@@ -226,7 +228,7 @@ def test_chart_uninstalled_and_manifests_too(world):
     operator, uninstall = ROOT / "manifests/operator", ROOT / "manifests/uninstall.yaml"
     world.kubectl("apply", "--server-side", "-k", operator)
     eventually(
-        lambda: "orders" in _finalized_topics(world),
+        lambda: OWN_TOPIC in _finalized_topics(world),
         "the new operator adds the finalizer again",
         deadlines.POD_BACK,
     )
