@@ -46,6 +46,14 @@ class Results:
         if failure:
             entry["failure"] = failure
 
+    def adopt_missing(self, other):
+        """Copies the benchmarks that only `other` has measured, and returns their names."""
+        missing = {
+            name: kinds for name, kinds in other._measurements.items() if name not in self._measurements
+        }
+        self._measurements |= missing
+        return list(missing)
+
     def discard(self, benchmark, kind):
         self._measurements.get(benchmark, {}).pop(kind, None)
 

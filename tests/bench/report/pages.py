@@ -10,6 +10,7 @@ import re
 import textwrap
 
 from bench.engine.benchmark import SECTIONS
+from bench.engine.results import Results
 from bench.report import tables, verdicts
 from bench.rows.everyday import LIGHT_RECORDS_PER_S
 from harness import packages
@@ -51,9 +52,9 @@ def describe_run(about):
 def _about(results):
     about = results.about
     text = about.get("note") or f"The results come from one run on {describe_run(about)}."
-    later = about.get("later", {})
-    for origin in dict.fromkeys(later.values()):
-        names = ", ".join(f"`{name}`" for name in later if later[name] == origin)
+    origins = about.get("other_runs", {})
+    for origin in dict.fromkeys(origins.values()):
+        names = ", ".join(f"`{name}`" for name in origins if origins[name] == origin)
         text += f" Those of {names} come from a run on {origin}."
     return textwrap.fill(text, 110, break_on_hyphens=False)
 
@@ -162,6 +163,13 @@ def _draw(results, benchmarks, docs):
         )
 
 
+def keep_published(results, published):
+    """Adds the `published` benchmarks that `results` lacks, such as the slow ones, with their origins."""
+    origins = published.about.get("other_runs", {})
+    for name in results.adopt_missing(published):
+        results.about.setdefault("other_runs", {})[name] = origins.get(name) or describe_run(published.about)
+
+
 def publish(results, benchmarks, root=packages.ROOT):
     """Writes the results, the plots and the generated parts of the pages below `root`."""
     if results.about["changes"] or results.failures():
@@ -169,6 +177,7 @@ def publish(results, benchmarks, root=packages.ROOT):
             "The documentation shows only runs with the default loads and settings, and without failed "
             "measurements."
         )
+    keep_published(results, Results.read(root / RESULTS))
     results.write(root / RESULTS)
     for page in PAGES:
         (root / page).write_text(update((root / page).read_text(), results, benchmarks))
