@@ -4,6 +4,7 @@
 #include <string_view>
 
 #include "lib/kafka/client/log_admin.h"
+#include "lib/kafka/error_code.h"
 #include "lib/kafka/messages/fetch_request.h"
 #include "lib/kafka/messages/fetch_response.h"
 #include "lib/kafka/messages/list_offsets_request.h"
