@@ -39,7 +39,7 @@ from interop.ground import RF
 def test_single_fault_loses_no_record(testbed, fault, of_controller, goes_on):
     """Injects one fault into the active controller or another node.
 
-    With `goes_on`, clients must make progress during the fault.
+    With `goes_on`, clients must make progress during the fault, unless the node loses too many packets.
     """
     name = f"chaos-{fault.__name__}-{'controller' if of_controller else 'broker'}"
     with ChaosGround(testbed, name, combined_nodes(testbed.nodes, 3)) as ground:
