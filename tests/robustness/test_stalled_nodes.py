@@ -1,10 +1,13 @@
 """A node that makes no progress loses its leaderships and its readiness, and returns when its disk does."""
 
+import concurrent.futures
+
 import pytest
 
+from harness import log_files, packages
 from harness.cluster import BROKER, DOHLE
-from harness.process import Failure
-from harness.scenario import equal, eventually
+from harness.process import Failure, run
+from harness.scenario import check, equal, eventually
 from interop.admin_endpoint import Admin
 from interop.disk import Disk
 from robustness.single_requests import DEFAULT_SETTINGS, batch_of, produce
@@ -28,6 +31,12 @@ def cluster(new_cluster, broker_kind):
     return cluster.start()
 
 
+def _node_in_role(cluster, role):
+    active = cluster.state.active_controller()
+    standby = next(node for node in cluster.controllers() if node is not active)
+    return {"active": active, "standby": standby, "broker": cluster.nodes[4]}[role]
+
+
 def is_ready(node):
     return Admin(node).ask("/readyz")[0] == 200
 
@@ -44,9 +53,7 @@ def is_ready(node):
     ],
 )
 def test_stalled_node_leaves_and_returns(cluster, role, fault, directory):
-    active = cluster.state.active_controller()
-    standby = next(node for node in cluster.controllers() if node is not active)
-    victim = {"active": active, "standby": standby, "broker": cluster.nodes[4]}[role]
+    victim = _node_in_role(cluster, role)
     others = [node for node in cluster.brokers() if node is not victim]
     cluster.state.create_topic("orders", 1, assignment={0: [node.node_id for node in [victim, *others[:2]]]})
     eventually(lambda: produce(cluster, "orders", batch_of(10)) == 0, "the first record is accepted")
@@ -76,6 +83,42 @@ def test_stalled_node_leaves_and_returns(cluster, role, fault, directory):
     cluster.await_whole("orders")
     eventually(lambda: is_ready(victim), "the node is ready again")
     cluster.check_alive()
+
+
+@pytest.mark.parametrize("role, writers", [("active", 1), ("active", 4), ("standby", 1), ("broker", 1)])
+def test_node_whose_writes_block_leaves_and_returns(cluster, role, writers):
+    """One writer blocks one of the event loops of the node, and several usually block all of them."""
+    victim = _node_in_role(cluster, role)
+    others = [node for node in cluster.brokers() if node is not victim]
+    replicas = [victim, *others[:2]]
+    cluster.state.create_topic(
+        "orders", writers, assignment={i: [node.node_id for node in replicas] for i in range(writers)}
+    )
+    cluster.await_whole("orders")
+    kcat = [packages.command("kcat", "kcat"), "-P", "-b", cluster.bootstrap, "-t", "orders"]
+    # With the default timeouts, a producer would wait for its blocked request for a minute.
+    kcat += ["-Xenable.idempotence=true", "-Xsocket.timeout.ms=5000", "-Xrequest.timeout.ms=5000"]
+
+    def write_to_each_partition():
+        with concurrent.futures.ThreadPoolExecutor(writers) as pool:
+            list(pool.map(lambda i: run([*kcat, "-p", i], stdin="record\n", timeout_s=60), range(writers)))
+
+    write_to_each_partition()
+    victim.disk.fails("FREEZE", victim.data)
+    victim.apart = True
+    write_to_each_partition()
+    check(cluster.state.leader("orders") in others, "the frozen node still leads")
+    cluster.state.create_topic("later", 1)
+
+    victim.disk.is_well()
+    victim.apart = False
+    cluster.await_brokers()
+    cluster.await_whole("orders")
+    eventually(lambda: is_ready(victim), "the node is ready again")
+    for i in range(writers):
+        equal(2, cluster.state.high_watermark("orders", i), "the number of records")
+        directories = {f"node {node.node_id}": node.partition_directory("orders", i) for node in replicas}
+        log_files.check_equal_below(directories, 2, f"orders-{i}")
 
 
 def test_leaders_stay_without_a_quorum(cluster):

@@ -63,7 +63,8 @@ void EventLoop::Unwatch(int fd, Handler* handler) {
 }
 
 void EventLoop::Attach(LoopThread& thread) {
-  // A new registration reports the current state of its descriptor, so no event is lost during a move. It replaces one that has just been removed, so it fails only if memory or fs.epoll.max_user_watches is exhausted.
+  // A new registration reports the current state of its descriptor, so no event is lost during a move. It replaces
+  // one that has just been removed, so it fails only if memory or fs.epoll.max_user_watches is exhausted.
   for (const auto& [fd, handler] : handlers_) DOHLE_CHECK(thread.Register(fd, handler));
   const std::lock_guard<std::mutex> lock(mutex_);
   thread_.store(&thread, std::memory_order_relaxed);

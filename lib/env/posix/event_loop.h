@@ -38,7 +38,8 @@ class EventLoop final : public Executor {
     EventLoop* watching_loop_ = nullptr;
   };
 
-  // `own_thread` is reserved for this loop, but it is idle while the loop shares another thread. It must outlive the loop, and so must `clock`. The loop does not run until a thread has adopted it.
+  // `own_thread` is reserved for this loop, but it is idle while the loop shares another thread. It must outlive the
+  // loop, and so must `clock`. The loop does not run until a thread has adopted it.
   EventLoop(const Clock& clock, LoopThread& own_thread) : clock_(clock), own_thread_(own_thread) {}
   // Calls DiscardPendingWork(). All threads must have been stopped.
   ~EventLoop() override;
@@ -75,7 +76,8 @@ class EventLoop final : public Executor {
   // The loop's thread calls the following methods.
   friend class LoopThread;
 
-  // Registers all descriptors with `thread`, and makes Post() wake it. The loop must have no thread.
+  // Registers all descriptors with `thread`, and makes Post() wake it. The loop must have no thread. Aborts the
+  // process if the kernel refuses a registration.
   void Attach(LoopThread& thread);
   // Reverses Attach(). Posted work accumulates until the next call of Attach().
   void Detach();

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "absl/container/inlined_vector.h"
+#include "absl/time/clock.h"
 #include "lib/base/check.h"
+#include "lib/base/log.h"
 
 namespace dohle::env {
 
@@ -29,9 +31,14 @@ void ThreadCountPolicy::Observe(std::span<const double> utilizations, absl::Dura
 }
 
 LoopGroup::LoopGroup(const Clock& clock, int loops, bool adaptive, int first_index)
-    : policy_(loops), observed_at_(clock.Now()), cpu_times_(1) {
+    : clock_(clock),
+      adaptive_(adaptive),
+      threads_in_use_(adaptive ? 1 : loops),
+      policy_(loops),
+      observed_at_(clock.Now()),
+      times_(1) {
   DOHLE_CHECK(loops > 0);
-  Placement* const placement = adaptive && loops > 1 ? this : nullptr;
+  Placement* const placement = loops > 1 ? this : nullptr;
   for (int i = 0; i < loops; ++i) {
     LoopThread& thread =
         *threads_.emplace_back(std::make_unique<LoopThread>(clock, first_index + i, placement));
@@ -50,19 +57,40 @@ void LoopGroup::Stop() {
   for (const auto& thread : threads_) thread->Stop();
 }
 
+bool LoopGroup::HasBlockedThread(MonotonicTime now) const {
+  return std::ranges::any_of(threads_, [now](const auto& thread) {
+    const MonotonicTime began = thread->turn_began();
+    return began < now && now - began >= kMaxTurn;
+  });
+}
+
+// The caller is between two turns, so no other thread takes it for a blocked one.
+void LoopGroup::PauseWhileAThreadIsBlocked() {
+  if (paused_threads_++ == 0) {
+    log::Warning("env",
+                 "An event loop has been blocked for {} seconds, probably by a disk. All loops pause until "
+                 "it continues.",
+                 absl::ToInt64Seconds(kMaxTurn));
+  }
+  while (HasBlockedThread(clock_.Now())) absl::SleepFor(LoopThread::kReviewInterval);
+  --paused_threads_;
+}
+
 MonotonicTime LoopGroup::Review(const LoopThread& thread, MonotonicTime now) {
-  if (&thread != threads_.front().get()) return MonotonicTime::Max();
+  if (HasBlockedThread(now)) PauseWhileAThreadIsBlocked();
+  if (!adaptive_ || &thread != threads_.front().get()) return MonotonicTime::Max();
   if (const absl::Duration elapsed = now - observed_at_; elapsed >= LoopThread::kReviewInterval) {
     observed_at_ = now;
     absl::InlinedVector<double, 16> utilizations;
-    for (size_t i = 0; i < cpu_times_.size(); ++i) {
-      const absl::Duration before = std::exchange(cpu_times_[i], threads_[i]->CpuTime());
-      utilizations.push_back(absl::FDivDuration(cpu_times_[i] - before, elapsed));
+    for (size_t i = 0; i < times_.size(); ++i) {
+      const Times before = std::exchange(times_[i], TimesOf(i));
+      const absl::Duration used = std::max(times_[i].cpu - before.cpu, times_[i].stalled - before.stalled);
+      utilizations.push_back(absl::FDivDuration(used, elapsed));
     }
     policy_.Observe(utilizations, elapsed);
     const auto wanted = static_cast<size_t>(policy_.threads());
-    for (size_t i = cpu_times_.size(); i < wanted; ++i) cpu_times_.push_back(threads_[i]->CpuTime());
-    cpu_times_.resize(wanted);
+    for (size_t i = times_.size(); i < wanted; ++i) times_.push_back(TimesOf(i));
+    times_.resize(wanted);
     if (threads_in_use_.exchange(policy_.threads()) != policy_.threads()) {
       for (size_t i = 1; i < threads_.size(); ++i) threads_[i]->RequestReview();
     }

@@ -1,6 +1,13 @@
 // LoopGroup owns a number of EventLoops and as many threads. It can adapt the number of threads that are in use to
 // the load. Under a light load, one thread then runs all loops, which saves the wake-ups between threads and leaves
 // the other cores to other processes. Under a heavy load, each loop has its own thread (architecture, decision 3).
+//
+// A thread's load is its CPU time or its stalled time, whichever is greater, so a slow disk spreads the loops too. The
+// first thread decides between two of its turns. While it is blocked, the number of threads does not change.
+//
+// If one thread stays blocked, for example in a write to a frozen file system, the others pause until it continues.
+// The process then looks frozen to its peers, which replace it. Otherwise, it could keep its roles with heartbeats
+// from one loop, although the loop that does the work or supervises it has stopped.
 #pragma once
 
 #include <atomic>
@@ -45,8 +52,11 @@ class LoopGroup final : private LoopThread::Placement {
  public:
   // Moving a loop takes two system calls for each of its descriptors, and delays its connections. A loop that has
   // grown to twice this number of descriptors therefore gets its own thread whatever the load is. It shares a thread
-  // again only after it has shrunk to this number.
+  // again only after it has shrunk to this number. The first loop never moves, and the others may share its thread.
   static constexpr size_t kMaxMovedDescriptors = 1024;
+
+  // The other threads pause when a turn has lasted this long.
+  static constexpr absl::Duration kMaxTurn = absl::Seconds(5);
 
   // Creates `loops` loops, which must be at least 1. Unless `adaptive` is true, each loop always has its own thread.
   // The names of the threads are numbered from `first_index`. `clock` must outlive the group.
@@ -58,20 +68,35 @@ class LoopGroup final : private LoopThread::Placement {
   void Start();
   // Stops all threads after their current turns. It does not discard the work of the loops.
   void Stop();
+  // Returns the number of threads that wait for a blocked thread. It is thread-safe.
+  int paused_threads() const { return paused_threads_.load(); }
 
  private:
+  struct Times {
+    absl::Duration cpu;
+    absl::Duration stalled;
+  };
+
+  Times TimesOf(size_t thread) const {
+    return {threads_[thread]->CpuTime(), threads_[thread]->StalledTime()};
+  }
+  bool HasBlockedThread(MonotonicTime now) const;
+  void PauseWhileAThreadIsBlocked();
   MonotonicTime Review(const LoopThread& thread, MonotonicTime now) override;
   LoopThread& ThreadFor(const EventLoop& loop, size_t descriptors, LoopThread& current) override;
 
+  const Clock& clock_;
+  const bool adaptive_;
   // Loop i runs on thread i modulo `threads_in_use_`. The loops are destroyed first.
   std::vector<std::unique_ptr<LoopThread>> threads_;
   std::vector<std::unique_ptr<EventLoop>> loops_;
-  std::atomic<int> threads_in_use_{1};
+  std::atomic<int> threads_in_use_;
+  std::atomic<int> paused_threads_{0};
 
   // Only the first thread accesses these fields.
   ThreadCountPolicy policy_;
   MonotonicTime observed_at_;
-  std::vector<absl::Duration> cpu_times_;  // The CPU time of each thread in use at `observed_at_`.
+  std::vector<Times> times_;  // The times of each thread in use at `observed_at_`.
 };
 
 }  // namespace dohle::env

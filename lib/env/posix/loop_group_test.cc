@@ -81,6 +81,10 @@ class ScaledClock : public Clock {
     const std::lock_guard<std::mutex> lock(mutex_);
     speed_ = speed;
   }
+  void Advance(absl::Duration duration) {
+    const std::lock_guard<std::mutex> lock(mutex_);
+    now_ns_ += absl::ToInt64Nanoseconds(duration);
+  }
 
  private:
   mutable std::mutex mutex_;
@@ -96,11 +100,12 @@ LoopThread* ThreadOf(EventLoop& loop) {
   return thread.get_future().get();
 }
 
-void KeepBusy(EventLoop& loop) {
-  loop.Post([&loop] { KeepBusy(loop); });
+void KeepBusy(EventLoop& loop, const std::atomic<bool>& busy) {
+  if (busy) loop.Post([&] { KeepBusy(loop, busy); });
 }
 
 TEST(LoopGroup, SpreadsItsLoopsUnderLoadAndGathersThemAfterwards) {
+  std::atomic<bool> busy = true;
   ScaledClock clock;
   clock.SetSpeed(0);
   LoopGroup group(clock, 2, /*adaptive=*/true);
@@ -108,11 +113,51 @@ TEST(LoopGroup, SpreadsItsLoopsUnderLoadAndGathersThemAfterwards) {
   EventLoop& second = *group.loops()[1];
   group.Start();
   EXPECT_EQ(ThreadOf(first), ThreadOf(second));
-  KeepBusy(second);
+  KeepBusy(second, busy);
   clock.SetSpeed(0.1);
   while (ThreadOf(first) == ThreadOf(second)) continue;
+  busy = false;
   clock.SetSpeed(100);
   while (ThreadOf(first) != ThreadOf(second)) continue;
+}
+
+TEST(LoopGroup, SpreadsItsLoopsAfterATurnHasBlocked) {
+  ScaledClock clock;
+  clock.SetSpeed(0);
+  LoopGroup group(clock, 2, /*adaptive=*/true);
+  EventLoop& first = *group.loops()[0];
+  EventLoop& second = *group.loops()[1];
+  group.Start();
+  LoopThread* const shared = ThreadOf(first);
+  // Like a throttled write, the turn lasts long but needs almost no CPU time.
+  second.Post([&clock] { clock.Advance(absl::Seconds(10)); });
+  while (ThreadOf(second) == shared) continue;
+  EXPECT_EQ(ThreadOf(first), shared);
+  EXPECT_EQ(shared->StalledTime(), absl::Seconds(10));
+}
+
+TEST(LoopGroup, PausesAllThreadsWhileOneIsBlocked) {
+  ScaledClock clock;
+  clock.SetSpeed(0);
+  LoopGroup group(clock, 3, /*adaptive=*/false);
+  group.Start();
+  std::promise<void> blocked;
+  std::promise<void> release;
+  group.loops()[0]->Post([&] {
+    blocked.set_value();
+    release.get_future().get();
+  });
+  blocked.get_future().get();
+  while (group.paused_threads() < 2) {
+    clock.Advance(LoopGroup::kMaxTurn);
+    for (const auto& loop : group.loops()) loop->Post([] {});
+  }
+  // The paused threads must not wait for each other, however long their pause lasts.
+  clock.Advance(LoopGroup::kMaxTurn);
+  release.set_value();
+  while (group.paused_threads() > 0) continue;
+  for (const auto& loop : group.loops()) EXPECT_NE(ThreadOf(*loop), nullptr);
+  group.Stop();
 }
 
 // Moves each loop to a random thread at every review.

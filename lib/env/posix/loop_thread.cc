@@ -90,6 +90,10 @@ absl::Duration LoopThread::CpuTime() const {
   return absl::DurationFromTimespec(time);
 }
 
+absl::Duration LoopThread::StalledTime() const {
+  return absl::Nanoseconds(stalled_ns_.load(std::memory_order_relaxed));
+}
+
 bool LoopThread::Register(int fd, EventLoop::Handler* handler) {
   epoll_event event{};
   event.events = EPOLLIN | EPOLLOUT | EPOLLRDHUP | EPOLLET;
@@ -107,6 +111,8 @@ void LoopThread::Unregister(int fd, EventLoop::Handler* handler) {
 }
 
 void LoopThread::Run() {
+  const int64_t min_stall_ns = absl::ToInt64Nanoseconds(kMinStall);
+  turn_began_.store(clock_.Now(), std::memory_order_relaxed);
   while (!stopping_.load()) {
     RunPostedWork();
     MonotonicTime now = clock_.Now();
@@ -115,7 +121,13 @@ void LoopThread::Run() {
       loop->RunTimers(now);
       now = clock_.Now();
     }
-    if (placement_ != nullptr && now >= next_review_) Review(now);
+    const int64_t turn_ns = now.nanoseconds() - turn_began().nanoseconds();
+    turn_began_.store(MonotonicTime::Max(), std::memory_order_relaxed);
+    if (turn_ns >= min_stall_ns) stalled_ns_.fetch_add(turn_ns, std::memory_order_relaxed);
+    if (placement_ != nullptr && now >= next_review_) {
+      Review(now);
+      now = clock_.Now();
+    }
     Poll(PollTimeoutMs(now));
   }
 }
@@ -164,6 +176,7 @@ void LoopThread::Poll(int timeout_ms) {
   if (timeout_ms != 0 && !state_.compare_exchange_strong(awake, State::kSleeping)) timeout_ms = 0;
   const int count = ::epoll_wait(epoll_.get(), events_.data(), static_cast<int>(events_.size()), timeout_ms);
   DOHLE_CHECK(count >= 0 || errno == EINTR);
+  turn_began_.store(clock_.Now(), std::memory_order_relaxed);
   // Other threads need not write to the eventfd while this thread delivers the events.
   State sleeping = State::kSleeping;
   state_.compare_exchange_strong(sleeping, State::kAwake);

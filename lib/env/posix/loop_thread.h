@@ -21,8 +21,8 @@ class LoopThread {
   // Decides which thread runs each loop. All threads call it concurrently.
   class Placement {
    public:
-    // `thread` calls this between two of its turns, and then calls ThreadFor() for each of its loops. Returns the time at which
-    // the thread must call it again even if it has no work, or MonotonicTime::Max().
+    // `thread` calls this between two of its turns, and then calls ThreadFor() for each of its loops. Returns the
+    // time at which the thread must call it again even if it has no work, or MonotonicTime::Max(). It may block.
     virtual MonotonicTime Review(const LoopThread& thread, MonotonicTime now) = 0;
     // Returns the thread that should run `loop`, which watches `descriptors` and now runs on `current`.
     virtual LoopThread& ThreadFor(const EventLoop& loop, size_t descriptors, LoopThread& current) = 0;
@@ -31,8 +31,10 @@ class LoopThread {
     ~Placement() = default;
   };
 
-  // A thread that has work consults its Placement at this interval.
+  // A thread that has work consults its Placement after the first turn that ends this long after the last review.
   static constexpr absl::Duration kReviewInterval = absl::Milliseconds(25);
+  // A turn that lasts this long counts as a stall. The scheduler seldom preempts a thread for longer.
+  static constexpr absl::Duration kMinStall = absl::Milliseconds(20);
 
   // `clock` and `placement` must outlive the thread. If `placement` is null, no loop ever leaves the thread.
   // `index` appears only in the name of the thread. Aborts the process if the epoll instance or the eventfd
@@ -59,6 +61,11 @@ class LoopThread {
   void RequestReview();
   // Returns the CPU time that the thread has used, or zero if it does not run.
   absl::Duration CpuTime() const;
+  // Returns the total duration of the finished turns that have lasted at least kMinStall. Unlike CpuTime(), it
+  // includes the time in a blocking system call, such as a write that the kernel throttles.
+  absl::Duration StalledTime() const;
+  // Returns when the current turn began, or MonotonicTime::Max() between two turns.
+  MonotonicTime turn_began() const { return turn_began_.load(std::memory_order_relaxed); }
   // Returns the LoopThread that is the calling thread, or null.
   static LoopThread* Current();
 
@@ -67,8 +74,8 @@ class LoopThread {
   void Unregister(int fd, EventLoop::Handler* handler);
 
  private:
-  // The thread enters kSleeping before it blocks, and only from kAwake. Notify() sets kNotified, and writes to the eventfd
-  // if it has replaced kSleeping. The thread collects work whenever it replaces kNotified.
+  // The thread enters kSleeping before it blocks, and only from kAwake. Notify() sets kNotified, and writes to the
+  // eventfd if it has replaced kSleeping. The thread collects work whenever it replaces kNotified.
   enum class State : uint8_t { kAwake, kSleeping, kNotified };
 
   void Run();
@@ -99,6 +106,8 @@ class LoopThread {
   std::atomic<bool> started_{false};
   std::atomic<bool> stopping_{false};
   std::atomic<bool> review_requested_{false};
+  std::atomic<MonotonicTime> turn_began_{MonotonicTime::Max()};
+  std::atomic<int64_t> stalled_ns_{0};
   std::atomic<int> cpu_clock_{-1};  // The clockid_t of the thread's CPU clock, once the thread runs.
 
   std::mutex mutex_;                  // Guards `arriving_`.

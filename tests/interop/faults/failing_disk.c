@@ -7,6 +7,7 @@
 //   ENOSPC  Operations that need space fail.
 //   EROFS   Operations that modify anything fail.
 //   HANG    Syncs block until the control file changes.
+//   FREEZE  Writes and all other changes block too, as on a frozen file system.
 //
 // The control file is read on every call, so a test can break and repair the disk while the program runs.
 #define _GNU_SOURCE
@@ -35,7 +36,7 @@ static int failure(enum kind kind, const char* path) {
   *prefix++ = 0;
   const size_t length = strlen(prefix);
   if (strncmp(path, prefix, length) != 0 || (path[length] != '/' && path[length] != 0)) return 0;
-  while (kind == SYNCS && strncmp(line, "HANG", 4) == 0) {
+  while ((kind == SYNCS && strncmp(line, "HANG", 4) == 0) || (kind != READS && strncmp(line, "FREEZE", 6) == 0)) {
     usleep(50000);
     if (!read_control("FAILING_DISK", line, sizeof(line))) return 0;
   }
