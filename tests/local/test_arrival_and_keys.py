@@ -110,6 +110,31 @@ class TestNewConsumers:
         await_lag("latest", 8, 108)
 
 
+class TestRecreatedGroup:
+    def test_lag_starts_where_the_new_group_joins(self, world):
+        """Only the operator scrapes the brokers, so they measure lag only while a group lacks a commit."""
+        world.up(topic("quiet", partitions=1), brokers=3)
+        ledger = _clients(world)
+
+        def await_lag(records):
+            world.until(
+                "Topic",
+                "quiet",
+                lambda t: t["status"].get("largestLag", {}).get("records") == records,
+                f"the status has a lag of {records}",
+                LONG,
+            )
+
+        for _ in range(2):
+            world.produce("quiet", range(100))
+            ledger.call("join", "tail", "quiet", "classic", "latest")
+            await_lag(0)
+            world.produce("quiet", range(5))
+            await_lag(5)
+            ledger.call("leave", "tail")
+            await_lag(None)
+
+
 def _scaled(name, policy, **autoscaling):
     return topic(
         name,

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 #include "broker/controller/controller.h"
 #include "broker/controller/metadata_limits.h"
@@ -133,9 +134,10 @@ void WriteGroupCounts(GroupCounts counts, Exposition& out) {
   count("numoffsets", counts.offsets);
   using coordinator::GroupType;
   BeginFamily(out, "kafka_server_group_coordinator_metrics_group_count");
-  for (const GroupType type :
-       {GroupType::kClassic, GroupType::kConsumer, GroupType::kShare, GroupType::kStreams})
+  for (int i = 0; i <= static_cast<int>(GroupType::kLast); ++i) {
+    const auto type = static_cast<GroupType>(i);
     out.Sample({{"protocol", std::string(ToString(type))}}, counts.by_type[type]);
+  }
   const auto count_states = [&](GroupType type, std::initializer_list<coordinator::GroupState> states) {
     BeginFamily(out,
                 "kafka_server_group_coordinator_metrics_" + std::string(ToString(type)) + "_group_count");
@@ -441,11 +443,13 @@ env::Task<GroupsSample> BrokerMetricsSource::CollectGroups(const metadata::Metad
     }
   }
   // A measurement sends requests to all other brokers. The operator measures the lag itself, and needs only the
-  // start offsets.
+  // start offsets. One more measurement follows after they have become unnecessary, because the monitor would
+  // otherwise apply them to a later group of the same name.
   const auto lacks_commit = [&](const kafka::lag::ConsumerGroup& group) {
     return LacksCommit(group, *image);
   };
-  if (metrics_view == MetricsView::kOperator && std::ranges::none_of(groups, lacks_commit)) co_return sample;
+  const bool had_start_offsets = std::exchange(has_start_offsets_, std::ranges::any_of(groups, lacks_commit));
+  if (metrics_view == MetricsView::kOperator && !had_start_offsets && !has_start_offsets_) co_return sample;
   sample.lag = co_await lag_monitor_.Measure(std::move(image), std::move(groups));
   co_return sample;
 }

@@ -88,6 +88,7 @@ class BrokerMetricsSource {
   const Components components_;
   const BrokerConfig& config_;  // The configuration at startup.
   GroupLagMonitor lag_monitor_;
+  bool has_start_offsets_ = false;  // True if a group lacked a commit at the previous scrape.
 
   // The values at the previous scrape, from which the idle ratio and the metadata append rate are computed.
   env::MonotonicTime idle_since_;
