@@ -137,12 +137,12 @@ env::Task<void> ReturnFreeMemoryPeriodically() {
   }
 }
 
-// The default pool for requests and responses alone could fill a small container.
+// With the default budgets, one kind of request or state alone could fill a small container.
 void FitIntoMemoryLimit(server::BrokerConfig& config) {
   const std::optional<int64_t> limit_bytes = env::ReadResourceLimits().memory_bytes;
-  if (config.queued_max_request_bytes > 0 || !limit_bytes ||
-      *limit_bytes / 4 >= server::kDefaultMemoryBudgetBytes)
-    return;
+  if (!limit_bytes) return;
+  config.max_state_budget_bytes = *limit_bytes / 2;
+  if (config.queued_max_request_bytes > 0 || *limit_bytes / 4 >= server::kDefaultMemoryBudgetBytes) return;
   config.queued_max_request_bytes = *limit_bytes / 4;
   log::Info("config",
             "The default of queued.max.request.bytes is {} MiB, which is a quarter of the container's memory "

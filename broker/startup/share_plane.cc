@@ -1,5 +1,6 @@
 #include "broker/startup/share_plane.h"
 
+#include <algorithm>
 #include <functional>
 #include <string>
 #include <vector>
@@ -44,7 +45,9 @@ SharePlane::SharePlane(env::Env& env, Components components, const Uuid& incarna
                     [cache = &components.metadata](const TopicId& topic, PartitionIndex partition) {
                       return server::HasPartition(*cache->Current(), topic, partition);
                     },
-                    std::bind_front(&PruneShareStateLog, &components.partitions), env.executors}),
+                    std::bind_front(&PruneShareStateLog, &components.partitions), env.executors,
+                    std::min(coordinator::ShareCoordinator::kDefaultMaxBytes,
+                             static_cast<size_t>(config_.config.max_state_budget_bytes))}),
       channel_(config_.config.node_id, env),
       persister_({config_.config.node_id, config_.config.listeners.inter_broker_listener, env.clock,
                   components.metadata, coordinator_, channel_,
@@ -52,10 +55,14 @@ SharePlane::SharePlane(env::Env& env, Components components, const Uuid& incarna
                     return server::CreateTopicsAutomatically(config_, components_.controller,
                                                              {std::string(server::kShareGroupStateTopic)});
                   }}),
-      leader_context_{config_.config.node_id, env.clock, persister_,
+      leader_context_{config_.config.node_id,
+                      env.clock,
+                      persister_,
                       std::bind_front(&server::FindOffsetOfTime, partitions_, std::ref(components.workers),
                                       std::cref(env.clock)),
-                      rules},
+                      rules,
+                      std::min(server::ShareLeaderContext::kDefaultMaxMemoryBytes,
+                               config_.config.max_state_budget_bytes)},
       sessions_(std::make_shared<server::ShareSessions>(
           static_cast<size_t>(config_.config.group_share_max_share_sessions))) {}
 

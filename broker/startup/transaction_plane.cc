@@ -1,5 +1,7 @@
 #include "broker/startup/transaction_plane.h"
 
+#include <algorithm>
+
 #include "lib/kafka/internal_topics.h"
 
 namespace dohle {
@@ -18,6 +20,8 @@ server::MarkerChannel::Options ToMarkerChannelOptions(const TransactionPlane::Co
 coordinator::TransactionConfig ToTransactionConfig(const server::BrokerConfig& settings,
                                                    coordinator::TransactionRules rules) {
   coordinator::TransactionConfig config{settings};
+  config.max_bytes = std::min(config.max_bytes, static_cast<size_t>(settings.max_state_budget_bytes));
+  config.max_bytes_per_address = config.max_bytes / 2;
   config.rules = rules;
   return config;
 }

@@ -47,7 +47,10 @@ def test_broker_fits_into_the_limits_of_its_container(engine):
     # One event loop serves the clients, and another one does the background work.
     assert {name for name in threads if name.startswith("loop-")} == {"loop-0", "loop-1"}
     with urllib.request.urlopen("http://127.0.0.1:9404/metrics", timeout=60) as response:
-        assert f'dohle_memory_pool_limit_bytes{{pool="clients"}} {32 << 20}\n' in response.read().decode()
+        page = response.read().decode()
+    assert f'dohle_memory_pool_limit_bytes{{pool="clients"}} {32 << 20}\n' in page
+    for budget in ("group_coordinator", "transaction_coordinator", "share_coordinator", "share_delivery"):
+        assert f"dohle_{budget}_memory_limit_bytes {64 << 20}\n" in page
 
 
 def test_own_script_formats_and_starts_the_broker(engine):

@@ -77,7 +77,7 @@ struct ShareCoordinator::Runtime final : ShareShardHost {
   static env::Task<void> Hold(env::Task<void> task, env::RunningTasks::Hold) { co_await std::move(task); }
 
   const Parts parts;
-  const std::shared_ptr<GroupBudget> budget = std::make_shared<GroupBudget>(kMaxMemoryBytes, kMaxMemoryBytes);
+  const std::shared_ptr<GroupBudget> budget = std::make_shared<GroupBudget>(parts.max_bytes, parts.max_bytes);
   env::RunningTasks running;
 
   mutable std::mutex mutex;  // It guards the next two members.

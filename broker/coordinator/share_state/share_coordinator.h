@@ -31,8 +31,7 @@ struct ShareCoordinatorStats {
 
 class ShareCoordinator {
  public:
-  // The limit applies to new state only. State that is loaded from the log is always accepted.
-  static constexpr size_t kMaxMemoryBytes = size_t{512} << 20;
+  static constexpr size_t kDefaultMaxBytes = size_t{512} << 20;
 
   // The references must outlive the coordinator. The functions are called on any thread.
   struct Parts {
@@ -44,6 +43,8 @@ class ShareCoordinator {
     // Raises the log start offset of a partition of __share_group_state, if this broker leads it in that epoch.
     std::function<env::Task<void>(PartitionIndex, LeaderEpoch, Offset)> prune;
     std::vector<env::Executor*> executors;
+    // The limit on memory applies to new state only. State that is loaded from the log is always accepted.
+    size_t max_bytes = kDefaultMaxBytes;
   };
 
   ShareCoordinator(const kafka::BrokerSettings& settings, Parts parts);

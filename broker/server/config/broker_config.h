@@ -58,6 +58,9 @@ struct BrokerConfig : kafka::BrokerSettings {
   // Whether this node sends and watches pings, which detect a silent failure before the timeouts do. It is false
   // if broker.session.timeout.ms or controller.quorum.fetch.timeout.ms is set, even to its default.
   bool pings_enabled = false;
+  // No coordinator, nor the delivery to share groups, may have a larger memory budget. The value follows from the
+  // container's memory limit, and not from a setting.
+  int64_t max_state_budget_bytes = INT64_MAX;
 };
 
 // Returns whether cordoned.log.dirs covers `directory`, which then accepts no new replicas (KIP-1066). The path

@@ -200,7 +200,7 @@ env::Task<void> ShareLeader::Write(share::ShareState update, Confirmations confi
 
 std::optional<share::ReadPlan> ShareLeader::Plan(share::AcquireOptions& options) const {
   const int64_t used_bytes = context_.memory_bytes;
-  if (used_bytes < ShareLeaderContext::kMaxMemoryBytes / 2) return state_->PlanRead(options);
+  if (used_bytes < context_.max_memory_bytes / 2) return state_->PlanRead(options);
   log::LimitedWarning(
       "server",
       "The memory for share partitions is low, so share groups receive fewer records at a time. "
@@ -208,7 +208,7 @@ std::optional<share::ReadPlan> ShareLeader::Plan(share::AcquireOptions& options)
   const share::InFlightRecords& records = state_->records();
   int64_t max_locks = kLocksWhenMemoryIsLow;
   // Only a redelivery can free the memory of the finished records behind it.
-  if (used_bytes >= ShareLeaderContext::kMaxMemoryBytes) max_locks = records.available() > 0 ? 1 : 0;
+  if (used_bytes >= context_.max_memory_bytes) max_locks = records.available() > 0 ? 1 : 0;
   if (records.acquired() >= max_locks) return std::nullopt;
   options.max_records = std::min(options.max_records, max_locks - records.acquired());
   options.record_limit = true;

@@ -27,9 +27,7 @@ namespace dohle::server {
 
 // The components that all leaders of a broker use. The references must stay valid until the leaders have stopped.
 struct ShareLeaderContext {
-  // From half of this memory on, each leader has only a few records in flight, so that no group can take all of it.
-  // Beyond the limit, the leaders start no further deliveries.
-  static constexpr int64_t kMaxMemoryBytes = int64_t{512} << 20;
+  static constexpr int64_t kDefaultMaxMemoryBytes = int64_t{512} << 20;
 
   NodeId node_id;
   const env::Clock& clock;
@@ -37,6 +35,9 @@ struct ShareLeaderContext {
   // Returns the offset of the first record whose timestamp is at least `timestamp_ms`, or kNoOffset if none is.
   std::function<env::Task<StatusOr<Offset>>(TopicPartition, int64_t timestamp_ms)> find_offset;
   share::DeliveryRules rules;
+  // From half of this memory on, each leader has only a few records in flight, so that no group can take all of it.
+  // Beyond the limit, the leaders start no further deliveries.
+  int64_t max_memory_bytes = kDefaultMaxMemoryBytes;
   std::atomic<int64_t> memory_bytes = 0;
 };
 

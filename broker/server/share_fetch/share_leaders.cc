@@ -25,7 +25,7 @@ std::shared_ptr<ShareSubscription> ShareLeaders::Subscribe(
     if (const std::optional<uint64_t> ticket = leader->Attach())
       return std::make_shared<ShareSubscription>(leader, member, *ticket);
   }
-  if (stopped_ || context_.memory_bytes >= ShareLeaderContext::kMaxMemoryBytes) return nullptr;
+  if (stopped_ || context_.memory_bytes >= context_.max_memory_bytes) return nullptr;
   const auto leader = std::make_shared<ShareLeader>(context_, key, partition, settings,
                                                     metrics_.SeriesOf(group_id, partition->name().topic));
   auto subscription = std::make_shared<ShareSubscription>(leader, member, *leader->Attach());
@@ -55,7 +55,7 @@ env::Task<void> ShareLeaders::Stop() {
 void ShareLeaders::WriteMetrics(const metadata::MetadataImage& image, metrics::Exposition& out) {
   metrics_.Write(image, out);
   WriteMetric(out, "dohle_share_delivery_memory_bytes", context_.memory_bytes.load());
-  WriteMetric(out, "dohle_share_delivery_memory_limit_bytes", ShareLeaderContext::kMaxMemoryBytes);
+  WriteMetric(out, "dohle_share_delivery_memory_limit_bytes", context_.max_memory_bytes);
 }
 
 }  // namespace dohle::server
