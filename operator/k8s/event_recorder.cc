@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "lib/base/backoff.h"
 #include "lib/env/random.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/requests.h"
@@ -17,8 +18,7 @@ constexpr size_t kMaxNoteBytes = 1024;
 constexpr size_t kMaxWordBytes = 128;
 constexpr size_t kMaxNamePart = 200;
 constexpr int kAttempts = 3;
-constexpr absl::Duration kBackOff = absl::Seconds(1);
-constexpr absl::Duration kMaxBackOff = absl::Seconds(30);
+constexpr Backoff kBackoff{absl::Seconds(1), absl::Seconds(30)};
 
 // Truncates `text` to at most `max` bytes without splitting a UTF-8 character.
 std::string Cut(std::string_view text, size_t max) {
@@ -169,7 +169,7 @@ env::Task<void> EventRecorder::WriteWithRetries(std::string key) {
       }
       co_return;
     }
-    co_await stop_.SleepFor(std::min(RetryAfter(status).value_or(kBackOff * attempt), kMaxBackOff));
+    co_await stop_.SleepFor(std::min(RetryAfter(status).value_or(kBackoff.Delay(attempt - 1)), kBackoff.max));
   }
 }
 
