@@ -1,5 +1,6 @@
-// Lists and changes the settings of topics, brokers, loggers, groups and subscriptions for client metrics. The functions that take a Session
-// block, retry temporary errors until the session's timeout, and return errors that name the resource.
+// Lists and changes the settings of topics, brokers, loggers, groups and subscriptions for client metrics. The
+// functions that take a Session block, retry temporary errors until the session's timeout, and return errors that
+// name the resource.
 #pragma once
 
 #include <cstdint>

@@ -1,4 +1,5 @@
-// Turns the backups of __consumer_offsets and __share_group_state into the requests that give the groups their offsets of a restored topic.
+// Turns the backups of __consumer_offsets and __share_group_state into the requests that give the groups their
+// offsets of a restored topic.
 #pragma once
 
 #include <map>

@@ -29,7 +29,8 @@ struct RoundPacing {
 
 class Round {
  public:
-  // Invites the unfenced brokers of `image`, but the slow ones only to some rounds. `id` must be random, and `pacing` must outlive this object.
+  // Invites the unfenced brokers of `image`, but the slow ones only to some rounds. `id` must be random, and `pacing`
+  // must outlive this object.
   Round(uint64_t id, const metadata::MetadataImage& image, RoundPacing& pacing, env::MonotonicTime now);
 
   // Ignores a report that does not belong to the current step. Returns true if that step has ended.

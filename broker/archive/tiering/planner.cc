@@ -52,7 +52,8 @@ int64_t LocalBytesFrom(const ObservedLog& log, Offset offset) {
   return static_cast<int64_t>(bytes);
 }
 
-// Returns the size of the chunks from `offset` on that a truncation has shortened. It includes the removed records, so it must not count towards retention.bytes.
+// Returns the size of the chunks from `offset` on that a truncation has shortened. It includes the removed records,
+// so it must not count towards retention.bytes.
 int64_t ShortenedBytesFrom(const ArchivedLog& archived, Offset offset) {
   int64_t bytes = 0;
   for (const Chunk& original : archived.set_aside) {

@@ -1,5 +1,6 @@
 #include "broker/coordinator/state/group.h"
 
+#include <iterator>
 #include <utility>
 
 namespace dohle::coordinator {
@@ -7,11 +8,13 @@ namespace dohle::coordinator {
 std::string_view ToString(GroupState state) {
   constexpr std::string_view kNames[] = {"Empty", "PreparingRebalance", "CompletingRebalance", "Stable",
                                          "Dead",  "Assigning",          "Reconciling",         "NotReady"};
+  static_assert(std::size(kNames) == static_cast<size_t>(GroupState::kLast) + 1);
   return kNames[static_cast<size_t>(state)];
 }
 
 std::string_view ToString(GroupType type) {
   constexpr std::string_view kNames[] = {"classic", "consumer", "share", "streams"};
+  static_assert(std::size(kNames) == static_cast<size_t>(GroupType::kLast) + 1);
   return kNames[static_cast<size_t>(type)];
 }
 

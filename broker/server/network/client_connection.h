@@ -72,8 +72,8 @@ class ClientConnection : public std::enable_shared_from_this<ClientConnection> {
   // Closes the socket, ends all long polls and discards unsent responses. The function may be called more
   // than once, and the first reason is counted.
   void Close(CloseReason reason);
-  // Closes the connection if it has been idle or stalled for too long, or if its SASL session has ended. The owner calls this function at
-  // least once per kProgressCheckInterval.
+  // Closes the connection if it has been idle or stalled for too long, or if its SASL session has ended. The owner
+  // calls this function at least once per kProgressCheckInterval.
   void CheckProgress(env::MonotonicTime now);
   // Closes the connection if its principal has been revoked. CheckProgress() calls this function too.
   void CloseIfRevoked();

@@ -92,7 +92,9 @@ class FrameReader {
  private:
   std::string_view unconsumed() const { return std::string_view(buffered_).substr(consumed_); }
 
-  // Returns a frame of the announced size that starts with the contents of `bytes`. `bytes` must be a size followed by at most that many bytes, which is true for most reads. Returns nothing if they are not, if the size exceeds kMaxMediumRequestBytes, or if memory is not plentiful.
+  // Returns a frame of the announced size that starts with the contents of `bytes`. `bytes` must be a size followed
+  // by at most that many bytes, which is true for most reads. Returns nothing if they are not, if they hold only the
+  // size, if the size exceeds kMaxMediumRequestBytes or the limit on frames, or if memory is not plentiful.
   std::optional<Frame> TryBeginFrame(std::string_view bytes);
   // Reads the frame whose size is at the start of the buffered bytes.
   env::Task<StatusOr<Frame>> ReadBufferedFrame(size_t size);

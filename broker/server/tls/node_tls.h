@@ -30,8 +30,8 @@ class NodeTls {
   NodeTls(env::Env& env, const LiveConfig& config);
 
   // Return the transports for the inter-broker listener and for the controller listener of other nodes. They
-  // are the plain transport if that listener does not use TLS, or if its mode is TlsMode::kAllow. They must not connect before Start() has
-  // succeeded.
+  // are the plain transport if that listener does not use TLS, or if its mode is TlsMode::kAllow. They must not
+  // connect before Start() has succeeded.
   env::Transport& inter_broker_transport() { return inter_broker_ ? *inter_broker_ : env_.transport; }
   env::Transport& controller_transport() { return controller_ ? *controller_ : env_.transport; }
 

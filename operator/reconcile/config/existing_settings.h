@@ -11,7 +11,8 @@ namespace dohle::reconcile {
 // Returns `cluster` with its spec resolved again (omitted_fields.h), so that each omitted field describes
 // what the cluster has according to `live`. Omitting a field therefore also cancels a reduction that is
 // refused or still in progress. Adds an entry to `errors` if the claims belong to several volumes and neither
-// the spec nor `status.effective` gives their order, or if the security settings cannot be applied safely. In the result, `spec.internal_tls` is always set.
+// the spec nor `status.effective` gives their order, or if the security settings cannot be applied safely. In the
+// result, `spec.internal_tls` is always set.
 ClusterResource WithExistingSettings(ClusterResource cluster, const LiveObjects& live);
 
 }  // namespace dohle::reconcile

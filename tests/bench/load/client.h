@@ -86,7 +86,8 @@ struct Measured {
   Histogram latency_ns;
 };
 
-// Opens the connections, runs the warm-up and the window, and returns the results. Calls Die() on an error. SIGINT ends the window early.
+// Opens the connections, runs the warm-up and the window, and returns the results. Calls Die() on an error. SIGINT
+// ends the window early.
 Measured Drive(const Plan& plan, Workload& workload);
 // Prints the results to standard output as one line of JSON.
 void PrintJson(std::string_view mode, const Plan& plan, const Measured& measured);

@@ -155,7 +155,8 @@ env::Task<Status> Owner::CreateAndWrite(NewTopic topic) {
   co_return (co_await clients_->Write(partition)).status();
 }
 
-// The first node, which must be the only controller, becomes the leader of kDiverging without having learned that its last batch is committed.
+// The first node, which must be the only controller, becomes the leader of kDiverging without having learned that its
+// last batch is committed.
 Status Owner::RunLaggingElection() {
   env::SimNetwork& network = site_.world.network();
   const auto cut = [&](size_t one, size_t other) {

@@ -52,7 +52,8 @@ class TransactionalProducer {
   env::Task<bool> SendRecords(std::vector<WrittenRecord> records);
   // Sends a batch that races with the end of the transaction, which must not be committed.
   env::Task<void> SendLate(TopicPartition partition);
-  // Adds the offset of a group's member, with the transaction's number as its metadata. If it returns false, the transaction must not be committed.
+  // Adds the offset of a group's member, with the transaction's number as its metadata. If it returns false, the
+  // transaction must not be committed.
   env::Task<bool> SendOffset(std::string member_id, GroupPosition position);
   // These two functions end the transaction, and return whether the coordinator has confirmed that.
   env::Task<bool> Commit();
