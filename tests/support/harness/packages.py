@@ -286,7 +286,9 @@ def c_library(source):
     """Compiles a C file into a library for LD_PRELOAD, and returns the path of the library."""
 
     def make(directory):
-        run(["cc", "-shared", "-fPIC", "-O2", "-o", directory / "library.so", source, "-ldl"])
+        # `make test` installs Clang, but no package that provides the command `cc`.
+        compiler = shutil.which("clang-19") or "cc"
+        run([compiler, "-shared", "-fPIC", "-O2", "-o", directory / "library.so", source, "-ldl"])
 
     key = "".join(file.read_text() for file in [source, *sorted(source.parent.glob("*.h"))])
     return made_once(f"c-{source.stem}", key, make) / "library.so"
