@@ -119,8 +119,8 @@ struct Session::Callbacks {
   static long Control(BIO*, int command, long, void*) { return command == BIO_CTRL_FLUSH ? 1 : 0; }
 
   static void OnMessage(int sent, int, int type, const void*, size_t, SSL* ssl, void*) {
-    if (sent != 0) return;
     Session& session = *static_cast<Session*>(SSL_get_app_data(ssl));
+    if (sent != 0 || session.source_ == nullptr) return;  // Only the messages that Read() receives count.
     if (type == SSL3_RT_HEADER) session.read_work_bytes_ += kRecordCostBytes;
     if (type == SSL3_RT_HANDSHAKE || type == SSL3_RT_ALERT)
       session.control_allowance_bytes_ -= kControlMessageCostBytes;
@@ -155,6 +155,8 @@ Session::Session(const Context& context, const std::optional<std::string>& serve
   BIO_set_init(bio, 1);
   SSL_set_bio(ssl_, bio, bio);
   SSL_set_app_data(ssl_, this);
+  // OpenSSL 3.5 reports no records to a callback that was set after the handshake had installed the keys.
+  SSL_set_msg_callback(ssl_, &Callbacks::OnMessage);
   SSL_set_read_ahead(ssl_, 1);
   X509_VERIFY_PARAM_set_time(SSL_get0_param(ssl_), now_ms / 1000);
   if (server_host) {
@@ -177,7 +179,6 @@ StatusOr<bool> Session::Handshake(std::string_view received, std::string& output
   output_ = nullptr;
   if (result == 1) {
     SSL_set_default_read_buffer_len(ssl_, kReadAheadBytes);
-    SSL_set_msg_callback(ssl_, &Callbacks::OnMessage);
     ERR_clear_error();
     return true;
   }
