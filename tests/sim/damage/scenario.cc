@@ -35,10 +35,45 @@ void LogDisks(std::string_view when, const DiskImages& disks) {
   }
 }
 
+// Returns true if the damage has changed the offsets of records in a log, but neither their order nor the log's end.
+// That is possible only within the gaps of a compacted log, and no checksum covers the base offset of a batch.
+bool MovesRecordsWithinAGap(const StoppedCluster& stopped, const Combination& combination) {
+  const auto same_content = [](const StoredRecord& a, const StoredRecord& b) {
+    return a.timestamp_ms == b.timestamp_ms && a.key == b.key && a.value == b.value;
+  };
+  for (const auto& [partition, records] : stopped.ledger) {
+    for (const size_t node : combination.damaged) {
+      const RecordSet before = RecordsInLog(stopped.disks[node], partition);
+      const RecordSet after = RecordsInLog(combination.disks[node], partition);
+      if (before != after && std::ranges::equal(before, after, same_content) &&
+          *before.rbegin() == *after.rbegin())
+        return true;
+    }
+  }
+  return false;
+}
+
+// Returns true if the damage has destroyed a committed record of which only the damaged node had a copy.
+bool DestroysAnOnlyCopy(const StoppedCluster& stopped, const Combination& combination) {
+  for (const auto& [partition, records] : stopped.ledger) {
+    RecordSet destroyed;
+    for (const size_t node : combination.damaged)
+      destroyed.merge(RecordsInLog(stopped.disks[node], partition));
+    for (const DiskImage& disk : combination.disks) {
+      for (const StoredRecord& record : RecordsInLog(disk, partition)) destroyed.erase(record);
+    }
+    for (const StoredRecord& record : destroyed) {
+      if (records.contains(record)) return true;
+    }
+  }
+  return false;
+}
+
 class DamageRun {
  public:
   DamageRun(const StoppedCluster& stopped, const Combination& combination, uint64_t seed)
-      : combination_(combination),
+      : stopped_(stopped),
+        combination_(combination),
         unsynced_loss_(stopped.written != stopped.disks),
         world_(seed),
         cluster_(world_, RestartOptions(stopped.options, combination)),
@@ -76,6 +111,7 @@ class DamageRun {
   // Returns a failure if a record is on none of the disks.
   std::optional<Verdict> FindDestroyedRecord();
 
+  const StoppedCluster& stopped_;
   const Combination& combination_;
   const bool unsynced_loss_;
   env::SimWorld world_;
@@ -183,12 +219,17 @@ Verdict DamageRun::Execute() {
     omission =
         Verdict{copy > Copy::kBehindGap,
                 fmt::format("a record {} is on disk, but a response omits it", DescribeCopy(copy)), details};
+    if (omission->failed && MovesRecordsWithinAGap(stopped_, combination_))
+      return {false, "limit: a base offset has changed within a gap", ""};
     if (omission->failed) return *omission;
     omission->kind.insert(0, unsynced_loss_ ? "limit: after a power loss, " : "limit: ");
   }
   const auto is_down = [this](size_t node) { return !cluster_.serving(node); };
   if (std::ranges::any_of(combination_.without_identity, is_down))
     return {false, "limit: a node without any intact meta.properties does not start", ""};
+  if (availability.failed && availability.details.ends_with("CORRUPT_MESSAGE") &&
+      DestroysAnOnlyCopy(stopped_, combination_))
+    return {false, "limit: the only copy of a batch is corrupt", ""};
   if (availability.failed) return availability;
   return omission.value_or(availability);
 }
