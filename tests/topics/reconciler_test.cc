@@ -351,6 +351,36 @@ TEST_P(FaultsTest, ConvergesAndActsOnce) {
   fixture.StopOperator();
 }
 
+// Stops the operator at ever later moments of a pass that grows one topic and then reconfigures another.
+TEST_P(FaultsTest, ReportsOnlyTheChangesThatItHasMade) {
+  log::SetLevel(log::Level::kError);
+  TopicsFixture fixture(GetParam());
+  const std::vector<std::string> names = {"t"};
+  constexpr int kSteps = 80;
+  int finished = 0;
+  for (int step = 1; step <= kSteps; ++step) {
+    const std::string retention_ms = fmt::format("{}", 1'000'000 + step);
+    fixture.Apply("growing", step);
+    fixture.Apply("t", 1, {{"retention.ms", retention_ms}});
+    fixture.StartOperator();
+    fixture.RunFor(absl::Microseconds(10) * step * step);
+    fixture.StopOperator();
+    fixture.RunFor(absl::Seconds(1));
+    if (fixture.Ready("t")) {
+      ++finished;
+      const auto configs = fixture.Do(fixture.admin().DescribeTopicConfigs(names));
+      ASSERT_TRUE(configs[0].ok()) << configs[0].status();
+      ASSERT_EQ(*configs[0], (kafka::client::TopicConfigs{{"retention.ms", retention_ms}})) << step;
+    }
+    fixture.StartOperator();
+    ASSERT_TRUE(
+        fixture.RunUntil([&] { return fixture.Ready("t") && fixture.Ready("growing"); }, absl::Minutes(1)));
+    fixture.StopOperator();
+  }
+  EXPECT_GT(finished, 0);
+  EXPECT_LT(finished, kSteps);
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, FaultsTest, testing::ValuesIn(SimulationSeeds(4, 20)),
                          [](const auto& seed) { return fmt::format("seed_{}", seed.param); });
 

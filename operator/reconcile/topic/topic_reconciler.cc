@@ -222,12 +222,20 @@ env::Task<void> TopicReconciler::Act(const TopicInputs* inputs, const TopicSnaps
       change.Abandon(cancelled);
     }
   }
-  if (CanAct()) co_await ExecuteCreations(kafka, observed, changes);
+  const bool creates = CanAct();
+  if (creates) co_await ExecuteCreations(kafka, observed, changes);
   if (CanAct()) co_await ExecuteGrowths(kafka, observed, changes, can_act);
   if (CanAct()) co_await ExecuteConfigChanges(kafka, observed, changes);
   if (CanAct()) co_await reassigner_.Reassign(kafka, inputs, snapshot, changes);
   if (CanAct()) co_return;
-  for (TopicChange& change : *changes) change.failure.Update(cancelled);
+  for (TopicChange& change : *changes) {
+    // The planned status assumes that all actions have been performed, so it must not be written after a step
+    // may have been skipped.
+    const TopicDecision& decision = change.decision;
+    const bool performed = !decision.has_actions() || decision.remove || (decision.create && creates);
+    if (!performed && change.failure.ok()) change.Abandon(cancelled);
+    change.failure.Update(cancelled);
+  }
 }
 
 void TopicReconciler::RecordOutcome(const TopicChange& change) const {
