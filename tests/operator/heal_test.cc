@@ -223,7 +223,7 @@ TEST_P(HealTest, KeepsLocalVolumeWhileNodeExists) {
     static_cast<void>(co_await store->Delete(k8s::kPods, pod, options));
   }(store_.get(), force));
   world_.RunFor(absl::Minutes(7));
-  EXPECT_EQ(DegradedConditionReason(), "Unschedulable");
+  EXPECT_EQ(DegradedConditionReason(), "NodeDown");
   EXPECT_EQ(disks_[2], before);
   dead_ = {};
   ASSERT_TRUE(Ready({0, 1, 2}));
