@@ -288,7 +288,11 @@ TEST_F(BrokerMetricsSourceTest, OperatorViewMeasuresLagOnlyWhileAGroupLacksAComm
   Scrape(MetricsView::kOperator);
   EXPECT_EQ(Value(R"(dohle_consumergroup_start_offset{consumergroup="g\"1",topic="t",partition="0"})"), 0);
 
+  // One more measurement makes the monitor forget the start offset.
   Commit(0, 0);
+  Scrape(MetricsView::kOperator);
+  EXPECT_NE(page_.find("dohle_consumergroup_start_offset"), std::string::npos);
+  EXPECT_EQ(page_.find("dohle_consumergroup_start_offset{"), std::string::npos);
   Scrape(MetricsView::kOperator);
   EXPECT_EQ(page_.find("dohle_consumergroup_start_offset"), std::string::npos);
 }
