@@ -9,6 +9,7 @@ Producer({"bootstrap.servers": broker.bootstrap, **alice.librdkafka()})
 import os
 import secrets
 import ssl
+import time
 
 from . import packages
 from .process import run
@@ -22,6 +23,17 @@ _KEY_OPTIONS = {
 
 def _openssl(*words):
     return run([packages.command("openssl", "openssl"), *words])[1]
+
+
+def _validity_options(days):
+    """Returns the options of `openssl x509` for a certificate that expires in `days`, even in the past."""
+    # Newer versions refuse a negative number of days, and older ones have no options for the dates.
+    if days >= 0 or "-not_after" not in "".join(run(["openssl", "x509", "-help"], check=False)[1:]):
+        return ["-days", str(days)]
+    start, end = (
+        time.strftime("%Y%m%d%H%M%SZ", time.gmtime(time.time() + d * 86400)) for d in (days - 1, days)
+    )
+    return ["-not_before", start, "-not_after", end]
 
 
 def keytool(*words):
@@ -203,8 +215,7 @@ class Authority:
             self.certificate,
             "-CAkey",
             self.key,
-            "-days",
-            str(days),
+            *_validity_options(days),
             "-set_serial",
             str(secrets.randbits(100)),
             "-extfile",
