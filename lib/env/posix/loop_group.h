@@ -55,7 +55,7 @@ class LoopGroup final : private LoopThread::Placement {
   // again only after it has shrunk to this number. The first loop never moves, and the others may share its thread.
   static constexpr size_t kMaxMovedDescriptors = 1024;
 
-  // The other threads pause when a turn has lasted this long.
+  // A thread counts as blocked if one iteration of its event loops lasts this long. The other threads then pause.
   static constexpr absl::Duration kMaxTurn = absl::Seconds(5);
 
   // Creates `loops` loops, which must be at least 1. Unless `adaptive` is true, each loop always has its own thread.
