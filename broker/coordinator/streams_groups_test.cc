@@ -12,7 +12,7 @@
 namespace dohle::coordinator {
 namespace {
 
-class StreamsGroupTest : public testing::TestWithParam<uint64_t> {
+class StreamsGroupTest : public testing::Test {
  protected:
   using Request = kafka::StreamsGroupHeartbeatRequest;
   struct Thread {
@@ -120,7 +120,7 @@ class StreamsGroupTest : public testing::TestWithParam<uint64_t> {
 
   size_t Below(size_t bound) { return random_.Below(bound); }
 
-  Xoshiro random_{GetParam()};
+  Xoshiro random_{0};
   GroupConfig config_;
   CountingRandom ids_;
   FakeConsumerMetadata metadata_;
@@ -131,7 +131,30 @@ class StreamsGroupTest : public testing::TestWithParam<uint64_t> {
   std::map<std::string, Thread> threads_;
 };
 
-TEST_P(StreamsGroupTest, NoTaskHasTwoOwnersAndTheGroupConvergesAfterFaults) {
+TEST_F(StreamsGroupTest, ANewCoordinatorRepeatsAnAssignmentUntilItArrives) {
+  threads_["first"].process = "0";
+  for (int step = 0; step < 5; ++step) Round(/*with_faults=*/false);
+  ASSERT_EQ(CheckOwners(), 8);
+  threads_["second"].process = "1";
+  Heartbeat("second", threads_["second"], /*with_faults=*/false);
+  Advance(1000);
+
+  // Both coordinators tell the first thread to give up tasks, and both responses are lost.
+  ASSERT_TRUE(Send("first", threads_["first"], /*write_fails=*/false).active_tasks);
+  Reload();
+  ASSERT_TRUE(Send("first", threads_["first"], /*write_fails=*/false).active_tasks);
+
+  for (int step = 0; step < 5; ++step) Round(/*with_faults=*/false);
+  EXPECT_EQ(shard_->DescribeStreamsGroup("app").group_state.view(), "Stable");
+  EXPECT_EQ(CheckOwners(), 8);
+}
+
+class RandomStreamsGroupTest : public StreamsGroupTest, public testing::WithParamInterface<uint64_t> {
+ protected:
+  RandomStreamsGroupTest() { random_ = Xoshiro(GetParam()); }
+};
+
+TEST_P(RandomStreamsGroupTest, NoTaskHasTwoOwnersAndTheGroupConvergesAfterFaults) {
   int32_t input_partitions = 4;
   for (int step = 0; step < 150 && !HasFailure(); ++step) {
     const size_t choice = Below(20);
@@ -162,7 +185,7 @@ TEST_P(StreamsGroupTest, NoTaskHasTwoOwnersAndTheGroupConvergesAfterFaults) {
   EXPECT_TRUE(shard_->DescribeStreamsGroup("app") == described);
 }
 
-INSTANTIATE_TEST_SUITE_P(Seed, StreamsGroupTest, testing::ValuesIn(Seeds(20, 2000)),
+INSTANTIATE_TEST_SUITE_P(Seed, RandomStreamsGroupTest, testing::ValuesIn(Seeds(20, 2000)),
                          testing::PrintToStringParamName());
 
 }  // namespace

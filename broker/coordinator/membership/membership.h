@@ -269,9 +269,11 @@ auto Membership<G>::Serve(Writer& writer, const Update& update, int32_t epoch, c
   // A lost response may have carried an assignment. If it carried no new epoch, only the member's silence shows that.
   std::optional<env::MonotonicTime>& repeat_at = member.session.repeat_assignment_at;
   progress.overdue = repeat_at && core_.now.monotonic >= *repeat_at;
+  // A new coordinator does not know which responses are outstanding, so a report that differs starts the timer too.
+  const bool differs = progress.changed || (owned != nullptr && !repeat_at);
   if (reported) {
     repeat_at.reset();
-  } else if (progress.overdue || (progress.changed && member.current.epoch == epoch_before)) {
+  } else if (progress.overdue || (differs && member.current.epoch == epoch_before)) {
     repeat_at = core_.now.monotonic + kRepeatAssignmentDelay;
   }
   progress.missed = !reported && (is_older || progress.overdue);
