@@ -33,11 +33,12 @@ Auditor::Auditor(const ClientContext& context, Ledger ledger, int64_t group_offs
 void Auditor::CheckRange(const TopicPartition& partition, int64_t from, int64_t to, const RecordSet& served,
                          std::string_view request) {
   for (const auto& [record, copy] : ledger_[partition]) {
-    if (record.offset < from || record.offset >= to || served.contains(record) || omissions_.contains(copy))
-      continue;
-    omissions_[copy] = fmt::format("{} of {} covers the offsets [{}, {}) without the record at {}", request,
-                                   ToString(partition), from, to, record.offset);
-    log::Info("sim", "{}", omissions_[copy]);
+    if (record.offset < from || record.offset >= to || served.contains(record)) continue;
+    std::string& details = omissions_[{copy, partition}];
+    if (!details.empty()) continue;
+    details = fmt::format("{} of {} covers the offsets [{}, {}) without the record at {}", request,
+                          ToString(partition), from, to, record.offset);
+    log::Info("sim", "{}", details);
   }
 }
 
@@ -134,8 +135,10 @@ env::Task<Status> Auditor::AuditGroupOffset() {
 env::Task<Status> Auditor::Audit(bool write) {
   const std::vector<TopicPartition> partitions = AuditedPartitions();
   Status status;
+  unavailable_.clear();
   for (const TopicPartition& partition : partitions) {
     const Status audited = co_await AuditPartition(partition, write);
+    if (!audited.ok()) unavailable_.insert(partition);
     status.Update(audited);
   }
   const Status audited = co_await AuditGroupOffset();

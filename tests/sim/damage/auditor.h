@@ -3,7 +3,9 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
+#include <utility>
 
 #include "tests/sim/damage/ledger.h"
 #include "tests/sim/transactions/producer.h"
@@ -13,6 +15,8 @@ namespace dohle::sim {
 
 // The details of the first finding of each kind.
 using Findings = std::map<std::string, std::string>;
+// The first response that omitted or replaced a record, for each kind of copy and each partition.
+using Omissions = std::map<std::pair<Copy, TopicPartition>, std::string>;
 
 // Only one of the coroutines may run at a time.
 class Auditor {
@@ -31,8 +35,9 @@ class Auditor {
   const Ledger& ledger() const { return ledger_; }
   // Returns the violations of transaction isolation.
   const Findings& isolation() const { return isolation_; }
-  // Returns the first response that omitted or replaced a record, for each kind of copy.
-  const std::map<Copy, std::string>& omissions() const { return omissions_; }
+  const Omissions& omissions() const { return omissions_; }
+  // Returns the partitions for which the last Audit() failed.
+  const std::set<TopicPartition>& unavailable() const { return unavailable_; }
 
  private:
   env::Task<Status> AuditPartition(TopicPartition partition, bool write);
@@ -52,7 +57,8 @@ class Auditor {
   bool complete_ = true;  // Whether each partition had a log with all its records after the damage.
   int writes_ = 0;
   Findings isolation_;
-  std::map<Copy, std::string> omissions_;
+  Omissions omissions_;
+  std::set<TopicPartition> unavailable_;
 };
 
 }  // namespace dohle::sim

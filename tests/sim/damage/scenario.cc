@@ -35,38 +35,35 @@ void LogDisks(std::string_view when, const DiskImages& disks) {
   }
 }
 
-// Returns true if the damage has changed the offsets of records in a log, but neither their order nor the log's end.
-// That is possible only within the gaps of a compacted log, and no checksum covers the base offset of a batch.
-bool MovesRecordsWithinAGap(const StoppedCluster& stopped, const Combination& combination) {
+// Returns true if the damage has changed the offsets of records in a log of `partition`, but neither their order
+// nor the log's end. That is possible only within the gaps of a compacted log, and no checksum covers the base
+// offset of a batch.
+bool MovesRecordsWithinAGap(const StoppedCluster& stopped, const Combination& combination,
+                            const TopicPartition& partition) {
   const auto same_content = [](const StoredRecord& a, const StoredRecord& b) {
     return a.timestamp_ms == b.timestamp_ms && a.key == b.key && a.value == b.value;
   };
-  for (const auto& [partition, records] : stopped.ledger) {
-    for (const size_t node : combination.damaged) {
-      const RecordSet before = RecordsInLog(stopped.disks[node], partition);
-      const RecordSet after = RecordsInLog(combination.disks[node], partition);
-      if (before != after && std::ranges::equal(before, after, same_content) &&
-          *before.rbegin() == *after.rbegin())
-        return true;
-    }
-  }
-  return false;
+  return std::ranges::any_of(combination.damaged, [&](size_t node) {
+    const RecordSet before = RecordsInLog(stopped.disks[node], partition);
+    const RecordSet after = RecordsInLog(combination.disks[node], partition);
+    return before != after && std::ranges::equal(before, after, same_content) &&
+           *before.rbegin() == *after.rbegin();
+  });
 }
 
-// Returns true if the damage has destroyed a committed record of which only the damaged node had a copy.
-bool DestroysAnOnlyCopy(const StoppedCluster& stopped, const Combination& combination) {
-  for (const auto& [partition, records] : stopped.ledger) {
-    RecordSet destroyed;
-    for (const size_t node : combination.damaged)
-      destroyed.merge(RecordsInLog(stopped.disks[node], partition));
-    for (const DiskImage& disk : combination.disks) {
-      for (const StoredRecord& record : RecordsInLog(disk, partition)) destroyed.erase(record);
-    }
-    for (const StoredRecord& record : destroyed) {
-      if (records.contains(record)) return true;
-    }
+// Returns true if the damage has destroyed a committed record of `partition` of which only the damaged node had
+// a copy.
+bool DestroysAnOnlyCopy(const StoppedCluster& stopped, const Combination& combination,
+                        const TopicPartition& partition) {
+  RecordSet destroyed;
+  for (const size_t node : combination.damaged) destroyed.merge(RecordsInLog(stopped.disks[node], partition));
+  for (const DiskImage& disk : combination.disks) {
+    for (const StoredRecord& record : RecordsInLog(disk, partition)) destroyed.erase(record);
   }
-  return false;
+  const auto committed = stopped.ledger.find(partition);
+  return committed != stopped.ledger.end() && std::ranges::any_of(destroyed, [&](const StoredRecord& record) {
+           return committed->second.contains(record);
+         });
 }
 
 class DamageRun {
@@ -213,22 +210,30 @@ Verdict DamageRun::Execute() {
     return {true, kind, details};
   }
   std::optional<Verdict> omission;
-  if (!auditor_.omissions().empty()) {
-    const auto& [copy, details] = *auditor_.omissions().rbegin();
+  bool moved_within_a_gap = false;
+  for (const auto& [where, details] : auditor_.omissions()) {
+    const auto& [copy, partition] = where;
     // The brokers elect one log and do not merge several, so the records behind a gap may only be set aside.
-    omission =
-        Verdict{copy > Copy::kBehindGap,
-                fmt::format("a record {} is on disk, but a response omits it", DescribeCopy(copy)), details};
-    if (omission->failed && MovesRecordsWithinAGap(stopped_, combination_))
-      return {false, "limit: a base offset has changed within a gap", ""};
-    if (omission->failed) return *omission;
-    omission->kind.insert(0, unsynced_loss_ ? "limit: after a power loss, " : "limit: ");
+    const bool failed = copy > Copy::kBehindGap;
+    if (failed && MovesRecordsWithinAGap(stopped_, combination_, partition)) {
+      moved_within_a_gap = true;
+      continue;
+    }
+    // The omissions are sorted by their kind of copy, so the last one is the most serious.
+    omission = Verdict{
+        failed, fmt::format("a record {} is on disk, but a response omits it", DescribeCopy(copy)), details};
   }
+  if (omission && omission->failed) return *omission;
+  if (moved_within_a_gap) return {false, "limit: a base offset has changed within a gap", ""};
+  if (omission) omission->kind.insert(0, unsynced_loss_ ? "limit: after a power loss, " : "limit: ");
   const auto is_down = [this](size_t node) { return !cluster_.serving(node); };
   if (std::ranges::any_of(combination_.without_identity, is_down))
     return {false, "limit: a node without any intact meta.properties does not start", ""};
+  const auto lost_an_only_copy = [this](const TopicPartition& partition) {
+    return DestroysAnOnlyCopy(stopped_, combination_, partition);
+  };
   if (availability.failed && availability.details.ends_with("CORRUPT_MESSAGE") &&
-      DestroysAnOnlyCopy(stopped_, combination_))
+      !auditor_.unavailable().empty() && std::ranges::all_of(auditor_.unavailable(), lost_an_only_copy))
     return {false, "limit: the only copy of a batch is corrupt", ""};
   if (availability.failed) return availability;
   return omission.value_or(availability);
