@@ -40,7 +40,10 @@ std::string CompareServer(ConfigMap properties, const std::optional<std::string>
   const StatusOr<LoadedConfig> loaded = LoadBrokerConfig(std::move(properties));
   if (!loaded.ok()) {
     const std::string message(Message(loaded.status()));
-    return message.find("cannot be honoured") != std::string::npos ? "" : message;
+    // Tiered storage needs the URL of an object store instead of Apache Kafka's plugins.
+    const bool lacks_store =
+        message.starts_with("remote.log.storage.system.enable=true requires dohle.object.storage.url");
+    return lacks_store || message.find("cannot be honoured") != std::string::npos ? "" : message;
   }
   const kafka::TopicSettings& topic = loaded->config.topic_defaults;
   const std::string actual =
