@@ -163,10 +163,15 @@ install-tests:  ## Tests the packages, the images and the README's commands in m
 arm64: deps-cross  ## Cross-compiles and packages the programs, and produces and consumes under qemu; needs root
 	@tests/run install/test_arm64 -- $(ARGS)
 
+# The sanitizers slow a test down about tenfold. These programs and the simulations would then need hours for all
+# their seeds, which `make unit-all` runs.
+MANY_SEEDS = '^broker_(storage|coordinator|share_delivery)_test$$'
 sanitizers: deps-build deps-test deps-check  ## Runs the C++ tests under the address, undefined behaviour and thread sanitizers
 	@cmake --preset fuzz -Wno-dev --log-level=WARNING
 	@$(NINJA) -C build-fuzz
-	@DOHLE_TEST_SCALE=full $(CTEST) --test-dir build-fuzz --label-regex 'unit|sim'
+	@DOHLE_TEST_SCALE=full $(CTEST) --test-dir build-fuzz --label-regex unit --exclude-regex $(MANY_SEEDS)
+	@$(CTEST) --test-dir build-fuzz --tests-regex $(MANY_SEEDS)
+	@$(CTEST) --test-dir build-fuzz --label-regex sim
 	@tests/run --preset tsan lib/base lib/env/...
 
 fuzz: deps-build deps-test deps-check  ## Fuzzes every decoder for SECONDS_EACH seconds
