@@ -19,6 +19,8 @@ class StreamsGroupTest : public testing::Test {
     std::string process;
     int32_t epoch = kJoinEpoch;
     StreamsTasks tasks;
+    // Like Kafka Streams, a thread lists its tasks only if they have changed or if its last request has failed.
+    std::optional<StreamsTasks> reported;
   };
 
   StreamsGroupTest() {
@@ -64,8 +66,10 @@ class StreamsGroupTest : public testing::Test {
 
   kafka::StreamsGroupHeartbeatResponse Send(const std::string& id, const Thread& thread, bool write_fails) {
     Request request{.group_id = "app", .member_id = Own(id), .member_epoch = thread.epoch};
-    for (const TaskRole role : kTaskRoles) TasksInRole(request, role).emplace();
-    for (const StreamsTask& task : thread.tasks) ListTask(task, *TasksInRole(request, task.role));
+    if (thread.reported != thread.tasks) {
+      for (const TaskRole role : kTaskRoles) TasksInRole(request, role).emplace();
+      for (const StreamsTask& task : thread.tasks) ListTask(task, *TasksInRole(request, task.role));
+    }
     if (thread.epoch == kJoinEpoch) {
       request.rebalance_timeout_ms = 300'000;
       request.process_id = Own(thread.process);
@@ -81,6 +85,7 @@ class StreamsGroupTest : public testing::Test {
 
   void Heartbeat(const std::string& id, Thread& thread, bool with_faults) {
     const auto response = Send(id, thread, with_faults && Below(10) == 0);
+    thread.reported.reset();
     if (with_faults && Below(10) == 0) return;  // The response is lost.
     const auto error = static_cast<ErrorCode>(response.error_code);
     if (error == ErrorCode::kCoordinatorNotAvailable) return;
@@ -90,6 +95,7 @@ class StreamsGroupTest : public testing::Test {
     }
     ASSERT_EQ(error, ErrorCode::kNone);
     thread.epoch = response.member_epoch;
+    thread.reported = thread.tasks;
     if (!response.active_tasks) return;
     thread.tasks.clear();
     for (const TaskRole role : kTaskRoles) AppendTasks(role, *TasksInRole(response, role), thread.tasks);
@@ -141,11 +147,33 @@ TEST_F(StreamsGroupTest, ANewCoordinatorRepeatsAnAssignmentUntilItArrives) {
 
   // Both coordinators tell the first thread to give up tasks, and both responses are lost.
   ASSERT_TRUE(Send("first", threads_["first"], /*write_fails=*/false).active_tasks);
+  threads_["first"].reported.reset();
   Reload();
   ASSERT_TRUE(Send("first", threads_["first"], /*write_fails=*/false).active_tasks);
 
   for (int step = 0; step < 5; ++step) Round(/*with_faults=*/false);
   EXPECT_EQ(shard_->DescribeStreamsGroup("app").group_state.view(), "Stable");
+  EXPECT_EQ(CheckOwners(), 8);
+}
+
+TEST_F(StreamsGroupTest, TasksArriveAfterALostResponseAndAFailedWrite) {
+  threads_["first"].process = "0";
+  for (int step = 0; step < 5; ++step) Round(/*with_faults=*/false);
+  Thread& second = threads_["second"] = {.process = "1"};
+  Heartbeat("second", second, /*with_faults=*/false);
+  Advance(1000);
+  for (int step = 0; step < 2; ++step) Heartbeat("first", threads_["first"], /*with_faults=*/false);
+  ASSERT_TRUE(Send("second", second, /*write_fails=*/false).active_tasks);
+  second.reported.reset();
+
+  // The next coordinator first fails to store the thread's new epoch, and the thread gets no further task.
+  Reload();
+  metadata_.SetSettings({.num_standby_replicas = 2});
+  Advance(1000);
+  Heartbeat("first", threads_["first"], /*with_faults=*/false);
+  ASSERT_NE(Send("second", second, /*write_fails=*/true).error_code, 0);
+
+  for (int step = 0; step < 5; ++step) Round(/*with_faults=*/false);
   EXPECT_EQ(CheckOwners(), 8);
 }
 

@@ -257,26 +257,42 @@ auto Membership<G>::Serve(Writer& writer, const Update& update, int32_t epoch, c
                           std::string_view address) -> Progress {
   // A member that has not reported a changed assignment after this time receives it again.
   constexpr absl::Duration kRepeatAssignmentDelay = absl::Seconds(2);
+  // A member that has never reported to this coordinator may have missed a response of the previous one. A stable
+  // member does not answer an unchanged assignment, so the number of repetitions is limited.
+  constexpr uint8_t kMaxUnconfirmedRepeats = 3;
   const Member& member = *update.member;
+  MemberSession& session = member.session;
   const int32_t epoch_before = member.current.epoch;
   const bool is_older = epoch != epoch_before;
-  if (!is_older) member.session.confirmed_epoch = epoch;
+  const bool was_revoking = !member.current.revoking.empty();
+  if (!is_older) session.confirmed_epoch = epoch;
   Progress progress;
   progress.changed = Advance(writer, update, owned, address, is_older ? std::optional(epoch) : std::nullopt);
   writer.Append();
+  const bool is_revoking = !member.current.revoking.empty();
   const bool reported = owned != nullptr && std::ranges::equal(*owned, member.current.assigned, {}, {},
                                                                &OwnedUnit<typename G::Unit>::id);
   // A lost response may have carried an assignment. If it carried no new epoch, only the member's silence shows that.
-  std::optional<env::MonotonicTime>& repeat_at = member.session.repeat_assignment_at;
+  std::optional<env::MonotonicTime>& repeat_at = session.repeat_assignment_at;
   progress.overdue = repeat_at && core_.now.monotonic >= *repeat_at;
-  // A new coordinator does not know which responses are outstanding, so a report that differs starts the timer too.
-  const bool differs = progress.changed || (owned != nullptr && !repeat_at);
+  // A new coordinator does not know which responses are outstanding, so any disagreement starts the timer too.
+  const bool disagrees = !repeat_at && (owned != nullptr || is_revoking);
   if (reported) {
     repeat_at.reset();
-  } else if (progress.overdue || (differs && member.current.epoch == epoch_before)) {
+  } else if (progress.overdue || disagrees || (progress.changed && member.current.epoch == epoch_before)) {
     repeat_at = core_.now.monotonic + kRepeatAssignmentDelay;
   }
   progress.missed = !reported && (is_older || progress.overdue);
+  if (owned == nullptr && !session.reported_hash && session.unconfirmed_repeats < kMaxUnconfirmedRepeats) {
+    ++session.unconfirmed_repeats;
+    progress.missed = true;
+  }
+  // A client repeats its report only after a failure. That report can release units which the client has received
+  // but not yet started to use, so the client must learn that it has lost them.
+  if (owned != nullptr && (is_older || (was_revoking && !is_revoking))) {
+    const size_t hash = absl::HashOf(*owned);
+    if (session.reported_hash.value_or(hash) == hash) progress.missed = true;
+  }
   return progress;
 }
 

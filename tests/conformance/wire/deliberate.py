@@ -160,10 +160,30 @@ def _without_abort_by_old_epoch(lines):
     return lines[:at] + refusals + lines[at + 2 :]
 
 
+# Dohle sends a member its unchanged assignment if the member may have missed it. Each value lists the
+# positions, counted from 1, of those responses among the ones in which Apache Kafka sends no assignment.
+REPEATED_ASSIGNMENTS = {"consumer_groups/join_move_and_leave": (8,), "consumer_groups/restart": (1, 2)}
+
+
+def _with_repeated_assignments(lines, positions):
+    latest, position = {}, 0
+    for line in lines:
+        found = re.fullmatch(r'(< [^[]*"memberId": (.*), "memberEpoch".*"assignment": )(.*)}', line)
+        if found and found[3] != "null":
+            latest[found[2]] = found[3]
+        elif found:
+            position += 1
+            if position in positions:
+                line = f"{found[1]}{latest[found[2]]}}}"
+        yield line
+
+
 def expected(scenario, lines):
     """Returns the transcript that Dohle must produce, given the lines of Apache Kafka's transcript."""
     if scenario.startswith("transactions/state_ongoing"):
         lines = _without_abort_by_old_epoch(lines)
+    if scenario in REPEATED_ASSIGNMENTS:
+        lines = _with_repeated_assignments(lines, REPEATED_ASSIGNMENTS[scenario])
     result = []
     request = ""
     for line in lines:
