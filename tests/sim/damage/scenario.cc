@@ -224,8 +224,8 @@ Verdict DamageRun::Execute() {
         failed, fmt::format("a record {} is on disk, but a response omits it", DescribeCopy(copy)), details};
   }
   if (omission && omission->failed) return *omission;
-  if (moved_within_a_gap) return {false, "limit: a base offset has changed within a gap", ""};
   if (omission) omission->kind.insert(0, unsynced_loss_ ? "limit: after a power loss, " : "limit: ");
+  if (moved_within_a_gap) omission = Verdict{false, "limit: a base offset has changed within a gap", ""};
   const auto is_down = [this](size_t node) { return !cluster_.serving(node); };
   if (std::ranges::any_of(combination_.without_identity, is_down))
     return {false, "limit: a node without any intact meta.properties does not start", ""};
