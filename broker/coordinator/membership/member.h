@@ -78,11 +78,14 @@ struct MemberSession {
   env::MonotonicTime revoking_since;  // The start of the current revocation.
   // If this is set, the member has not reported its latest assignment, and gets it again after this time.
   std::optional<env::MonotonicTime> repeat_assignment_at;
-  std::optional<size_t> reported_hash;  // The hash of the units that the member has reported last.
-  uint8_t unconfirmed_repeats = 0;  // How often the member was sent its assignment before its first report.
-  bool offered_again = false;       // The member was sent its revoked units, and has not reported any since.
-  int32_t confirmed_epoch = 0;      // The last epoch that the member has used while it was the current one.
-  bool awaits_target = false;       // The member has made a change that the target does not reflect yet.
+  // The hash of the units that the member has reported last. It is empty until the member joins or reports at this
+  // coordinator.
+  std::optional<size_t> reported_hash;
+  // The number of times that the assignment was repeated only because `reported_hash` was empty.
+  uint8_t unconfirmed_repeats = 0;
+  bool offered_again = false;   // The member was sent its revoked units, and has not reported any since.
+  int32_t confirmed_epoch = 0;  // The last epoch that the member has used while it was the current one.
+  bool awaits_target = false;   // The member has made a change that the target does not reflect yet.
 };
 
 // `MetadataType` is the content of the kind's member record. It must be comparable for equality, and must have the

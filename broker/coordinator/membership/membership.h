@@ -62,7 +62,7 @@ class Membership : public EpochKind, protected GroupRestore<G> {
   struct Progress {
     bool changed = false;  // The member's assigned units have changed.
     bool missed = false;   // The member may have missed a response, so it needs its assignment again.
-    bool overdue = false;  // The member has not reported a changed assignment in time.
+    bool overdue = false;  // The member has not reported its assignment in time.
   };
 
   std::unique_ptr<Group> NewGroup(std::string id) const override {
@@ -100,7 +100,8 @@ class Membership : public EpochKind, protected GroupRestore<G> {
   // with Admit(), and must have stored its metadata with `writer`. `address` is the client that pays for the memory.
   void CompleteJoin(Writer& writer, const Update& update, std::string_view address);
   // Calls Advance() for any other heartbeat that is not delayed, and appends the records. `epoch` and `owned`
-  // are the arguments that have passed CheckEpoch().
+  // are the arguments that have passed CheckEpoch(). The result says whether the member may have missed its
+  // assignment. If members of the kind report their units, the caller must pass that result to AssignmentToSend().
   Progress Serve(Writer& writer, const Update& update, int32_t epoch, const Units* owned,
                  std::string_view address);
   // Returns the assignment for the response to a heartbeat that Serve() has handled, or nullopt if the member needs
@@ -255,10 +256,8 @@ void Membership<G>::CompleteJoin(Writer& writer, const Update& update, std::stri
 template <typename G>
 auto Membership<G>::Serve(Writer& writer, const Update& update, int32_t epoch, const Units* owned,
                           std::string_view address) -> Progress {
-  // A member that has not reported a changed assignment after this time receives it again.
+  // A member that has not reported its assignment after this time receives it again.
   constexpr absl::Duration kRepeatAssignmentDelay = absl::Seconds(2);
-  // A member that has never reported to this coordinator may have missed a response of the previous one. A stable
-  // member does not answer an unchanged assignment, so the number of repetitions is limited.
   constexpr uint8_t kMaxUnconfirmedRepeats = 3;
   const Member& member = *update.member;
   MemberSession& session = member.session;
@@ -275,20 +274,25 @@ auto Membership<G>::Serve(Writer& writer, const Update& update, int32_t epoch, c
   // A lost response may have carried an assignment. If it carried no new epoch, only the member's silence shows that.
   std::optional<env::MonotonicTime>& repeat_at = session.repeat_assignment_at;
   progress.overdue = repeat_at && core_.now.monotonic >= *repeat_at;
-  // A new coordinator does not know which responses are outstanding, so any disagreement starts the timer too.
-  const bool disagrees = !repeat_at && (owned != nullptr || is_revoking);
+  // The change may have happened at an earlier coordinator, so a different report or an unconfirmed revocation
+  // starts the timer too.
+  const bool disagrees = !reported && (owned != nullptr || is_revoking);
   if (reported) {
     repeat_at.reset();
-  } else if (progress.overdue || disagrees || (progress.changed && member.current.epoch == epoch_before)) {
+  } else if (progress.overdue || (disagrees && !repeat_at) ||
+             (progress.changed && member.current.epoch == epoch_before)) {
     repeat_at = core_.now.monotonic + kRepeatAssignmentDelay;
   }
   progress.missed = !reported && (is_older || progress.overdue);
+  // A member that has never reported to this coordinator may have missed a response of the previous one. A member
+  // that has missed nothing will not report at all, so the number of these repetitions is limited.
   if (owned == nullptr && !session.reported_hash && session.unconfirmed_repeats < kMaxUnconfirmedRepeats) {
     ++session.unconfirmed_repeats;
     progress.missed = true;
   }
-  // A client repeats its report only after a failure. That report can release units which the client has received
-  // but not yet started to use, so the client must learn that it has lost them.
+  // A retry repeats the previous report, and can thereby release units that the client has received but not yet
+  // started to use. The client must learn that it has lost them, also if an older epoch shows that the response to
+  // the release was lost. The first report to a new coordinator may be such a retry too.
   if (owned != nullptr && (is_older || (was_revoking && !is_revoking))) {
     const size_t hash = absl::HashOf(*owned);
     if (session.reported_hash.value_or(hash) == hash) progress.missed = true;
