@@ -20,9 +20,9 @@ CTEST = ctest --output-on-failure --no-tests=error -j $(JOBS)
 # Scenarios mostly wait for brokers and clients, so two of them run on each core.
 SCENARIO_JOBS ?= $(shell echo $$(($(JOBS) < 6 ? 2 * $(JOBS) : 12)))
 
-# The processor time of a first build on a slow core, from docs/building.md with an allowance for cli/.
-PROGRAM_MINUTES = 24
-TEST_MINUTES = 16
+# The processor time of a first build on a slow core, from docs/building.md with an allowance for the parts that it omits.
+PROGRAM_MINUTES = 28
+TEST_MINUTES = 20
 ANNOUNCE = echo "The first build of $(1) takes about $$((($(2)) / $(JOBS) + 1)) minutes with $(JOBS) jobs."
 
 # Configures build/ without the tests, unless it is configured already. The programs need no test libraries.
