@@ -4,6 +4,7 @@
 
 #include "cli/plugin/plugin.h"
 #include "lib/env/sleep.h"
+#include "operator/k8s/object.h"
 
 namespace dohle::plugin {
 
