@@ -145,7 +145,7 @@ TEST_F(StreamsGroupTest, ANewCoordinatorRepeatsAnAssignmentUntilItArrives) {
   Heartbeat("second", threads_["second"], /*with_faults=*/false);
   Advance(1000);
 
-  // Both coordinators tell the first thread to give up tasks, and both responses are lost.
+  // Both coordinators revoke tasks from the first thread, and both responses are lost.
   ASSERT_TRUE(Send("first", threads_["first"], /*write_fails=*/false).active_tasks);
   threads_["first"].reported.reset();
   Reload();

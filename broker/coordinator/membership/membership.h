@@ -100,7 +100,7 @@ class Membership : public EpochKind, protected GroupRestore<G> {
   // with Admit(), and must have stored its metadata with `writer`. `address` is the client that pays for the memory.
   void CompleteJoin(Writer& writer, const Update& update, std::string_view address);
   // Calls Advance() for any other heartbeat that is not delayed, and appends the records. `epoch` and `owned`
-  // are the arguments that have passed CheckEpoch(). The result says whether the member may have missed its
+  // are the arguments that have passed CheckEpoch(). The result reports whether the member may have missed its
   // assignment. If members of the kind report their units, the caller must pass that result to AssignmentToSend().
   Progress Serve(Writer& writer, const Update& update, int32_t epoch, const Units* owned,
                  std::string_view address);
