@@ -36,6 +36,9 @@ rules:
   - apiGroups: [dohle.dev]
     resources: [clusters, topics]
     verbs: [list, patch]
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [list, patch]
 ---
 # Source: dohle/templates/uninstall.yaml
 apiVersion: rbac.authorization.k8s.io/v1

@@ -133,16 +133,17 @@ int RemoveFinalizers(env::PosixEnv& posix, const OperatorCommand& command) {
   if (!client.ok()) return Fail(client.status());
   posix.Start();
   Status failure;
-  for (const api::Kind& kind : api::Kinds()) {
-    if (kind.finalizer.empty()) continue;
-    const StatusOr<int64_t> removed = env::RunAndWait(
-        *env.executors[0],
-        reconcile::RemoveFinalizers(client->get(), kind.resource, kind.finalizer, command.watch_namespace));
+  const auto remove = [&](const k8s::Resource& kind, std::string_view finalizer) {
+    const StatusOr<int64_t> removed =
+        env::RunAndWait(*env.executors[0],
+                        reconcile::RemoveFinalizers(client->get(), kind, finalizer, command.watch_namespace));
     failure.Update(removed.status());
-    if (removed.ok())
-      log::Info("operator", "Removed the finalizer from {} {}s. No data was deleted.", *removed,
-                kind.resource.kind);
+    if (removed.ok()) log::Info("operator", "Removed the finalizer from {} {}s.", *removed, kind.kind);
+  };
+  for (const api::Kind& kind : api::Kinds()) {
+    if (!kind.finalizer.empty()) remove(kind.resource, kind.finalizer);
   }
+  remove(k8s::kPersistentVolumeClaims, reconcile::kClaimFinalizer);
   posix.Stop();
   return failure.ok() ? 0 : Fail(failure);
 }

@@ -54,7 +54,7 @@ rbac:
   # The ClusterRole also lets the operator list StorageClasses, so that it can report a missing class at once.
   readNodes: auto
   # Extends that ClusterRole to listing and patching PersistentVolumes. The operator can then save the volume of a
-  # claim that was deleted under a running Pod.
+  # claim that was deleted by mistake.
   retainVolumes: true
   # Lets the built-in roles view, edit and admin work with Clusters, Topics and Users. An editor can then create
   # Users, and so gain access to records. The value is true, false or auto.

@@ -81,6 +81,10 @@ class Site:
             *(f"pod/{CLUSTER}-broker-{broker}" for broker in brokers),
         )
 
+    def remove_finalizers(self, *claims):
+        """Lets the deletion of `claims` erase their volumes. The Cluster must be paused."""
+        self.kubectl("patch", "pvc", *claims, "--type=merge", "-p", '{"metadata":{"finalizers":null}}')
+
     # --- Observations
 
     def get(self, kind, name):

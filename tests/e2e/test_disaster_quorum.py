@@ -16,9 +16,10 @@ def _delete_volumes(site, *brokers):
     """Pauses the Cluster during the deletion, because the operator would otherwise rescue the volumes."""
     site.edit(paused=True)
     site.until(lambda c: c["status"]["phase"] == "Paused", "the Cluster is paused")
-    site.kubectl("delete", "pvc", *(f"data-main-{broker}" for broker in brokers), "--wait=false")
+    claims = [f"data-main-{broker}" for broker in brokers]
     site.kubectl("delete", "pod", *(f"main-broker-{broker}" for broker in brokers))
-    site.kubectl("delete", "pvc", *(f"data-main-{broker}" for broker in brokers), "--ignore-not-found")
+    site.remove_finalizers(*claims)
+    site.kubectl("delete", "pvc", *claims)
     site.edit(paused=False)
 
 

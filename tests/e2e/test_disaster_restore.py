@@ -182,6 +182,7 @@ def test_cluster_is_applied_over_retained_volumes(site):
     site.until(lambda found: condition(found, "Progressing")["reason"] == "Paused", "the operator has paused")
     # The operator may just have deleted a Pod that had the provisional cluster id.
     site.kubectl("delete", "pod", "main-broker-1", "main-broker-2", "--ignore-not-found")
+    site.remove_finalizers("data-main-1", "data-main-2")
     site.kubectl("delete", "pvc", "data-main-1", "data-main-2")
     bind(retained)
     site.edit(paused=False)

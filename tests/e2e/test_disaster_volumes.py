@@ -119,6 +119,31 @@ def test_deleted_claims_lose_no_only_copy(site):
     _await_retained(site, 0)
 
 
+def test_pods_and_claims_deleted_together_lose_no_only_copy(site):
+    """The first deletion races with the operator. During the second one, the operator does nothing."""
+    site.start()
+    _write_only_copies(site)
+    for paused in (False, True):
+        site.start_load()
+        before = _uids(site, CLAIMS)
+        if paused:
+            site.edit(paused=True)
+            site.until(lambda found: found["status"]["phase"] == "Paused", "the Cluster is paused")
+        site.kubectl("delete", "pod,pvc", "-l", OURS, "--wait=false")
+        if paused:
+            eventually(lambda: not _list(site, "pods"), "the Pods are gone", deadlines.POD_BACK)
+            equal(before, _uids(site, CLAIMS), "the claims")
+            site.edit(paused=False)
+        _replaced(site, CLAIMS, before, *before)
+        _recovered_with_only_copies(site)
+        _await_retained(site, 0)
+
+    # The finalizers do not outlive the Cluster.
+    site.kubectl("delete", "clusters.dohle.dev", "main")
+    site.kubectl("delete", "pvc", "-l", OURS, "--wait=false")
+    eventually(lambda: not _list(site, CLAIMS), "the claims are gone", deadlines.GONE)
+
+
 def test_bad_image_stays_on_one_broker_and_commands_act_on_one(site):
     site.start()
     _write_only_copies(site)

@@ -28,6 +28,9 @@ rules:
   - apiGroups: [dohle.dev]
     resources: [clusters, topics]
     verbs: [list, patch]
+  - apiGroups: [""]
+    resources: [persistentvolumeclaims]
+    verbs: [list, patch]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: {{ $kind }}Binding

@@ -91,10 +91,11 @@ env::Task<runtime::Reconciled> ClusterReconciler::Reconcile(k8s::ObjectName name
     states_.erase(name);
     credentials_.Set(name, nullptr);
   }
-  if (cluster == nullptr) co_return std::nullopt;
   const LiveObjects live = live_(name);
-  if (cluster->meta.deleting()) {
-    const Status finalized = co_await FinalizeCluster(&context_.client, cluster.get(), &live);
+  if (cluster == nullptr || cluster->meta.deleting()) {
+    Status finalized = co_await ReleaseClaims(&context_.client, &live);
+    if (finalized.ok() && cluster != nullptr)
+      finalized = co_await FinalizeCluster(&context_.client, cluster.get(), &live);
     if (!finalized.ok() && !absl::IsCancelled(finalized)) co_return finalized;
     co_return std::nullopt;
   }

@@ -11,6 +11,7 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/k8s/object.h"
 #include "operator/k8s/requests.h"
+#include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/planned_step.h"
 #include "operator/reconcile/restore/adoption.h"
@@ -210,9 +211,13 @@ env::Task<Status> StepExecutor::PrepareRestart(const KafkaAddress& bootstrap, co
 }
 
 env::Task<Status> StepExecutor::Delete(const DeleteObject& deletion) {
-  const k8s::DeleteOptions options{deletion.uid, deletion.resource_version, deletion.grace_s};
-  const Status deleted =
-      co_await dependencies_.client.Delete(deletion.key.resource, deletion.key.name, options);
+  k8s::DeleteOptions options{deletion.uid, deletion.resource_version, deletion.grace_s};
+  Status deleted;
+  // The finalizer goes first, so that no later pass mistakes this deletion for an accident.
+  if (deletion.key.resource == k8s::kPersistentVolumeClaims)
+    deleted = co_await ReleaseClaim(&dependencies_.client, deletion.key.name, &options);
+  if (deleted.ok())
+    deleted = co_await dependencies_.client.Delete(deletion.key.resource, deletion.key.name, options);
   // The object has changed or has been replaced, so the next pass decides again.
   if (absl::IsAborted(deleted)) co_return OkStatus();
   if (!deleted.ok() && !absl::IsNotFound(deleted)) co_return deleted;

@@ -39,6 +39,22 @@ k8s::Json FinalizerPatch(const k8s::ObjectMeta& meta, std::string_view finalizer
             {"finalizers", std::move(finalizers)}}}};
 }
 
+env::Task<Status> ReleaseClaim(k8s::Client* client, k8s::ObjectName name, k8s::DeleteOptions* deletion) {
+  DOHLE_CO_ASSIGN_OR_RETURN(const k8s::Json claim, co_await client->Get(k8s::kPersistentVolumeClaims, name));
+  DOHLE_CO_ASSIGN_OR_RETURN(const k8s::ObjectMeta meta, k8s::ReadMeta(claim));
+  if (deletion->uid.value_or(meta.uid) != meta.uid ||
+      deletion->resource_version.value_or(meta.resource_version) != meta.resource_version)
+    co_return absl::AbortedError("the claim has changed");
+  if (!meta.HasFinalizer(kClaimFinalizer)) co_return OkStatus();
+  const k8s::Json patch = FinalizerPatch(meta, kClaimFinalizer, false);
+  DOHLE_CO_ASSIGN_OR_RETURN(
+      const k8s::Json released,
+      co_await client->MergePatch(k8s::kPersistentVolumeClaims, name, patch, k8s::Subresource::kNone));
+  if (deletion->resource_version)
+    deletion->resource_version = k8s::FindString(released, "metadata.resourceVersion");
+  co_return OkStatus();
+}
+
 env::Task<StatusOr<int64_t>> RemoveFinalizers(k8s::Client* client, k8s::Resource kind,
                                               std::string_view finalizer, std::string ns) {
   const k8s::ListOptions options{.ns = std::move(ns)};

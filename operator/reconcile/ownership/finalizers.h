@@ -11,9 +11,18 @@
 
 namespace dohle::reconcile {
 
+// Keeps a deleted claim, and therefore its volume, until the operator has saved its data (see
+// volumes/deleted_claims.h).
+inline constexpr std::string_view kClaimFinalizer = "dohle.dev/data";
+
 // Returns a merge patch that adds or removes `finalizer` and keeps all other finalizers. The API server
 // rejects the patch with a conflict if the object has changed since `meta` was read. Pure.
 k8s::Json FinalizerPatch(const k8s::ObjectMeta& meta, std::string_view finalizer, bool present);
+
+// Removes kClaimFinalizer from the claim `name`, if the claim meets the preconditions in `deletion`. It then
+// updates those preconditions, so that they still hold for the changed claim. Returns kAborted if they do not
+// hold, and kNotFound if the claim is gone. The pointers must outlive the task.
+env::Task<Status> ReleaseClaim(k8s::Client* client, k8s::ObjectName name, k8s::DeleteOptions* deletion);
 
 // Removes `finalizer` from all objects of `kind` in the namespace `ns`, or in all namespaces if `ns` is
 // empty, and returns the number of objects that it changed. A missing CRD is not an error.

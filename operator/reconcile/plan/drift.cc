@@ -1,5 +1,6 @@
 #include "operator/reconcile/plan/drift.h"
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 #include <string_view>
@@ -91,6 +92,13 @@ Difference ListDifference(const Json& desired, const Json& live, const std::stri
 
 Difference DifferenceAt(const Json& desired, const Json& live, const std::string& path) {
   if (desired.is_object() && live.is_object()) return ObjectDifference(desired, live, path);
+  if (path == "metadata.finalizers" && live.is_array()) {
+    // Other controllers add their own finalizers.
+    const auto present = [&](const Json& one) {
+      return std::find(live.begin(), live.end(), one) != live.end();
+    };
+    return std::all_of(desired.begin(), desired.end(), present) ? Difference() : path;
+  }
   if (desired.is_array() && live.is_array()) return ListDifference(desired, live, path);
   if (SameScalar(desired, live, path) || (Empty(desired) && Empty(live))) return std::nullopt;
   return path;

@@ -3,16 +3,13 @@
 // them.
 #pragma once
 
-#include <string_view>
+#include <cstdint>
 
 #include "lib/env/task.h"
 #include "operator/k8s/client.h"
 #include "operator/reconcile/state/live_objects.h"
 
 namespace dohle::reconcile {
-
-// On claims: "true" if the claim existed before the operator needed it, so that it may hold data.
-inline constexpr std::string_view kAdoptedAnnotation = "dohle.dev/adopted";
 
 // Returns true if `object`, which has the name of one of the Cluster's claims, is a claim that a person has
 // prepared for the Cluster. Such a claim has no controller, and no labels except for those of Velero. Pure.

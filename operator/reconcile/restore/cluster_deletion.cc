@@ -50,6 +50,18 @@ env::Task<Status> DeleteIfOwned(k8s::Client* client, const ClusterResource* clus
 
 }  // namespace
 
+env::Task<Status> ReleaseClaims(k8s::Client* client, const LiveObjects* live) {
+  for (const auto& entry : ObjectsOfKind(*live, k8s::kPersistentVolumeClaims)) {
+    const k8s::ObjectMeta& claim = entry.second->meta;
+    if (!claim.HasFinalizer(kClaimFinalizer)) continue;
+    k8s::DeleteOptions same_claim;
+    same_claim.uid = claim.uid;
+    const Status released = co_await ReleaseClaim(client, claim.name, &same_claim);
+    if (!released.ok() && !absl::IsNotFound(released)) co_return released;
+  }
+  co_return OkStatus();
+}
+
 env::Task<Status> FinalizeCluster(k8s::Client* client, const ClusterResource* cluster,
                                   const LiveObjects* live) {
   if (!cluster->meta.HasFinalizer(api::kStorageFinalizer)) co_return OkStatus();

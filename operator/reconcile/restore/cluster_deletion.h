@@ -10,6 +10,10 @@
 
 namespace dohle::reconcile {
 
+// Removes the finalizer from the claims in `live`, whose Cluster is gone or is being deleted. Their owner can
+// then delete them, even after the operator has been uninstalled. The arguments must outlive the task.
+env::Task<Status> ReleaseClaims(k8s::Client* client, const LiveObjects* live);
+
 // Deletes the claims and the Secrets of `cluster`, which is being deleted, and removes its finalizer. It
 // keeps them if the policy is not Delete, if the CRD or the namespace is being deleted, or after
 // `--cascade=orphan`. It always keeps foreign volumes. The arguments must outlive the task, which runs on the

@@ -11,7 +11,6 @@
 #include "lib/base/uuid.h"
 #include "lib/kafka/foreign_directory.h"
 #include "operator/reconcile/ownership/ownership.h"
-#include "operator/reconcile/restore/adoption.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/resources/cluster_context.h"
@@ -188,7 +187,7 @@ void KeepForeignVolumes(const LiveObjects& live, PlannedSteps* steps) {
   for (PlannedStep& step : *steps) {
     if (step.deletion() == nullptr) continue;
     const OwnedObject* object = FindLive(live, step.object()->resource, step.object()->name);
-    if (object == nullptr || !HoldsForeignData(object->meta)) continue;
+    if (object == nullptr || object->meta.deleting() || !HoldsForeignData(object->meta)) continue;
     step.description.blocked_by =
         "the volume may hold the data of another cluster or node; delete the claim yourself if that data is "
         "not needed";

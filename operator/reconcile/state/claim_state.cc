@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "operator/reconcile/ownership/finalizers.h"
 #include "operator/resources/cluster_context.h"
 #include "operator/resources/names.h"
 #include "operator/resources/objects.h"
@@ -36,10 +37,11 @@ ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live) {
                        claim->meta.Label(resources::kClusterLabel) == cluster.meta.name.name;
     const int32_t id = NodeOf(claim->meta);
     if (!owned || id < 0) continue;
-    // Kubernetes keeps a deleted claim while a Pod uses it, so its annotations stay valid until the Pod goes
-    // too.
-    const OwnedObject* pod = claim->meta.deleting() ? FindPod(cluster, live, id) : nullptr;
-    if (claim->meta.deleting() && (pod == nullptr || pod->meta.deleting())) continue;
+    // The annotations of a deleted claim stay valid for as long as the finalizer or a Pod keeps its volume.
+    if (claim->meta.deleting() && !claim->meta.HasFinalizer(kClaimFinalizer)) {
+      const OwnedObject* pod = FindPod(cluster, live, id);
+      if (pod == nullptr || pod->meta.deleting()) continue;
+    }
     Member& member = resources::IsDedicated(id) ? claim_state.controllers[id] : claim_state.brokers[id];
     member.id = id;
     member.initial_voter =

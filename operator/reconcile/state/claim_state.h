@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "operator/reconcile/kafka/topology.h"
@@ -15,6 +16,9 @@
 
 namespace dohle::reconcile {
 
+// On claims: "true" if the claim existed before the operator needed it, so that it may hold data.
+inline constexpr std::string_view kAdoptedAnnotation = "dohle.dev/adopted";
+
 struct ClaimState {
   // The nodes that have claims, by ID. This includes nodes whose removal is complete.
   std::map<int32_t, resources::Member> brokers, controllers;
@@ -23,8 +27,8 @@ struct ClaimState {
   std::optional<resources::Quorum> quorum;
 };
 
-// Returns the state that the claims in `live` record. A claim that is being deleted still counts while its
-// node has a Pod that is not being deleted.
+// Returns the state that the claims in `live` record. A claim that is being deleted still counts while it has
+// the operator's finalizer, or while its node has a Pod that is not being deleted.
 ClaimState ReadClaims(const ClusterResource& cluster, const LiveObjects& live);
 
 // Removes the observers from `quorum` that were last caught up before the claim of their node's first volume

@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
+#include "lib/base/check.h"
 #include "operator/reconcile/kafka/topology_queries.h"
+#include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/reconcile/state/pod_state.h"
 #include "operator/reconcile/volumes/heal_safety.h"
@@ -65,9 +68,11 @@ bool IsDispensable(const StorageInput& input, int32_t id) {
 
 // Healing, or a user, deletes the claim of a broken volume on purpose, and that volume must not come back.
 bool HasBrokenVolume(const StorageInput& input, int32_t id) {
-  const PodState& pod = ReadPodState(*FindPod(input.cluster, input.live, id));
-  if (!pod.started && (pod.exit_code == kDamagedDataExitCode || pod.exit_code == kDiskFailureExitCode))
-    return true;
+  if (const OwnedObject* object = FindPod(input.cluster, input.live, id)) {
+    const PodState& pod = ReadPodState(*object);
+    if (!pod.started && (pod.exit_code == kDamagedDataExitCode || pod.exit_code == kDiskFailureExitCode))
+      return true;
+  }
   const BrokerInfo* broker = input.topology == nullptr ? nullptr : FindBroker(*input.topology, NodeId(id));
   // A directory that is merely full still reports its size.
   return broker != nullptr && std::ranges::any_of(broker->log_dirs, [](const LogDirInfo& dir) {
@@ -103,6 +108,70 @@ void ForbidEvictions(const StorageInput& input, int32_t id, std::vector<DesiredO
     object.body["spec"]["minAvailable"] = std::ssize(WithRole(input.members, resources::RoleOf(id)));
     object.body["spec"]["unhealthyPodEvictionPolicy"] = "IfHealthyBudget";
   }
+}
+
+// Returns the step that retains the volume of the deleted `claim`, if that is possible and still necessary.
+std::optional<PlannedStep> RetainVolume(const StorageInput& input, const OwnedObject& claim) {
+  const auto volume = input.storage.endangered.find(claim.meta.uid);
+  if (volume == input.storage.endangered.end() || volume->second.meta.deleting()) return std::nullopt;
+  // A broken volume gets no label, so it is never reattached. It is still kept if it may hold a last copy.
+  const int32_t id = NodeOf(claim.meta);
+  const bool broken = HasBrokenVolume(input, id);
+  if (broken && (PolicyOf(volume->second) == "Retain" || IsDispensable(input, id))) return std::nullopt;
+  const Json owner = broken ? Json() : Json(RetainedVolumeOwner(input.cluster, input.live));
+  return PatchVolume(volume->second, PolicyPatch("Retain", owner, PolicyOf(volume->second)), "RetainVolume",
+                     fmt::format("claim {} was deleted while it is in use", claim.meta.name.name));
+}
+
+// Returns true if the deleted `claim` may hold data that the Cluster would use.
+bool IsNeeded(const StorageInput& input, const OwnedObject& claim,
+              const std::vector<DesiredObject>& desired) {
+  const ObjectKey key{k8s::kPersistentVolumeClaims, claim.meta.name};
+  const bool has_volume = !FindString(*claim.body, "spec.volumeName").empty() &&
+                          FindString(*claim.body, "status.phase") != "Lost";
+  const bool was_used = !RetainedVolumeOwner(input.cluster, input.live).empty() ||
+                        claim.meta.Annotation(kAdoptedAnnotation) == "true";
+  return has_volume && was_used &&
+         std::ranges::any_of(desired, [&](const DesiredObject& object) { return KeyOf(object) == key; });
+}
+
+// Returns why the end of the deleted `claim` erases no data that should stay, or "" if it may do that.
+std::string ReleaseReason(const StorageInput& input, const OwnedObject& claim) {
+  const auto endangered = input.storage.endangered.find(claim.meta.uid);
+  const OwnedObject* volume = endangered != input.storage.endangered.end()
+                                  ? &endangered->second
+                                  : RetainedVolumeOf(input.storage, claim);
+  if (volume != nullptr && volume->meta.deleting()) return "its PersistentVolume was deleted too";
+  if (volume != nullptr && PolicyOf(*volume) == "Retain") return "its volume is retained";
+  return IsDispensable(input, NodeOf(claim.meta)) ? "the other nodes have all of its data" : "";
+}
+
+// Returns the next step for a deleted `claim` that only the finalizer keeps.
+PlannedStep FinishDeletion(const StorageInput& input, const OwnedObject& claim,
+                           const std::vector<DesiredObject>& desired) {
+  DOHLE_CHECK(claim.meta.deleting() && claim.meta.HasFinalizer(kClaimFinalizer));
+  std::string reason = "the Cluster needs no data from it";
+  if (IsNeeded(input, claim, desired)) {
+    if (std::optional<PlannedStep> retain = RetainVolume(input, claim)) return *std::move(retain);
+    reason = ReleaseReason(input, claim);
+  }
+  const std::string& name = claim.meta.name.name;
+  if (!reason.empty()) {
+    return DeleteStep(k8s::kPersistentVolumeClaims, claim.meta, "ReleaseClaim",
+                      fmt::format("claim {} was deleted, and {}", name, reason));
+  }
+  const bool forbidden = input.storage.observed && !input.storage.reads_volumes;
+  const std::string obstacle = fmt::format(
+      "claim {} was deleted, so its node cannot start, and only the finalizer {} keeps its data. The "
+      "operator {}",
+      name, kClaimFinalizer,
+      forbidden
+          ? "may not retain its PersistentVolume. Set the chart's value rbac.retainVolumes, or reattach the "
+            "volume by hand, as docs/how-to/recover.md describes"
+          : "has yet to retain its PersistentVolume");
+  const ObjectKey key{k8s::kPersistentVolumeClaims, claim.meta.name};
+  return {.description = {"KeepClaim", ObjectText(key), "the volume may hold a last copy", obstacle},
+          .degraded_reason = kReasonClaimDeleted};
 }
 
 // Decides whether the missing `claim` gets a new volume or its retained one.
@@ -143,22 +212,29 @@ void SettleVolume(const StorageInput& input, const OwnedObject& volume, PlannedS
 
 }  // namespace
 
+void AddClaimFinalizers(const LiveObjects& live, std::vector<DesiredObject>* desired) {
+  for (DesiredObject& object : *desired) {
+    if (object.resource != k8s::kPersistentVolumeClaims || NodeOf(object) < 0) continue;
+    const OwnedObject* claim = FindLive(live, object.resource, KeyOf(object).name);
+    if (claim == nullptr || !claim->meta.deleting() || claim->meta.HasFinalizer(kClaimFinalizer))
+      object.body["metadata"]["finalizers"] = Json::array({std::string(kClaimFinalizer)});
+  }
+}
+
 PlannedSteps PlanDeletedClaims(const StorageInput& input, std::vector<DesiredObject>* desired) {
   PlannedSteps steps;
   for (const auto& [id, claims] : FindDeletedClaims(input.cluster, input.live)) {
     ForbidEvictions(input, id, desired);
     steps.push_back(DeletionWarning(input, id, *claims.front()));
     for (const OwnedObject* claim : claims) {
-      const auto volume = input.storage.endangered.find(claim->meta.uid);
-      if (volume == input.storage.endangered.end()) continue;
-      // A broken volume gets no label, so it is never reattached. It is still kept if it may hold a last copy.
-      const bool broken = HasBrokenVolume(input, id);
-      if (broken && (PolicyOf(volume->second) == "Retain" || IsDispensable(input, id))) continue;
-      const Json owner = broken ? Json() : Json(RetainedVolumeOwner(input.cluster, input.live));
-      steps.push_back(
-          PatchVolume(volume->second, PolicyPatch("Retain", owner, PolicyOf(volume->second)), "RetainVolume",
-                      fmt::format("claim {} was deleted while it is in use", claim->meta.name.name)));
+      if (std::optional<PlannedStep> retain = RetainVolume(input, *claim))
+        steps.push_back(*std::move(retain));
     }
+  }
+  for (const auto& [name, claim] : ObjectsOfKind(input.live, k8s::kPersistentVolumeClaims)) {
+    if (claim->meta.deleting() && claim->meta.HasFinalizer(kClaimFinalizer) &&
+        !IsDeletedUnderPod(input.cluster, input.live, *claim))
+      steps.push_back(FinishDeletion(input, *claim, *desired));
   }
   for (DesiredObject& object : *desired) {
     if (object.resource == k8s::kPersistentVolumeClaims &&

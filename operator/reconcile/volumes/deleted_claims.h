@@ -1,11 +1,11 @@
-// Protects the data of claims that were deleted under running Pods. The functions are pure.
+// Protects the data of claims that somebody other than the operator has deleted. The functions are pure.
 //
-// Kubernetes cannot undo such a deletion, and it erases the volume when the Pod ends. The Pod is therefore
-// kept until volume_replacement.h has drained the node. In case the Pod is deleted anyway, the operator sets
-// the reclaim policy of the PersistentVolume to Retain, and binds the node's next claim to that volume unless
-// the other nodes have all of its data. It restores the policy afterwards. No finalizer is involved, so
-// nothing delays the deletion of a namespace. A volume on which its node fails is never reattached, and it is
-// retained only if it may hold a last copy.
+// Kubernetes cannot undo such a deletion, and it erases the volume when the claim is gone. Every claim of a node
+// therefore has a finalizer, so that the protection does not depend on how soon the operator reacts. The operator
+// sets the reclaim policy of the PersistentVolume to Retain before it removes the finalizer, and it binds the
+// node's next claim to that volume unless the other nodes have all of its data. It restores the policy afterwards.
+// A Pod that still runs is kept until volume_replacement.h has drained the node. A volume on which its node fails
+// is never reattached, and it is retained only if it may hold a last copy.
 #pragma once
 
 #include <cstdint>
@@ -19,6 +19,9 @@
 namespace dohle::reconcile {
 
 inline constexpr std::string_view kReasonClaimDeleted = "ClaimDeleted";
+
+// Adds the finalizer to the nodes' claims in `desired`. Kubernetes does not let a deleted claim get it again.
+void AddClaimFinalizers(const LiveObjects& live, std::vector<DesiredObject>* desired);
 
 // Returns the steps that report deleted claims and that retain, reattach and release their volumes. In
 // `desired`, it forbids evictions and points new claims to the retained volumes.

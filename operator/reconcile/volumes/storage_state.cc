@@ -8,6 +8,7 @@
 #include "operator/api/quantity.h"
 #include "operator/k8s/requests.h"
 #include "operator/k8s/resource.h"
+#include "operator/reconcile/ownership/finalizers.h"
 #include "operator/reconcile/state/claim_state.h"
 #include "operator/resources/cluster_context.h"
 
@@ -127,7 +128,8 @@ env::Task<StorageState> ObserveStorage(k8s::Client* client, const ClusterResourc
   for (const auto& entry : ObjectsOfKind(*live, k8s::kPersistentVolumeClaims)) {
     const OwnedObject& claim = *entry.second;
     const k8s::ObjectName name{"", k8s::FindString(*claim.body, "spec.volumeName")};
-    if (name.name.empty() || !IsDeletedUnderPod(*cluster, *live, claim)) continue;
+    const bool kept = claim.meta.HasFinalizer(kClaimFinalizer) || IsDeletedUnderPod(*cluster, *live, claim);
+    if (name.name.empty() || !claim.meta.deleting() || !kept) continue;
     const StatusOr<k8s::Json> found = co_await client->Get(k8s::kPersistentVolumes, name);
     // A claim can name any volume, so only the volume's own reference proves that it belongs to this Cluster.
     if (!found.ok() || k8s::FindString(*found, "spec.claimRef.uid") != claim.meta.uid) continue;

@@ -1,0 +1,89 @@
+#include "operator/reconcile/volumes/deleted_claims.h"
+
+#include <gtest/gtest.h>
+
+#include "operator/reconcile/membership/testing/test_objects.h"
+#include "operator/reconcile/ownership/finalizers.h"
+#include "operator/reconcile/plan/drift.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// The only broker's Pod is gone, and its claim has been deleted.
+class DeletedClaimTest : public testing::Test {
+ protected:
+  DeletedClaimTest() {
+    cluster_.status.cluster_id = "AAAAAAAAQACAAAAAAAAACg";
+    live_[k8s::kPods.plural].clear();
+    claim_ = *FindClaim(cluster_, live_, "data", 0)->body;
+    claim_.merge_patch(k8s::ReadJson(R"({
+      "metadata": {"deletionTimestamp": "2026-01-01T00:00:00Z", "finalizers": ["other", "dohle.dev/data"]},
+      "spec": {"volumeName": "volume"}, "status": {"phase": "Bound"}})"));
+    Store(live_, k8s::kPersistentVolumeClaims, claim_);
+  }
+
+  static OwnedObject Volume(const std::string& policy) {
+    k8s::Json volume = k8s::NewObject(k8s::kPersistentVolumes, {"", "volume"});
+    volume["spec"]["persistentVolumeReclaimPolicy"] = policy;
+    return *ReadOwnedObject(volume);
+  }
+  void Endanger(OwnedObject volume) {
+    storage_.endangered[FindClaim(cluster_, live_, "data", 0)->meta.uid] = std::move(volume);
+  }
+  // Returns the actions of the planned steps. A blocked step is followed by an exclamation mark.
+  std::string Actions() {
+    const Membership membership = ComputeMembership(cluster_, live_, nullptr);
+    std::vector<DesiredObject> desired = DesiredObjects(cluster_, membership, live_, {});
+    std::string actions;
+    for (const PlannedStep& step :
+         PlanDeletedClaims({cluster_, membership.members, live_, storage_}, &desired))
+      actions += step.description.action + (step.blocked() ? "!" : "");
+    return actions;
+  }
+  k8s::Json DesiredClaim() {
+    std::vector<DesiredObject> desired =
+        DesiredObjects(cluster_, ComputeMembership(cluster_, live_, nullptr), live_, {});
+    AddClaimFinalizers(live_, &desired);
+    return std::ranges::find(desired, k8s::kPersistentVolumeClaims, &DesiredObject::resource)->body;
+  }
+
+  ClusterResource cluster_ = TestCluster();
+  LiveObjects live_ = ConvergedObjects(cluster_);
+  StorageState storage_{.observed = true};
+  k8s::Json claim_;
+};
+
+TEST_F(DeletedClaimTest, IsReleasedOnlyAfterItsVolumeIsSeenToBeRetained) {
+  Endanger(Volume("Delete"));
+  EXPECT_EQ(Actions(), "RetainVolume");
+  storage_.endangered.clear();
+  storage_.retained.push_back(Volume("Retain"));
+  EXPECT_EQ(Actions(), "ReleaseClaim");
+}
+
+TEST_F(DeletedClaimTest, IsKeptWhileItsVolumeIsUnknown) {
+  EXPECT_EQ(Actions(), "KeepClaim!");
+  EXPECT_FALSE(ComputeMembership(cluster_, live_, nullptr).members.front().runs);
+}
+
+TEST_F(DeletedClaimTest, IsReleasedIfItsVolumeIsLost) {
+  claim_["status"]["phase"] = "Lost";
+  Store(live_, k8s::kPersistentVolumeClaims, claim_);
+  EXPECT_EQ(Actions(), "ReleaseClaim");
+}
+
+TEST_F(DeletedClaimTest, KeepsItsFinalizerButNeverGetsItAgain) {
+  const k8s::Json finalizers = DesiredClaim()["metadata"]["finalizers"];
+  EXPECT_EQ(finalizers, k8s::Json::array({std::string(kClaimFinalizer)}));
+  k8s::Json desired;
+  desired["metadata"]["finalizers"] = finalizers;
+  EXPECT_EQ(FirstDifference(desired, claim_), std::nullopt);
+
+  claim_["metadata"]["finalizers"] = k8s::Json::array({"other"});
+  Store(live_, k8s::kPersistentVolumeClaims, claim_);
+  EXPECT_EQ(FirstDifference(desired, claim_), "metadata.finalizers");
+  EXPECT_FALSE(DesiredClaim()["metadata"].contains("finalizers"));
+}
+
+}  // namespace
+}  // namespace dohle::reconcile
