@@ -60,7 +60,8 @@ StatusOr<Proposal> Propose(const std::vector<Report>& reports, std::set<int32_t>
   });
   if (best == reports.end() || best->end_offset == 0) {
     return FailedPreconditionError(
-        "No node that responds has the metadata. Start a node whose volume has survived.");
+        "No node that responds has the metadata. Start a node whose volume has survived. If no volume has "
+        "survived, restore a backup as docs/how-to/disaster-recovery.md describes.");
   }
   Proposal proposal{.request = {.generation = std::max(used_generation, best->generation()) + 1,
                                 .survivor = best->node,

@@ -48,12 +48,6 @@ bool IsFounder(const ClusterContext& subject, const Member& member) {
   return member.initial_voter && HasControllerRole(subject, member);
 }
 
-// Returns whether an initial voter with an empty volume may still take its initial identity. Once other nodes can
-// have the metadata, an empty volume means a lost disk, and the node must join with a new directory id.
-bool MayFoundQuorum(const ClusterContext& subject) {
-  return !subject.quorum.formed || (subject.members.size() == 1 && subject.quorum.initial_voters.size() == 1);
-}
-
 std::span<const api::Listener> ClientListeners(const ClusterContext& subject, const Member& member) {
   if (member.role() == Role::kController) return {};
   return subject.spec.listeners;
@@ -240,8 +234,10 @@ DesiredObject BuildPod(const ClusterContext& subject, const Member& member,
   pod.body["metadata"]["labels"][IdLabelOf(id)] = fmt::format("{}", id);
   AddPairs(WorkloadIdentityLabels(subject), pod.body["metadata"]["labels"]);
   if (IsFounder(subject, member)) {
+    // Once the quorum has formed, an empty volume means a lost disk. The node must then join with a new directory
+    // id. Even the only node must not found another quorum, because it would serve an empty cluster.
     pod.body["metadata"]["annotations"][std::string(kInitialControllersAnnotation)] =
-        MayFoundQuorum(subject) ? InitialControllers(subject) : "";
+        subject.quorum.formed ? "" : InitialControllers(subject);
   }
   CompletePod(subject, member.role(), std::move(spec), PodSettings(subject, member, services), &pod.body);
   return pod;

@@ -276,6 +276,7 @@ RecoveryState ClusterPlanner::PlanRecovery(const ClusterSnapshot& observed) {
   RecoveryInput input{.cluster_uid = cluster.meta.uid,
                       .stored = cluster.status.quorum_recovery.value_or(api::QuorumRecoveryStatus{}),
                       .approved = std::string(cluster.meta.Annotation(resources::kApproveAnnotation)),
+                      .formed = membership.quorum.formed,
                       .now_ms = MonotonicMs()};
   for (const resources::Member& member : membership.members) input.members.insert(member.id);
   for (const recovery::Report& report : observed.quorum_reports) {

@@ -140,9 +140,12 @@ Membership NewClusterMembership(const ClusterResource& cluster) {
                                            resources::DefaultVoterCount(cluster.spec.brokers)));
     membership.quorum = resources::NewQuorum(cluster.meta.uid, voters);
   }
-  if (Uuid::Parse(cluster.status.cluster_id)) membership.quorum.cluster_id = cluster.status.cluster_id;
+  Quorum& quorum = membership.quorum;
+  // A Cluster that has served and has no claims has lost them, so none of its nodes may found a quorum.
+  quorum.formed = Uuid::Parse(cluster.status.cluster_id).has_value();
+  if (quorum.formed) quorum.cluster_id = cluster.status.cluster_id;
   for (int32_t id = 0; id < cluster.spec.brokers; ++id)
-    membership.members.push_back({.id = id, .initial_voter = membership.quorum.IsInitialVoter(id)});
+    membership.members.push_back({.id = id, .initial_voter = !quorum.formed && quorum.IsInitialVoter(id)});
   return membership;
 }
 

@@ -52,6 +52,22 @@ PlannedStep RecoveryStatusStep(const RecoveryState& state, const ClusterResource
   return step;
 }
 
+// Only a new Cluster resource founds a quorum, so deleting this one is the user's consent to give up its data.
+PlannedStep LostMetadataStep(const ClusterResource& cluster) {
+  const bool has_backup = cluster.spec.object_storage && cluster.spec.object_storage->backup;
+  const std::string obstacle = fmt::format(
+      "every node has an empty metadata volume, and a Cluster that has served does not start again without "
+      "its "
+      "data. If the old volumes still exist, attach them. Otherwise, delete the Cluster and then its claims, "
+      "and "
+      "apply it again {}. See \"All volumes are lost\" in docs/how-to/restore.md",
+      has_backup
+          ? fmt::format("with spec.restore to restore the backup in {}", cluster.spec.object_storage->url)
+          : "to start an empty cluster, because it has no backup");
+  return {.description = {"StartCluster", ObjectText(cluster), "no node has the metadata", obstacle},
+          .degraded_reason = kReasonAllVolumesLost};
+}
+
 // The ordinary update of a Pod waits while that Pod needs a restart, so this step patches only the annotation.
 PlannedStep DeliveryStep(const k8s::ObjectMeta& meta, const std::string& request) {
   DesiredObject pod{k8s::kPods, k8s::NewObject(k8s::kPods, meta.name), ""};
@@ -124,6 +140,7 @@ PlannedSteps RecoverySteps(const RecoveryState& state, const ClusterResource& cl
       steps.push_back(DeliveryStep(pod->meta, request));
   }
   if (state.request || !state.status.plan.empty()) steps.push_back(RecoveryStatusStep(state, cluster));
+  if (state.metadata_lost) steps.push_back(LostMetadataStep(cluster));
   return steps;
 }
 

@@ -15,6 +15,7 @@
 namespace dohle::reconcile {
 
 inline constexpr std::string_view kReasonQuorumLost = "QuorumLost";
+inline constexpr std::string_view kReasonAllVolumesLost = "AllVolumesLost";
 
 // Returns the generation of the last finished recovery, as the claims record it or the quorum shows it. Unlike
 // the status, both outlive the Cluster resource. `topology` may be null.

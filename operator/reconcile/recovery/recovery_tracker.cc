@@ -7,6 +7,18 @@
 #include "operator/reconcile/common/plan_id.h"
 
 namespace dohle::reconcile {
+namespace {
+
+bool AreAllMembersEmpty(const RecoveryInput& input) {
+  std::set<int32_t> empty;
+  for (const recovery::Report& node : input.reports) {
+    if (node.end_offset > 0 || node.leads) return false;
+    empty.insert(node.node);
+  }
+  return std::ranges::includes(empty, input.members);
+}
+
+}  // namespace
 
 RecoveryState RecoveryTracker::Update(const RecoveryInput& input) {
   FollowRequest(input);
@@ -41,6 +53,12 @@ void RecoveryTracker::FollowRequest(const RecoveryInput& input) {
 RecoveryState RecoveryTracker::Propose(const RecoveryInput& input) {
   const std::string previous = std::exchange(plan_, "");
   if (input.reports.empty()) return {};
+  if (input.formed && AreAllMembersEmpty(input)) {
+    request_.reset();
+    return {.status = {.message = "No node has the metadata, so the quorum cannot be rebuilt. The Cluster's "
+                                  "condition Degraded names the next step."},
+            .metadata_lost = true};
+  }
   const StatusOr<recovery::Proposal> proposal =
       recovery::Propose(input.reports, input.members, std::max(approved_generation_, generation_));
   if (!proposal.ok()) return {.status = {.message = std::string(Message(proposal.status()))}};

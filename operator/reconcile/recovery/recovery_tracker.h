@@ -35,13 +35,16 @@ struct RecoveryInput {
   std::string approved;                   // The value of the annotation dohle.dev/approve.
   std::vector<recovery::Report> reports;  // It is empty if the nodes were not asked.
   std::set<int32_t> members;
-  int64_t now_ms = 0;  // It may come from any monotonic clock.
+  bool formed = false;  // True if the quorum has ever had a leader.
+  int64_t now_ms = 0;   // It may come from any monotonic clock.
 };
 
 struct RecoveryState {
   api::QuorumRecoveryStatus status;
   std::optional<recovery::Request> request;  // The approved request, while it can still take effect.
   bool may_return = false;                   // See recovery::Proposal.
+  bool metadata_lost =
+      false;  // True if the quorum had formed, and every member reports that it has no metadata.
 };
 
 class RecoveryTracker {

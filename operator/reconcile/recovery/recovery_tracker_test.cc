@@ -38,6 +38,18 @@ TEST_F(RecoveryTrackerTest, ProposesNothingWhileTheLogGrows) {
   }
 }
 
+TEST_F(RecoveryTrackerTest, ReportsLostMetadataOnlyIfEveryMemberOfAFormedQuorumIsEmpty) {
+  input_.members = {0, 1};
+  input_.reports = {{.node = 0}, {.node = 1}};
+  EXPECT_FALSE(tracker_.Update(input_).metadata_lost);
+  input_.formed = true;
+  EXPECT_TRUE(tracker_.Update(input_).metadata_lost);
+  input_.reports.pop_back();
+  EXPECT_FALSE(tracker_.Update(input_).metadata_lost);
+  input_.reports.push_back({.node = 1, .end_offset = 1});
+  EXPECT_FALSE(tracker_.Update(input_).metadata_lost);
+}
+
 TEST_F(RecoveryTrackerTest, ContinuesAfterARestartAndDespiteAnOutdatedStatus) {
   Approve();
   input_.reports.clear();

@@ -19,7 +19,8 @@ namespace dohle::reconcile {
 namespace {
 
 // The reasons of blocked steps that explain why Pods do not start or form no quorum, in the order of their rank.
-constexpr std::string_view kRootCauseSteps[] = {"ForeignVolume", "QuorumLost", "StorageClassNotFound"};
+constexpr std::string_view kRootCauseSteps[] = {"ForeignVolume", "AllVolumesLost", "QuorumLost",
+                                                "StorageClassNotFound"};
 // A kill is reported for this long after the container has recovered. The kubelet resets its back-off then.
 constexpr int64_t kRecentKillMs = 600'000;
 
