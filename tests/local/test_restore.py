@@ -194,5 +194,17 @@ def test_recreated_cluster_keeps_credentials_of_remaining_users(world):
     for name in ("goes", "replaced"):
         site.await_result("refused", logins[name], "produce", "public")
     contains(world.event("main", "UsersSuspended"), "goes", "the event")
+
+    def await_degraded(reason):
+        found = world.until(
+            "Cluster", "main", lambda c: condition(c, "Degraded").get("reason") == reason, reason, LONG
+        )
+        return condition(found, "Degraded")["message"]
+
+    contains(await_degraded("UsersSuspended"), "create it and delete it again", "the advice")
+    site.apply(user("goes", "tls"))
+    site.ready("goes")
+    site.delete("goes")
+    await_degraded("Healthy")
     world.delete("cluster.yaml")
     world.gone("Secret", "main-authorities")

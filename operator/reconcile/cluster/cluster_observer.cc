@@ -94,6 +94,7 @@ env::Task<ClusterSnapshot> ClusterObserver::Observe(std::shared_ptr<const Cluste
     histories_[name].had_routes = observation.routes_condition.has_value();
   }
   observation.node_states = observed.nodes.by_name;
+  if (dependencies_.suspended_users) observation.suspended_users = dependencies_.suspended_users(name);
   co_return observed;
 }
 

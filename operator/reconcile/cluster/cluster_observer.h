@@ -50,6 +50,8 @@ struct ClusterDependencies {
   QuorumReportFetcher fetch_reports;       // If it is not set, no recovery is proposed.
   SampleSource samples;                    // If it is not set, all partitions count as idle.
   CopyPermits* copies = nullptr;           // It may be null if the copies of Topics need no permits.
+  // Returns the names of the suspended Users of a Cluster. If it is not set, there are none.
+  std::function<std::vector<std::string>(const k8s::ObjectName& cluster)> suspended_users;
 };
 
 // Returns the objects that carry the label of a Cluster.

@@ -68,6 +68,7 @@ struct ClusterObservation {
   CertificateReport certificates;
   ObjectStorageReport object_storage;
   RestoreReport restore;
+  std::vector<std::string> suspended_users;  // The Users that the brokers refuse until they are restored.
   std::optional<RoutesCondition> routes_condition;  // Set if the Cluster needs or has routes.
   bool local_mode = false;                          // True if the operator runs without Kubernetes.
 

@@ -36,6 +36,13 @@ TEST_F(ClusterStatusTest, ReportsHealthyCluster) {
             "Ready\nReady=True AllBrokersReady\nProgressing=False UpToDate\nDegraded=False Healthy\n");
 }
 
+TEST_F(ClusterStatusTest, SuspendedUsersDegradeTheCluster) {
+  observation_.suspended_users = {"billing"};
+  EXPECT_EQ(
+      Conditions(observation_),
+      "Degraded\nReady=True AllBrokersReady\nProgressing=False UpToDate\nDegraded=True UsersSuspended\n");
+}
+
 TEST_F(ClusterStatusTest, NamesTheBrokersForWhichOfflinePartitionsWait) {
   cluster_.status.cluster_id = "id";
   observation_.topology.topics.emplace_back().name = "orders";

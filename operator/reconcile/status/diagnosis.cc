@@ -126,6 +126,7 @@ class ProblemFinder {
     AddOverdueNodes();
 
     // The cluster serves despite these.
+    AddSuspendedUsers();
     if (store.ready == false && !lacks_store) Add({store.reason, store.message, store.transient});
     if (std::string problem = RackProblem(s_.racks); !problem.empty())
       Add({kReasonRackUnknown, std::move(problem)});
@@ -335,6 +336,18 @@ class ProblemFinder {
                        CountText(summary_->under_replicated_partitions, "partition")),
            /*transient=*/true});
     }
+  }
+
+  void AddSuspendedUsers() {
+    const std::vector<std::string>& names = s_.suspended_users;
+    if (names.empty() || IsStopRequested(s_)) return;
+    // A principal is also suspended for a moment while the operator finds out why its User has disappeared.
+    Add({"UsersSuspended",
+         fmt::format(
+             "The brokers refuse the missing User {}{}, so its applications cannot connect. Restore each "
+             "User with its Secret. If a User is no longer needed, create it and delete it again.",
+             names.front(), names.size() == 1 ? "" : fmt::format(" and {} more", names.size() - 1)),
+         /*transient=*/true});
   }
 
   void AddOverdueNodes() {

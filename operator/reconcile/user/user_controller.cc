@@ -116,6 +116,11 @@ std::optional<int64_t> UserController::CountOutdated(const k8s::ObjectName& clus
   });
 }
 
+std::vector<std::string> UserController::Suspended(const k8s::ObjectName& cluster) const {
+  const auto found = reconcilers_.find(cluster);
+  return found == reconcilers_.end() ? std::vector<std::string>() : found->second->suspended();
+}
+
 void UserController::Collect(runtime::MetricSink& sink) const {
   const auto labels = [](const UserResource& user) {
     return runtime::MetricLabels{{"namespace", user.meta.name.ns},

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "operator/reconcile/controller/resource_controller.h"
 #include "operator/reconcile/user/user_reconciler.h"
@@ -31,6 +32,8 @@ class UserController : public ResourceController {
   // Returns the number of Users whose certificates have not been checked against the credentials with
   // `revision`, or nothing until all Users have been listed. It implements CredentialStore::OutdatedUsers.
   std::optional<int64_t> CountOutdated(const k8s::ObjectName& cluster, const std::string& revision) const;
+  // Returns the names of the Users of `cluster` that the brokers refuse until they are restored.
+  std::vector<std::string> Suspended(const k8s::ObjectName& cluster) const;
   runtime::Informer<UserResource>& users() { return users_; }
 
  private:

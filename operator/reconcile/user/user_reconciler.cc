@@ -38,6 +38,14 @@ env::Task<Status> CheckUserClusterId(kafka::client::ClusterClient* client, std::
   co_return absl::UnavailableError("the broker at the Cluster's address belongs to another cluster");
 }
 
+std::vector<std::string> SuspendedUsersOf(const UserSnapshot& snapshot) {
+  std::vector<std::string> names;
+  for (const auto& [username, record] : snapshot.records) {
+    if (record.state == kafka::UserRecord::State::kSuspended) names.push_back(record.name);
+  }
+  return names;
+}
+
 }  // namespace
 
 UserReconciler::UserReconciler(env::Env& env, k8s::Client& api, KafkaClients& kafka, EventSink& events,
@@ -76,6 +84,7 @@ env::Task<runtime::Reconciled> UserReconciler::ObserveAndConverge(UserCluster cl
                              "another spec.cluster.",
                              users.empty() ? "" : users.front()->spec.cluster)};
       owner_uids_.clear();
+      suspended_.clear();
       pending_revocations_ = 0;
     }
     DOHLE_CO_RETURN_IF_ERROR(co_await ReportOutage(&cluster, &users, std::move(problem)));
@@ -89,7 +98,10 @@ env::Task<runtime::Reconciled> UserReconciler::ObserveAndConverge(UserCluster cl
   if (observed.ok()) {
     auto records = co_await admin.DescribeUserRecords();
     observed = records.status();
-    if (observed.ok()) snapshot.records = *std::move(records);
+    if (observed.ok()) {
+      snapshot.records = *std::move(records);
+      suspended_ = SuspendedUsersOf(snapshot);
+    }
   }
   const auto is_revoked = [](const auto& entry) {
     return entry.second.state == kafka::UserRecord::State::kRevoked;

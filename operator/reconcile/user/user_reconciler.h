@@ -53,6 +53,8 @@ class UserReconciler {
   bool idle() const { return idle_ && deleted_.done(); }
   // Returns the number of principals that are known to need a revocation, or whose revocation is incomplete.
   size_t pending_revocations() const { return pending_revocations_; }
+  // Returns the names of the Users whose principals were suspended when Kafka was last observed.
+  const std::vector<std::string>& suspended() const { return suspended_; }
   const UserTracker& tracker() const { return tracker_; }
 
  private:
@@ -85,6 +87,7 @@ class UserReconciler {
   DeletedUsers deleted_;
   UserTracker tracker_;
   std::vector<std::string> owner_uids_;  // The Users that owned a principal when Kafka was last observed.
+  std::vector<std::string> suspended_;
   size_t pending_revocations_ = 0;
   bool idle_ = false;
 };
