@@ -82,6 +82,16 @@ bool IsStopRequested(const ClusterObservation& s) {
           std::ranges::none_of(s.membership.brokers(), &resources::Member::runs));
 }
 
+// Returns the name of the topic that uses the most space on `broker`, or "" if no topic has records there.
+std::string LargestTopicOn(const Topology& topology, NodeId broker) {
+  std::vector<int64_t> bytes(topology.topics.size());
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (Has(partition.replicas, broker)) bytes[partition.topic] += partition.bytes;
+  }
+  const auto largest = std::ranges::max_element(bytes);
+  return largest == bytes.end() || *largest <= 0 ? "" : topology.topics[largest - bytes.begin()].name;
+}
+
 class ProblemFinder {
  public:
   ProblemFinder(const ClusterObservation& observation, int64_t now_ms, Diagnosis* diagnosis)
@@ -219,11 +229,16 @@ class ProblemFinder {
     for (const BrokerInfo& broker : s_.topology.brokers) {
       const LogDirInfo* dir = FindFullLogDir(broker);
       if (dir == nullptr) continue;
+      const std::string largest = LargestTopicOn(s_.topology, broker.id);
       Add({.reason = kReasonVolumeFull,
            .message = fmt::format(
                "The volume of broker {} at {} ({}) is full, so the broker refuses new records. Raise its "
-               "size in spec.storage.volumes, shorten the retention of topics, or delete topics.",
-               broker.id.value(), dir->path, BytesText(static_cast<double>(dir->total_bytes))),
+               "size in "
+               "spec.storage.volumes, or lower retention.ms in the spec.config of a Topic.{} Deleting a "
+               "Topic frees "
+               "no space during its grace period, so set its spec.deletionGracePeriodSeconds to 0 first.",
+               broker.id.value(), dir->path, BytesText(static_cast<double>(dir->total_bytes)),
+               largest.empty() ? "" : fmt::format(" The largest topic on this broker is {}.", largest)),
            .stops_writes = summary_->brokers.at(broker.id).leaders > 0,
            .self_contained = true});
     }
