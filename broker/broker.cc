@@ -6,6 +6,7 @@
 
 #include "broker/format/auto_format.h"
 #include "broker/format/directory_identity.h"
+#include "broker/format/format_level.h"
 #include "broker/format/metadata_directory.h"
 #include "broker/metadata/metadata_log.h"
 #include "broker/metadata/quorum_recovery.h"
@@ -244,6 +245,7 @@ Status Broker::Parts::OpenStorage() {
   if (store == nullptr && !config().dohle_object_storage_url.empty()) {
     DOHLE_ASSIGN_OR_RETURN(store, OpenObjectStore(env, config(), std::move(variables)));
   }
+  DOHLE_RETURN_IF_ERROR(CheckFormatLevel(env.file_system, StorageDirectories(config())));
   DOHLE_RETURN_IF_ERROR(RepairMetaProperties(env, StorageDirectories(config()), config().node_id));
   DOHLE_RETURN_IF_ERROR(FormatNewDirectories(env, live_config.startup_config(), host_name, initial_users));
   // Check the metadata directory first, because opening a log directory removes its clean shutdown marker.

@@ -1,7 +1,7 @@
 # Formats and opens the storage directories of a node.
 dohle_library(broker_format PROFILE broker_compact
-  SRCS auto_format.cc directory_identity.cc enforced_identity.cc initial_controllers.cc metadata_directory.cc
-       scram_users.cc
+  SRCS auto_format.cc directory_identity.cc enforced_identity.cc format_level.cc initial_controllers.cc
+       metadata_directory.cc scram_users.cc
   DEPS broker_config broker_metadata)
 
 dohle_test(broker_format_test

@@ -77,7 +77,13 @@ StatusOr<LogManifest> ParseLogManifest(std::string_view bytes) {
   kafka::Reader reader(bytes);
   if (bytes.size() <= kManifestCrcBytes || reader.Uint32() != Crc32c(bytes.substr(kManifestCrcBytes)))
     return DataLossError("the CRC does not match");
-  if (reader.Int16() != kManifestVersion) reader.Fail("the version is not supported");
+  const int16_t version = reader.Int16();
+  // The checksum rules out damage, so the file must not be rebuilt.
+  if (version > kManifestVersion) {
+    return FailedPreconditionError("A newer version of Dohle has written {}. Start that version again.",
+                                   kLogManifestFile);
+  }
+  if (version != kManifestVersion) reader.Fail("the version is not supported");
   LogManifest manifest;
   while (reader.ok() && !reader.empty()) {
     const TopicPartition partition{std::string(reader.String(/*flexible=*/true).view()),

@@ -42,7 +42,7 @@ struct PartitionCheckpoint {
 using LogManifest = std::map<TopicPartition, PartitionCheckpoint>;
 
 std::string EncodeLogManifest(std::span<const PartitionCheckpoint* const> partitions);
-// Accepts untrusted input. Returns kDataLoss if it is damaged or has an unknown version.
+// Accepts untrusted input. Returns kDataLoss if it is damaged, and kFailedPrecondition if it has a newer version.
 StatusOr<LogManifest> ParseLogManifest(std::string_view bytes);
 
 }  // namespace dohle::storage

@@ -2,8 +2,11 @@
 
 import base64
 
+import pytest
+
 from harness.cluster import BROKER, CONTROLLER, DOHLE, Cluster
 from harness.scenario import check, contains, equal, eventually
+from harness.wire import crc32c
 
 
 def test_controller_with_an_empty_directory(tmp_path):
@@ -60,3 +63,37 @@ def test_omitted_log_directory_causes_a_warning(new_cluster, tmp_path):
         lambda: "is not in log.dirs" in node.log_path.read_text(),
         "the broker warns about the missing directory",
     )
+
+
+def _raise_format_level(data):
+    (data / "dohle-format-level").write_text("1\n")
+
+
+def _damage_format_level(data):
+    (data / "dohle-format-level").write_text("")
+
+
+def _raise_manifest_version(data):
+    manifest = data / "dohle-log-manifest"
+    body = (1000).to_bytes(2, "big") + manifest.read_bytes()[6:]
+    manifest.write_bytes(crc32c(body).to_bytes(4, "big") + body)
+
+
+@pytest.mark.parametrize("upgrade", [_raise_format_level, _damage_format_level, _raise_manifest_version])
+def test_newer_format_is_refused_and_left_unchanged(new_cluster, upgrade):
+    cluster = new_cluster(size=1)
+    node = cluster.nodes[1]
+    cluster.start().state.create_topic("orders", 1, 1)
+    eventually(node.partition_directory("orders", 0).is_dir, "the replica has a directory")
+    node.stop()
+    upgrade(node.data)
+
+    def files():
+        return {path: path.read_bytes() for path in node.data.rglob("*") if path.is_file()}
+
+    before = files()
+    node.launch()
+    eventually(lambda: not node.alive(), "the broker stops")
+    contains(node.log_path.read_text(), "A newer version of Dohle has written", "the broker's log")
+    after = files()
+    equal([], [path.name for path in before if after.get(path) != before[path]], "the changed files")

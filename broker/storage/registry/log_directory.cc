@@ -41,10 +41,11 @@ StatusOr<std::unique_ptr<LogDirectory>> LogDirectory::Open(env::FileSystem& file
   DOHLE_ASSIGN_OR_RETURN(directory->lock_, file_system.Lock(env::JoinPath(path, kLockFile)));
   auto whole = file_system.OpenSyncer(path);
   if (whole.ok()) directory->whole_file_system_ = *std::move(whole);
-  DOHLE_RETURN_IF_ERROR(directory->ReadCleanShutdownMark());
   DOHLE_ASSIGN_OR_RETURN(directory->recovery_points_, directory->ReadLenient(kRecoveryPointCheckpoint));
   DOHLE_ASSIGN_OR_RETURN(directory->log_start_offsets_, directory->ReadLenient(kLogStartCheckpoint));
   DOHLE_RETURN_IF_ERROR(directory->ReadManifest());
+  // This removes the mark, so it comes after the manifest, which may refuse the directory.
+  DOHLE_RETURN_IF_ERROR(directory->ReadCleanShutdownMark());
   return directory;
 }
 

@@ -29,6 +29,8 @@ constexpr DefaultLevel kDefaultLevels[] = {
     {"streams.version", 1, 29},                   // KIP-1071, from 4.2-IV1 on.
 };
 
+constexpr char kFormatVersion[] = "dohle.format.version";
+
 int16_t LevelIn(const api::StringPairs& levels, std::string_view feature) {
   int16_t level = 0;
   for (const auto& [name, text] : levels) {
@@ -117,6 +119,9 @@ FeatureLevels LevelsOfNewClusters(const Features& features) {
       levels[wanted.feature] = wanted.level;
     }
   }
+  // The brokers may be newer than the operator, so the level of Dohle's own formats is the highest that they report.
+  if (const auto format = features.find(kFormatVersion); format != features.end() && format->second.max > 0)
+    levels[kFormatVersion] = format->second.max;
   return levels;
 }
 

@@ -218,6 +218,13 @@ TEST(LevelsOfNewClustersTest, EnableConsumerGroupsFromKafka4On) {
   EXPECT_EQ(LevelsOfNewClusters(features)["group.version"], 1);
 }
 
+TEST(LevelsOfNewClustersTest, IncludeTheHighestLevelOfDohlesOwnFormats) {
+  Features features;
+  features[kMetadataVersion].max = 30;
+  features["dohle.format.version"].max = 3;
+  EXPECT_EQ(LevelsOfNewClusters(features)["dohle.format.version"], 3);
+}
+
 TEST(LevelsOfNewClustersTest, EnableShareAndStreamsGroupsFromKafka42On) {
   Features features;
   features["share.version"].max = features["streams.version"].max = 1;
