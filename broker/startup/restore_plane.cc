@@ -77,6 +77,7 @@ RestorePlane::RestorePlane(env::Env& env, Components components, const std::stri
   options.write_checkpoints =
       std::bind_front(&replica::LogDirectories::TryWriteCheckpoints, &components.directories);
   options.report = std::bind_front(&RestorePlane::SendReport, this);
+  options.cluster_allows_partial = config.dohle_restore_allow_partial;
   options.rules = rules;
   restorer_.emplace(std::move(options), env, components.partitions, components.groups);
 }

@@ -27,7 +27,8 @@ constexpr Flag kBucketFlags[] = {
     {"--encryption-keys-dir", "DIRECTORY", "Reads the encryption keys, with one file for each key."},
 };
 constexpr Flag kPartialFlag = {"--allow-partial", "",
-                               "Accepts a point that lacks the newest records of some partitions."};
+                               "Accepts a point that lacks the newest records of some partitions. A restore "
+                               "also leaves out the records whose objects are unreadable."};
 constexpr Flag kTopicRestoreFlags[] = {
     {"--topic", "TOPIC", "Restores the topic that had this name."},
     {"--to", "TOPIC", "Gives the restored topic this name. The default is its old name."},
@@ -136,9 +137,12 @@ Status PrepareClusterRestore(const Invocation& invocation, Session& session, bac
   DOHLE_ASSIGN_OR_RETURN(int64_t brokers, invocation.Integer("--brokers", 1, 1, INT32_MAX));
   DOHLE_ASSIGN_OR_RETURN(const auto source, OpenBucketSource(invocation, session));
   request.read_data = false;
-  DOHLE_ASSIGN_OR_RETURN(const backup::Verification checked, VerifyWithProgress(session, *source, request));
-  if (!checked.error.empty()) return absl::DataLossError(checked.error);
-  request.point = checked.point;
+  const StatusOr<backup::Verification> checked = VerifyWithProgress(session, *source, request);
+  const Status damage =
+      checked.ok() && !checked->error.empty() ? absl::DataLossError(checked->error) : checked.status();
+  const bool unreadable = absl::IsDataLoss(damage) || absl::IsUnauthenticated(damage);
+  if (!damage.ok() && !(unreadable && request.allow_partial)) return damage;
+  if (checked.ok()) request.point = checked->point;
   DOHLE_ASSIGN_OR_RETURN(const backup::Response listed, source->List(request));
   const backup::Plan& plan = listed.plan.value();
   for (const backup::PlannedTopic& topic : plan.topics) {
@@ -146,6 +150,8 @@ Status PrepareClusterRestore(const Invocation& invocation, Session& session, bac
   }
   Report report = PlanReport(plan);
   if (!session.options().json) session.terminal().WriteError(Render(report, false) + "\n");
+  if (unreadable)
+    session.Note(fmt::format("{} The restore will leave out what it cannot read.", Message(damage)));
   if (plan.secrets_omitted)
     session.Note("The backup is not encrypted, so it lacks passwords, tokens and Secrets.");
   session.Note("Nothing has been restored yet. Start a new cluster with this configuration.");

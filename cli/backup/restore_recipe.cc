@@ -29,7 +29,8 @@ std::string RestoreProperties(const Invocation& invocation, const backup::Plan& 
   }
   // The journal refuses a second takeover with the same time, so these lines can safely stay in the file.
   text += fmt::format("{0}time={1}\n{0}brokers={2}\n", kRestore, Cell::Time(plan.time_ms).text, brokers);
-  if (!plan.stale.empty()) text += fmt::format("{0}point={1}\n{0}allow.partial=true\n", kRestore, plan.point);
+  if (invocation.Has("--allow-partial"))
+    text += fmt::format("{0}point={1}\n{0}allow.partial=true\n", kRestore, plan.point);
   return text;
 }
 
@@ -52,7 +53,7 @@ std::string RestoreManifest(const Invocation& invocation, const backup::Plan& pl
   if (take_over)
     text += fmt::format("    backup: {{}}\n  restore:\n    takeOverFrom: {}\n", Cell(plan.owner).json);
   text += fmt::format("    time: \"{}\"\n", Cell::Time(plan.time_ms).text);
-  if (!plan.stale.empty()) text += "    allowPartial: true\n";
+  if (invocation.Has("--allow-partial")) text += "    allowPartial: true\n";
   return text;
 }
 

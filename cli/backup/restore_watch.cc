@@ -58,13 +58,19 @@ Status PrintRestores(Session& session, const backup::BackupStatus& status) {
   }
   Table topics{{"topic", "source_topic", "point", "time", "stale_partitions", "stale_offsets_partitions",
                 "lowered_replication_factor"}};
+  Table omissions{{"topic", "partition", "first_offset", "last_offset", "aborted_transactions"}};
   for (const backup::RestoreProgress& topic : status.restores) {
     const backup::TopicRestore& origin = topic.origin;
     const int32_t lowered = origin.lowered_replication_factor;
     announce("topic " + topic.topic, origin.partial(), origin.point, origin.time_ms);
     if (!origin.stale_partitions.empty())
       text += fmt::format("These partitions may lack records: {}.\n", origin.stale_partitions);
-    if (!origin.stale_offsets_partitions.empty()) text += "The offsets of some groups may be older.\n";
+    for (const std::string& sentence : backup::DescribeDamage(topic.topic, origin)) text += sentence + "\n";
+    for (const backup::Omission& omission : origin.omissions)
+      omissions.rows.push_back({topic.topic, omission.partition, omission.first_offset,
+                                omission.end_offset - 1, omission.open_transactions});
+    if (!origin.stale_offsets_partitions.empty())
+      text += "The offsets of some groups may be older or missing.\n";
     if (lowered > 0)
       text += fmt::format(
           "The replication factor was lowered to {}, because the cluster has too few brokers.\n", lowered);
@@ -74,6 +80,7 @@ Status PrintRestores(Session& session, const backup::BackupStatus& status) {
   }
   report.fields.emplace_back("partial", partial);
   report.tables.emplace_back("topics", std::move(topics));
+  report.tables.emplace_back("omissions", std::move(omissions));
   return session.Done(text, report);
 }
 

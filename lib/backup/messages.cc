@@ -20,9 +20,11 @@ using Json = nlohmann::json;
   void VisitMembers(T& message, auto visit) {                                 \
     NLOHMANN_JSON_EXPAND(NLOHMANN_JSON_PASTE(DOHLE_JSON_MEMBER, __VA_ARGS__)) \
   }
+DOHLE_JSON_MEMBERS(Omission, partition, first_offset, end_offset, open_transactions, first_open_offset)
 DOHLE_JSON_MEMBERS(TopicRestore, point, time_ms, requested_time_ms, source_topic, source_topic_id,
                    offsets_topic_id, share_state_topic_id, group_offsets, with_cluster, adopts_chunks,
-                   stale_partitions, stale_offsets_partitions, lowered_replication_factor)
+                   stale_partitions, stale_offsets_partitions, lowered_replication_factor, first_leader_epoch,
+                   allow_partial, omissions, omissions_overflow)
 DOHLE_JSON_MEMBERS(ClusterRestore, phase, point, time_ms, archive_id, same_archive, secrets_omitted, partial,
                    notes, waiting_for, error)
 DOHLE_JSON_MEMBERS(Request, operation, point, time_ms, allow_partial, topic, target_topic, group_offsets,
@@ -38,7 +40,7 @@ DOHLE_JSON_MEMBERS(Plan, point, time_ms, owner, metadata_version, secrets_omitte
 DOHLE_JSON_MEMBERS(Verification, point, time_ms, done, objects, total_objects, bytes, total_bytes, error)
 DOHLE_JSON_MEMBERS(Response, error_code, error, pending, status, periods, plan, verification, restore)
 DOHLE_JSON_MEMBERS(PartitionReport, topic_id, offsets, partition, leader_epoch, done, bytes, total_bytes,
-                   error)
+                   error, omission, offsets_damaged)
 DOHLE_JSON_MEMBERS(BrokerReport, partitions)
 #undef DOHLE_JSON_MEMBERS
 #undef DOHLE_JSON_MEMBER
@@ -59,6 +61,10 @@ Json ToJson(const T& value) {
   } else if constexpr (ListMember<T>) {
     Json list = Json::array();
     for (const auto& item : value) list.push_back(ToJson(item));
+    return list;
+  } else if constexpr (std::is_same_v<T, Omission>) {
+    Json list = Json::array();
+    VisitMembers(value, [&list](const char*, const auto& member) { list.push_back(member); });
     return list;
   } else {
     Json object = Json::object();
@@ -105,6 +111,13 @@ bool FromJson(const Json& json, T& value) {
     bool ok = json.is_array();
     for (const Json& item : json) ok = ok && FromJson(item, value.emplace_back());
     return ok;
+  } else if constexpr (std::is_same_v<T, Omission>) {
+    bool ok = json.is_array();
+    size_t next = 0;
+    VisitMembers(value, [&](const char*, auto& member) {
+      ok = ok && next < json.size() && FromJson(json[next++], member);
+    });
+    return ok && value.first_offset >= 0 && value.first_offset < value.end_offset;
   } else {
     bool ok = json.is_object();
     VisitMembers(value, [&](const char* name, auto& member) {
@@ -138,6 +151,33 @@ template std::optional<ClusterRestore> Parse(std::string_view);
 template std::optional<Request> Parse(std::string_view);
 template std::optional<Response> Parse(std::string_view);
 template std::optional<BrokerReport> Parse(std::string_view);
+
+std::string DescribeOmission(std::string_view topic, const Omission& omission) {
+  std::string text = fmt::format(
+      "The offsets {} to {} of {}-{} were left out, because their objects are unreadable. Any transaction "
+      "that "
+      "overlaps them may be incomplete.",
+      omission.first_offset, omission.end_offset - 1, topic, omission.partition);
+  if (omission.open_transactions > 0) {
+    text += fmt::format(" The {} transaction(s) that were open there, from offset {} on, were aborted.",
+                        omission.open_transactions, omission.first_open_offset);
+  }
+  if (omission.open_transactions > omission.end_offset - omission.first_offset)
+    text += " That can include the next transaction of their producers.";
+  return text;
+}
+
+std::vector<std::string> DescribeDamage(std::string_view topic, const TopicRestore& origin) {
+  std::vector<std::string> sentences;
+  for (const Omission& omission : origin.omissions) sentences.push_back(DescribeOmission(topic, omission));
+  if (origin.omissions_overflow) {
+    sentences.push_back(fmt::format(
+        "Further offsets of {} were left out, and further transactions may be incomplete. The logs of the "
+        "brokers name the offsets.",
+        topic));
+  }
+  return sentences;
+}
 
 Response ErrorResponse(const Status& error) {
   Response response;

@@ -23,6 +23,20 @@ using TextMap = std::map<std::string, std::string>;
 
 // ---- The records in the metadata (see lib/kafka/restore_properties.h)
 
+// Offsets of one partition that a restore leaves out, because it cannot read their objects. It is encoded as an
+// array of its members, so that many fit into one setting.
+struct Omission {
+  int32_t partition = 0;
+  int64_t first_offset = 0;
+  int64_t end_offset = 0;  // It is exclusive.
+  // The number of transactions that were open at `first_offset`, and the first offset of the oldest one. Their
+  // markers may be among the lost offsets, so the restore aborts them.
+  int32_t open_transactions = 0;
+  int64_t first_open_offset = -1;
+
+  friend auto operator<=>(const Omission&, const Omission&) = default;
+};
+
 // The origin of a topic that is being restored, or has been.
 struct TopicRestore {
   int64_t point = -1;
@@ -40,9 +54,17 @@ struct TopicRestore {
   std::string stale_partitions;
   std::string stale_offsets_partitions;
   int32_t lowered_replication_factor = 0;  // It is set if there were too few brokers for the archived one.
+  int32_t first_leader_epoch = -1;         // The leader epoch with which the partitions were created.
+  bool allow_partial = false;              // True if the restore may leave out unreadable objects.
+  std::vector<Omission> omissions;         // They are sorted, and do not overlap.
+  bool omissions_overflow =
+      false;  // True if that list is full. Only the brokers' logs name further omissions.
 
   bool imports_offsets() const { return !offsets_topic_id.is_zero(); }
-  bool partial() const { return !stale_partitions.empty() || !stale_offsets_partitions.empty(); }
+  bool partial() const {
+    return !stale_partitions.empty() || !stale_offsets_partitions.empty() || !omissions.empty() ||
+           omissions_overflow;
+  }
   friend bool operator==(const TopicRestore&, const TopicRestore&) = default;
 };
 
@@ -197,6 +219,8 @@ struct PartitionReport {
   int64_t bytes = 0;
   int64_t total_bytes = 0;
   std::string error;
+  std::optional<Omission> omission;  // The leader waits until the controller has recorded this omission.
+  bool offsets_damaged = false;      // True if the import has skipped unreadable objects.
 };
 
 struct BrokerReport {
@@ -209,6 +233,10 @@ template <typename Message>
 std::string Encode(const Message& message);
 template <typename Message>
 std::optional<Message> Parse(std::string_view text);
+
+// These functions return sentences that tell the user what the restored `topic` lacks because of damage.
+std::string DescribeOmission(std::string_view topic, const Omission& omission);
+std::vector<std::string> DescribeDamage(std::string_view topic, const TopicRestore& origin);
 
 Response ErrorResponse(const Status& error);
 // Returns the error of the response as a status, or kInternal if `text` is malformed.

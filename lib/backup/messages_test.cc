@@ -10,6 +10,7 @@ TEST(BackupMessages, NestedMembersSurviveEncoding) {
   origin.point = INT64_MAX;
   origin.source_topic_id = TopicId(1, 2);
   origin.stale_partitions = "0-2";
+  origin.omissions = {{1, 20, 30}, {2, 0, 5, 1, 0}};
   Response sent;
   sent.status.emplace().restores.emplace_back().origin = origin;
   sent.status->cluster_restore.emplace().phase = ClusterRestore::Phase::kFilling;

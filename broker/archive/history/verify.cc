@@ -151,7 +151,8 @@ env::Task<StatusOr<VerifyProgress>> VerifyPoint(const History& history, Catalog 
   co_await env::ForEachBounded(objects.size(), options.full ? kParallelFullChecks : kParallelQuickChecks,
                                run);
   DOHLE_CO_RETURN_IF_ERROR(check.store_error);
-  if (check.unusable.empty()) co_return check.progress;
+  if (options.unusable != nullptr) options.unusable->merge(check.unusable);
+  if (check.unusable.empty() || options.unusable != nullptr) co_return check.progress;
   const Status error =
       MakeStatus(check.damage.code(), "The restore point {} cannot use {} of its {} objects.{}",
                  catalog.sequence, check.unusable.size(), objects.size(), Message(check.damage));

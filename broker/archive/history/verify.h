@@ -22,6 +22,8 @@ struct VerifyOptions {
   bool full = false;
   std::optional<TopicId> topic;                         // It limits the check to this topic and the metadata.
   std::function<void(const VerifyProgress&)> progress;  // If it is set, it is called after each object.
+  // If it is set, it receives the keys of the unusable objects, which are then no error.
+  std::set<std::string>* unusable = nullptr;
 };
 
 // Checks the point of `catalog`, which comes from History::Load(), and returns the totals. The errors are those

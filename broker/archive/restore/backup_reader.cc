@@ -1,9 +1,13 @@
 #include "broker/archive/restore/backup_reader.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "broker/archive/journal/journal_reader.h"
 #include "broker/storage/segment/batch_header.h"
+#include "lib/base/check.h"
 #include "lib/base/crc32c.h"
+#include "lib/base/parse_number.h"
 
 namespace dohle::archive {
 namespace {
@@ -11,10 +15,24 @@ namespace {
 constexpr uint64_t kChunkPieceBytes = 4 << 20;
 constexpr uint64_t kMaxDownloads = 64;
 constexpr char kObjectKeyPayload[] = "dohle/object-key";
+constexpr char kBeginOffsetPayload[] = "dohle/begin-offset";
+constexpr char kEndOffsetPayload[] = "dohle/end-offset";
+constexpr char kMissingObjectPayload[] = "dohle/missing-object";
+// A faulty network can damage many downloads of an intact object, but it does not make that object seem missing.
+constexpr int kMissingAttempts = 2;
+constexpr int kDamageAttempts = 16;
+
+Status WithUnreadableOffsets(Status error, Offset begin, Offset end) {
+  error.SetPayload(kBeginOffsetPayload, absl::Cord(absl::string_view(std::to_string(begin.value()))));
+  error.SetPayload(kEndOffsetPayload, absl::Cord(absl::string_view(std::to_string(end.value()))));
+  return error;
+}
 
 Status UnusableObjectError(std::string_view key, std::string_view problem) {
   Status error = DataLossError(
-      "The object {} of the backup is {}. The restore continues when an intact copy is back.", key, problem);
+      "The object {} of the backup is {}. The restore continues when an intact copy is back, or when you "
+      "allow a partial result.",
+      key, problem);
   error.SetPayload(kObjectKeyPayload, absl::Cord(absl::string_view(key.data(), key.size())));
   return error;
 }
@@ -23,7 +41,11 @@ env::Task<StatusOr<std::string>> GetExactly(object_store::ObjectStore& store, co
                                             uint64_t position, uint64_t size) {
   if (size == 0) co_return std::string();
   StatusOr<std::string> bytes = co_await store.Get(key, position, size);
-  if (absl::IsNotFound(bytes.status())) co_return UnusableObjectError(key, "missing");
+  if (absl::IsNotFound(bytes.status())) {
+    Status error = UnusableObjectError(key, "missing");
+    error.SetPayload(kMissingObjectPayload, absl::Cord());
+    co_return error;
+  }
   if (bytes.ok() ? bytes->size() != size : absl::IsDataLoss(bytes.status()))
     co_return UnusableObjectError(key, "damaged");
   co_return bytes;
@@ -52,6 +74,38 @@ std::optional<std::string_view> BatchesBetween(std::string_view bytes, Offset fr
 std::optional<std::string> UnusableObjectOf(const Status& error) {
   const auto key = error.GetPayload(kObjectKeyPayload);
   return key ? std::optional(std::string(*key)) : std::nullopt;
+}
+
+std::optional<UnreadableOffsets> UnreadableOffsetsOf(const Status& error) {
+  const auto begin = error.GetPayload(kBeginOffsetPayload), end = error.GetPayload(kEndOffsetPayload);
+  if (!begin || !end) return std::nullopt;
+  return UnreadableOffsets{Offset(*ParseNumber<int64_t>(std::string(*begin))),
+                           Offset(*ParseNumber<int64_t>(std::string(*end)))};
+}
+
+env::Task<StatusOr<Offset>> FindEndOfDamage(const DownloadContext& context, const PartitionBackup& backup,
+                                            Offset from, Offset until) {
+  DownloadContext probing = context;
+  probing.budget = std::make_shared<DownloadBudget>(DownloadBudget{1});  // The readers must not read ahead.
+  Offset end = from;
+  Offset candidate = until;  // The offsets [end, candidate) have been unreadable in all attempts.
+  for (int failures = 0; end < until;) {
+    BackupReader reader(probing, backup, end, until);
+    const StatusOr<std::string_view> batches = co_await reader.Next();
+    const std::optional<UnreadableOffsets> unreadable = UnreadableOffsetsOf(batches.status());
+    if (!unreadable || unreadable->begin > end || unreadable->end <= end) break;
+    candidate = std::min(candidate, unreadable->end);
+    if (++failures <
+        (batches.status().GetPayload(kMissingObjectPayload) ? kMissingAttempts : kDamageAttempts))
+      continue;
+    end = std::exchange(candidate, until);
+    failures = 0;
+  }
+  if (end == from) co_return UnavailableError("The download of offset {} was damaged.", from.value());
+  DOHLE_CHECK(end <= until);
+  // While a volume or the keys are not mounted, every object looks lost.
+  if (context.check_access) DOHLE_CO_RETURN_IF_ERROR(co_await context.check_access());
+  co_return end;
 }
 
 PartitionBackup::PartitionBackup(const Catalog& catalog, const PartitionId& partition)
@@ -105,7 +159,23 @@ struct BackupReader::Piece {
   static env::Task<void> Run(std::shared_ptr<Piece> self, env::RunningTasks::Hold) {
     if (self->shared != nullptr) self->status = co_await self->LocateBlocks();
     if (self->status.ok()) self->status = co_await self->Download();
+    if (IsUnreadable(self->status)) self->status = co_await self->LocateDamage();
     self->done.Stop();
+  }
+
+  // Returns `status` with the offsets that it concerns. In a chunk, those are the offsets of the first damaged block.
+  env::Task<Status> LocateDamage() {
+    if (shared == nullptr || !shared->footer.ok()) co_return WithUnreadableOffsets(status, from, end);
+    for (size_t index = first_block; index < end_block; ++index) {
+      const ChunkBlock before = shared->footer->Before(index), block = shared->footer->blocks[index];
+      const StatusOr<std::string> content = co_await GetExactly(context.store, key, before.end_position,
+                                                                block.end_position - before.end_position);
+      if (!content.ok() && !IsUnreadable(content.status())) break;
+      if (!content.ok() || !BlockIsIntact(*content, before, block))
+        co_return WithUnreadableOffsets(status, std::max(from, before.end_offset),
+                                        std::min(end, block.end_offset));
+    }
+    co_return status;
   }
 
   // Turns the nominal position in `range` into that of whole blocks.
@@ -125,7 +195,9 @@ struct BackupReader::Piece {
       return footer.Before(block);
     };
     const ChunkBlock before = skip_to(range.position);
+    first_block = block;
     const ChunkBlock last = skip_to(range.position + kChunkPieceBytes);
+    end_block = block;
     range = {{}, before.end_position, last.end_position - before.end_position, last.crc};
     initial_crc = before.crc;
     co_return OkStatus();
@@ -153,6 +225,8 @@ struct BackupReader::Piece {
   PackRange range;
   uint32_t initial_crc = 0;
   std::shared_ptr<SharedFooter> shared;  // It is null for an extent.
+  size_t first_block = 0;
+  size_t end_block = 0;
 
   env::StopSignal done;
   Status status;
@@ -160,9 +234,10 @@ struct BackupReader::Piece {
   std::optional<std::string_view> batches;
 };
 
-BackupReader::BackupReader(DownloadContext context, PartitionBackup backup, Offset from)
+BackupReader::BackupReader(DownloadContext context, PartitionBackup backup, Offset from, Offset until)
     : context_(std::move(context)),
       backup_(std::move(backup)),
+      end_(std::min(until, backup_.log->end_offset)),
       planned_(std::max(from, backup_.log->start_offset)) {}
 
 Status BackupReader::StartDownload() {
@@ -177,8 +252,7 @@ Status BackupReader::StartDownload() {
       context_,
       in_chunks ? std::min(kChunkPieceBytes, chunk->record_bytes - chunk_position_) : extent->range.bytes);
   piece->from = planned_;
-  piece->end =
-      std::min(in_chunks ? std::min(chunk->end_offset, log.chunks_end) : extent->end_offset, log.end_offset);
+  piece->end = std::min(in_chunks ? std::min(chunk->end_offset, log.chunks_end) : extent->end_offset, end_);
   if (in_chunks) {
     if (footer_ == nullptr) footer_.reset(new SharedFooter{backup_.id, *chunk});
     piece->key = ChunkKey(backup_.id, *chunk);
@@ -203,11 +277,10 @@ env::Task<StatusOr<std::string_view>> BackupReader::Next() {
   DownloadBudget& budget = *context_.budget;
   for (;;) {
     returned_ = nullptr;
-    while (planned_ < backup_.log->end_offset && budget.used_bytes < budget.limit_bytes &&
-           budget.released == nullptr)
+    while (planned_ < end_ && budget.used_bytes < budget.limit_bytes && budget.released == nullptr)
       DOHLE_CO_RETURN_IF_ERROR(StartDownload());
     if (pieces_.empty()) {
-      if (planned_ >= backup_.log->end_offset) co_return std::string_view();
+      if (planned_ >= end_) co_return std::string_view();
       if (budget.released == nullptr) budget.released = std::make_shared<env::StopSignal>();
       const std::shared_ptr<env::StopSignal> released = budget.released;
       co_await released->SleepFor(absl::InfiniteDuration());

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <memory>
 #include <span>
 #include <string_view>
@@ -46,10 +47,26 @@ struct DownloadContext {
   env::RunningTasks& running;  // It counts the downloads, which can outlive their reader.
   std::shared_ptr<DownloadBudget> budget;
   bool verify = true;  // See ArchiveRules::verify_downloads.
+  // Returns an error unless the store and its keys work at present. FindEndOfDamage() calls it unless it is null.
+  std::function<env::Task<Status>()> check_access = nullptr;
 };
 
 // Returns the key of the object if `error` is a reader's report that it is damaged or missing.
 std::optional<std::string> UnusableObjectOf(const Status& error);
+
+// The offsets [begin, end) of one extent or one block of a chunk, or of a whole chunk if its footer is unreadable.
+struct UnreadableOffsets {
+  Offset begin;
+  Offset end;
+};
+// Returns the offsets if `error` is a reader's report that they are missing, short, damaged or undecryptable.
+std::optional<UnreadableOffsets> UnreadableOffsetsOf(const Status& error);
+
+// Reads the backup again from `from`, where a reader has failed, and returns the end of the consecutive offsets that
+// are unreadable in repeated attempts. The result is in (from, until]. Returns kUnavailable if `from` is readable now.
+// The references must outlive the task.
+env::Task<StatusOr<Offset>> FindEndOfDamage(const DownloadContext& context, const PartitionBackup& backup,
+                                            Offset from, Offset until);
 
 // Downloads the footer of `chunk`, and its producer snapshot if `with_snapshot` is true. It fails like Next().
 env::Task<StatusOr<ChunkFooter>> DownloadFooter(object_store::ObjectStore& store, PartitionId partition,
@@ -57,8 +74,10 @@ env::Task<StatusOr<ChunkFooter>> DownloadFooter(object_store::ObjectStore& store
 
 class BackupReader {
  public:
-  // Reads the batches that end above `from` and above the start offset of the backup.
-  BackupReader(DownloadContext context, PartitionBackup backup, Offset from);
+  // Reads the batches that end above `from` and above the start offset of the backup. It stops at `until`, which must
+  // not be within a batch.
+  BackupReader(DownloadContext context, PartitionBackup backup, Offset from,
+               Offset until = Offset(INT64_MAX));
 
   // Returns the next whole batches, which stay valid until the next call, or no bytes at the end. Offsets are absent
   // only where compaction has removed them. Returns kDataLoss if an object is damaged or missing, and otherwise the
@@ -74,6 +93,7 @@ class BackupReader {
 
   const DownloadContext context_;
   const PartitionBackup backup_;
+  const Offset end_;
   Offset planned_;  // The chunks and extents below this offset have all their downloads.
   std::shared_ptr<SharedFooter> footer_;  // It belongs to the chunk at `planned_`, or is null.
   uint64_t chunk_position_ = 0;           // The position in that chunk of the next download.

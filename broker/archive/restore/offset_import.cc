@@ -1,7 +1,10 @@
 #include "broker/archive/restore/offset_import.h"
 
+#include <set>
+
 #include "broker/coordinator/offset_fold.h"
 #include "broker/coordinator/share_state/share_state_records.h"
+#include "lib/base/log.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/kafka/group_partition.h"
 #include "lib/kafka/growth_announcement.h"
@@ -28,6 +31,7 @@ class ShareStateFold : public coordinator::ReplayTarget {
     return OkStatus();
   }
   void EndTransaction(ProducerId, bool) override {}
+  void OnGap() {}
 
   std::map<share::SharePartitionKey, std::optional<coordinator::StoredShareState>> states;
 
@@ -35,30 +39,87 @@ class ShareStateFold : public coordinator::ReplayTarget {
   const backup::TopicRestore& restore_;
 };
 
-// Stops as soon as `status` has an error, which can also come from another partition.
-env::Task<void> ReplayBackup(const DownloadContext& downloads, const PartitionBackup& source,
-                             std::string_view name, coordinator::ReplayTarget& target, Status& status) {
-  coordinator::UnreadableRecords unreadable;
-  BackupReader reader(downloads, source, Offset(0));
-  while (status.ok()) {
-    const StatusOr<std::string_view> batches = co_await reader.Next();
-    status.Update(batches.status());
-    if (!batches.ok() || batches->empty()) break;
-    absl::AnyInvocable<Status()> replay = [&] {
-      return coordinator::ReplayBatches(*batches, &target, &unreadable);
-    };
-    const Status replayed = co_await env::RunBlocking<Status>(downloads.pool, std::move(replay));
-    status.Update(replayed);
+class CommitFold : public coordinator::OffsetFold {
+ public:
+  using OffsetFold::OffsetFold;
+
+  Status Replay(Offset offset, ProducerId producer, std::string_view key,
+                std::optional<std::string_view> value) override {
+    if (producer != kNoProducerId) open_.insert(producer);
+    return OffsetFold::Replay(offset, producer, key, value);
   }
-  if (status.ok()) unreadable.Log(name, source.id.index);
-}
+  void EndTransaction(ProducerId producer, bool commit) override {
+    open_.erase(producer);
+    OffsetFold::EndTransaction(producer, commit);
+  }
+  // The gap may hold an abort marker, so a later marker must not commit these offsets.
+  void OnGap() {
+    while (!open_.empty()) EndTransaction(*open_.begin(), /*commit=*/false);
+  }
+
+ private:
+  std::set<ProducerId> open_;
+};
+
+// The replay of one partition. It stops as soon as `status` has an error, which can also come from another partition.
+struct BackupReplay {
+  // Calls `on_gap` and sets `damaged` wherever it skips unreadable offsets.
+  env::Task<void> Run(bool allow_partial, std::function<void()> on_gap, bool& damaged) {
+    while (status.ok()) {
+      const Status replayed = co_await ReplayUntil(source.log->end_offset);
+      const std::optional<UnreadableOffsets> gap = UnreadableOffsetsOf(replayed);
+      if (!gap || !allow_partial) {
+        status.Update(replayed);
+        break;
+      }
+      const StatusOr<Offset> end =
+          co_await FindEndOfDamage(downloads, source, gap->begin, source.log->end_offset);
+      status.Update(end.status());
+      const Status before = co_await ReplayUntil(gap->begin);
+      status.Update(before);
+      if (!status.ok()) break;
+      log::Warning("restore", "Skipping the unreadable offsets {} to {} of partition {} in {}.",
+                   gap->begin.value(), end->value() - 1, source.id.index.value(), name);
+      on_gap();
+      damaged = true;
+      next = *end;
+    }
+    if (status.ok()) unreadable.Log(name, source.id.index);
+  }
+
+  env::Task<Status> ReplayUntil(Offset until) {
+    BackupReader reader(downloads, source, next, until);
+    while (status.ok()) {
+      DOHLE_CO_ASSIGN_OR_RETURN(const std::string_view batches, co_await reader.Next());
+      if (batches.empty()) break;
+      absl::AnyInvocable<Status()> replay = [this, batches] {
+        kafka::BatchCursor cursor(batches);
+        while (const auto batch = cursor.Next()) next = batch->next_offset();
+        return coordinator::ReplayBatches(batches, &target, &unreadable);
+      };
+      DOHLE_CO_RETURN_IF_ERROR(co_await env::RunBlocking<Status>(downloads.pool, std::move(replay)));
+    }
+    co_return OkStatus();
+  }
+
+  const DownloadContext& downloads;
+  const PartitionBackup& source;
+  const std::string_view name;
+  coordinator::ReplayTarget& target;
+  Status& status;
+
+  Offset next{0};
+  coordinator::UnreadableRecords unreadable;
+};
 
 env::Task<void> FoldCommits(const DownloadContext& downloads, const PartitionBackup& source,
                             const backup::TopicRestore& restore, ArchivedOffsets& offsets, Status& status) {
-  coordinator::OffsetFold fold([&restore](const coordinator::OffsetKey& key) {
+  CommitFold fold([&restore](const coordinator::OffsetKey& key) {
     return (restore.with_cluster || key.topic == restore.source_topic) && !kafka::IsGrowthGroup(key.group);
   });
-  co_await ReplayBackup(downloads, source, "the backup of __consumer_offsets", fold, status);
+  BackupReplay replay{downloads, source, "the backup of __consumer_offsets", fold, status};
+  const std::function<void()> on_gap = [&fold] { fold.OnGap(); };
+  co_await replay.Run(restore.allow_partial, on_gap, offsets.damaged);
   if (!status.ok()) co_return;
   for (const ProducerId producer : source.Committing()) fold.EndTransaction(producer, /*commit=*/true);
   for (auto& [key, offset] : fold.Take())
@@ -69,7 +130,9 @@ env::Task<void> FoldShareStates(const DownloadContext& downloads, const Partitio
                                 const backup::TopicRestore& restore, ArchivedOffsets& offsets,
                                 Status& status) {
   ShareStateFold fold(restore);
-  co_await ReplayBackup(downloads, source, "the backup of __share_group_state", fold, status);
+  BackupReplay replay{downloads, source, "the backup of __share_group_state", fold, status};
+  const std::function<void()> on_gap = [&fold] { fold.OnGap(); };
+  co_await replay.Run(restore.allow_partial, on_gap, offsets.damaged);
   if (!status.ok()) co_return;
   for (const auto& [key, stored] : fold.states) {
     if (stored)

@@ -21,10 +21,12 @@ struct ArchivedOffsets {
   std::map<std::string, std::map<std::string, std::map<int32_t, coordinator::CommittedOffset>>> committed;
   // The start offsets of share groups by topic id, group and partition. An offset may be kNoOffset.
   std::map<TopicId, std::map<std::string, std::map<int32_t, Offset>>> shared;
+  bool damaged = false;  // True if unreadable objects were skipped, so that offsets may be older or missing.
 };
 
 // Reads the offsets of the source topic of `restore`, or those of all topics if it is part of a cluster restore. It
-// fails like BackupReader::Next(). The references must outlive the task.
+// fails like BackupReader::Next(), unless `restore` allows it to skip the damage. The references must outlive the
+// task.
 env::Task<Status> ReadArchivedOffsets(const DownloadContext& downloads, const Catalog& catalog,
                                       const backup::TopicRestore& restore, ArchivedOffsets& offsets);
 

@@ -1,9 +1,12 @@
 #include "broker/archive/restore/partition_fill.h"
 
+#include <set>
+
 #include "broker/archive/chunk/chunk_writer.h"
 #include "broker/replica/partition/restored_log.h"
 #include "broker/storage/tiered/archived_range.h"
 #include "broker/storage/tiered/remote_prefix.h"
+#include "lib/base/check.h"
 #include "lib/kafka/control_record.h"
 
 namespace dohle::archive {
@@ -21,15 +24,15 @@ struct LogTail {
 };
 
 // Removes the batches of one append from `batches`, returns them with their gaps filled, and advances `tail`. If
-// `batches` is empty, it fills the gap at the end of the backup. The result may point into `buffer`.
+// `batches` is empty, it fills the gap at the end of the backup, up to `until`. The result may point into `buffer`.
 std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, size_t max_bytes,
-                            LogTail& tail, std::string& buffer) {
+                            LogTail& tail, std::string& buffer, Offset until = Offset(INT64_MAX)) {
   const Offset base = tail.end;
   std::string_view taken = batches.substr(0, 0);
   buffer.clear();
   do {
     const kafka::RecordBatchView archived(batches);
-    const Offset gap_end = batches.empty() ? backup.end_offset : archived.base_offset();
+    const Offset gap_end = batches.empty() ? std::min(until, backup.end_offset) : archived.base_offset();
     std::string filler;
     if (tail.end < gap_end) {
       filler = EmptyBatch(tail.end, gap_end, backup.epochs);
@@ -54,6 +57,27 @@ std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, 
   return taken;
 }
 
+// Returns `batches` with an abort in the place of the next marker of each of the `doubtful` producers, and removes
+// the producers that have a marker.
+std::string AbortDoubtful(std::string_view batches, std::set<ProducerId>& doubtful) {
+  std::string result;
+  kafka::BatchCursor cursor(batches);
+  while (const auto batch = cursor.Next()) {
+    const storage::BatchHeader header = storage::DecodeBatchHeader(batch->bytes().data());
+    const auto marker = storage::MarkerOf(header, batch->bytes());
+    if (!marker || doubtful.erase(header.producer_id) == 0) {
+      result += batch->bytes();
+      continue;
+    }
+    result += kafka::EndTransactionBatch({.base_offset = header.base_offset,
+                                          .partition_leader_epoch = header.leader_epoch,
+                                          .producer_id = header.producer_id,
+                                          .producer_epoch = header.producer_epoch},
+                                         /*commit=*/false, marker->coordinator_epoch, marker->timestamp_ms);
+  }
+  return result;
+}
+
 // One call of FillPartition().
 struct PartitionFill {
   env::Task<Status> Run() {
@@ -61,7 +85,9 @@ struct PartitionFill {
     if (!state.replicated) DOHLE_CO_RETURN_IF_ERROR(co_await FlushAndReplicate());
     if (options.adopts_chunks && std::max(start, tail.end) < backup.log->chunks_end)
       DOHLE_CO_RETURN_IF_ERROR(co_await AdoptChunks());
-    DOHLE_CO_RETURN_IF_ERROR(co_await CopyBatches());
+    if (options.has_unlisted_omissions)
+      AddOmission({backup.id.index.value(), tail.end.value(), tail.end.value()});
+    DOHLE_CO_RETURN_IF_ERROR(co_await CopyAroundOmissions());
     if (options.rules.restore_ends_transactions) DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions());
     // A crash can have lost the log start offset, or the files of a log without records.
     if (start > Offset(0)) DOHLE_CO_RETURN_IF_ERROR(co_await restored.Append("", start, clock.WallTimeMs()));
@@ -93,41 +119,106 @@ struct PartitionFill {
     co_return co_await Observe();
   }
 
-  env::Task<Status> CopyBatches() {
-    BackupReader reader(downloads, backup, tail.end);
+  env::Task<Status> CopyAroundOmissions() {
+    for (Offset from(0);;) {
+      from = std::max(from, tail.end);
+      const auto next = std::ranges::find_if(
+          omissions, [from](const backup::Omission& omission) { return omission.end_offset > from.value(); });
+      const bool last = next == omissions.end();
+      const Offset until = std::min(backup.log->end_offset, Offset(last ? INT64_MAX : next->first_offset));
+      const Status copied = co_await CopyBatches(from, until);
+      if (const auto unreadable = UnreadableOffsetsOf(copied); unreadable && options.omit) {
+        DOHLE_CO_RETURN_IF_ERROR(co_await Omit(from, unreadable->begin, until));
+        continue;
+      }
+      if (!copied.ok() || last) co_return copied;
+      // The next call of CopyBatches() fills the offsets that the markers leave free.
+      from = Offset(next->end_offset);
+      DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions(from));
+    }
+  }
+
+  // Copies the intact batches in [from, damaged), and adds an omission that begins at `damaged`.
+  env::Task<Status> Omit(Offset from, Offset damaged, Offset until) {
+    DOHLE_CO_ASSIGN_OR_RETURN(const Offset end, co_await FindEndOfDamage(downloads, backup, damaged, until));
+    DOHLE_CO_RETURN_IF_ERROR(co_await CopyBatches(std::max(from, tail.end), damaged));
+    DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
+    backup::Omission omission{backup.id.index.value(), damaged.value(), end.value()};
+    for (const storage::ProducerDescription& producer : state.open_transactions) {
+      const int64_t first = producer.current_transaction_first_offset.value();
+      if (++omission.open_transactions == 1 || first < omission.first_open_offset)
+        omission.first_open_offset = first;
+    }
+    DOHLE_CO_RETURN_IF_ERROR(co_await options.omit(omission));
+    AddOmission(omission);
+    co_return OkStatus();
+  }
+
+  void AddOmission(const backup::Omission& omission) {
+    omissions.insert(std::ranges::upper_bound(omissions, omission), omission);
+  }
+
+  // Returns whether the transaction has stayed open across an omission that the log has passed.
+  bool IsDoubtful(const storage::ProducerDescription& producer) const {
+    return std::ranges::any_of(omissions, [&](const backup::Omission& omission) {
+      return producer.current_transaction_first_offset.value() < omission.end_offset &&
+             omission.end_offset <= tail.end.value();
+    });
+  }
+
+  // Extends the log to `until` with the archived batches from `from` on.
+  env::Task<Status> CopyBatches(Offset from, Offset until) {
+    DOHLE_CHECK(from >= tail.end);
+    std::set<ProducerId> doubtful;
+    if (!omissions.empty()) DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
+    for (const storage::ProducerDescription& producer : state.open_transactions) {
+      if (IsDoubtful(producer)) doubtful.insert(producer.producer_id);
+    }
+    BackupReader reader(downloads, backup, from, until);
     for (;;) {
-      const StatusOr<std::string_view> batches = co_await reader.Next();
-      if (!batches.ok()) co_return batches.status();
+      DOHLE_CO_ASSIGN_OR_RETURN(std::string_view batches, co_await reader.Next());
       // The log start offset can be within the first batch.
       const Offset base =
-          batches->empty() ? start : std::min(start, kafka::RecordBatchView(*batches).base_offset());
+          batches.empty() ? start : std::min(start, kafka::RecordBatchView(batches).base_offset());
       if (tail.end <= start && tail.end != base) {
         const storage::RemotePrefix nothing{base, base};
         DOHLE_CO_RETURN_IF_ERROR(co_await restored.Restart(nothing));
         tail = {base};
       }
-      if (batches->empty() && tail.end >= backup.log->end_offset) co_return OkStatus();
-      DOHLE_CO_RETURN_IF_ERROR(co_await Append(*batches));
+      if (batches.empty() && tail.end >= until) co_return OkStatus();
+      // An earlier leader has stopped within an omission, whose object is readable again.
+      if (options.has_unlisted_omissions && !batches.empty() &&
+          kafka::RecordBatchView(batches).base_offset() < tail.end) {
+        batches.remove_prefix(kafka::RecordBatchView(batches).size());
+        if (batches.empty()) continue;
+      }
+      std::string rewritten;
+      if (!doubtful.empty()) batches = rewritten = AbortDoubtful(batches, doubtful);
+      DOHLE_CO_RETURN_IF_ERROR(co_await Append(batches, until));
     }
   }
 
-  env::Task<Status> EndTransactions() {
+  // Ends the open transactions as the point prescribes. Within an omission, it aborts as many as fit below its end.
+  env::Task<Status> EndTransactions(std::optional<Offset> omission_end = std::nullopt) {
     DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
     kafka::BatchOptions marker{.base_offset = tail.end, .partition_leader_epoch = tail.epoch};
     std::string markers;
     for (const storage::ProducerDescription& producer : state.open_transactions) {
+      if (omission_end && marker.base_offset >= *omission_end) break;
       marker.producer_id = producer.producer_id;
       marker.producer_epoch = producer.epoch;
-      const bool commit = options.rules.restore_commits_decided &&
+      const bool commit = options.rules.restore_commits_decided && !omission_end && !IsDoubtful(producer) &&
                           std::ranges::binary_search(backup.Committing(), producer.producer_id);
       markers += kafka::EndTransactionBatch(marker, commit, /*coordinator_epoch=*/0, backup.point->time_ms);
       ++marker.base_offset;
     }
     if (markers.empty()) co_return OkStatus();
-    co_return co_await Append(markers);
+    co_return co_await Append(markers, marker.base_offset);
   }
 
-  env::Task<Status> Append(std::string_view batches) {
+  // Appends `batches`, or fills the gap below `end` if there are none.
+  env::Task<Status> Append(std::string_view batches, Offset end) {
+    DOHLE_CHECK(!batches.empty() || tail.end < end);
     const auto config = partition.config();
     const int32_t max_bytes =
         std::min({kMaxAppendBytes, config->segment_bytes, config->tiered_segment_bytes});
@@ -135,7 +226,7 @@ struct PartitionFill {
     do {
       if (stop.stopped()) co_return absl::CancelledError("The restore was stopped.");
       const std::string_view taken =
-          TakeAppend(batches, *backup.log, static_cast<size_t>(max_bytes), tail, buffer);
+          TakeAppend(batches, *backup.log, static_cast<size_t>(max_bytes), tail, buffer, end);
       DOHLE_CO_RETURN_IF_ERROR(co_await restored.Append(taken, start, clock.WallTimeMs()));
       log_end = tail.end;
       unreplicated_bytes += taken.size();
@@ -175,6 +266,7 @@ struct PartitionFill {
   replica::RestoredLog restored{partition, options.leader_epoch};
   replica::RestoredLog::State state;
   LogTail tail;
+  std::vector<backup::Omission> omissions = options.omissions;
   size_t unreplicated_bytes = 0;
 };
 

@@ -1,16 +1,21 @@
 // Copies the backup of one partition into the log of its leader.
 //
-// The restored log depends only on the restore point, and contains no epoch of the leaders that write it. All replicas
-// therefore hold prefixes of the same log, and any of them can continue from its end. That log consists of:
+// The restored log depends only on the restore point and the omissions, and contains no epoch of the leaders that write
+// it. All replicas therefore hold prefixes of the same log, and any of them can continue from its end. That log
+// consists of:
 // - The archived batches.
 // - Batches without records for the offsets that compaction has removed, because recovery and repair would take a gap
 //   for damage. The next compaction removes them.
 // - A marker for each open transaction, with the last archived leader epoch and the time of the point.
+// - In the place of each omission, an abort marker for each transaction that is open there, and then batches without
+//   records. The lost offsets may hold the real marker, and a later one of that producer must not commit the
+//   transaction. If the omission has too few offsets, the next marker of each remaining producer becomes an abort.
 #pragma once
 
 #include "broker/archive/catalog/rules.h"
 #include "broker/archive/restore/backup_reader.h"
 #include "broker/replica/partition/partition.h"
+#include "lib/backup/messages.h"
 
 namespace dohle::archive {
 
@@ -19,6 +24,12 @@ struct FillOptions {
   // True if the cluster's own catalog has the chunks of the backup, so that a tiered log can begin after them.
   bool adopts_chunks = false;
   ArchiveRules rules;
+  // The sorted omissions of this partition. Their offsets are left out, even if they are readable by now.
+  std::vector<backup::Omission> omissions;
+  // True if the log may have omissions that the list lacks. The transactions that are open at its end then abort.
+  bool has_unlisted_omissions = false;
+  // Records a new omission, which the fill applies only after a success. If it is null, damage is an error.
+  std::function<env::Task<Status>(backup::Omission)> omit = nullptr;
 };
 
 // The sizes are those in the store. They exclude adopted chunks.

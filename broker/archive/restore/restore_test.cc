@@ -73,8 +73,16 @@ class RestoreTest : public replica::LeadTest {
 
   env::Task<Status> Fill(replica::Partition& partition, int32_t epoch = kFillEpoch, bool adopts = false) {
     source_.emplace(AtPoint(), kSource);
-    return FillPartition(partition, *source_, downloads_, {LeaderEpoch(epoch), adopts}, stop_, log_end_);
+    FillOptions options{LeaderEpoch(epoch), adopts, {}, omissions_};
+    if (allow_partial_) options.omit = [this](backup::Omission omission) { return Omit(omission); };
+    return FillPartition(partition, *source_, downloads_, options, stop_, log_end_);
   }
+  env::Task<Status> Omit(backup::Omission omission) {
+    omissions_.push_back(omission);
+    co_return omit_result_;
+  }
+  // Adds an extent whose pack is missing.
+  void AddLostExtent(std::string batch) { archive_.bucket.objects().erase(AddExtent(std::move(batch))); }
   void LeadAlone(replica::Partition& partition, int32_t epoch = kFillEpoch) {
     ASSERT_TRUE(
         Run(partition.SetLeadership({NodeId(1), LeaderEpoch(epoch), PartitionEpoch(0), {NodeId(1)}})).ok());
@@ -120,7 +128,12 @@ class RestoreTest : public replica::LeadTest {
   std::optional<PartitionBackup> source_;
   env::StopSignal stop_;
   Offset log_end_{0};
+  bool allow_partial_ = false;
+  std::vector<backup::Omission> omissions_;
+  Status omit_result_;
 };
+
+using Omissions = std::vector<backup::Omission>;
 
 TEST_F(RestoreTest, ReadsChunksAndExtentsFromAnyOffset) {
   AddChunk(30, 300'000);
@@ -237,6 +250,83 @@ TEST_F(RestoreTest, CommitsNothingInABackupThatEndsBeforeTheCut) {
   EXPECT_EQ(Describe(*Filled()), "0-0:1 abort8 ");
 }
 
+TEST_F(RestoreTest, LeavesOutOnlyTheUnreadableObjectsAndBlocks) {
+  allow_partial_ = true;
+  auto& objects = archive_.bucket.objects();
+  AddChunk(4, 300'000);  // Each batch is a block.
+  objects.begin()->second[400'000] ^= 1;
+  AddExtent(SimpleBatch(1));
+  AddLostExtent(SimpleBatch(2));
+  objects[AddExtent(SimpleBatch(3))].resize(20);
+  AddExtent(SimpleBatch(1));
+  objects[AddExtent(SimpleBatch(2))][30] ^= 1;
+  EXPECT_EQ(Describe(*Filled()), "0-0:1 1-1:0 2-2:1 3-3:1 4-4:1 5-9:0 10-10:1 11-12:0 ");
+  EXPECT_EQ(omissions_, (Omissions{{0, 1, 2}, {0, 5, 10}, {0, 11, 13}}));
+}
+
+TEST_F(RestoreTest, LeavesOutTheStartOfALog) {
+  allow_partial_ = true;
+  backup_.start_offset = backup_.end_offset = Offset(100);
+  backup_.epochs = {{LeaderEpoch(kArchivedEpoch), Offset(100)}};
+  AddLostExtent(SimpleBatch(5));
+  AddExtent(SimpleBatch(1));
+  EXPECT_EQ(Describe(*Filled()), "100-104:0 105-105:1 ");
+}
+
+TEST_F(RestoreTest, ALaterCommitDoesNotReviveATransactionWhoseMarkerIsLost) {
+  allow_partial_ = true;
+  for (const int64_t producer : {7, 8, 9}) AddExtent(ProducerBatchOf(producer, 0, 0, 1, true));
+  AddLostExtent(MarkerBatch(8, 0, /*abort=*/true));
+  for (const int64_t producer : {7, 8}) {
+    AddExtent(ProducerBatchOf(producer, 0, 1, 1, true));
+    AddExtent(MarkerBatch(producer, 0, /*abort=*/false));
+  }
+  AddExtent(ProducerBatchOf(8, 0, 2, 1, true));
+  point_.committing = {ProducerId(8), ProducerId(9)};
+  // The lost offset has room for only one of the three markers.
+  EXPECT_EQ(Describe(*Filled()), "0-0:1 1-1:1 2-2:1 abort7 4-4:1 commit7 6-6:1 abort8 8-8:1 commit8 abort9 ");
+  EXPECT_EQ(omissions_, (Omissions{{0, 3, 4, 3, 0}}));
+}
+
+TEST_F(RestoreTest, TheNextLeaderAppliesARecordedOmissionAlthoughTheObjectIsBack) {
+  allow_partial_ = true;
+  AddExtent(ProducerBatchOf(7, 0, 0, 1, true));
+  auto lost = archive_.bucket.objects().extract(AddExtent(SimpleBatch(3)));
+  AddExtent(SimpleBatch(1));
+  const auto partition = Open(1);
+  LeadAlone(*partition);
+  omit_result_ = absl::CancelledError("The leader has changed.");
+  EXPECT_EQ(Run(Fill(*partition)), omit_result_);
+  EXPECT_EQ(log_end_, Offset(1));
+  archive_.bucket.objects().insert(std::move(lost));
+  LeadAlone(*partition, kFillEpoch + 1);
+  EXPECT_EQ(Run(Fill(*partition, kFillEpoch + 1)), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-0:1 abort7 2-3:0 4-4:1 ");
+}
+
+TEST_F(RestoreTest, DamagedDownloadsOfIntactObjectsCauseNoOmission) {
+  allow_partial_ = true;
+  AddChunk(3, 10);
+  for (int i = 0; i < 50; ++i) AddExtent(SimpleBatch(1));
+  archive_.bucket.faults().corrupt_read = archive_.bucket.faults().short_read = 0.2;
+  const auto partition = Open(1);
+  LeadAlone(*partition);
+  for (int attempt = 0; !Run(Fill(*partition)).ok(); ++attempt) ASSERT_LT(attempt, 1000);
+  EXPECT_EQ(omissions_, Omissions());
+}
+
+env::Task<Status> NoAccess() { co_return absl::UnauthenticatedError("The keys are not mounted."); }
+
+TEST_F(RestoreTest, LeavesOutNothingWhileTheWholeStoreIsUnreadable) {
+  allow_partial_ = true;
+  downloads_.check_access = NoAccess;
+  AddLostExtent(SimpleBatch(1));
+  const auto partition = Open(1);
+  LeadAlone(*partition);
+  EXPECT_TRUE(absl::IsUnauthenticated(Run(Fill(*partition))));
+  EXPECT_EQ(omissions_, Omissions());
+}
+
 TEST_F(RestoreTest, AdoptsChunksWithoutDownloadingThem) {
   config_.remote_storage_enable = config_.has_object_storage = true;
   AddChunk(4, 10'000);
@@ -338,6 +428,18 @@ TEST_F(RestoreTest, FoldsAndClampsTheOffsetsOfGroups) {
   const decltype(imported) expected{{"aborted", 1}, {"committed", 3},  {"overtaken", 4},
                                     {"decided", 5}, {"without-id", 7}, {"ahead", 14}};
   EXPECT_EQ(imported, expected);
+
+  // Without the abort marker, the next commit marker of its producer must not commit the offset.
+  archive_.bucket.objects().erase(PackKey(backup_.extents[2].range.pack));
+  AddExtent(MarkerBatch(10, 0, /*abort=*/false));
+  backup::TopicRestore origin = topic.origin;
+  EXPECT_TRUE(absl::IsDataLoss(Run(ReadArchivedOffsets(downloads_, AtPoint(), origin, offsets))));
+  origin.allow_partial = true;
+  ArchivedOffsets partial;
+  ASSERT_EQ(Run(ReadArchivedOffsets(downloads_, AtPoint(), origin, partial)), OkStatus());
+  EXPECT_TRUE(partial.damaged);
+  EXPECT_EQ(partial.committed["old"]["aborted"][0].offset, 1);
+  EXPECT_EQ(partial.committed["old"]["committed"][0].offset, 3);
 }
 
 TEST_F(RestoreTest, ShareGroupsStartAtTheirLastStartOffsetsWithinTheRestoredLog) {

@@ -4,6 +4,7 @@
 
 #include "broker/archive/catalog/restore_state.h"
 #include "broker/archive/history/history.h"
+#include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/restore/offset_import.h"
 #include "broker/archive/restore/partition_fill.h"
 #include "broker/archive/tiering/transfer_slots.h"
@@ -58,7 +59,13 @@ struct RestoreSource {
     history = *std::move(opened);
     StatusOr<Catalog> loaded = co_await history->Load(point);
     if (loaded.ok()) catalog = *loaded;
+    downloads->check_access = [store = &downloads->store, point] { return ReadPoint(*store, point); };
     co_return loaded.status();
+  }
+
+  static env::Task<Status> ReadPoint(object_store::ObjectStore& store, int64_t point) {
+    const StatusOr<JournalObject> commit = co_await ReadEitherCopy(store, kCommitPrefix, point);
+    co_return commit.status();
   }
 
   // Adds the nearest usable point to the error about an object. That search runs only once for each object.
@@ -85,7 +92,7 @@ struct RestoreSource {
 // The work of one leader in one epoch. It fills a partition of the topic, or imports the topic's offsets into a
 // partition of __consumer_offsets.
 struct RestoreJob {
-  std::shared_ptr<const RestoredTopic> topic;
+  std::shared_ptr<const RestoredTopic> topic;  // It is replaced whenever the metadata changes.
   std::shared_ptr<RestoreSource> source;
   int32_t shards = 0;  // For an import, the number of partitions of __consumer_offsets.
   backup::PartitionReport report;
@@ -128,8 +135,9 @@ struct Restorer::Driver {
     auto old_sources = std::exchange(sources, {});
     const metadata::TopicImage* offsets_topic = image.topics.Find(kafka::kConsumerOffsetsTopic);
     for (const auto& [name, id] : image.topics.ids) {
-      const std::optional<backup::TopicRestore> origin = TopicRestoreOf(image, name);
+      std::optional<backup::TopicRestore> origin = TopicRestoreOf(image, name);
       if (!origin) continue;
+      origin->allow_partial |= origin->with_cluster && options.cluster_allows_partial;
       const metadata::TopicImage* target = image.topics.Find(id);
       const auto topic =
           std::make_shared<const RestoredTopic>(RestoredTopic{name, id, target->partition_count(), *origin});
@@ -143,7 +151,10 @@ struct Restorer::Driver {
           const metadata::PartitionRegistration* partition = led->Partition(index);
           if (partition == nullptr || partition->leader != options.node_id) continue;
           const JobKey key{id, led != target, index, partition->leader_epoch};
-          if (jobs.insert(old_jobs.extract(key)).inserted) continue;
+          if (jobs.insert(old_jobs.extract(key)).inserted) {
+            jobs[key]->topic = topic;
+            continue;
+          }
           jobs[key].reset(
               new RestoreJob{topic,
                              source,
@@ -204,11 +215,13 @@ struct Restorer::Driver {
 
   env::Task<Status> Attempt(RestoreJob& job) {
     RestoreSource& source = *job.source;
-    const backup::TopicRestore& origin = job.topic->origin;
+    const std::shared_ptr<const RestoredTopic> topic = job.topic;
+    const backup::TopicRestore& origin = topic->origin;
     DOHLE_CO_RETURN_IF_ERROR(co_await source.loading.Run(source.Load(origin.point), env.clock));
     if (job.report.offsets) {
       DOHLE_CO_RETURN_IF_ERROR(co_await source.folding.Run(
           ReadArchivedOffsets(*source.downloads, source.catalog, origin, source.offsets), env.clock));
+      job.report.offsets_damaged = source.offsets.damaged;
       co_return co_await import_slots.Run(Import(job));
     }
     const PartitionIndex index(job.report.partition);
@@ -218,14 +231,45 @@ struct Restorer::Driver {
                                  options.node_id.value());
     job.backup.emplace(source.catalog, PartitionId{origin.source_topic_id, index});
     job.adopts_chunks = origin.adopts_chunks && partition->config()->remote_storage_enable;
-    const FillOptions fill{LeaderEpoch(job.report.leader_epoch), job.adopts_chunks, options.rules};
+    FillOptions fill{LeaderEpoch(job.report.leader_epoch), job.adopts_chunks, options.rules};
+    for (const backup::Omission& omission : origin.omissions) {
+      if (omission.partition == index.value()) fill.omissions.push_back(omission);
+    }
+    fill.has_unlisted_omissions = origin.omissions_overflow;
+    if (origin.allow_partial)
+      fill.omit = [this, &job](backup::Omission omission) { return Omit(job, omission); };
     co_return co_await fill_slots.Run(
         FillPartition(*partition, *job.backup, *source.downloads, fill, job.stop, job.log_end));
   }
 
+  // Waits until the metadata has `omission`, so that later leaders apply it too and the result names it. The wait has
+  // no limit, because the controller may record the omission at any time once it has been reported.
+  env::Task<Status> Omit(RestoreJob& job, backup::Omission omission) {
+    job.report.omission = omission;
+    wake.Notify();
+    const env::MonotonicTime began = env.clock.Now();
+    while (!job.topic->origin.omissions_overflow &&
+           std::ranges::count(job.topic->origin.omissions, omission) == 0) {
+      if (env.clock.Now() - began >= kFailureTolerance) {
+        job.failed_at = job.log_end;
+        job.report.error = fmt::format(
+            "Partition {} can leave out its unreadable offsets only while all its replicas are in sync. "
+            "Start "
+            "their brokers, or reassign the partition.",
+            omission.partition);
+      }
+      const bool stopped = co_await job.stop.SleepFor(kMinReportInterval);
+      if (stopped) co_return absl::CancelledError("The restore was stopped.");
+    }
+    job.report.omission.reset();
+    log::Warning("restore", "{}", backup::DescribeOmission(job.topic->name, omission));
+    co_return OkStatus();
+  }
+
   env::Task<Status> Import(const RestoreJob& job) {
+    const std::shared_ptr<const RestoredTopic> topic = job.topic;  // The requests borrow from it.
     const std::vector<kafka::OffsetCommitRequest> commits =
-        PlanImport(job.source->offsets, job.source->catalog, *job.topic, PartitionIndex(job.report.partition),
+        PlanImport(job.source->offsets, job.source->catalog, *topic, PartitionIndex(job.report.partition),
                    job.shards, options.rules);
     for (const kafka::OffsetCommitRequest& commit : commits) {
       if (job.stop.stopped()) co_return absl::CancelledError("The restore was stopped.");
@@ -236,9 +280,8 @@ struct Restorer::Driver {
             "__consumer_offsets and the log of broker {}.",
             commit.group_id.view(), kafka::Name(error), options.node_id.value());
     }
-    const std::vector<kafka::AlterShareGroupOffsetsRequest> share_imports =
-        PlanShareImport(job.source->offsets, job.source->catalog, *job.topic,
-                        PartitionIndex(job.report.partition), job.shards);
+    const std::vector<kafka::AlterShareGroupOffsetsRequest> share_imports = PlanShareImport(
+        job.source->offsets, job.source->catalog, *topic, PartitionIndex(job.report.partition), job.shards);
     for (const kafka::AlterShareGroupOffsetsRequest& request : share_imports) {
       if (job.stop.stopped()) co_return absl::CancelledError("The restore was stopped.");
       const kafka::ErrorCode error = co_await groups.share_requests().Import(request);

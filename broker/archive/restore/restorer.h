@@ -31,6 +31,7 @@ struct RestorerOptions {
   // Sends the progress to the active controller. While the broker takes part in a restore, it is called once a second
   // and when work has finished. The calls do not overlap.
   std::function<env::Task<void>(backup::BrokerReport)> report;
+  bool cluster_allows_partial = false;  // The value of dohle.restore.allow.partial.
   ArchiveRules rules;
 };
 

@@ -53,7 +53,15 @@ env::Task<StatusOr<backup::Response>> BackupService::Answer(backup::Request requ
   if (request.operation == Operation::kRestoreTopic) {
     if (request.target_topic.empty()) request.target_topic = request.topic;
     response.restore = Progress(*image, request.target_topic);
-    if (response.restore && StemsFrom(response.restore->origin, request)) co_return response;
+    if (response.restore && StemsFrom(response.restore->origin, request)) {
+      if (!request.allow_partial || response.restore->complete || response.restore->origin.allow_partial)
+        co_return response;
+      controller::DecisionRunner::Decide allow = [&request](const controller::DecisionContext& context) {
+        return controller::Changes{AllowPartialResult(context.image, request.target_topic)};
+      };
+      DOHLE_CO_RETURN_IF_ERROR(co_await context_.runner.Write(std::move(allow)));
+      co_return response;
+    }
   }
   if (context_.stores.own == nullptr)
     co_return FailedPreconditionError(
@@ -183,7 +191,7 @@ env::Task<Status> BackupService::RestoreTopic(const History& history, const Load
   const backup::Request& request = job.request;
   for (const auto& [name, topic] : loaded.metadata.topics) {
     const bool has_offsets = name == kafka::kConsumerOffsetsTopic || name == kafka::kShareGroupStateTopic;
-    if (name != request.topic && !(request.group_offsets && has_offsets)) continue;
+    if (request.allow_partial || (name != request.topic && !(request.group_offsets && has_offsets))) continue;
     VerifyOptions quick;
     quick.topic = topic.id;
     const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, loaded.catalog, quick);
@@ -229,15 +237,19 @@ env::Task<void> BackupService::CompleteRestores(env::RunningTasks::Hold) {
   // The decision gets a copy, because it runs in the metadata lane.
   std::vector<std::pair<TopicId, TopicReports>> ready;
   for (const auto& [id, reports] : reports_) {
-    if (IsReadyToComplete(*image, id, reports)) ready.emplace_back(id, reports);
+    if (IsReadyToComplete(*image, id, reports) || !RecordOmissions(*image, id, reports).empty())
+      ready.emplace_back(id, reports);
   }
   controller::DecisionRunner::Decide decide = [&ready](const controller::DecisionContext& context) {
     controller::Changes changes;
     for (; !ready.empty() && changes.records.size() < kCompletionBatchRecords; ready.pop_back()) {
-      metadata::RecordList records = CompleteTopicRestore(context, ready.back().first, ready.back().second);
-      if (records.empty()) continue;
-      log::Info("restore", "Completing the restore of the topic {}.",
-                context.image.topics.Find(ready.back().first)->name);
+      const auto& [id, reports] = ready.back();
+      metadata::RecordList records = CompleteTopicRestore(context, id, reports);
+      if (records.empty()) {
+        records = RecordOmissions(context.image, id, reports);
+      } else {
+        log::Info("restore", "Completing the restore of the topic {}.", context.image.topics.Find(id)->name);
+      }
       controller::AppendAll(std::move(records), &changes.records);
     }
     changes.more = !ready.empty();

@@ -113,12 +113,11 @@ StatusOr<RecordList> RestoreBatches::Next(const DecisionContext& context) {
   if (!records.empty()) return records;  // The topics depend on the restored defaults.
   for (; next_topic_ != loaded_.metadata.topics.end() && bytes < kRestoreBatchBytes; ++next_topic_) {
     const auto& [name, topic] = *next_topic_;
-    if (kafka::IsInternalTopic(name) ? context.image.topics.ids.Contains(name)
-                                     : context.image.topics.by_id.Contains(topic.id))
-      continue;
+    if (context.image.topics.ids.Contains(name)) continue;
     backup::TopicRestore origin;
     origin.source_topic = name;
     origin.group_offsets = origin.with_cluster = true;
+    origin.allow_partial = context.config.dohle_restore_allow_partial;
     origin.adopts_chunks = same_archive_ && controller::IsTiered(loaded_.metadata.image, name);
     size_t added = records.size();
     DOHLE_RETURN_IF_ERROR(AppendRestoredTopic(context, loaded_, name, origin, &records));

@@ -20,6 +20,14 @@ bool HasTopicsToFill(const metadata::MetadataImage& image) {
   });
 }
 
+bool HasPartialTopics(const metadata::MetadataImage& image, int64_t time_ms) {
+  return std::ranges::any_of(image.topics.ids, [&](const auto& topic) {
+    const auto result = TopicRestoreOf(image, topic.first, kafka::kRestoreResultProperty);
+    // A topic can also have the result of the restore of an earlier cluster.
+    return result && result->with_cluster && result->time_ms == time_ms && result->partial();
+  });
+}
+
 }  // namespace
 
 env::Task<void> ClusterRestorer::Run(env::StopSignal& stop) {
@@ -50,7 +58,10 @@ env::Task<void> ClusterRestorer::Run(env::StopSignal& stop) {
 env::Task<Status> ClusterRestorer::Advance(backup::ClusterRestore& state) {
   if (state.phase == RestorePhase::kSelecting) co_return co_await Select(state);
   if (state.phase == RestorePhase::kFilling) {
-    if (!HasTopicsToFill(*context_.metadata.Current())) state.phase = RestorePhase::kComplete;
+    const metadata::ImagePtr image = context_.metadata.Current();
+    if (HasTopicsToFill(*image)) co_return OkStatus();
+    state.phase = RestorePhase::kComplete;
+    state.partial |= HasPartialTopics(*image, state.time_ms);
     co_return OkStatus();
   }
   if (state.same_archive != (context_.stores.own == context_.stores.source)) {
@@ -88,8 +99,11 @@ env::Task<Status> ClusterRestorer::Reload(const backup::ClusterRestore& state) {
   }
   backup::Request request;
   request.point = state.point;
-  request.allow_partial = state.partial;
-  DOHLE_CO_ASSIGN_OR_RETURN(loaded_, co_await LoadPoint(context_.env, history, request));
+  request.allow_partial = state.partial || context_.settings.dohle_restore_allow_partial;
+  DOHLE_CO_ASSIGN_OR_RETURN(LoadedPoint loaded, co_await LoadPoint(context_.env, history, request));
+  if (request.allow_partial)
+    DOHLE_CO_RETURN_IF_ERROR(co_await CheckClusterObjects(history, loaded, /*allow_partial=*/true));
+  loaded_ = std::move(loaded);
   co_return OkStatus();
 }
 
@@ -145,7 +159,7 @@ env::Task<void> ClusterRestorer::Record(const backup::ClusterRestore& before,
   } else if (after.phase == RestorePhase::kTakingOver) {
     for (const std::string& note : after.notes) log::Warning("restore", "{}", note);
   } else if (after.phase == RestorePhase::kComplete) {
-    log::Info("restore", "The cluster has been restored{}.", after.partial ? " to a partial point" : "");
+    log::Info("restore", "The cluster has been restored{}.", after.partial ? " partially" : "");
   }
 }
 

@@ -66,6 +66,7 @@ class RestoreControlTest : public ::testing::Test {
              std::make_shared<BackupLog>(BackupLog{.epochs = {{LeaderEpoch(kArchivedEpoch), Offset(0)}}}));
     loaded.catalog.backups.Set(orders_, logs);
     loaded.stale = stale_;
+    loaded.lost_chunks = lost_chunks_;
     return loaded;
   }
   StatusCode Begin() {
@@ -91,6 +92,16 @@ class RestoreControlTest : public ::testing::Test {
         {Copy().id, topic == kOffsets, index, target_.Partition(topic, index).leader_epoch.value(), true},
         &reports_);
   }
+  // Reports the omission as the leader of its partition, and returns whether the controller has changed the origin.
+  bool Propose(const backup::Omission& omission) {
+    backup::PartitionReport report{Copy().id, false, omission.partition,
+                                   target_.Partition("copy", omission.partition).leader_epoch.value()};
+    report.omission = omission;
+    AddReport(target_.image(), report, &reports_);
+    const metadata::RecordList records = RecordOmissions(target_.image(), Copy().id, reports_);
+    target_.Replay(records);
+    return !records.empty();
+  }
   bool Complete() {
     const metadata::RecordList records = CompleteTopicRestore(target_.Context(), Copy().id, reports_);
     target_.Replay(records);
@@ -108,6 +119,7 @@ class RestoreControlTest : public ::testing::Test {
   TopicId orders_;
   TopicId offsets_;
   std::vector<StalePartition> stale_;
+  std::set<TopicId> lost_chunks_;
   backup::Request request_;
   TopicReports reports_;
 };
@@ -213,6 +225,50 @@ TEST_F(RestoreControlTest, CompletesOnlyWhenAllCurrentLeadersHaveFinished) {
   EXPECT_TRUE(progress.complete);
   EXPECT_EQ(progress.origin.stale_partitions, "1");
   EXPECT_FALSE(OldestPointInUse(target_.image()));
+}
+
+TEST_F(RestoreControlTest, RecordsAnOmissionOnlyIfNoReplicaCanHaveItsOffsets) {
+  AddTargetBrokers({1, 2, 3});
+  ASSERT_EQ(Begin(), StatusCode::kOk);
+  metadata::PartitionRegistration partition = target_.Partition("copy");
+  const auto all = partition.isr;
+  partition.isr.pop_back();
+  target_.SetPartition("copy", 0, partition);
+  EXPECT_TRUE(Propose({0, 10, 20}));
+  EXPECT_FALSE(Propose({0, 10, 20}));
+  ++partition.leader_epoch;
+  target_.SetPartition("copy", 0, partition);
+  EXPECT_FALSE(Propose({0, 30, 40}));
+  partition.isr = all;
+  target_.SetPartition("copy", 0, partition);
+  EXPECT_TRUE(Propose({0, 30, 40}));
+  for (const int index : {0, 1}) ReportDone("copy", index);
+  ASSERT_TRUE(Complete());
+  const backup::TopicRestore result = ProgressOf(target_.image(), Copy(), {})->origin;
+  EXPECT_TRUE(result.partial());
+  EXPECT_THAT(backup::DescribeDamage("copy", result),
+              ElementsAre(HasSubstr("10 to 19 of copy-0"), HasSubstr("30 to 39 of copy-0")));
+}
+
+TEST_F(RestoreControlTest, AFullListOfOmissionsStillFitsIntoItsSetting) {
+  AddTargetBrokers({1});
+  ASSERT_EQ(Begin(), StatusCode::kOk);
+  backup::TopicRestore origin = *TopicRestoreOf(target_.image(), "copy");
+  origin.stale_partitions.assign(31'000, '0');
+  target_.SetConfig(Type::kTopic, "copy", "dohle.restore.source", backup::Encode(origin));
+  int64_t offset = 0;
+  while (Propose({1, offset, offset + 1})) offset += 2;
+  EXPECT_TRUE(TopicRestoreOf(target_.image(), "copy")->omissions_overflow);
+  EXPECT_LT(target_.image().configs.Topic("copy").at("dohle.restore.source").size(), 32'767U);
+}
+
+TEST_F(RestoreControlTest, ATopicWithALostChunkAdoptsNoChunks) {
+  AddTargetBrokers({1});
+  lost_chunks_ = {orders_};
+  WriteCluster(target_);
+  EXPECT_EQ(WriteCluster(target_), 1);  // Another controller repeats only the settings.
+  EXPECT_NE(target_.image().topics.Find("orders")->id, orders_);
+  EXPECT_FALSE(TopicRestoreOf(target_.image(), "orders")->adopts_chunks);
 }
 
 TEST_F(RestoreControlTest, ClientsCannotInterfereWithARestore) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/archive/catalog/log_change.h"
 #include "broker/archive/history/verify.h"
 #include "broker/archive/journal/backup_journal.h"
 #include "broker/archive/journal/journal_rules.h"
@@ -117,6 +118,18 @@ std::optional<int64_t> RequestedRestoreTime(const kafka::BrokerSettings& setting
   return time.ok() ? std::optional(*time) : std::nullopt;
 }
 
+env::Task<Status> CheckClusterObjects(const History& history, LoadedPoint& loaded, bool allow_partial) {
+  std::set<std::string> unusable;
+  VerifyOptions quick;
+  if (allow_partial) quick.unusable = &unusable;
+  const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, loaded.catalog, quick);
+  for (const std::string& key : unusable) {
+    if (const std::optional<ChunkName> chunk = ParseChunkKey(key))
+      loaded.lost_chunks.insert(chunk->partition.topic_id);
+  }
+  co_return verified.status();
+}
+
 env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::BrokerSettings& settings,
                                                     RestoreStores stores, std::string cluster_id) {
   // The owner's silence counts only up to the moment before its journal was read.
@@ -150,9 +163,7 @@ env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::
     target = co_await CheckTargetIsEmpty(env, *stores.own, settings.dohle_object_storage_url);
   }
   if (!target.ok()) co_return target;
-  const VerifyOptions quick;
-  const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, loaded.catalog, quick);
-  if (!verified.ok()) co_return verified.status();
+  DOHLE_CO_RETURN_IF_ERROR(co_await CheckClusterObjects(history, loaded, request.allow_partial));
   co_return loaded;
 }
 

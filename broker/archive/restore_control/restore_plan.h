@@ -4,6 +4,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,6 +24,7 @@ struct LoadedPoint {
   Catalog catalog;
   ArchivedMetadata metadata;
   std::vector<StalePartition> stale;  // It is limited to the selected topics.
+  std::set<TopicId> lost_chunks;  // The topics in which CheckClusterObjects() has found an unusable chunk.
 };
 
 // The stores of dohle.object.storage.url and of dohle.restore.url. They may be null, and they are the same
@@ -39,7 +41,10 @@ env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history
 env::Task<StatusOr<backup::Response>> ListPoints(env::Env& env, const History& history,
                                                  backup::Request request);
 
-// Returns the point that dohle.restore.* selects, once it is certain that its objects exist, and that the new
+// Checks that the objects of the point exist. With `allow_partial`, unusable ones only set `loaded.lost_chunks`.
+env::Task<Status> CheckClusterObjects(const History& history, LoadedPoint& loaded, bool allow_partial);
+
+// Returns the point that dohle.restore.* selects, once CheckClusterObjects() has passed, and it is certain that the new
 // cluster may use its own prefix. Returns kUnavailable while the previous owner of that prefix may be running.
 // `cluster_id` is that of the new cluster, or empty if it is unknown.
 env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::BrokerSettings& settings,

@@ -19,6 +19,8 @@ using metadata::ConfigResourceType;
 using metadata::MetadataImage;
 using metadata::RecordList;
 
+// The value of a setting has at most 32,767 bytes, and the origin still grows a little at the end of a restore.
+constexpr size_t kMaxOriginBytes = 32'000;
 constexpr int64_t kMinRetentionHoldMs = 3'600'000;
 constexpr int64_t kEpochClockStartSeconds = 1'767'225'600;  // The start of the year 2026.
 
@@ -94,6 +96,24 @@ int32_t CountFinished(const MetadataImage& image, const TopicReports& reports, b
   }));
 }
 
+std::string AllPartitions(int32_t count) { return count == 1 ? "0" : fmt::format("0-{}", count - 1); }
+
+// A replica that has followed an earlier leader and is not in sync may already have the records that the current
+// leader cannot read. Their epochs are equal, so it would keep them, and would miss the markers of the omission.
+bool MayOmit(const metadata::PartitionRegistration& partition, const backup::TopicRestore& origin) {
+  return partition.leader_epoch.value() == origin.first_leader_epoch ||
+         partition.isr.size() == partition.replicas.size();
+}
+
+bool Overlaps(const backup::Omission& a, const backup::Omission& b) {
+  return a.partition == b.partition && a.first_offset < b.end_offset && b.first_offset < a.end_offset;
+}
+
+controller::VersionedRecord OriginChange(const std::string& topic, const backup::TopicRestore& origin) {
+  return ConfigChange({ConfigResourceType::kTopic, topic}, kafka::kRestoreSourceProperty,
+                      backup::Encode(origin));
+}
+
 }  // namespace
 
 Status CheckTopicRestore(const MetadataImage& image, const backup::Request& request) {
@@ -134,8 +154,7 @@ Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& lo
     // __share_group_state can hold the states of any group.
     if (std::ranges::count(loaded.stale, StalePartition{{source.id}, StaleCause::kRestoring}) > 0 ||
         !StaleRanges(loaded.stale, origin.share_state_topic_id).empty()) {
-      const int32_t last = offsets->second.partitions - 1;
-      origin.stale_offsets_partitions = last == 0 ? "0" : fmt::format("0-{}", last);
+      origin.stale_offsets_partitions = AllPartitions(offsets->second.partitions);
     }
   }
   // Fenced brokers count too, so that a restart does not cost the topic a replica.
@@ -144,8 +163,12 @@ Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& lo
   if (replicas < source.replication_factor) origin.lowered_replication_factor = replicas;
 
   const bool internal = kafka::IsInternalTopic(name);
-  const TopicId id = origin.with_cluster && !internal ? source.id : context.random.NextUuid();
+  const bool cannot_adopt = origin.adopts_chunks && loaded.lost_chunks.contains(source.id);
+  if (cannot_adopt) origin.adopts_chunks = false;
+  const TopicId id =
+      origin.with_cluster && !internal && !cannot_adopt ? source.id : context.random.NextUuid();
   DOHLE_ASSIGN_OR_RETURN(const LeaderEpoch epoch, RestoredLeaderEpoch(loaded, source.id, context.wall_ms));
+  origin.first_leader_epoch = epoch.value();
   records->push_back({kafka::TopicRecord{.name = std::string(name), .topic_id = id}, 0});
   for (const auto& [key, value] : RestoredSettings(context, loaded, origin))
     records->push_back(ConfigChange({ConfigResourceType::kTopic, name}, key, value));
@@ -169,6 +192,7 @@ StatusOr<RecordList> BeginTopicRestore(const DecisionContext& context, const Loa
   origin.source_topic = request.topic;
   origin.group_offsets = request.group_offsets;
   origin.requested_time_ms = request.time_ms;
+  origin.allow_partial = request.allow_partial;
   DOHLE_RETURN_IF_ERROR(AppendRestoredTopic(context, loaded, request.target_topic, origin, &records));
   return records;
 }
@@ -200,6 +224,42 @@ std::optional<backup::RestoreProgress> ProgressOf(const MetadataImage& image,
   return progress;
 }
 
+RecordList RecordOmissions(const MetadataImage& image, const TopicId& id, const TopicReports& reports) {
+  RecordList records;
+  const metadata::TopicImage* topic = image.topics.Find(id);
+  std::optional<backup::TopicRestore> origin;
+  if (topic != nullptr) origin = TopicRestoreOf(image, topic->name);
+  if (!origin || origin->omissions_overflow) return records;
+  const size_t listed = origin->omissions.size();
+  for (const auto& [key, report] : reports) {
+    if (!report.omission || report.offsets || report.topic_id != id || !IsFromCurrentLeader(image, report))
+      continue;
+    const backup::Omission& omission = *report.omission;
+    const auto overlaps = [&omission](const backup::Omission& other) { return Overlaps(omission, other); };
+    if (omission.partition != report.partition || std::ranges::any_of(origin->omissions, overlaps) ||
+        !MayOmit(*topic->Partition(PartitionIndex(report.partition)), *origin))
+      continue;
+    origin->omissions.push_back(omission);
+    origin->omissions_overflow = backup::Encode(*origin).size() > kMaxOriginBytes;
+    if (!origin->omissions_overflow) continue;
+    origin->omissions.pop_back();
+    break;
+  }
+  // A leader may already have applied a listed omission, so none is ever removed.
+  DOHLE_CHECK(origin->omissions.size() >= listed);
+  std::ranges::sort(origin->omissions);
+  if (origin->omissions.size() > listed || origin->omissions_overflow)
+    records.push_back(OriginChange(topic->name, *origin));
+  return records;
+}
+
+RecordList AllowPartialResult(const MetadataImage& image, const std::string& topic) {
+  RecordList records;
+  std::optional<backup::TopicRestore> origin = TopicRestoreOf(image, topic);
+  if (origin && !std::exchange(origin->allow_partial, true)) records.push_back(OriginChange(topic, *origin));
+  return records;
+}
+
 bool IsReadyToComplete(const MetadataImage& image, const TopicId& id, const TopicReports& reports) {
   const metadata::TopicImage* topic = image.topics.Find(id);
   if (topic == nullptr || CountFinished(image, reports, /*offsets=*/false) < topic->partition_count())
@@ -222,9 +282,14 @@ RecordList CompleteTopicRestore(const DecisionContext& context, const TopicId& i
       NumberSetting(context.image.configs.Topic(topic.name), kafka::kRetentionHoldProperty, 0);
   records.push_back(ConfigChange(resource, kafka::kRetentionHoldProperty,
                                  std::to_string(std::max(chosen_ms, context.wall_ms + hold_ms))));
+  backup::TopicRestore origin = *TopicRestoreOf(context.image, topic.name);
+  const auto is_damaged = [](const auto& entry) { return entry.second.offsets_damaged; };
+  if (origin.imports_offsets() && std::ranges::any_of(reports, is_damaged)) {
+    origin.stale_offsets_partitions =
+        AllPartitions(context.image.topics.Find(kafka::kConsumerOffsetsTopic)->partition_count());
+  }
   // The record of a cluster restore already names the point of all its topics.
-  if (const backup::TopicRestore origin = *TopicRestoreOf(context.image, topic.name);
-      !origin.with_cluster || origin.partial())
+  if (!origin.with_cluster || origin.partial())
     records.push_back(ConfigChange(resource, kafka::kRestoreResultProperty, backup::Encode(origin)));
   records.push_back(ConfigChange(resource, kafka::kRestoreSourceProperty, std::nullopt));
   const controller::ElectionSettings settings = controller::ElectionSettingsOf(context, topic);

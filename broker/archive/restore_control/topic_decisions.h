@@ -28,7 +28,8 @@ StatusOr<metadata::RecordList> BeginTopicRestore(const controller::DecisionConte
 
 // Appends the records that create the topic `name` from `origin.source_topic`, which the point must have. The
 // caller sets `source_topic`, `requested_time_ms` and the flags of `origin`, and this function sets the rest. An
-// internal topic gets a new id and stays empty. After an error, `records` must be discarded.
+// internal topic gets a new id and stays empty. A topic that cannot adopt its chunks gets a new id too, so that the
+// catalog of the new topic names no lost chunk. After an error, `records` must be discarded.
 Status AppendRestoredTopic(const controller::DecisionContext& context, const LoadedPoint& loaded,
                            const std::string& name, backup::TopicRestore origin,
                            metadata::RecordList* records);
@@ -40,6 +41,11 @@ void AddReport(const metadata::MetadataImage& image, const backup::PartitionRepo
 std::optional<backup::RestoreProgress> ProgressOf(const metadata::MetadataImage& image,
                                                   const metadata::TopicImage& topic,
                                                   const TopicReports& reports);
+// Returns the record that adds the omissions in `reports` to the origin of the topic, if any can be added now.
+metadata::RecordList RecordOmissions(const metadata::MetadataImage& image, const TopicId& id,
+                                     const TopicReports& reports);
+// Returns the record that lets the running restore of `topic` leave out unreadable objects, unless it may do so.
+metadata::RecordList AllowPartialResult(const metadata::MetadataImage& image, const std::string& topic);
 // Returns whether the topic is being restored, and all current leaders have finished.
 bool IsReadyToComplete(const metadata::MetadataImage& image, const TopicId& id, const TopicReports& reports);
 // Returns the batch that opens the topic to clients, or no records unless IsReadyToComplete().

@@ -116,6 +116,8 @@ void ApplyRestoreProgress(const backup::BackupStatus& observed, RestoreReport* r
     if (!topic.origin.stale_partitions.empty())
       notes.push_back(fmt::format("The partitions {} of topic {} lack their latest records.",
                                   topic.origin.stale_partitions, topic.topic));
+    for (std::string& sentence : backup::DescribeDamage(topic.topic, topic.origin))
+      notes.push_back(std::move(sentence));
     if (topic.complete) continue;
     report->partitions_left += topic.partitions - topic.complete_partitions;
     report->bytes_left += std::max<int64_t>(topic.total_bytes - topic.bytes, 0);

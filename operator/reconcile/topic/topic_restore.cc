@@ -44,6 +44,12 @@ api::RestoreStatus RestoreStatusOf(const backup::TopicRestore& origin, bool comp
         StatusText(fmt::format("The partitions {} lack their latest records.", origin.stale_partitions)));
   if (!origin.stale_offsets_partitions.empty())
     status.omissions.push_back("Some groups lack their latest offsets.");
+  for (const std::string& sentence : backup::DescribeDamage(origin.source_topic, origin))
+    status.omissions.push_back(StatusText(sentence));
+  if (status.omissions.size() > api::kMaxListedOmissions) {
+    status.omissions.resize(api::kMaxListedOmissions);
+    status.omissions.back() = "Further omissions are not listed.";
+  }
   return status;
 }
 
