@@ -24,7 +24,7 @@ DOHLE_JSON_MEMBERS(Omission, partition, first_offset, end_offset, open_transacti
 DOHLE_JSON_MEMBERS(TopicRestore, point, time_ms, requested_time_ms, source_topic, source_topic_id,
                    offsets_topic_id, share_state_topic_id, group_offsets, with_cluster, adopts_chunks,
                    stale_partitions, stale_offsets_partitions, lowered_replication_factor, first_leader_epoch,
-                   allow_partial, omissions, omissions_overflow)
+                   allow_partial, omissions, omissions_overflow, older_metadata_ms)
 DOHLE_JSON_MEMBERS(ClusterRestore, phase, point, time_ms, archive_id, same_archive, secrets_omitted, partial,
                    notes, waiting_for, error)
 DOHLE_JSON_MEMBERS(Request, operation, point, time_ms, allow_partial, topic, target_topic, group_offsets,
@@ -152,6 +152,16 @@ template std::optional<Request> Parse(std::string_view);
 template std::optional<Response> Parse(std::string_view);
 template std::optional<BrokerReport> Parse(std::string_view);
 
+std::string DescribeOlderMetadata(int64_t time_ms) {
+  return fmt::format(
+      "The metadata of the point is unreadable, so that of {} was used. Repeat all later changes of "
+      "settings, "
+      "permissions and credentials. Newer topics have unlimited retention, and newer partitions without "
+      "records "
+      "may be missing.",
+      FormatTime(time_ms));
+}
+
 std::string DescribeOmission(std::string_view topic, const Omission& omission) {
   std::string text = fmt::format(
       "The offsets {} to {} of {}-{} were left out, because their objects are unreadable. Any transaction "
@@ -169,6 +179,7 @@ std::string DescribeOmission(std::string_view topic, const Omission& omission) {
 
 std::vector<std::string> DescribeDamage(std::string_view topic, const TopicRestore& origin) {
   std::vector<std::string> sentences;
+  if (origin.older_metadata_ms >= 0) sentences.push_back(DescribeOlderMetadata(origin.older_metadata_ms));
   for (const Omission& omission : origin.omissions) sentences.push_back(DescribeOmission(topic, omission));
   if (origin.omissions_overflow) {
     sentences.push_back(fmt::format(

@@ -59,11 +59,13 @@ struct TopicRestore {
   std::vector<Omission> omissions;         // They are sorted, and do not overlap.
   bool omissions_overflow =
       false;  // True if that list is full. Only the brokers' logs name further omissions.
+  // If the point's metadata was unreadable, this is the time of the point whose settings the topic has got.
+  int64_t older_metadata_ms = -1;
 
   bool imports_offsets() const { return !offsets_topic_id.is_zero(); }
   bool partial() const {
     return !stale_partitions.empty() || !stale_offsets_partitions.empty() || !omissions.empty() ||
-           omissions_overflow;
+           omissions_overflow || older_metadata_ms >= 0;
   }
   friend bool operator==(const TopicRestore&, const TopicRestore&) = default;
 };
@@ -234,7 +236,8 @@ std::string Encode(const Message& message);
 template <typename Message>
 std::optional<Message> Parse(std::string_view text);
 
-// These functions return sentences that tell the user what the restored `topic` lacks because of damage.
+// These functions return sentences that tell the user what a restore lacks because of damage.
+std::string DescribeOlderMetadata(int64_t time_ms);
 std::string DescribeOmission(std::string_view topic, const Omission& omission);
 std::vector<std::string> DescribeDamage(std::string_view topic, const TopicRestore& origin);
 

@@ -78,3 +78,19 @@ def test_cluster_returns_without_a_chunk_that_it_cannot_decrypt(store, tmp_path,
         equal(("logs", 0, True), (topic, first, result["partial"]), "the result")
         equal(list(range(last + 1, 3500)), new.numbers("logs"), "the records after the chunk")
         equal(list(range(10)), new.numbers("payments"), "the records of the other topic")
+
+
+def test_cluster_returns_without_its_newest_metadata(store, tmp_path):
+    with BackupCluster(tmp_path / "old", backup_to(store) | FREQUENT, 1) as old:
+        old.start().topic("early", 1).produce("early", 0, 10).await_point()
+        old.topic("newcomer", 2).produce("newcomer", 0, 10).await_point()
+        old.stop()
+        for key, content in contents(store).items():
+            if key.startswith("packs/") and b"newcomer" in content:
+                (store.path / key).unlink()
+        settings = recipe(old.dohle, *bucket_flags(store), "--allow-partial")
+    with BackupCluster(tmp_path / "new", settings, 1) as new:
+        result = new.start().await_restored().dohle("backup", "restore", "--watch")
+        contains(result, "The metadata of the point is unreadable", "the result")
+        for topic in ("early", "newcomer"):
+            equal(list(range(10)), new.numbers(topic), f"the records of {topic}")

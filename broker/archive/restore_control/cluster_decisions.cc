@@ -137,6 +137,7 @@ std::vector<std::string> DescribeDifferences(const LoadedPoint& loaded, const Me
     if (controller::IsTiered(archived.image, name) && !controller::IsTiered(restored, name)) ++untiered;
   }
   std::vector<std::string> notes;
+  if (loaded.older_metadata_ms >= 0) notes.push_back(backup::DescribeOlderMetadata(loaded.older_metadata_ms));
   if (!loaded.stale.empty())
     notes.push_back(
         fmt::format("The point is partial, so {} partition(s) may lack records.", loaded.stale.size()));

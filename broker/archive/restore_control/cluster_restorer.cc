@@ -131,6 +131,7 @@ env::Task<Status> ClusterRestorer::Create(backup::ClusterRestore& state) {
   status.Update(written);
   if (!status.ok()) co_return status;
   state.notes = DescribeDifferences(*loaded_, *context_.metadata.Current());
+  state.partial |= loaded_->older_metadata_ms >= 0;
   state.phase = RestorePhase::kTakingOver;
   co_return OkStatus();
 }

@@ -3,6 +3,7 @@
 #include "broker/archive/catalog/restore_state.h"
 #include "broker/archive/restore_control/backup_service.h"
 #include "broker/archive/restore_control/cluster_decisions.h"
+#include "broker/archive/restore_control/older_metadata.h"
 #include "broker/controller/configs.h"
 #include "broker/controller/create_topics.h"
 #include "broker/controller/testing/test_cluster.h"
@@ -269,6 +270,19 @@ TEST_F(RestoreControlTest, ATopicWithALostChunkAdoptsNoChunks) {
   EXPECT_EQ(WriteCluster(target_), 1);  // Another controller repeats only the settings.
   EXPECT_NE(target_.image().topics.Find("orders")->id, orders_);
   EXPECT_FALSE(TopicRestoreOf(target_.image(), "orders")->adopts_chunks);
+}
+
+TEST_F(RestoreControlTest, OlderMetadataGetsTheTopicsOfThePoint) {
+  LoadedPoint loaded = Point();
+  const TopicId recreated(7, 7);
+  loaded.catalog.backups.Set(recreated, *loaded.catalog.backups.Find(orders_));
+  AdaptOlderMetadata(loaded.catalog,
+                     {{orders_, "orders", 0, 5}, {recreated, "orders", 5}, {TopicId(8, 8), "late", 10}},
+                     loaded.metadata);
+  ASSERT_THAT(loaded.metadata.topics, ElementsAre(::testing::Key("orders")));
+  EXPECT_EQ(loaded.metadata.topics.at("orders").id, recreated);
+  EXPECT_EQ(loaded.metadata.topics.at("orders").partitions, 2);
+  EXPECT_EQ(loaded.metadata.image.configs.Topic("orders").at("retention.ms"), "-1");
 }
 
 TEST_F(RestoreControlTest, ClientsCannotInterfereWithARestore) {

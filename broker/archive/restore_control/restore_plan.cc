@@ -6,7 +6,9 @@
 #include "broker/archive/catalog/log_change.h"
 #include "broker/archive/history/verify.h"
 #include "broker/archive/journal/backup_journal.h"
+#include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/journal/journal_rules.h"
+#include "broker/archive/restore_control/older_metadata.h"
 #include "lib/kafka/attachments.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/restore_properties.h"
@@ -82,7 +84,16 @@ env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history
   loaded.stale = std::move(selected.stale);
   const RestorePoint& point = selected.point;
   DOHLE_CO_ASSIGN_OR_RETURN(loaded.catalog, co_await history.Load(point.sequence));
-  const StatusOr<std::string> bytes = co_await ReadPackRange(history.store(), point.metadata);
+  StatusOr<std::string> bytes = co_await ReadPersistently(history.store(), point.metadata);
+  if (IsUnreadable(bytes.status()) && request.allow_partial) {
+    StatusOr<OlderMetadata> older = co_await ReadOlderMetadata(history, point);
+    if (older.ok()) {
+      loaded.older_metadata_ms = older->time_ms;
+      bytes = std::move(older->bytes);
+    } else if (!absl::IsDataLoss(older.status())) {
+      co_return older.status();
+    }
+  }
   if (absl::IsDataLoss(bytes.status())) {
     const std::set<std::string> keys{PackKey(point.metadata.pack)};
     co_return co_await history.ExplainDamage(bytes.status(), point.sequence, keys);
@@ -91,6 +102,7 @@ env::Task<StatusOr<LoadedPoint>> LoadPoint(env::Env& env, const History& history
   auto decode = [&bytes] { return DecodeArchivedMetadata(*bytes); };
   DOHLE_CO_ASSIGN_OR_RETURN(loaded.metadata,
                             co_await env::RunBlocking<StatusOr<ArchivedMetadata>>(env.blocking_pool, decode));
+  if (loaded.older_metadata_ms >= 0) AdaptOlderMetadata(loaded.catalog, history.Topics(), loaded.metadata);
   if (!request.topic.empty() && !loaded.metadata.topics.contains(request.topic))
     co_return DataLossError("The metadata of point {} lacks the topic {}. Choose another point.",
                             point.sequence, request.topic);

@@ -23,6 +23,8 @@ struct LoadedPoint {
   std::string owner;
   Catalog catalog;
   ArchivedMetadata metadata;
+  int64_t older_metadata_ms =
+      -1;  // It is set if `metadata` stems from an earlier point (see older_metadata.h).
   std::vector<StalePartition> stale;  // It is limited to the selected topics.
   std::set<TopicId> lost_chunks;  // The topics in which CheckClusterObjects() has found an unusable chunk.
 };

@@ -193,6 +193,7 @@ StatusOr<RecordList> BeginTopicRestore(const DecisionContext& context, const Loa
   origin.group_offsets = request.group_offsets;
   origin.requested_time_ms = request.time_ms;
   origin.allow_partial = request.allow_partial;
+  origin.older_metadata_ms = loaded.older_metadata_ms;
   DOHLE_RETURN_IF_ERROR(AppendRestoredTopic(context, loaded, request.target_topic, origin, &records));
   return records;
 }
