@@ -311,7 +311,8 @@ void Broker::Parts::MakeComponents() {
   group_plane = std::make_unique<GroupPlane>(
       env,
       GroupPlane::Components{live_config, cache, data->partitions(), topic_metrics, server_metrics,
-                             commit_gate, &shares->persister()},
+                             commit_gate, &shares->persister(),
+                             [this](bool knows_topics) { return restore_plane->PassBarrier(knows_topics); }},
       incarnation_id, rules);
   share_lag = std::make_unique<server::GroupLagMonitor>(security.inter_broker_env(), config(), cache,
                                                         data->partitions(), nullptr);

@@ -194,7 +194,7 @@ GroupCoordinator::GroupCoordinator(const GroupConfig& config, Parts parts)
             shard->set_rebalance_observer(observer);
             return shard;
           })),
-      offsets_(*shards_, parts.topics),
+      offsets_(*shards_, parts.topics, std::move(parts.restore_barrier)),
       share_requests_(*shards_, parts.topics, parts.share_persister) {
   shards_->Resize(config.offsets_topic_num_partitions);
 }

@@ -69,6 +69,7 @@ class GroupCoordinator {
     std::function<void(GroupType, absl::Duration)> on_rebalance = nullptr;
     std::shared_ptr<const CommitGate> gate = nullptr;  // If it is null, the coordinator is never paused.
     share::SharePersister* share_persister = nullptr;  // If it is null, share groups get no partitions.
+    RestoreBarrier restore_barrier = nullptr;
   };
   GroupCoordinator(const GroupConfig& config, Parts parts);
   // No task of the coordinator may be in progress. The destructor does not answer waiting requests, so call

@@ -429,6 +429,28 @@ env::Task<FetchedGroup> FetchGroup(GroupDriver& shard, const TopicLookup& topics
   co_return fetched;
 }
 
+bool LacksOffset(const FetchedTopic& topic) {
+  return std::ranges::any_of(topic.partitions, [](const auto& partition) {
+    return partition.error_code == 0 && partition.committed_offset < 0;
+  });
+}
+
+// A consumer that finds no offset resets its position. It may have learned of a restored topic from a broker whose
+// metadata is newer, so that answer needs current metadata.
+env::Task<FetchedGroup> FetchGroupBehindBarrier(GroupDriver& shard, const TopicLookup& topics,
+                                                const RestoreBarrier& barrier,
+                                                const FetchGroupRequest& request, int16_t version,
+                                                bool require_stable, const TopicFilter* may_describe) {
+  FetchedGroup fetched = co_await FetchGroup(shard, topics, request, version, require_stable, may_describe);
+  if (!barrier || !request.topics || std::ranges::none_of(fetched.topics, LacksOffset)) co_return fetched;
+  const bool knows_topics = std::ranges::all_of(fetched.topics, [&topics](const FetchedTopic& topic) {
+    return !LacksOffset(topic) || topics.Find(topic.name).has_value();
+  });
+  const bool current = co_await barrier(knows_topics);
+  if (!current) co_return GroupFailed(request, ErrorCode::kCoordinatorLoadInProgress, version);
+  co_return co_await FetchGroup(shard, topics, request, version, require_stable, may_describe);
+}
+
 }  // namespace
 
 env::Task<kafka::OffsetCommitResponse> OffsetRequests::Commit(const kafka::OffsetCommitRequest& request,
@@ -548,8 +570,8 @@ env::Task<kafka::OffsetFetchResponse> OffsetRequests::Fetch(const kafka::OffsetF
     }
     GroupDriver& shard = shards_.For(group.group_id);
     const bool require_stable = request.require_stable && version >= kFirstFetchWithUnstableOffsets;
-    FetchedGroup fetched =
-        co_await FetchGroup(shard, topics_, std::move(group), version, require_stable, &may_describe);
+    FetchedGroup fetched = co_await FetchGroupBehindBarrier(shard, topics_, barrier_, group, version,
+                                                            require_stable, &may_describe);
     const size_t bytes = FetchedBytes(fetched);
     response_bytes += bytes;
     const size_t work_bytes = kMaxBytesPerTurn / kElementsPerTurn + fetched.group_id.size() + bytes;

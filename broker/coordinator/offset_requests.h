@@ -15,11 +15,16 @@ class TopicLookup;
 template <typename Shard>
 class ShardSet;
 
+// Waits briefly until this broker has the metadata that the active controller had when it was called. Returns false if
+// a restore may have begun without the broker's knowledge. The argument tells whether the broker knows all topics
+// in question. The function must be thread-safe.
+using RestoreBarrier = std::function<env::Task<bool>(bool knows_topics)>;
+
 class OffsetRequests {
  public:
-  // Both arguments must outlive this object.
-  OffsetRequests(const ShardSet<GroupShard>& shards, const TopicLookup& topics)
-      : shards_(shards), topics_(topics) {}
+  // The references must outlive this object. `barrier` may be null if the metadata is always current.
+  OffsetRequests(const ShardSet<GroupShard>& shards, const TopicLookup& topics, RestoreBarrier barrier)
+      : shards_(shards), topics_(topics), barrier_(std::move(barrier)) {}
 
   // The caller must authorize access to the group. The methods authorize topics by calling `may_read`.
   env::Task<kafka::OffsetCommitResponse> Commit(const kafka::OffsetCommitRequest& request, int16_t version,
@@ -32,6 +37,7 @@ class OffsetRequests {
                                                       RequestOrigin origin = {}) const;
   // A group, topic or partition that the request repeats appears in the response only once.
   // A group that `may_describe_group` rejects gets the error GROUP_AUTHORIZATION_FAILED.
+  // A partition is reported to have no offset only after the barrier, and otherwise gets a retriable error.
   env::Task<kafka::OffsetFetchResponse> Fetch(const kafka::OffsetFetchRequest& request, int16_t version,
                                               TopicFilter may_describe_group, TopicFilter may_describe,
                                               ResponseGate may_hold = nullptr) const;
@@ -47,6 +53,7 @@ class OffsetRequests {
  private:
   const ShardSet<GroupShard>& shards_;
   const TopicLookup& topics_;
+  const RestoreBarrier barrier_;
 };
 
 }  // namespace dohle::coordinator

@@ -60,6 +60,33 @@ TEST_F(OffsetRequestsTest, OnlyTheImportReachesATopicThatIsBeingRestored) {
   EXPECT_EQ(Fetched("other"), 8);
 }
 
+env::Task<bool> BarrierResult(bool current) { co_return current; }
+
+TEST_F(OffsetRequestsTest, ReportsNoOffsetOnlyWithCurrentMetadata) {
+  env::Env& env = node_.env();
+  GroupCoordinator::Parts parts{env.clock, env.random, env.blocking_pool, log_, topics_, env.executors};
+  bool current = false, reveals_restore = false;
+  parts.restore_barrier = [&](bool) {
+    topics_.restoring = reveals_restore;
+    return BarrierResult(current);
+  };
+  coordinator_ = std::make_unique<GroupCoordinator>(config_, parts);
+  ElectAll(1);
+  world_.RunFor(absl::Seconds(1));
+  ASSERT_EQ(CommitError(Commit("g", 7)), 0);
+  EXPECT_EQ(Fetched("g"), 7);
+  EXPECT_EQ(Fetched("new"), -1000 * Code(ErrorCode::kCoordinatorLoadInProgress));
+  current = true;
+  EXPECT_EQ(Fetched("new"), -1);
+  reveals_restore = true;
+  kafka::OffsetFetchRequest fetch;
+  fetch.group_id = "new";
+  fetch.topics->push_back({"t", {0}});
+  EXPECT_EQ(
+      Do(coordinator_->offsets().Fetch(fetch, 7, nullptr, nullptr)).topics.at(0).partitions.at(0).error_code,
+      Code(ErrorCode::kUnstableOffsetCommit));
+}
+
 TEST_F(OffsetRequestsTest, RepeatedElementsAreAnsweredOnce) {
   ElectAll(1);
   world_.RunFor(absl::Seconds(1));

@@ -23,6 +23,7 @@ struct GroupPlane {
     const server::ServerMetrics& server_metrics;
     std::shared_ptr<const coordinator::CommitGate> gate;
     share::SharePersister* share_persister = nullptr;
+    coordinator::RestoreBarrier restore_barrier = nullptr;
   };
 
   // `incarnation_id` is the id with which this process registers. `env` must outlive this object.

@@ -6,6 +6,7 @@
 #include "broker/archive/catalog/restore_state.h"
 #include "broker/archive/restore_control/cluster_restorer.h"
 #include "lib/base/log.h"
+#include "lib/base/parse_number.h"
 #include "lib/env/run_on.h"
 #include "lib/object_store/url.h"
 
@@ -69,6 +70,8 @@ RestorePlane::RestorePlane(env::Env& env, Components components, const std::stri
   const server::BrokerConfig& config = components.config.config;
   if (!config.broker_role || (context_.stores.own == nullptr && context_.stores.source == nullptr)) return;
   link_.emplace(ArchiveService::kRestore, components.services, config, env);
+  barrier_link_.emplace(ArchiveService::kRestore, components.services, config, env);
+  barrier_.emplace(env, context_.metadata, std::bind_front(&RestorePlane::ReadControllerOffset, this));
   archive::RestorerOptions options;
   options.node_id = config.node_id;
   options.own_store = context_.stores.own;
@@ -88,6 +91,7 @@ void RestorePlane::Start() {
   if (!restorer_) return;
   metadata_log_.AddPublisher(&*restorer_);
   metadata_log_.AddQuorumListener(&*link_);
+  metadata_log_.AddQuorumListener(&*barrier_link_);
   restorer_->Start();
 }
 
@@ -127,16 +131,30 @@ env::Task<void> RestorePlane::Stop() {
     context_.stores.source->Stop();
   if (!restorer_) co_return;
   link_->Stop();
+  barrier_link_->Stop();
   co_await restorer_->Stop();
 }
 
 env::Task<void> RestorePlane::Join() {
   co_await running_.WaitUntilIdle();
+  if (barrier_) co_await barrier_->Join();
   co_await service_.Join();
 }
 
 env::Task<std::string> RestorePlane::ServeClient(std::string request, bool may_alter) {
   return env::RunOn(*context_.env.executors.front(), service_.Serve(std::move(request), may_alter));
+}
+
+env::Task<bool> RestorePlane::PassBarrier(bool knows_topics) {
+  if (!barrier_) co_return true;
+  co_return co_await env::RunOn(*context_.env.executors.front(), barrier_->Pass(knows_topics));
+}
+
+env::Task<StatusOr<Offset>> RestorePlane::ReadControllerOffset() {
+  const std::string empty_report = backup::Encode(backup::BrokerReport());
+  DOHLE_CO_ASSIGN_OR_RETURN(const std::string response, co_await barrier_link_->Send(empty_report));
+  if (const std::optional<int64_t> offset = ParseNumber<int64_t>(response)) co_return Offset(*offset);
+  co_return UnavailableError("The node is not the active controller.");
 }
 
 env::Task<void> RestorePlane::SendReport(backup::BrokerReport report) {

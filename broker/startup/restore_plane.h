@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "broker/archive/restore/metadata_barrier.h"
 #include "broker/archive/restore/restorer.h"
 #include "broker/archive/restore_control/backup_service.h"
 #include "broker/startup/archive_plane.h"
@@ -50,16 +51,21 @@ class RestorePlane {
 
   // See BackupService::Serve(). It may be called on any executor.
   env::Task<std::string> ServeClient(std::string request, bool may_alter);
+  // Implements coordinator::RestoreBarrier. It may be called on any executor.
+  env::Task<bool> PassBarrier(bool knows_topics);
 
  private:
   env::Task<void> RestoreCluster(env::RunningTasks::Hold);
   env::Task<void> SendReport(backup::BrokerReport report);
+  env::Task<StatusOr<Offset>> ReadControllerOffset();
 
   metadata::MetadataLog& metadata_log_;
   const archive::RestoreContext context_;
   archive::BackupService service_;
   std::optional<ArchiveLink> link_;
   std::optional<archive::Restorer> restorer_;
+  std::optional<ArchiveLink> barrier_link_;  // A large report must not delay the barrier.
+  std::optional<archive::MetadataBarrier> barrier_;
   env::StopSignal stop_;
   env::RunningTasks running_;
 };

@@ -220,6 +220,10 @@ env::Task<std::string> BackupService::ServeReport(std::string text) {
   const metadata::ImagePtr image = context_.metadata.Current();
   const backup::BrokerReport report =
       backup::Parse<backup::BrokerReport>(text).value_or(backup::BrokerReport());
+  const std::string response = context_.runner.is_active()
+                                   ? std::to_string(image->provenance.last_contained_offset.value())
+                                   : "inactive";
+  if (report.partitions.empty()) co_return response;
   for (const backup::PartitionReport& partition : report.partitions)
     AddReport(*image, partition, &reports_[partition.topic_id]);
   std::erase_if(reports_, [&image](const auto& entry) {
@@ -229,7 +233,7 @@ env::Task<std::string> BackupService::ServeReport(std::string text) {
   // The response must not wait for the quorum, because a stopping broker waits for its own report.
   if (!std::exchange(completing_, true))
     env::Spawn(*context_.env.executors.front(), CompleteRestores(running_.Take()));
-  co_return "{}";
+  co_return response;
 }
 
 env::Task<void> BackupService::CompleteRestores(env::RunningTasks::Hold) {

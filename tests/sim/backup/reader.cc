@@ -68,25 +68,29 @@ env::Task<Status> ReadPartition(Client* client, TopicPartition where, RestoredPa
   co_return OkStatus();
 }
 
-// The request uses topic ids. As in Apache Kafka, a coordinator whose metadata lacks a name reports that it
-// has no offsets, and not an error.
+// Most clients name the topics, and the newest ones use their ids.
 env::Task<Status> ReadGroup(Client* client, std::string group, const TopicList* listed, Content* content) {
+  const bool by_id = client->wall_ms() % 4 == 0;
   kafka::OffsetFetchRequest request;
   request.require_stable = true;
   request.groups.emplace_back().group_id = kafka::Text::Copy(group);
   auto& topics = *request.groups[0].topics;
   for (const auto& [where, partition] : *content) {
-    if (where.partition.value() == 0) topics.emplace_back().topic_id = listed->at(where.topic).id;
+    if (where.partition.value() == 0) {
+      topics.emplace_back().name = kafka::Text::Copy(where.topic);
+      if (by_id) topics.back().topic_id = listed->at(where.topic).id;
+    }
     topics.back().partition_indexes.push_back(where.partition.value());
   }
   const RequestTarget coordinator = RequestTarget::CoordinatorOf(group);
   const auto response =
-      co_await client->Call<kafka::OffsetFetchResponse>(coordinator, std::move(request), 10);
+      co_await client->Call<kafka::OffsetFetchResponse>(coordinator, std::move(request), by_id ? 10 : 9);
   if (!response.ok()) co_return response.status();
   int16_t error = response->message.groups.at(0).error_code;
   for (const auto& topic : response->message.groups[0].topics) {
-    const auto named =
-        std::ranges::find(*listed, topic.topic_id, [](const auto& entry) { return entry.second.id; });
+    const auto named = std::ranges::find_if(*listed, [&](const auto& entry) {
+      return by_id ? entry.second.id == topic.topic_id : entry.first == topic.name.view();
+    });
     if (named == listed->end()) co_return DataLossError("OffsetFetch has returned another topic");
     for (const auto& found : topic.partitions) {
       if (found.error_code != 0) error = found.error_code;
