@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/archive/catalog/restore_state.h"
 #include "lib/kafka/internal_topics.h"
 
 namespace dohle {
@@ -26,6 +27,11 @@ coordinator::TransactionConfig ToTransactionConfig(const server::BrokerConfig& s
   return config;
 }
 
+ProducerId FirstProducerId(const metadata::MetadataImage& image) {
+  const std::optional<backup::ClusterRestore> restore = archive::ClusterRestoreOf(image);
+  return ProducerId(restore ? restore->first_producer_id : 0);
+}
+
 }  // namespace
 
 TransactionPlane::TransactionPlane(env::Env& env, Components components, const Uuid& incarnation_id,
@@ -40,7 +46,8 @@ TransactionPlane::TransactionPlane(env::Env& env, Components components, const U
                     [cache = &components.metadata] {
                       return cache->Current()->features.Level(metadata::kTransactionVersion);
                     },
-                    env.executors, components.gate}),
+                    env.executors, components.gate,
+                    [cache = &components.metadata] { return FirstProducerId(*cache->Current()); }}),
       publisher_(components.config.node_id, incarnation_id, coordinator_, markers_) {}
 
 env::Task<void> TransactionPlane::Stop() {

@@ -26,7 +26,7 @@ DOHLE_JSON_MEMBERS(TopicRestore, point, time_ms, requested_time_ms, source_topic
                    stale_partitions, stale_offsets_partitions, lowered_replication_factor, first_leader_epoch,
                    allow_partial, omissions, omissions_overflow, older_metadata_ms)
 DOHLE_JSON_MEMBERS(ClusterRestore, phase, point, time_ms, archive_id, same_archive, secrets_omitted, partial,
-                   notes, waiting_for, error)
+                   first_producer_id, notes, waiting_for, error)
 DOHLE_JSON_MEMBERS(Request, operation, point, time_ms, allow_partial, topic, target_topic, group_offsets,
                    attachment_keys, verification_id, read_data)
 DOHLE_JSON_MEMBERS(StalePartitions, topic, partitions, cause)

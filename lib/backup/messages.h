@@ -85,6 +85,7 @@ struct ClusterRestore {
   bool same_archive = false;  // True if the cluster continues the archive from which it is restored.
   bool secrets_omitted = false;
   bool partial = false;
+  int64_t first_producer_id = 0;   // All lower ids were assigned before the restore.
   std::vector<std::string> notes;  // Each sentence describes a difference from the original cluster.
   std::string waiting_for;         // If it is not empty, it explains why the restore is waiting.
   std::string error;               // The controller keeps retrying.

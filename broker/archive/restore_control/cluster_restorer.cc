@@ -132,6 +132,7 @@ env::Task<Status> ClusterRestorer::Create(backup::ClusterRestore& state) {
   if (!status.ok()) co_return status;
   state.notes = DescribeDifferences(*loaded_, *context_.metadata.Current());
   state.partial |= loaded_->older_metadata_ms >= 0;
+  state.first_producer_id = context_.metadata.Current()->next_producer_id.value();
   state.phase = RestorePhase::kTakingOver;
   co_return OkStatus();
 }

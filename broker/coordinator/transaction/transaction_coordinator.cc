@@ -156,6 +156,12 @@ env::Task<kafka::InitProducerIdResponse> TransactionCoordinator::InitProducerId(
       request.transaction_timeout_ms > runtime_->config().transaction_max_timeout_ms)
     result.error = ErrorCode::kInvalidTransactionTimeout;
   if (request.transactional_id->empty()) result.error = ErrorCode::kInvalidRequest;
+  // A restore forgets which instance of a producer was the current one. An unknown transactional id accepts any
+  // producer that wants to continue (KIP-360), so one that was fenced before the restore could commit again.
+  if (const auto& first_id = runtime_->parts().first_producer_id; result.error == ErrorCode::kNone &&
+                                                                  first_id && request.producer_id >= 0 &&
+                                                                  request.producer_id < first_id().value())
+    result.error = ErrorCode::kProducerFenced;
   if (result.error == ErrorCode::kNone) {
     TransactionCall call = CallOf(*request.transactional_id, request);
     call.request.operation = InitOperation{request.transaction_timeout_ms};

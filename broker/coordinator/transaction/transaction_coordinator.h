@@ -79,6 +79,9 @@ class TransactionCoordinator {
     // The timers of shard i run on executors[i % executors.size()]. The list must not be empty.
     std::vector<env::Executor*> executors;
     std::shared_ptr<const CommitGate> gate = nullptr;  // If it is null, the coordinator is never paused.
+    // Returns the lowest producer id that this cluster has assigned itself. It is positive after the restore of a
+    // cluster, and may be null.
+    std::function<ProducerId()> first_producer_id = nullptr;
   };
   TransactionCoordinator(const TransactionConfig& config, Parts parts);
   // Stop() must have returned, unless the executors no longer run.

@@ -54,7 +54,7 @@ class TransactionCoordinatorTest : public testing::Test {
     coordinator_ = std::make_unique<TransactionCoordinator>(
         config, TransactionCoordinator::Parts{env.clock, env.blocking_pool, log_, topics_, markers_,
                                               [this] { return NextId(); }, [] { return int16_t{2}; },
-                                              env.executors, gate_});
+                                              env.executors, gate_, [] { return ProducerId(100); }});
     Elect(0);
   }
   ~TransactionCoordinatorTest() override { node_.Crash(env::SimNode::CrashKind::kProcess); }
@@ -138,6 +138,20 @@ TEST_F(TransactionCoordinatorTest, ValidatesRequestsAndUsesTheErrorsOfTheirVersi
   EXPECT_EQ(Add({0}, 1, 2), Names{"PRODUCER_FENCED"});
   EXPECT_EQ(End(true, 1, 1), ErrorCode::kInvalidProducerEpoch);
   EXPECT_EQ(End(true, 1, 2), ErrorCode::kProducerFenced);
+}
+
+TEST_F(TransactionCoordinatorTest, AProducerFromBeforeARestoreCannotContinue) {
+  kafka::InitProducerIdRequest request;
+  request.transactional_id = kafka::Text("a");
+  request.transaction_timeout_ms = 60'000;
+  request.producer_id = 99;
+  request.producer_epoch = 3;
+  EXPECT_EQ(Do(coordinator_->InitProducerId(request, 5, "/client")).error_code,
+            Code(ErrorCode::kProducerFenced));
+  EXPECT_EQ(StateAfter(absl::Seconds(1)), "TRANSACTIONAL_ID_NOT_FOUND");
+  // The transactional id of a later producer may merely have expired.
+  request.producer_id = 100;
+  EXPECT_EQ(Do(coordinator_->InitProducerId(request, 5, "/client")).error_code, 0);
 }
 
 TEST_F(TransactionCoordinatorTest, BackToBackTransactionsNeedTwoAppendsEach) {
