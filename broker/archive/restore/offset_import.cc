@@ -31,7 +31,13 @@ class ShareStateFold : public coordinator::ReplayTarget {
     return OkStatus();
   }
   void EndTransaction(ProducerId, bool) override {}
-  void OnGap() {}
+  // The lost records may have deleted or reset any group, whose successor must not skip records. A later record
+  // provides the start offset again.
+  void OnGap() {
+    for (auto& [key, stored] : states) {
+      if (stored) stored->snapshot.state.start_offset = Offset(0);
+    }
+  }
 
   std::map<share::SharePartitionKey, std::optional<coordinator::StoredShareState>> states;
 
@@ -134,6 +140,7 @@ env::Task<void> FoldShareStates(const DownloadContext& downloads, const Partitio
   const std::function<void()> on_gap = [&fold] { fold.OnGap(); };
   co_await replay.Run(restore.allow_partial, on_gap, offsets.damaged);
   if (!status.ok()) co_return;
+  if (std::ranges::count(source.point->stale, source.id, &StalePartition::partition) > 0) fold.OnGap();
   for (const auto& [key, stored] : fold.states) {
     if (stored)
       offsets.shared[key.topic_id][key.group_id][key.partition.value()] = stored->snapshot.state.start_offset;

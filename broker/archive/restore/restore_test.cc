@@ -469,6 +469,20 @@ TEST_F(RestoreTest, ShareGroupsStartAtTheirLastStartOffsetsWithinTheRestoredLog)
   }
   const decltype(imported) expected{{"updated", {2, 0}}, {"ahead", {6, 0}}};
   EXPECT_EQ(imported, expected);
+
+  // A group must not get its old progress because the backup lacks its deletion.
+  const auto start_of = [&](const char* group) {
+    ArchivedOffsets partial;
+    EXPECT_EQ(Run(ReadArchivedOffsets(downloads_, AtPoint(), topic.origin, partial)), OkStatus());
+    return partial.shared[kSource.topic_id][group].at(0).value();
+  };
+  topic.origin.allow_partial = true;
+  archive_.bucket.objects().erase(PackKey(backup_.extents[3].range.pack));
+  store("updated", Type::kUpdate, 4);
+  EXPECT_EQ(start_of("deleted"), 0);
+  EXPECT_EQ(start_of("updated"), 4);
+  point_.stale = {{kSource, StaleCause::kOffline}};
+  EXPECT_EQ(start_of("updated"), 0);
 }
 
 }  // namespace

@@ -61,6 +61,8 @@ Status ShareStateShard::Replay(Offset offset, ProducerId, std::string_view key,
   Versioned<StoredShareState>& stored = entry->second.stored;
   if (record.ok()) {
     stored.Set(ApplyShareRecord(std::move(stored.Oldest()), *record), kLoaded);
+    const StoredShareState* state = stored.Latest();
+    entry->second.awaits_reader = state != nullptr && state->snapshot.state.leader_epoch == kNoLeaderEpoch;
   } else {
     entry->second.unreadable = true;
   }

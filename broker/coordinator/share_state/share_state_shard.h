@@ -7,8 +7,9 @@
 // in effect, because it may still be committed.
 //
 // A state that was initialised accepts no write until a leader has read it. The state epoch starts again when a group
-// is deleted and created again, so it cannot fence the leaders of the deleted state. The records cannot store this
-// rule, so a leader also compares its state with the stored one from time to time.
+// is deleted and created again, so it cannot fence the leaders of the deleted state. A new state therefore has no
+// leader epoch until its first read. That tells the next coordinator, and a leader that compares its state with the
+// stored one, that the state is not the one which that leader has read.
 //
 // The shard prunes its log below the oldest record that any share partition needs. Only committed snapshots and
 // tombstones make earlier records unnecessary. Replication does not imply that they are on a disk, so the shard

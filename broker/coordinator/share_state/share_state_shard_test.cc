@@ -81,7 +81,14 @@ TEST_F(ShareStateShardTest, TheLeaderOfADeletedStateCannotChangeItsSuccessor) {
   Send(kDelete);
   Send(kInitialize, {2, kNoLeaderEpoch, Offset(0)});
   EXPECT_EQ(Send(kWrite, {2, LeaderEpoch(0), Offset(90)}), ErrorCode::kFencedStateEpoch);
+  Reload();
+  EXPECT_EQ(Send(kWrite, {2, LeaderEpoch(0), Offset(90)}), ErrorCode::kFencedStateEpoch);
   EXPECT_EQ(Stored()->start_offset, Offset(0));
+  Send(kSummary);
+  EXPECT_EQ(result_.state.leader_epoch, kNoLeaderEpoch);
+  Send(kRead, {.leader_epoch = LeaderEpoch(0)});
+  Reload();
+  EXPECT_EQ(Send(kWrite, {2, LeaderEpoch(0), Offset(1)}), ErrorCode::kNone);
 }
 
 TEST_F(ShareStateShardTest, LateRequestsDoNotUndoProgress) {

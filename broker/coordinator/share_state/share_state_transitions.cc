@@ -41,11 +41,14 @@ std::optional<ShareStateRecord> InitialSnapshot(const share::ShareState& wanted,
   if (stored != nullptr && !resolved && wanted.state_epoch == stored->snapshot.state.state_epoch &&
       stored->snapshot.state.start_offset != kNoOffset)
     return std::nullopt;
-  return ShareStateRecord{ShareStateRecord::Type::kSnapshot,
-                          stored == nullptr ? 0 : NextSnapshotEpoch(*stored),
-                          {wanted.state_epoch, LeaderEpoch(0), wanted.start_offset, resolved ? 0 : -1},
-                          now_ms,
-                          now_ms};
+  // A replacement has a higher state epoch instead. Apache Kafka may not store the epoch of its next reader.
+  const bool unread = stored == nullptr || stored->snapshot.state.leader_epoch == kNoLeaderEpoch;
+  return ShareStateRecord{
+      ShareStateRecord::Type::kSnapshot,
+      stored == nullptr ? 0 : NextSnapshotEpoch(*stored),
+      {wanted.state_epoch, unread ? kNoLeaderEpoch : LeaderEpoch(0), wanted.start_offset, resolved ? 0 : -1},
+      now_ms,
+      now_ms};
 }
 
 ShareStateRecord RecordOfChange(share::ShareState change, const StoredShareState& stored,

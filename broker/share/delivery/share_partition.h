@@ -101,10 +101,10 @@ class SharePartition {
   void SetLogStart(Offset log_start, int64_t now_ms);
 
   // Returns false if the result of SharePersister::ReadSummary() shows that the stored state has been replaced. A
-  // replacement with the same state epoch and the same start offset cannot be recognised.
+  // state that was deleted and created again can have the same state epoch and start offset, but has no leader epoch.
   bool Continues(const ShareState& summary) const {
-    return summary.state_epoch == state_epoch_ && summary.start_offset >= stored_start_ &&
-           summary.start_offset <= written_start_;
+    return summary.state_epoch == state_epoch_ && summary.leader_epoch != kNoLeaderEpoch &&
+           summary.start_offset >= stored_start_ && summary.start_offset <= written_start_;
   }
   // Returns the update for SharePersister::Write() if one is due. Only one write is in progress at a time, and the
   // next one combines all changes since then.
