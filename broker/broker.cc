@@ -320,7 +320,7 @@ void Broker::Parts::MakeComponents() {
       security.controller_env(),
       RestorePlane::Components{live_config.startup_config(), *metadata_log, control->controller.runner(),
                                data->partitions(), data->replicas().directories(), group_plane->groups,
-                               archive_services, archive_plane.get(), restore_store.get()},
+                               archive_services, archive_plane.get(), restore_store.get(), live_config},
       cluster_id, rules.archive);
   transactions = std::make_unique<TransactionPlane>(
       security.inter_broker_env(),
@@ -334,7 +334,7 @@ void Broker::Parts::MakeComponents() {
     backup_plane = std::make_unique<BackupPlane>(
         security.controller_env(),
         BackupPlane::Components{config(), *metadata_log, data->partitions(), *archive_plane, archive_services,
-                                *commit_gate, transactions->coordinator()},
+                                *commit_gate, transactions->coordinator(), live_config},
         rules.archive);
   }
 

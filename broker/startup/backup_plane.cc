@@ -35,7 +35,10 @@ BackupPlane::BackupPlane(env::Env& env, Components components, archive::ArchiveR
       .catalog = catalog_,
       .partitions = components.partitions,
       .metrics = metrics_,
-      .rules = rules};
+      .rules = rules,
+      .retention = [live = &components.live_config] {
+        return archive::RetentionDefaults::Of(live->Current()->config.topic_defaults);
+      }};
   member_.emplace(components.config.node_id, std::move(parts), env);
 }
 

@@ -24,6 +24,7 @@ class BackupPlane {
     ArchiveServices& services;
     coordinator::CommitGate& gate;
     const coordinator::TransactionCoordinator& transactions;
+    const server::LiveConfig& live_config;
   };
 
   // `env` connects to the controllers, and must outlive this object.

@@ -81,6 +81,9 @@ RestorePlane::RestorePlane(env::Env& env, Components components, const std::stri
       std::bind_front(&replica::LogDirectories::TryWriteCheckpoints, &components.directories);
   options.report = std::bind_front(&RestorePlane::SendReport, this);
   options.cluster_allows_partial = config.dohle_restore_allow_partial;
+  options.retention = [live = &components.live_config] {
+    return archive::RetentionDefaults::Of(live->Current()->config.topic_defaults);
+  };
   options.rules = rules;
   restorer_.emplace(std::move(options), env, components.partitions, components.groups);
 }

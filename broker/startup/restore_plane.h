@@ -33,6 +33,7 @@ class RestorePlane {
     ArchiveServices& services;
     ArchivePlane* archive;                      // It is null without object storage.
     object_store::ObjectStore* separate_store;  // It is used only if HasSeparateRestoreStore().
+    const server::LiveConfig& live_config;
   };
 
   // `env` connects to the controllers, and must outlive this object.

@@ -24,7 +24,7 @@ DOHLE_JSON_MEMBERS(Omission, partition, first_offset, end_offset, open_transacti
 DOHLE_JSON_MEMBERS(TopicRestore, point, time_ms, requested_time_ms, source_topic, source_topic_id,
                    offsets_topic_id, share_state_topic_id, group_offsets, with_cluster, adopts_chunks,
                    stale_partitions, stale_offsets_partitions, lowered_replication_factor, first_leader_epoch,
-                   allow_partial, omissions, omissions_overflow, older_metadata_ms)
+                   allow_partial, omissions, omissions_overflow, older_metadata_ms, inherited_settings)
 DOHLE_JSON_MEMBERS(ClusterRestore, phase, point, time_ms, archive_id, same_archive, secrets_omitted, partial,
                    first_producer_id, notes, waiting_for, error)
 DOHLE_JSON_MEMBERS(Request, operation, point, time_ms, allow_partial, topic, target_topic, group_offsets,
@@ -41,7 +41,7 @@ DOHLE_JSON_MEMBERS(Verification, point, time_ms, done, objects, total_objects, b
 DOHLE_JSON_MEMBERS(Response, error_code, error, pending, status, periods, plan, verification, restore)
 DOHLE_JSON_MEMBERS(PartitionReport, topic_id, offsets, partition, leader_epoch, done, bytes, total_bytes,
                    error, omission, offsets_damaged)
-DOHLE_JSON_MEMBERS(BrokerReport, partitions)
+DOHLE_JSON_MEMBERS(BrokerReport, partitions, broker, retention)
 #undef DOHLE_JSON_MEMBERS
 #undef DOHLE_JSON_MEMBER
 

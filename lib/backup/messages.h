@@ -61,6 +61,8 @@ struct TopicRestore {
       false;  // True if that list is full. Only the brokers' logs name further omissions.
   // If the point's metadata was unreadable, this is the time of the point whose settings the topic has got.
   int64_t older_metadata_ms = -1;
+  // The settings that the source had inherited, and that the restore has set on the topic to preserve them.
+  std::vector<std::string> inherited_settings;
 
   bool imports_offsets() const { return !offsets_topic_id.is_zero(); }
   bool partial() const {
@@ -228,6 +230,8 @@ struct PartitionReport {
 
 struct BrokerReport {
   std::vector<PartitionReport> partitions;
+  int32_t broker = -1;
+  TextMap retention;  // The retention and the cleanup policy that topics inherit on this broker.
 };
 
 // These exist for TopicRestore, ClusterRestore, Request, Response and BrokerReport. Parse() is safe for

@@ -115,14 +115,14 @@ struct Restorer::Driver {
       const bool reconfigured = settings_changed.exchange(false);
       if ((metadata_changed.exchange(false) && !sources.empty()) || reconfigured)
         Reconcile(*latest_metadata.Current());
-      if (!jobs.empty()) {
+      if (!sources.empty()) {
         backup::BrokerReport report = MakeReport();
         if (std::exchange(checkpoints_due, false) && options.write_checkpoints)
           co_await options.write_checkpoints();
         co_await options.report(std::move(report));
         co_await stop.SleepFor(kMinReportInterval + kReportPausePerJob * std::ssize(jobs));
       }
-      const absl::Duration timeout = jobs.empty() ? absl::InfiniteDuration() : kReportInterval;
+      const absl::Duration timeout = sources.empty() ? absl::InfiniteDuration() : kReportInterval;
       co_await wake.WaitFor(timeout);
     }
     for (const auto& entry : jobs) entry.second->stop.Stop();
@@ -177,6 +177,8 @@ struct Restorer::Driver {
 
   backup::BrokerReport MakeReport() const {
     backup::BrokerReport all;
+    all.broker = options.node_id.value();
+    for (const auto& [name, value] : options.retention().ToSettings()) all.retention[name] = value;
     for (const auto& [key, job] : jobs) {
       backup::PartitionReport& report = all.partitions.emplace_back(job->report);
       if (report.done || job->log_end != job->failed_at) report.error.clear();

@@ -9,6 +9,7 @@
 #include <memory>
 
 #include "broker/archive/catalog/catalog.h"
+#include "broker/archive/catalog/retention_defaults.h"
 #include "broker/archive/catalog/rules.h"
 #include "broker/coordinator/group_coordinator.h"
 #include "broker/metadata/publisher.h"
@@ -28,10 +29,11 @@ struct RestorerOptions {
   uint64_t memory_bytes = 128 << 20;  // See DownloadBudget.
   // Makes the log start offsets durable, and returns whether that has succeeded. It may be null.
   std::function<env::Task<bool>()> write_checkpoints;
-  // Sends the progress to the active controller. While the broker takes part in a restore, it is called once a second
+  // Sends the progress to the active controller. While any topic is being restored, it is called once a second
   // and when work has finished. The calls do not overlap.
   std::function<env::Task<void>(backup::BrokerReport)> report;
-  bool cluster_allows_partial = false;  // The value of dohle.restore.allow.partial.
+  std::function<RetentionDefaults()> retention;  // Returns the current defaults of this broker.
+  bool cluster_allows_partial = false;           // The value of dohle.restore.allow.partial.
   ArchiveRules rules;
 };
 

@@ -18,6 +18,7 @@ constexpr absl::Duration kJobResultLifetime = absl::Minutes(2);
 // These limits apply to each operation, so that listing cannot prevent a restore. A job holds a whole catalog.
 constexpr int kMaxRunningJobs = 2;
 constexpr int kMaxKeptJobs = 64;
+constexpr absl::Duration kRetentionReportLifetime = absl::Seconds(5);
 constexpr size_t kCompletionBatchRecords = 200;
 
 }  // namespace
@@ -223,6 +224,8 @@ env::Task<std::string> BackupService::ServeReport(std::string text) {
   const std::string response = context_.runner.is_active()
                                    ? std::to_string(image->provenance.last_contained_offset.value())
                                    : "inactive";
+  if (image->cluster.Broker(NodeId(report.broker)) != nullptr)
+    retention_[NodeId(report.broker)] = {context_.env.clock.Now(), report.retention};
   if (report.partitions.empty()) co_return response;
   for (const backup::PartitionReport& partition : report.partitions)
     AddReport(*image, partition, &reports_[partition.topic_id]);
@@ -244,11 +247,17 @@ env::Task<void> BackupService::CompleteRestores(env::RunningTasks::Hold) {
     if (IsReadyToComplete(*image, id, reports) || !RecordOmissions(*image, id, reports).empty())
       ready.emplace_back(id, reports);
   }
-  controller::DecisionRunner::Decide decide = [&ready](const controller::DecisionContext& context) {
+  BrokerRetention retention;
+  for (const auto& [broker, reported] : retention_) {
+    if (context_.env.clock.Now() - reported.first <= kRetentionReportLifetime)
+      retention[broker] = reported.second;
+  }
+  controller::DecisionRunner::Decide decide = [&ready,
+                                               &retention](const controller::DecisionContext& context) {
     controller::Changes changes;
     for (; !ready.empty() && changes.records.size() < kCompletionBatchRecords; ready.pop_back()) {
       const auto& [id, reports] = ready.back();
-      metadata::RecordList records = CompleteTopicRestore(context, id, reports);
+      metadata::RecordList records = CompleteTopicRestore(context, id, reports, retention);
       if (records.empty()) {
         records = RecordOmissions(context.image, id, reports);
       } else {

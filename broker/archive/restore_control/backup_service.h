@@ -51,6 +51,8 @@ class BackupService {
   const RestoreContext context_;
   std::map<std::string, std::shared_ptr<Job>> jobs_;  // The keys are the encoded requests.
   std::map<TopicId, TopicReports> reports_;
+  // A broker may have restarted with other defaults since its last report, so only recent reports count.
+  std::map<NodeId, std::pair<env::MonotonicTime, backup::TextMap>> retention_;
   bool completing_ = false;
   env::RunningTasks running_;
 };

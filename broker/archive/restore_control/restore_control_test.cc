@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 
 #include "broker/archive/catalog/restore_state.h"
+#include "broker/archive/catalog/retention_defaults.h"
 #include "broker/archive/restore_control/backup_service.h"
 #include "broker/archive/restore_control/cluster_decisions.h"
 #include "broker/archive/restore_control/older_metadata.h"
@@ -56,7 +57,8 @@ class RestoreControlTest : public ::testing::Test {
     cluster.Replay(metadata::VersionedRecord{std::move(record), 0});
   }
   std::string Encoded(bool with_secrets = true) const {
-    return EncodeArchivedMetadata(source_.image(), with_secrets);
+    return EncodeArchivedMetadata(
+        defaults_ ? WithRetentionDefaults(source_.image(), *defaults_) : source_.image(), with_secrets);
   }
   LoadedPoint Point() const {
     LoadedPoint loaded;
@@ -104,7 +106,8 @@ class RestoreControlTest : public ::testing::Test {
     return !records.empty();
   }
   bool Complete() {
-    const metadata::RecordList records = CompleteTopicRestore(target_.Context(), Copy().id, reports_);
+    const metadata::RecordList records =
+        CompleteTopicRestore(target_.Context(), Copy().id, reports_, retention_);
     target_.Replay(records);
     return !records.empty();
   }
@@ -123,6 +126,8 @@ class RestoreControlTest : public ::testing::Test {
   std::set<TopicId> lost_chunks_;
   backup::Request request_;
   TopicReports reports_;
+  std::optional<RetentionDefaults> defaults_;
+  BrokerRetention retention_;
 };
 
 TEST_F(RestoreControlTest, OperatingTheClusterDoesNotChangeTheArchivedMetadata) {
@@ -283,6 +288,30 @@ TEST_F(RestoreControlTest, OlderMetadataGetsTheTopicsOfThePoint) {
   EXPECT_EQ(loaded.metadata.topics.at("orders").id, recreated);
   EXPECT_EQ(loaded.metadata.topics.at("orders").partitions, 2);
   EXPECT_EQ(loaded.metadata.image.configs.Topic("orders").at("retention.ms"), "-1");
+}
+
+TEST_F(RestoreControlTest, ATopicKeepsTheInheritedSettingsThatDifferFromItsNewDefaults) {
+  AddTargetBrokers({1, 2, 3});
+  defaults_ = {true, true, 1000, 5000, 10, 20, 30};
+  defaults_->Merge({true, true, 2000, -1, 10, 0, 30});
+  ASSERT_EQ(Begin(), StatusCode::kOk);
+  const auto setting = [&](const char* name) {
+    const metadata::ConfigMap& settings = target_.image().configs.Topic("copy");
+    return settings.contains(name) ? settings.at(name) : "inherited";
+  };
+  EXPECT_EQ(setting("delete.retention.ms"), "10");
+  for (const int id : {1, 2, 3}) {
+    retention_[NodeId(id)] = {{"retention.ms", "7200000"},
+                              {"retention.bytes", id == 3 ? "1" : "-1"},
+                              {"delete.retention.ms", "10"}};
+  }
+  for (const int index : {0, 1}) ReportDone("copy", index);
+  ASSERT_TRUE(Complete());
+  EXPECT_EQ(setting("retention.ms"), "7200000");  // The source had this setting itself.
+  EXPECT_EQ(setting("retention.bytes"), "-1");
+  EXPECT_EQ(setting("delete.retention.ms"), "inherited");
+  EXPECT_EQ(setting("min.compaction.lag.ms"), "20");
+  EXPECT_EQ(setting("cleanup.policy"), "delete");  // The topic is tiered.
 }
 
 TEST_F(RestoreControlTest, ClientsCannotInterfereWithARestore) {

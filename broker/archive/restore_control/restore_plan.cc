@@ -196,6 +196,7 @@ backup::Plan DescribePoint(const LoadedPoint& loaded, std::string_view topic) {
                            archived.replication_factor,
                            BytesAtPoint(loaded.catalog, archived.id),
                            {}});
+    if (topic.empty()) continue;
     for (const auto& [key, value] : loaded.metadata.image.configs.Topic(topic)) {
       if (!kafka::IsRestoreRecord(key)) plan.topics.back().settings[key] = value;
     }

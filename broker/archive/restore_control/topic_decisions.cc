@@ -3,12 +3,14 @@
 #include <algorithm>
 
 #include "broker/archive/catalog/restore_state.h"
+#include "broker/archive/catalog/retention_defaults.h"
 #include "broker/controller/create_topics.h"
 #include "broker/controller/partition_change.h"
 #include "broker/controller/tiered_topics.h"
 #include "broker/storage/producers/producer_state.h"
 #include "lib/base/parse_number.h"
 #include "lib/kafka/internal_topics.h"
+#include "lib/kafka/settings/config_def.h"
 
 namespace dohle::archive {
 namespace {
@@ -52,10 +54,42 @@ StatusOr<LeaderEpoch> RestoredLeaderEpoch(const LoadedPoint& loaded, const Topic
   return LeaderEpoch(static_cast<int32_t>(epoch));
 }
 
+// Returns the retention settings that `topic` had from the brokers of the archived cluster.
+metadata::ConfigMap InheritedSettings(const MetadataImage& archived, const std::string& topic) {
+  if (kafka::IsInternalTopic(topic)) return {};
+  metadata::ConfigMap inherited = ArchivedRetentionDefaults(archived);
+  std::erase_if(inherited,
+                [&](const auto& entry) { return archived.configs.Topic(topic).contains(entry.first); });
+  // The brokers never compact a tiered topic, whatever their default is.
+  if (const auto policy = inherited.find("cleanup.policy");
+      policy != inherited.end() && controller::IsTiered(archived, topic))
+    policy->second = kafka::ListContains(policy->second, "delete") ? "delete" : "";
+  return inherited;
+}
+
+// Returns whether every replica of `topic` is known to have `value` as its default for the setting `name`.
+bool IsDefaultOfAllReplicas(const metadata::TopicImage& topic, const BrokerRetention& retention,
+                            const std::string& name, const std::string& value) {
+  for (const auto& [index, partition] : topic.partitions) {
+    for (const NodeId replica : partition.replicas) {
+      const auto defaults = retention.find(replica);
+      if (defaults == retention.end() || !defaults->second.contains(name) ||
+          defaults->second.at(name) != value)
+        return false;
+    }
+  }
+  return true;
+}
+
 // The settings are not validated again, because an obsolete one must not prevent a restore.
 metadata::ConfigMap RestoredSettings(const DecisionContext& context, const LoadedPoint& loaded,
-                                     const backup::TopicRestore& origin) {
+                                     backup::TopicRestore origin) {
   metadata::ConfigMap settings = loaded.metadata.image.configs.Topic(origin.source_topic);
+  // The defaults of this cluster's brokers are unknown here, and could remove the restored records.
+  for (const auto& [name, value] : InheritedSettings(loaded.metadata.image, origin.source_topic)) {
+    settings[name] = value;
+    origin.inherited_settings.push_back(name);
+  }
   if (!origin.with_cluster) settings.erase(std::string(kafka::kRestoreResultProperty));
   if (context.config.dohle_object_storage_url.empty()) {
     settings.erase(std::string(controller::kRemoteStorageProperty));
@@ -272,7 +306,7 @@ bool IsReadyToComplete(const MetadataImage& image, const TopicId& id, const Topi
 }
 
 RecordList CompleteTopicRestore(const DecisionContext& context, const TopicId& id,
-                                const TopicReports& reports) {
+                                const TopicReports& reports, const BrokerRetention& retention) {
   RecordList records;
   if (!IsReadyToComplete(context.image, id, reports)) return records;
   const metadata::TopicImage& topic = *context.image.topics.Find(id);
@@ -284,6 +318,12 @@ RecordList CompleteTopicRestore(const DecisionContext& context, const TopicId& i
   records.push_back(ConfigChange(resource, kafka::kRetentionHoldProperty,
                                  std::to_string(std::max(chosen_ms, context.wall_ms + hold_ms))));
   backup::TopicRestore origin = *TopicRestoreOf(context.image, topic.name);
+  for (const auto& [name, value] : context.image.configs.Topic(topic.name)) {
+    if (std::ranges::count(origin.inherited_settings, name) > 0 &&
+        IsDefaultOfAllReplicas(topic, retention, name, value))
+      records.push_back(ConfigChange(resource, name, std::nullopt));
+  }
+  origin.inherited_settings.clear();
   const auto is_damaged = [](const auto& entry) { return entry.second.offsets_damaged; };
   if (origin.imports_offsets() && std::ranges::any_of(reports, is_damaged)) {
     origin.stale_offsets_partitions =

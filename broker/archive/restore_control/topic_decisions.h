@@ -14,6 +14,8 @@ namespace dohle::archive {
 
 // The newest reports for one topic, by PartitionReport::offsets and PartitionReport::partition.
 using TopicReports = std::map<std::pair<bool, int32_t>, backup::PartitionReport>;
+// The newest BrokerReport::retention of each broker.
+using BrokerRetention = std::map<NodeId, backup::TextMap>;
 
 // Returns an error unless `request` may create its target topic, which must be named. If that topic exists, the
 // code is kAlreadyExists.
@@ -48,8 +50,9 @@ metadata::RecordList RecordOmissions(const metadata::MetadataImage& image, const
 metadata::RecordList AllowPartialResult(const metadata::MetadataImage& image, const std::string& topic);
 // Returns whether the topic is being restored, and all current leaders have finished.
 bool IsReadyToComplete(const metadata::MetadataImage& image, const TopicId& id, const TopicReports& reports);
-// Returns the batch that opens the topic to clients, or no records unless IsReadyToComplete().
+// Returns the batch that opens the topic to clients, or no records unless IsReadyToComplete(). An inherited setting
+// becomes inherited again if `retention` shows that all replicas have the same value as their default.
 metadata::RecordList CompleteTopicRestore(const controller::DecisionContext& context, const TopicId& id,
-                                          const TopicReports& reports);
+                                          const TopicReports& reports, const BrokerRetention& retention);
 
 }  // namespace dohle::archive

@@ -41,6 +41,7 @@ env::Task<std::string> RoundLeader::Serve(std::string request) {
   RoundReport report = DecodeRoundReport(request).value_or(RoundReport());
   const NodeId broker = report.broker;
   const RoundStep reported = report.step;
+  if (report.retention) retention_[broker] = *report.retention;
   const env::MonotonicTime deadline = env_.clock.Now() + kMaxPollWait;
   if (round_ && round_->OnReport(std::move(report), env_.clock.Now())) NotifyChange();
   std::optional<RoundCommand> command;
@@ -91,6 +92,7 @@ env::Task<void> RoundLeader::Loop(env::RunningTasks::Hold) {
   pacing_ = {};
   status_ = {};
   stored_.reset();
+  retention_.clear();
 }
 
 env::Task<std::string_view> RoundLeader::RunRound(const Catalog& catalog) {
@@ -131,11 +133,22 @@ env::Task<void> RoundLeader::AwaitBrokers() {
 }
 
 env::Task<Status> RoundLeader::StoreMetadata(metadata::ImagePtr image, int64_t sequence) {
-  if (stored_ && !ArchivedMetadataMayDiffer(*stored_->image, *image)) co_return OkStatus();
-  auto encode = [&] { return EncodeArchivedMetadata(*image, options_.with_secrets); };
+  std::optional<RetentionDefaults> retention;
+  for (const auto& [broker, defaults] : retention_) {
+    if (image->cluster.Broker(broker) == nullptr) continue;
+    if (!retention) retention = defaults;
+    retention->Merge(defaults);
+  }
+  if (stored_ && stored_->retention == retention && !ArchivedMetadataMayDiffer(*stored_->image, *image))
+    co_return OkStatus();
+  auto encode = [&] {
+    return EncodeArchivedMetadata(retention ? WithRetentionDefaults(*image, *retention) : *image,
+                                  options_.with_secrets);
+  };
   std::string bytes = co_await env::RunBlocking<std::string>(env_.blocking_pool, encode);
   if (stored_ && stored_->bytes == bytes) {
     stored_->image = std::move(image);
+    stored_->retention = retention;
     co_return OkStatus();
   }
   const PackRange range{.pack = {sequence, env_.random.Next()},
@@ -143,7 +156,7 @@ env::Task<Status> RoundLeader::StoreMetadata(metadata::ImagePtr image, int64_t s
                         .crc = Crc32c(bytes)};
   object_store::ObjectContent content{.bytes = bytes, .crc32c = range.crc};
   const Status created = co_await store_.Create(PackKey(range.pack), std::move(content));
-  if (created.ok()) stored_ = {std::move(image), std::move(bytes), range};
+  if (created.ok()) stored_ = {std::move(image), retention, std::move(bytes), range};
   co_return created;
 }
 

@@ -3,6 +3,7 @@
 // metadata log. All methods must run on the first executor.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -40,6 +41,7 @@ class RoundLeader : public metadata::QuorumListener {
  private:
   struct StoredMetadata {
     metadata::ImagePtr image;
+    std::optional<RetentionDefaults> retention;
     std::string bytes;
     PackRange range;
   };
@@ -69,6 +71,8 @@ class RoundLeader : public metadata::QuorumListener {
   RoundStatus status_;
   int64_t ended_rounds_ = 0;
   std::optional<StoredMetadata> stored_;
+  std::map<NodeId, RetentionDefaults>
+      retention_;  // The last report of each broker counts while it is absent.
   env::MonotonicTime idle_point_due_;
   std::shared_ptr<env::StopSignal> changed_ = std::make_shared<env::StopSignal>();
   env::RunningTasks running_;

@@ -35,6 +35,7 @@ env::Task<void> RoundMember::Loop(env::RunningTasks::Hold) {
   const uint64_t process = env_.random.Next();
   RoundReport report{broker_, process};
   while (!stop_.stopped()) {
+    if (parts_.retention) report.retention = parts_.retention();
     const StatusOr<std::string> bytes = co_await parts_.send(Encode(report));
     const StatusOr<RoundCommand> command = bytes.ok() ? DecodeRoundCommand(*bytes) : bytes.status();
     if (!command.ok() || stop_.stopped()) {

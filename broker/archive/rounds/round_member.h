@@ -33,6 +33,7 @@ class RoundMember {
     const replica::PartitionRegistry& partitions;
     BackupMetrics& metrics;
     ArchiveRules rules;
+    std::function<RetentionDefaults()> retention = nullptr;  // It may be null.
   };
 
   RoundMember(NodeId broker, Parts parts, env::Env& env)

@@ -17,13 +17,17 @@ static void Fields(auto& codec, MaybeConst<PartitionProducers> auto& entry) {
 static void Fields(auto& codec, MaybeConst<RestorablePeriod> auto& period) {
   codec(period.first_complete, period.last_complete, period.last);
 }
+static void Fields(auto& codec, MaybeConst<RetentionDefaults> auto& defaults) {
+  codec(defaults.cleanup_delete, defaults.cleanup_compact, defaults.retention_ms, defaults.retention_bytes,
+        defaults.delete_retention_ms, defaults.min_compaction_lag_ms, defaults.max_compaction_lag_ms);
+}
 static void Fields(auto& codec, MaybeConst<RoundCommand> auto& command) {
   codec(command.step, command.cut, command.limit_ms, command.status.problem, command.status.period,
         command.catalog_sequence, command.leadership_digest, command.transactions_unknown);
 }
 static void Fields(auto& codec, MaybeConst<RoundReport> auto& report) {
   codec(report.broker, report.process, report.step, report.cut, report.failed, report.shards, report.sampled,
-        report.changes, report.stale, report.transactions);
+        report.changes, report.stale, report.transactions, report.retention);
 }
 
 uint64_t Digest(const LedPartition& led) {

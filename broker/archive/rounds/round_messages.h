@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "broker/archive/catalog/cut_source.h"
+#include "broker/archive/catalog/retention_defaults.h"
 #include "broker/archive/journal/window.h"
 #include "broker/coordinator/transaction/shard_producers.h"
 #include "lib/base/status.h"
@@ -80,6 +81,8 @@ struct RoundReport {
   std::vector<BackupChange> changes;
   std::vector<StalePartition> stale;
   std::vector<PartitionProducers> transactions;  // It is empty without `transactions_unknown`.
+
+  std::optional<RetentionDefaults> retention;  // Every report has the broker's current defaults.
 };
 
 // Returns a hash that is the same on all nodes.
