@@ -243,7 +243,7 @@ Status Broker::Parts::OpenStorage() {
     DOHLE_ASSIGN_OR_RETURN(restore_store, OpenRestoreStore(env, live_config.startup_config(), variables));
   }
   if (store == nullptr && !config().dohle_object_storage_url.empty()) {
-    DOHLE_ASSIGN_OR_RETURN(store, OpenObjectStore(env, config(), std::move(variables)));
+    DOHLE_ASSIGN_OR_RETURN(store, OpenObjectStore(env, config(), variables));
   }
   DOHLE_RETURN_IF_ERROR(CheckFormatLevel(env.file_system, StorageDirectories(config())));
   DOHLE_RETURN_IF_ERROR(RepairMetaProperties(env, StorageDirectories(config()), config().node_id));
@@ -320,7 +320,8 @@ void Broker::Parts::MakeComponents() {
       security.controller_env(),
       RestorePlane::Components{live_config.startup_config(), *metadata_log, control->controller.runner(),
                                data->partitions(), data->replicas().directories(), group_plane->groups,
-                               archive_services, archive_plane.get(), restore_store.get(), live_config},
+                               archive_services, archive_plane.get(), restore_store.get(), live_config,
+                               variables},
       cluster_id, rules.archive);
   transactions = std::make_unique<TransactionPlane>(
       security.inter_broker_env(),

@@ -10,5 +10,7 @@ namespace dohle::metadata {
 inline constexpr std::string_view kObjectStorageFeature = "dohle.object.storage.version";
 // A broker registers with this feature in the same way if it has dohle.restore.url.
 inline constexpr std::string_view kRestoreSourceFeature = "dohle.restore.source.version";
+// Every broker that can restore a topic from the backup of another cluster registers with this feature.
+inline constexpr std::string_view kTopicRestoreFeature = "dohle.restore.topic.version";
 
 }  // namespace dohle::metadata

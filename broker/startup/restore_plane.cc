@@ -21,11 +21,24 @@ std::string RestoreSetting(const server::LoadedConfig& config, const std::string
   return std::string(config.values.String((is_set ? "dohle.restore." : "dohle.object.storage.") + suffix));
 }
 
+object_store::Options RestoreStoreOptions(const server::LoadedConfig& config, const std::string& url,
+                                          object_store::Variables environment) {
+  return {.url = url,
+          .endpoint = url.starts_with("file:") ? "" : RestoreSetting(config, "endpoint"),
+          .region = RestoreSetting(config, "region"),
+          .credentials_dir = RestoreSetting(config, "credentials.dir"),
+          .ca_file = RestoreSetting(config, "ca.file"),
+          .encryption_keys_dir = RestoreSetting(config, "encryption.keys.dir"),
+          .environment = std::move(environment)};
+}
+
 archive::RestoreContext ToRestoreContext(env::Env& env, const RestorePlane::Components& components,
-                                         const std::string& cluster_id) {
+                                         const std::string& cluster_id,
+                                         decltype(archive::RestoreContext::open_bucket) open_bucket) {
   const server::BrokerConfig& config = components.config.config;
   archive::RestoreContext context{env, config, components.metadata_log.cache(), components.runner};
   context.cluster_id = cluster_id;
+  context.open_bucket = std::move(open_bucket);
   if (components.archive != nullptr) {
     context.stores.own = &components.archive->store();
     context.journal = &components.archive->journal();
@@ -49,26 +62,22 @@ bool HasSeparateRestoreStore(const server::LoadedConfig& config) {
 StatusOr<std::unique_ptr<object_store::ObjectStore>> OpenRestoreStore(env::Env& env,
                                                                       const server::LoadedConfig& config,
                                                                       object_store::Variables environment) {
-  const std::string& url = config.config.dohle_restore_url;
-  return object_store::Open(env,
-                            {.url = url,
-                             .endpoint = url.starts_with("file:") ? "" : RestoreSetting(config, "endpoint"),
-                             .region = RestoreSetting(config, "region"),
-                             .credentials_dir = RestoreSetting(config, "credentials.dir"),
-                             .ca_file = RestoreSetting(config, "ca.file"),
-                             .encryption_keys_dir = RestoreSetting(config, "encryption.keys.dir"),
-                             .environment = std::move(environment)});
+  return object_store::Open(
+      env, RestoreStoreOptions(config, config.config.dohle_restore_url, std::move(environment)));
 }
 
 RestorePlane::RestorePlane(env::Env& env, Components components, const std::string& cluster_id,
                            archive::ArchiveRules rules)
     : metadata_log_(components.metadata_log),
-      context_(ToRestoreContext(env, components, cluster_id)),
+      config_(components.config),
+      environment_(components.environment),
+      context_(
+          ToRestoreContext(env, components, cluster_id, std::bind_front(&RestorePlane::OpenBucket, this))),
       service_(context_) {
   components.services.Register(ArchiveService::kRestore,
                                std::bind_front(&archive::BackupService::ServeReport, &service_));
   const server::BrokerConfig& config = components.config.config;
-  if (!config.broker_role || (context_.stores.own == nullptr && context_.stores.source == nullptr)) return;
+  if (!config.broker_role) return;
   link_.emplace(ArchiveService::kRestore, components.services, config, env);
   barrier_link_.emplace(ArchiveService::kRestore, components.services, config, env);
   barrier_.emplace(env, context_.metadata, std::bind_front(&RestorePlane::ReadControllerOffset, this));
@@ -76,6 +85,7 @@ RestorePlane::RestorePlane(env::Env& env, Components components, const std::stri
   options.node_id = config.node_id;
   options.own_store = context_.stores.own;
   options.restore_store = context_.stores.source;
+  options.open_bucket = context_.open_bucket;
   options.memory_bytes = static_cast<uint64_t>(config.dohle_object_storage_cache_bytes);
   options.write_checkpoints =
       std::bind_front(&replica::LogDirectories::TryWriteCheckpoints, &components.directories);
@@ -132,6 +142,9 @@ env::Task<void> RestorePlane::Stop() {
   Interrupt();
   if (context_.stores.source != context_.stores.own && context_.stores.source != nullptr)
     context_.stores.source->Stop();
+  for (const std::weak_ptr<object_store::ObjectStore>& bucket : buckets_) {
+    if (const auto store = bucket.lock()) store->Stop();
+  }
   if (!restorer_) co_return;
   link_->Stop();
   barrier_link_->Stop();
@@ -149,7 +162,8 @@ env::Task<std::string> RestorePlane::ServeClient(std::string request, bool may_a
 }
 
 env::Task<bool> RestorePlane::PassBarrier(bool knows_topics) {
-  if (!barrier_) co_return true;
+  // Without a backup, an existing topic is so rarely restored that its new groups must not depend on the controller.
+  if (!barrier_ || (knows_topics && context_.stores.own == nullptr)) co_return true;
   co_return co_await env::RunOn(*context_.env.executors.front(), barrier_->Pass(knows_topics));
 }
 
@@ -158,6 +172,18 @@ env::Task<StatusOr<Offset>> RestorePlane::ReadControllerOffset() {
   DOHLE_CO_ASSIGN_OR_RETURN(const std::string response, co_await barrier_link_->Send(empty_report));
   if (const std::optional<int64_t> offset = ParseNumber<int64_t>(response)) co_return Offset(*offset);
   co_return UnavailableError("The node is not the active controller.");
+}
+
+StatusOr<std::shared_ptr<object_store::ObjectStore>> RestorePlane::OpenBucket(const backup::Bucket& bucket) {
+  if (stop_.stopped()) return UnavailableError("The node is stopping.");
+  object_store::Options options = RestoreStoreOptions(config_, bucket.url, environment_);
+  if (!bucket.region.empty()) options.region = bucket.region;
+  if (!bucket.encryption_keys_dir.empty()) options.encryption_keys_dir = bucket.encryption_keys_dir;
+  DOHLE_ASSIGN_OR_RETURN(std::shared_ptr<object_store::ObjectStore> store,
+                         object_store::Open(context_.env, std::move(options)));
+  std::erase_if(buckets_, [](const auto& earlier) { return earlier.expired(); });
+  buckets_.push_back(store);
+  return store;
 }
 
 env::Task<void> RestorePlane::SendReport(backup::BrokerReport report) {

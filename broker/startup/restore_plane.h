@@ -1,10 +1,12 @@
-// Creates and owns the components that restore topics and clusters. Every node has a RestorePlane, but it runs
-// nothing without a store. Unless noted otherwise, the methods must run on the first executor.
+// Creates and owns the components that restore topics and clusters. Every node has a RestorePlane, because a topic
+// can be restored from the backup of another cluster. Unless noted otherwise, the methods must run on the first
+// executor.
 #pragma once
 
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "broker/archive/restore/metadata_barrier.h"
 #include "broker/archive/restore/restorer.h"
@@ -34,6 +36,7 @@ class RestorePlane {
     ArchivePlane* archive;                      // It is null without object storage.
     object_store::ObjectStore* separate_store;  // It is used only if HasSeparateRestoreStore().
     const server::LiveConfig& live_config;
+    object_store::Variables environment;
   };
 
   // `env` connects to the controllers, and must outlive this object.
@@ -59,8 +62,13 @@ class RestorePlane {
   env::Task<void> RestoreCluster(env::RunningTasks::Hold);
   env::Task<void> SendReport(backup::BrokerReport report);
   env::Task<StatusOr<Offset>> ReadControllerOffset();
+  StatusOr<std::shared_ptr<object_store::ObjectStore>> OpenBucket(const backup::Bucket& bucket);
 
   metadata::MetadataLog& metadata_log_;
+  const server::LoadedConfig& config_;
+  const object_store::Variables environment_;
+  std::vector<std::weak_ptr<object_store::ObjectStore>>
+      buckets_;  // The stores that OpenBucket() has returned.
   const archive::RestoreContext context_;
   archive::BackupService service_;
   std::optional<ArchiveLink> link_;

@@ -172,19 +172,37 @@ void WarnOfEmptySource(Session& session, backup::Request request, int64_t point)
       request.topic));
 }
 
+// The nodes read the bucket, so the flags must make sense there.
+StatusOr<backup::Bucket> BucketOf(const Invocation& invocation) {
+  for (const std::string_view flag : {"--endpoint", "--credentials-dir", "--ca-file"}) {
+    if (!invocation.Has(flag)) continue;
+    return InvalidArgumentError(
+        "{} cannot be used with --topic, because the nodes read the bucket with their own endpoint, "
+        "credentials "
+        "and authorities. Change those with the nodes' properties dohle.restore.*.",
+        flag);
+  }
+  const std::string keys = invocation.Value("--encryption-keys-dir");
+  if (!keys.empty() && !keys.starts_with('/'))
+    return InvalidArgumentError("With --topic, --encryption-keys-dir must be an absolute path on all nodes.");
+  return backup::Bucket{invocation.Value("--url"), invocation.Value("--region"), keys};
+}
+
 Status RunBackupRestore(const Invocation& invocation, Session& session) {
   const bool topic = !invocation.Value("--topic").empty(), url = invocation.Has("--url"),
              watch = invocation.Has("--watch");
-  if (topic + url + watch != 1)
+  if ((topic || url) == watch)
     return InvalidArgumentError(
-        "Pass exactly one of --topic for a topic, --url for a new cluster, and --watch for a running "
-        "restore.");
+        "Pass --topic for a topic, --url alone for a new cluster, or --watch alone for a running restore.");
   DOHLE_RETURN_IF_ERROR(RequireFor(invocation, kTopicRestoreFlags, topic, "--topic"));
-  DOHLE_RETURN_IF_ERROR(RequireFor(invocation, kClusterRestoreFlags, url, "--url"));
+  DOHLE_RETURN_IF_ERROR(RequireFor(invocation, kClusterRestoreFlags, url && !topic, "--url without --topic"));
   DOHLE_RETURN_IF_ERROR(RequireFor(invocation, kPointFlags, !watch, "--topic or --url"));
-  DOHLE_ASSIGN_OR_RETURN(const backup::Request request, BackupRequestOf(invocation, session));
+  DOHLE_ASSIGN_OR_RETURN(backup::Request request, BackupRequestOf(invocation, session));
   if (watch) return AwaitRestore(session, "");
-  if (url) return PrepareClusterRestore(invocation, session, request);
+  if (!topic) return PrepareClusterRestore(invocation, session, request);
+  if (url) {
+    DOHLE_ASSIGN_OR_RETURN(request.bucket, BucketOf(invocation));
+  }
   DOHLE_ASSIGN_OR_RETURN(const backup::Response started,
                          CallBackup(session, backup::Operation::kRestoreTopic, request));
   if (started.restore->complete)
@@ -227,9 +245,14 @@ Subject BackupCommands() {
         "With --topic, the command creates a topic from the cluster's own backup, and waits. It never "
         "changes an existing topic. The restore continues if you interrupt the command, and deleting the "
         "topic cancels it. The command fails if an error blocks the restore for longer than --timeout.\n\n"
-        "With --url, it checks that the objects of the point exist, and prints the configuration for a new "
+        "With --topic and --url, the topic comes from the backup of another cluster, which the nodes read "
+        "with "
+        "their own credentials. --encryption-keys-dir is then a directory on the nodes.\n\n"
+        "With only --url, it checks that the objects of the point exist, and prints the configuration for a "
+        "new "
         "cluster. It changes nothing.\n\n"
         "  dohle backup restore --topic orders --to orders-before --time -15m\n"
+        "  dohle backup restore --topic orders --url s3://acme/old-shop\n"
         "  dohle backup restore --url s3://acme/shop --take-over >> server.properties\n"
         "  dohle backup restore --watch --timeout 5m"}}};
 }

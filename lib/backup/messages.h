@@ -23,6 +23,17 @@ using TextMap = std::map<std::string, std::string>;
 
 // ---- The records in the metadata (see lib/kafka/restore_properties.h)
 
+// The backup of another cluster. The nodes read it with their own endpoint and credentials, which a request cannot
+// choose, because it could otherwise make the nodes send their credentials to any server.
+struct Bucket {
+  std::string url;
+  // If one of these is empty, the setting dohle.restore.* applies. The directory is one of the nodes.
+  std::string region;
+  std::string encryption_keys_dir;
+
+  friend bool operator==(const Bucket&, const Bucket&) = default;
+};
+
 // Offsets of one partition that a restore leaves out, because it cannot read their objects. It is encoded as an
 // array of its members, so that many fit into one setting.
 struct Omission {
@@ -63,6 +74,8 @@ struct TopicRestore {
   int64_t older_metadata_ms = -1;
   // The settings that the source had inherited, and that the restore has set on the topic to preserve them.
   std::vector<std::string> inherited_settings;
+  std::optional<Bucket> bucket;  // It is set if the source is the backup of another cluster.
+  Uuid archive_id;
 
   bool imports_offsets() const { return !offsets_topic_id.is_zero(); }
   bool partial() const {
@@ -118,7 +131,8 @@ struct Request {
   std::vector<std::string> attachment_keys;
   // The caller chooses this number at random, and repeats the request until the verification is done.
   int64_t verification_id = 0;
-  bool read_data = true;  // If it is false, kVerify only checks that the objects exist.
+  bool read_data = true;         // If it is false, kVerify only checks that the objects exist.
+  std::optional<Bucket> bucket;  // kPlanTopic and kRestoreTopic read it instead of the cluster's own backup.
 };
 
 struct StalePartitions {

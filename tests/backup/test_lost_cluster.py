@@ -244,5 +244,10 @@ def test_manifest_and_usage_errors(lost, store, dohle, tmp_path):
         "the manifest's point",
     )
     dohle("backup", "list", f"--url=file://{tmp_path}/empty", code=5)
-    for words in ([], [*flags, "--topic=orders"], [*flags, "--group-offsets"], ["--watch", "--time=-1m"]):
+    for words in (
+        [],
+        [*flags, "--topic=orders", "--take-over"],
+        [*flags, "--group-offsets"],
+        ["--watch", "--time=-1m"],
+    ):
         dohle("backup", "restore", *words, code=2)

@@ -2,10 +2,10 @@
 
 import pytest
 
-from backup.backup_cluster import BackupCluster, backup_to, restore_from
+from backup.backup_cluster import BackupCluster, backup_to, bucket_flags, contents, new_key, restore_from
 from backup.test_disturbed_restores import FREQUENT
 from harness.object_stores import Directory
-from harness.scenario import equal
+from harness.scenario import check, contains, equal
 
 
 @pytest.fixture
@@ -38,3 +38,24 @@ def test_topic_keeps_the_retention_of_the_old_brokers(store, tmp_path):
             own_settings(new, "prices"),
             "the settings",
         )
+
+
+@pytest.mark.parametrize("has_backup", [False, True])
+def test_topic_of_a_lost_cluster_joins_a_running_one(store, tmp_path, has_backup):
+    keys = new_key(tmp_path / "keys")
+    with BackupCluster(tmp_path / "old", backup_to(store, keys) | FREQUENT, 1) as old:
+        records = old.start().topic("orders").produce("orders", 0, 90).read("orders")
+        reader = old.start_client("follow", "orders", "readers")
+        reader.wait_for(lambda lines: len(lines) == 90, "the records are consumed", 60)
+        old.await_point()
+    before, settings = contents(store), backup_to(Directory(tmp_path / "own")) if has_backup else {}
+    with BackupCluster(tmp_path / "new", settings, dedicated_controller=True) as new:
+        new.start().topic("other", 1).produce("other", 0, 10)
+        words = ("backup", "restore", "--topic=orders", "--group-offsets")
+        contains(new.dohle.run(*words, *bucket_flags(store), code=4).err, "key 'first'", "the error")
+        new.dohle(*words, *bucket_flags(store), "--endpoint=http://localhost", code=2)
+        new.dohle(*words, *bucket_flags(store, keys))
+        equal(records, new.read("orders"), "the restored records")
+        equal(30, new.state.committed_offset("readers", "orders", 0), "the group's offset")
+        equal(list(range(120)), new.produce("orders", 90, 120).numbers("orders"), "the records with new ones")
+    check(contents(store) == before, "The restore has changed its source.")

@@ -27,7 +27,7 @@ std::optional<int64_t> OldestPointInUse(const metadata::MetadataImage& image) {
   std::optional<int64_t> oldest;
   for (const auto& [name, id] : image.topics.ids) {
     const std::optional<backup::TopicRestore> restore = TopicRestoreOf(image, name);
-    if (restore && (!restore->with_cluster || (cluster && cluster->same_archive)))
+    if (restore && !restore->bucket && (!restore->with_cluster || (cluster && cluster->same_archive)))
       oldest = std::min(oldest.value_or(restore->point), restore->point);
   }
   return oldest;

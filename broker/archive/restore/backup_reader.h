@@ -49,6 +49,7 @@ struct DownloadContext {
   bool verify = true;  // See ArchiveRules::verify_downloads.
   // Returns an error unless the store and its keys work at present. FindEndOfDamage() calls it unless it is null.
   std::function<env::Task<Status>()> check_access = nullptr;
+  std::shared_ptr<void> store_owner = nullptr;  // If it is set, it keeps `store` alive.
 };
 
 // Returns the key of the object if `error` is a reader's report that it is damaged or missing.

@@ -49,13 +49,19 @@ class SharedStep {
 
 // The restore point of one topic restore, or of all topics of a cluster restore.
 struct RestoreSource {
-  env::Task<Status> Load(int64_t point) {
+  env::Task<Status> Load(int64_t point, Uuid archive_id) {
+    DOHLE_CO_RETURN_IF_ERROR(opening);
     if (!downloads)
       co_return FailedPreconditionError(
           "The broker has no access to the backup. Give it the same dohle.object.storage.url and "
           "dohle.restore.url as the controllers.");
     StatusOr<History> opened = co_await History::Open(downloads->store, &downloads->pool);
     if (!opened.ok()) co_return opened.status();
+    // A point of another archive lacks the topic, whose partitions would then count as empty.
+    if (!archive_id.is_zero() && opened->state().last.archive_id != archive_id)
+      co_return FailedPreconditionError(
+          "The broker finds another backup at the URL than the controller. Give all nodes the same endpoint, "
+          "or mount the same directory on them.");
     history = *std::move(opened);
     StatusOr<Catalog> loaded = co_await history->Load(point);
     if (loaded.ok()) catalog = *loaded;
@@ -81,6 +87,7 @@ struct RestoreSource {
   }
 
   std::optional<DownloadContext> downloads;  // It is absent if the store is not configured.
+  Status opening;  // The error with which the store of another cluster has failed to open.
   SharedStep loading;
   std::optional<History> history;
   Catalog catalog;
@@ -144,8 +151,7 @@ struct Restorer::Driver {
       const TopicId source_key = origin->with_cluster ? TopicId() : id;
       sources.insert(old_sources.extract(source_key));
       std::shared_ptr<RestoreSource>& source = sources[source_key];
-      if (source == nullptr)
-        source = NewSource(origin->with_cluster ? options.restore_store : options.own_store);
+      if (source == nullptr) source = NewSource(*origin);
       for (const metadata::TopicImage* led : {target, origin->imports_offsets() ? offsets_topic : nullptr}) {
         for (PartitionIndex index(0); led != nullptr && index.value() < led->partition_count(); ++index) {
           const metadata::PartitionRegistration* partition = led->Partition(index);
@@ -167,11 +173,19 @@ struct Restorer::Driver {
     for (const auto& entry : old_jobs) entry.second->stop.Stop();
   }
 
-  std::shared_ptr<RestoreSource> NewSource(object_store::ObjectStore* store) {
+  std::shared_ptr<RestoreSource> NewSource(const backup::TopicRestore& origin) {
     auto source = std::make_shared<RestoreSource>();
+    object_store::ObjectStore* store = origin.with_cluster ? options.restore_store : options.own_store;
+    std::shared_ptr<object_store::ObjectStore> foreign;
+    if (origin.bucket) {
+      const auto opened = options.open_bucket(*origin.bucket);
+      source->opening = opened.status();
+      foreign = opened.value_or(nullptr);
+      store = foreign.get();
+    }
     if (store != nullptr)
       source->downloads.emplace(DownloadContext{*store, *env.executors.front(), env.blocking_pool, running,
-                                                budget, options.rules.verify_downloads});
+                                                budget, options.rules.verify_downloads, nullptr, foreign});
     return source;
   }
 
@@ -219,7 +233,8 @@ struct Restorer::Driver {
     RestoreSource& source = *job.source;
     const std::shared_ptr<const RestoredTopic> topic = job.topic;
     const backup::TopicRestore& origin = topic->origin;
-    DOHLE_CO_RETURN_IF_ERROR(co_await source.loading.Run(source.Load(origin.point), env.clock));
+    DOHLE_CO_RETURN_IF_ERROR(
+        co_await source.loading.Run(source.Load(origin.point, origin.archive_id), env.clock));
     if (job.report.offsets) {
       DOHLE_CO_RETURN_IF_ERROR(co_await source.folding.Run(
           ReadArchivedOffsets(*source.downloads, source.catalog, origin, source.offsets), env.clock));

@@ -26,6 +26,8 @@ struct RestorerOptions {
   // Restorer.
   object_store::ObjectStore* own_store = nullptr;
   object_store::ObjectStore* restore_store = nullptr;
+  // Returns the store of another cluster's backup, without contacting it.
+  std::function<StatusOr<std::shared_ptr<object_store::ObjectStore>>(const backup::Bucket&)> open_bucket;
   uint64_t memory_bytes = 128 << 20;  // See DownloadBudget.
   // Makes the log start offsets durable, and returns whether that has succeeded. It may be null.
   std::function<env::Task<bool>()> write_checkpoints;

@@ -13,6 +13,7 @@ namespace {
 using backup::Operation;
 
 constexpr size_t kMaxBackupRequestBytes = 16 << 10;
+constexpr size_t kMaxBucketRequestBytes = 4 << 10;  // The bucket becomes a part of a setting.
 constexpr absl::Duration kJobWait = absl::Milliseconds(50);
 constexpr absl::Duration kJobResultLifetime = absl::Minutes(2);
 // These limits apply to each operation, so that listing cannot prevent a restore. A job holds a whole catalog.
@@ -50,6 +51,10 @@ env::Task<StatusOr<backup::Response>> BackupService::Answer(backup::Request requ
   }
   if (request.operation >= Operation::kPlanTopic && request.topic.empty())
     co_return InvalidArgumentError("The request names no topic.");
+  if (request.bucket && request.operation < Operation::kPlanTopic)
+    co_return InvalidArgumentError("Only the restore of a topic can read the backup of another cluster.");
+  if (request.bucket && backup::Encode(request).size() > kMaxBucketRequestBytes)
+    co_return InvalidArgumentError("The URL, the region or the directory of the keys is too long.");
   const metadata::ImagePtr image = context_.metadata.Current();
   if (request.operation == Operation::kRestoreTopic) {
     if (request.target_topic.empty()) request.target_topic = request.topic;
@@ -64,7 +69,7 @@ env::Task<StatusOr<backup::Response>> BackupService::Answer(backup::Request requ
       co_return response;
     }
   }
-  if (context_.stores.own == nullptr)
+  if (context_.stores.own == nullptr && !request.bucket)
     co_return FailedPreconditionError(
         "This cluster has no backup. Set dohle.object.storage.url and dohle.backup.enable on all nodes.");
   if (request.operation == Operation::kRestoreTopic)
@@ -146,7 +151,13 @@ env::Task<void> BackupService::RunJob(env::RunningTasks::Hold, std::shared_ptr<J
 
 env::Task<Status> BackupService::Perform(Job& job) {
   const backup::Request& request = job.request;
-  const StatusOr<History> opened = co_await History::Open(*context_.stores.own, &context_.env.blocking_pool);
+  std::shared_ptr<object_store::ObjectStore> foreign;
+  if (request.bucket) {
+    DOHLE_CO_ASSIGN_OR_RETURN(foreign, context_.open_bucket(*request.bucket));
+  }
+  object_store::ObjectStore* const store = request.bucket ? foreign.get() : context_.stores.own;
+  DOHLE_CHECK(store != nullptr);
+  const StatusOr<History> opened = co_await History::Open(*store, &context_.env.blocking_pool);
   // Callers take kNotFound to mean that the topic is unknown.
   if (absl::IsNotFound(opened.status())) co_return FailedPreconditionError("{}", Message(opened.status()));
   if (!opened.ok()) co_return opened.status();
@@ -158,7 +169,10 @@ env::Task<Status> BackupService::Perform(Job& job) {
   const StatusOr<LoadedPoint> loaded = co_await LoadPoint(context_.env, history, request);
   if (!loaded.ok()) co_return loaded.status();
   // This also proves that the archive is this cluster's own.
-  DOHLE_CO_ASSIGN_OR_RETURN(const PointHold hold, context_.journal->Hold(loaded->point().sequence));
+  PointHold hold;
+  if (!request.bucket) {
+    DOHLE_CO_ASSIGN_OR_RETURN(hold, context_.journal->Hold(loaded->point().sequence));
+  }
   if (request.operation == Operation::kVerify) co_return co_await Verify(history, *loaded, job);
   if (request.operation == Operation::kRestoreTopic) co_return co_await RestoreTopic(history, *loaded, job);
   job.response.plan = DescribePoint(*loaded, request.topic);

@@ -314,6 +314,21 @@ TEST_F(RestoreControlTest, ATopicKeepsTheInheritedSettingsThatDifferFromItsNewDe
   EXPECT_EQ(setting("cleanup.policy"), "delete");  // The topic is tiered.
 }
 
+TEST_F(RestoreControlTest, ATopicOfAnotherClusterNeedsNoStoreAndHoldsNoPoint) {
+  target_.AddBroker(1);
+  request_.bucket = backup::Bucket{"s3://other"};
+  EXPECT_EQ(Begin(), StatusCode::kFailedPrecondition);
+  metadata::BrokerRegistration broker = *target_.image().cluster.Broker(NodeId(1));
+  broker.features[std::string(metadata::kTopicRestoreFeature)] = {0, 1};
+  target_.Set(broker);
+  ASSERT_EQ(Begin(), StatusCode::kOk);
+  EXPECT_FALSE(target_.image().configs.Topic("copy").contains("remote.storage.enable"));
+  EXPECT_FALSE(OldestPointInUse(target_.image()));
+  EXPECT_TRUE(StemsFrom(*TopicRestoreOf(target_.image(), "copy"), request_));
+  request_.bucket.reset();
+  EXPECT_FALSE(StemsFrom(*TopicRestoreOf(target_.image(), "copy"), request_));
+}
+
 TEST_F(RestoreControlTest, ClientsCannotInterfereWithARestore) {
   AddTargetBrokers({1, 2, 3});
   source_.SetConfig(Type::kTopic, "orders", "remote.storage.enable", "false");

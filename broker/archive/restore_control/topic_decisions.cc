@@ -7,6 +7,7 @@
 #include "broker/controller/create_topics.h"
 #include "broker/controller/partition_change.h"
 #include "broker/controller/tiered_topics.h"
+#include "broker/metadata/object_storage_feature.h"
 #include "broker/storage/producers/producer_state.h"
 #include "lib/base/parse_number.h"
 #include "lib/kafka/internal_topics.h"
@@ -91,7 +92,8 @@ metadata::ConfigMap RestoredSettings(const DecisionContext& context, const Loade
     origin.inherited_settings.push_back(name);
   }
   if (!origin.with_cluster) settings.erase(std::string(kafka::kRestoreResultProperty));
-  if (context.config.dohle_object_storage_url.empty()) {
+  if (context.config.dohle_object_storage_url.empty() ||
+      (origin.bucket && controller::BrokerWithoutObjectStorage(context.image))) {
     settings.erase(std::string(controller::kRemoteStorageProperty));
     settings.erase("dohle.remote.log.recall");
   }
@@ -155,7 +157,15 @@ Status CheckTopicRestore(const MetadataImage& image, const backup::Request& requ
     return InvalidArgumentError(
         "An internal topic cannot be restored. Restore a topic with its groups' offsets instead.");
   DOHLE_RETURN_IF_ERROR(CheckRestoredName(image, request.target_topic));
-  if (const std::optional<NodeId> broker = controller::BrokerWithoutObjectStorage(image)) {
+  if (request.bucket) {
+    for (const auto& [id, broker] : image.cluster.brokers) {
+      if (broker.features.contains(metadata::kTopicRestoreFeature)) continue;
+      return FailedPreconditionError(
+          "Broker {} cannot read the backup of another cluster. Run a current version of Dohle on it, or "
+          "unregister it.",
+          id.value());
+    }
+  } else if (const std::optional<NodeId> broker = controller::BrokerWithoutObjectStorage(image)) {
     return FailedPreconditionError(
         "Broker {} cannot read the backup. Run Dohle with dohle.object.storage.url on it, or unregister it.",
         broker->value());
@@ -164,7 +174,7 @@ Status CheckTopicRestore(const MetadataImage& image, const backup::Request& requ
 }
 
 bool StemsFrom(const backup::TopicRestore& origin, const backup::Request& request) {
-  return !origin.with_cluster && origin.source_topic == request.topic &&
+  return !origin.with_cluster && origin.bucket == request.bucket && origin.source_topic == request.topic &&
          origin.group_offsets == request.group_offsets && (request.allow_partial || !origin.partial()) &&
          (request.point >= 0 ? origin.point == request.point : origin.requested_time_ms == request.time_ms);
 }
@@ -176,6 +186,7 @@ Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& lo
   const ArchivedTopic& source = topics.at(origin.source_topic);
   origin.point = loaded.point().sequence;
   origin.time_ms = loaded.point().time_ms;
+  origin.archive_id = loaded.archive_id;
   origin.source_topic_id = source.id;
   origin.stale_partitions = StaleRanges(loaded.stale, source.id);
   if (const auto offsets = topics.find(kafka::kConsumerOffsetsTopic);
@@ -227,6 +238,7 @@ StatusOr<RecordList> BeginTopicRestore(const DecisionContext& context, const Loa
   origin.group_offsets = request.group_offsets;
   origin.requested_time_ms = request.time_ms;
   origin.allow_partial = request.allow_partial;
+  origin.bucket = request.bucket;
   origin.older_metadata_ms = loaded.older_metadata_ms;
   DOHLE_RETURN_IF_ERROR(AppendRestoredTopic(context, loaded, request.target_topic, origin, &records));
   return records;

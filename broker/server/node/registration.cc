@@ -138,6 +138,8 @@ env::Task<Status> Registration::RegisterOnce() {
     request.features.push_back(
         {.name = metadata::kObjectStorageFeature, .min_supported_version = 0, .max_supported_version = 1});
   }
+  request.features.push_back(
+      {.name = metadata::kTopicRestoreFeature, .min_supported_version = 0, .max_supported_version = 1});
   if (options_.restore_source) {
     request.features.push_back(
         {.name = metadata::kRestoreSourceFeature, .min_supported_version = 0, .max_supported_version = 1});
