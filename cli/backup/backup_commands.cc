@@ -33,6 +33,7 @@ constexpr Flag kTopicRestoreFlags[] = {
     {"--topic", "TOPIC", "Restores the topic that had this name."},
     {"--to", "TOPIC", "Gives the restored topic this name. The default is its old name."},
     {"--group-offsets", "", "Also restores the offsets that the groups had for the topic."},
+    {"--replace", "", "Deletes an existing topic of that name, once the backup has been verified."},
 };
 constexpr Flag kClusterRestoreFlags[] = {
     {"--brokers", "COUNT",
@@ -203,9 +204,16 @@ Status RunBackupRestore(const Invocation& invocation, Session& session) {
   if (url) {
     DOHLE_ASSIGN_OR_RETURN(request.bucket, BucketOf(invocation));
   }
+  if (invocation.Has("--replace")) {
+    Table effect{{"topic", "records", "group_offsets"}};
+    effect.rows.push_back({request.target_topic.empty() ? request.topic : request.target_topic, "replaced",
+                           request.group_offsets ? "replaced" : "deleted"});
+    DOHLE_RETURN_IF_ERROR(session.Confirm(effect, "Delete this topic and all its records, and restore it?"));
+    request.replacement_id = static_cast<int64_t>(session.env().random.Next() >> 1) | 1;
+  }
   DOHLE_ASSIGN_OR_RETURN(const backup::Response started,
                          CallBackup(session, backup::Operation::kRestoreTopic, request));
-  if (started.restore->complete)
+  if (started.restore->complete && request.replacement_id == 0)
     session.Note("The topic stems from an earlier restore, so nothing has been changed.");
   if (request.point < 0 && request.time_ms < 0)
     WarnOfEmptySource(session, request, started.restore->origin.point);
@@ -242,8 +250,9 @@ Subject BackupCommands() {
         BackupFlags(
             {{"--watch", "", "Waits for the restores that are running in the cluster."}, kPartialFlag},
             {kTopicRestoreFlags, kClusterRestoreFlags}),
-        "With --topic, the command creates a topic from the cluster's own backup, and waits. It never "
-        "changes an existing topic. The restore continues if you interrupt the command, and deleting the "
+        "With --topic, the command creates a topic from the cluster's own backup, and waits. It changes an "
+        "existing topic only with --replace. The restore continues if you interrupt the command, and "
+        "deleting the "
         "topic cancels it. The command fails if an error blocks the restore for longer than --timeout.\n\n"
         "With --topic and --url, the topic comes from the backup of another cluster, which the nodes read "
         "with "

@@ -26,11 +26,11 @@ DOHLE_JSON_MEMBERS(TopicRestore, point, time_ms, requested_time_ms, source_topic
                    offsets_topic_id, share_state_topic_id, group_offsets, with_cluster, adopts_chunks,
                    stale_partitions, stale_offsets_partitions, lowered_replication_factor, first_leader_epoch,
                    allow_partial, omissions, omissions_overflow, older_metadata_ms, inherited_settings,
-                   bucket, archive_id)
+                   bucket, archive_id, replacement_id)
 DOHLE_JSON_MEMBERS(ClusterRestore, phase, point, time_ms, archive_id, same_archive, secrets_omitted, partial,
                    first_producer_id, notes, waiting_for, error)
 DOHLE_JSON_MEMBERS(Request, operation, point, time_ms, allow_partial, topic, target_topic, group_offsets,
-                   attachment_keys, verification_id, read_data, bucket)
+                   attachment_keys, verification_id, read_data, bucket, replacement_id)
 DOHLE_JSON_MEMBERS(StalePartitions, topic, partitions, cause)
 DOHLE_JSON_MEMBERS(RestoreProgress, topic, origin, complete, partitions, complete_partitions, bytes,
                    total_bytes, error)

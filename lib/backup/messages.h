@@ -76,6 +76,7 @@ struct TopicRestore {
   std::vector<std::string> inherited_settings;
   std::optional<Bucket> bucket;  // It is set if the source is the backup of another cluster.
   Uuid archive_id;
+  int64_t replacement_id = 0;  // See Request.
 
   bool imports_offsets() const { return !offsets_topic_id.is_zero(); }
   bool partial() const {
@@ -133,6 +134,9 @@ struct Request {
   int64_t verification_id = 0;
   bool read_data = true;         // If it is false, kVerify only checks that the objects exist.
   std::optional<Bucket> bucket;  // kPlanTopic and kRestoreTopic read it instead of the cluster's own backup.
+  // Unless it is zero, kRestoreTopic deletes an existing target topic. The caller chooses this number at random, so
+  // that a repeated request does not delete the restored topic.
+  int64_t replacement_id = 0;
 };
 
 struct StalePartitions {

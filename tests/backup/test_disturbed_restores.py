@@ -143,3 +143,20 @@ def test_occupied_target_and_forged_source_are_refused(cluster, store, tmp_path)
             new.nodes[1].launch()
             eventually(lambda e=error: e in new.nodes[1].log_path.read_text(), f"the {name} is refused")
     check(contents(occupied) == contents(store), "A refused restore has changed a bucket.")
+
+
+def test_topic_is_replaced_under_a_running_producer(cluster, store):
+    producer = cluster.start_client("obey", {"enable.idempotence": True})
+    tell(producer, "orders 100", "flush")
+    time = cluster.await_point()
+    tell(producer, "orders 500", "flush")
+    words = ("backup", "restore", "--topic=orders", "--replace")
+    contains(cluster.dohle.run(*words, "--time", time, code=1).err, "--yes", "the error")
+    contains(cluster.dohle.run(*words, "--yes", code=1).err, "Choose a time", "the error")
+    with stalled(store):
+        contains(cluster.dohle.run(*words, "--time", time, "--yes", code=1).err, "checksum", "the error")
+    equal([*range(101), 500, MARK], cluster.numbers("orders"), "the records after the refusals")
+    for number in (101, 102):
+        cluster.dohle(*words, "--time", time, "--yes")
+        tell(producer, f"orders {number}", "flush")
+        equal([*range(101), number, MARK], cluster.numbers("orders"), "the records")

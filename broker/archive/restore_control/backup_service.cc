@@ -1,6 +1,7 @@
 #include "broker/archive/restore_control/backup_service.h"
 
 #include <algorithm>
+#include <set>
 
 #include "broker/archive/catalog/restore_state.h"
 #include "broker/archive/history/verify.h"
@@ -21,6 +22,33 @@ constexpr int kMaxRunningJobs = 2;
 constexpr int kMaxKeptJobs = 64;
 constexpr absl::Duration kRetentionReportLifetime = absl::Seconds(5);
 constexpr size_t kCompletionBatchRecords = 200;
+
+// A replacement deletes a topic, so it first downloads everything. Other restores only check that the objects exist.
+env::Task<Status> CheckTopicObjects(const History& history, const LoadedPoint& loaded,
+                                    const backup::Request& request) {
+  const bool replaces = request.replacement_id != 0;
+  for (const auto& [name, topic] : loaded.metadata.topics) {
+    const bool has_offsets = name == kafka::kConsumerOffsetsTopic || name == kafka::kShareGroupStateTopic;
+    if (name != request.topic && !(request.group_offsets && has_offsets)) continue;
+    if (request.allow_partial && (!replaces || has_offsets)) continue;
+    std::set<std::string> unusable;
+    VerifyOptions options;
+    options.full = replaces;
+    options.topic = topic.id;
+    if (request.allow_partial) options.unusable = &unusable;
+    DOHLE_CO_ASSIGN_OR_RETURN(const VerifyProgress verified,
+                              co_await VerifyPoint(history, loaded.catalog, options));
+    unusable.erase(PackKey(loaded.point().metadata.pack));
+    if (!unusable.empty() && std::ssize(unusable) >= verified.total_objects - 1) {
+      co_return DataLossError(
+          "No object of the topic {} is intact at point {}, so nothing has been replaced. Check the "
+          "encryption "
+          "keys, or choose another point.",
+          name, loaded.point().sequence);
+    }
+  }
+  co_return OkStatus();
+}
 
 }  // namespace
 
@@ -204,16 +232,17 @@ env::Task<Status> BackupService::Verify(const History& history, const LoadedPoin
 
 env::Task<Status> BackupService::RestoreTopic(const History& history, const LoadedPoint& loaded, Job& job) {
   const backup::Request& request = job.request;
-  for (const auto& [name, topic] : loaded.metadata.topics) {
-    const bool has_offsets = name == kafka::kConsumerOffsetsTopic || name == kafka::kShareGroupStateTopic;
-    if (request.allow_partial || (name != request.topic && !(request.group_offsets && has_offsets))) continue;
-    VerifyOptions quick;
-    quick.topic = topic.id;
-    const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, loaded.catalog, quick);
-    if (!verified.ok()) co_return verified.status();
-  }
+  DOHLE_CO_RETURN_IF_ERROR(
+      CheckReplacement(*context_.metadata.Current(), context_.settings, loaded, request));
+  DOHLE_CO_RETURN_IF_ERROR(co_await CheckTopicObjects(history, loaded, request));
   Status refusal;
   controller::ResponseDecision<bool> decide = [&](const controller::DecisionContext& context) {
+    // An earlier attempt, for example on another controller, may have succeeded since this job began.
+    for (const std::string_view property : {kafka::kRestoreSourceProperty, kafka::kRestoreResultProperty}) {
+      const auto origin = TopicRestoreOf(context.image, request.target_topic, property);
+      if (origin && request.replacement_id != 0 && origin->replacement_id == request.replacement_id)
+        return controller::Decision<bool>{{}, true};
+    }
     StatusOr<metadata::RecordList> records = BeginTopicRestore(context, loaded, request);
     refusal = records.status();
     return controller::Decision<bool>{{std::move(records).value_or(metadata::RecordList())}, true};
@@ -221,8 +250,9 @@ env::Task<Status> BackupService::RestoreTopic(const History& history, const Load
   const StatusOr<bool> written = co_await context_.runner.Run<bool>(std::move(decide), /*client_elements=*/1);
   if (!written.ok()) co_return written.status();
   if (refusal.ok()) {
-    log::Info("restore", "Restoring the topic {} as {} from point {} of {}.", request.topic,
-              request.target_topic, loaded.point().sequence, backup::FormatTime(loaded.point().time_ms));
+    log::Info("restore", "Restoring the topic {} as {} from point {} of {}.{}", request.topic,
+              request.target_topic, loaded.point().sequence, backup::FormatTime(loaded.point().time_ms),
+              request.replacement_id != 0 ? " It replaces any topic of that name." : "");
   }
   job.response.restore = Progress(*context_.metadata.Current(), request.target_topic);
   if (job.response.restore && StemsFrom(job.response.restore->origin, request)) co_return OkStatus();

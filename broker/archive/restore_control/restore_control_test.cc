@@ -184,7 +184,7 @@ TEST_F(RestoreControlTest, TruncatedMetadataIsRefused) {
     EXPECT_FALSE(DecodeArchivedMetadata(bytes.substr(0, size)).ok()) << size;
 }
 
-TEST_F(RestoreControlTest, ATopicGetsANewIdAndIsNeverOverwritten) {
+TEST_F(RestoreControlTest, ATopicGetsANewIdAndIsNotOverwrittenByDefault) {
   AddTargetBrokers({1, 2, 3});
   ASSERT_EQ(Begin(), StatusCode::kOk);
   EXPECT_NE(Copy().id, orders_);
@@ -327,6 +327,36 @@ TEST_F(RestoreControlTest, ATopicOfAnotherClusterNeedsNoStoreAndHoldsNoPoint) {
   EXPECT_TRUE(StemsFrom(*TopicRestoreOf(target_.image(), "copy"), request_));
   request_.bucket.reset();
   EXPECT_FALSE(StemsFrom(*TopicRestoreOf(target_.image(), "copy"), request_));
+}
+
+TEST_F(RestoreControlTest, AReplacementDeletesAndCreatesTheTopicInOneBatch) {
+  AddTargetBrokers({1, 2, 3});
+  const TopicId existing = target_.AddTopic("copy", {Ids({1})});
+  target_.SetConfig(Type::kTopic, "copy", "segment.ms", "1000");
+  metadata::PartitionRegistration partition = target_.Partition("copy");
+  partition.leader_epoch = LeaderEpoch(1 << 30);
+  target_.SetPartition("copy", 0, partition);
+  request_.replacement_id = 5;
+  target_.config.delete_topic_enable = false;
+  EXPECT_EQ(Begin(), StatusCode::kFailedPrecondition);
+  target_.config.delete_topic_enable = true;
+  ASSERT_EQ(Begin(), StatusCode::kOk);
+  EXPECT_EQ(target_.image().topics.Find(existing), nullptr);
+  EXPECT_GT(target_.Partition("copy").leader_epoch, partition.leader_epoch);
+  EXPECT_FALSE(target_.image().configs.Topic("copy").contains("segment.ms"));
+  const backup::TopicRestore origin = *TopicRestoreOf(target_.image(), "copy");
+  EXPECT_TRUE(StemsFrom(origin, request_));
+  request_.replacement_id = 6;
+  EXPECT_FALSE(StemsFrom(origin, request_));
+}
+
+TEST_F(RestoreControlTest, ATopicIsReplacedWithItselfOnlyForAnExplicitTime) {
+  request_.target_topic = "orders";
+  request_.replacement_id = 5;
+  EXPECT_TRUE(
+      absl::IsFailedPrecondition(CheckReplacement(source_.image(), source_.config, Point(), request_)));
+  request_.time_ms = 900'000;
+  EXPECT_EQ(CheckReplacement(source_.image(), source_.config, Point(), request_), OkStatus());
 }
 
 TEST_F(RestoreControlTest, ClientsCannotInterfereWithARestore) {

@@ -34,7 +34,9 @@ int64_t NumberSetting(const metadata::ConfigMap& settings, std::string_view name
 
 // Clients ignore a leader whose epoch is below one that they have seen. They may have seen elections after the
 // point, or an earlier restore of the same point, so the result also grows by one each second.
-StatusOr<LeaderEpoch> RestoredLeaderEpoch(const LoadedPoint& loaded, const TopicId& topic, int64_t now_ms) {
+// `replaced` may be null.
+StatusOr<LeaderEpoch> RestoredLeaderEpoch(const LoadedPoint& loaded, const TopicId& topic,
+                                          const metadata::TopicImage* replaced, int64_t now_ms) {
   const int64_t point_seconds = loaded.point().time_ms / 1000;
   int64_t epoch = std::max<int64_t>(0, point_seconds - kEpochClockStartSeconds);
   const auto raise = [&epoch](const auto* logs) {
@@ -47,6 +49,10 @@ StatusOr<LeaderEpoch> RestoredLeaderEpoch(const LoadedPoint& loaded, const Topic
   raise(loaded.catalog.backups.Find(topic));
   raise(loaded.catalog.topics.Find(topic));
   epoch += storage::kRestoreEpochGap;
+  if (replaced != nullptr) {
+    for (const auto& [index, partition] : replaced->partitions)
+      epoch = std::max(epoch, int64_t{partition.leader_epoch.value()} + 1);
+  }
   if (epoch >= INT32_MAX)
     return FailedPreconditionError(
         "The topic with the id {} has no leader epochs left. Choose an earlier point.", ToString(topic));
@@ -108,11 +114,12 @@ metadata::ConfigMap RestoredSettings(const DecisionContext& context, const Loade
   return settings;
 }
 
-Status CheckRestoredName(const MetadataImage& image, const std::string& name) {
+Status CheckRestoredName(const MetadataImage& image, const std::string& name, bool replaces) {
   if (image.topics.Find(name) != nullptr) {
+    if (replaces) return OkStatus();
     return MakeStatus(StatusCode::kAlreadyExists,
-                      "The topic {} exists, and a restore never overwrites a topic. Choose another name, or "
-                      "delete it first.",
+                      "The topic {} exists. Choose another name, or discard its records with `dohle backup "
+                      "restore --replace`.",
                       name);
   }
   const controller::ApiError error = controller::CheckNewTopicName(image, name);
@@ -156,7 +163,7 @@ Status CheckTopicRestore(const MetadataImage& image, const backup::Request& requ
   if (kafka::IsInternalTopic(request.topic) || kafka::IsInternalTopic(request.target_topic))
     return InvalidArgumentError(
         "An internal topic cannot be restored. Restore a topic with its groups' offsets instead.");
-  DOHLE_RETURN_IF_ERROR(CheckRestoredName(image, request.target_topic));
+  DOHLE_RETURN_IF_ERROR(CheckRestoredName(image, request.target_topic, request.replacement_id != 0));
   if (request.bucket) {
     for (const auto& [id, broker] : image.cluster.brokers) {
       if (broker.features.contains(metadata::kTopicRestoreFeature)) continue;
@@ -173,7 +180,29 @@ Status CheckTopicRestore(const MetadataImage& image, const backup::Request& requ
   return OkStatus();
 }
 
+Status CheckReplacement(const MetadataImage& image, const kafka::BrokerSettings& settings,
+                        const LoadedPoint& loaded, const backup::Request& request) {
+  const metadata::TopicImage* existing = image.topics.Find(request.target_topic);
+  if (existing == nullptr || request.replacement_id == 0) return OkStatus();
+  if (!settings.delete_topic_enable) {
+    return FailedPreconditionError(
+        "The topic {} cannot be replaced, because delete.topic.enable is false. Choose another name.",
+        request.target_topic);
+  }
+  // A client has usually created the topic again after a deletion, and the user wants its predecessor.
+  if (request.point < 0 && request.time_ms < 0 &&
+      loaded.metadata.topics.at(request.topic).id == existing->id) {
+    return FailedPreconditionError(
+        "The latest point has the existing topic {} itself, so replacing it would only lose its newest "
+        "records. "
+        "Choose a time before the topic was deleted or damaged.",
+        request.target_topic);
+  }
+  return OkStatus();
+}
+
 bool StemsFrom(const backup::TopicRestore& origin, const backup::Request& request) {
+  if (request.replacement_id != 0 && request.replacement_id != origin.replacement_id) return false;
   return !origin.with_cluster && origin.bucket == request.bucket && origin.source_topic == request.topic &&
          origin.group_offsets == request.group_offsets && (request.allow_partial || !origin.partial()) &&
          (request.point >= 0 ? origin.point == request.point : origin.requested_time_ms == request.time_ms);
@@ -181,7 +210,7 @@ bool StemsFrom(const backup::TopicRestore& origin, const backup::Request& reques
 
 Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& loaded, const std::string& name,
                            backup::TopicRestore origin, RecordList* records) {
-  DOHLE_RETURN_IF_ERROR(CheckRestoredName(context.image, name));
+  DOHLE_RETURN_IF_ERROR(CheckRestoredName(context.image, name, origin.replacement_id != 0));
   const auto& topics = loaded.metadata.topics;
   const ArchivedTopic& source = topics.at(origin.source_topic);
   origin.point = loaded.point().sequence;
@@ -212,7 +241,13 @@ Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& lo
   if (cannot_adopt) origin.adopts_chunks = false;
   const TopicId id =
       origin.with_cluster && !internal && !cannot_adopt ? source.id : context.random.NextUuid();
-  DOHLE_ASSIGN_OR_RETURN(const LeaderEpoch epoch, RestoredLeaderEpoch(loaded, source.id, context.wall_ms));
+  const metadata::TopicImage* replaced = context.image.topics.Find(name);
+  DOHLE_ASSIGN_OR_RETURN(const LeaderEpoch epoch,
+                         RestoredLeaderEpoch(loaded, source.id, replaced, context.wall_ms));
+  if (replaced != nullptr) {
+    DOHLE_CHECK(origin.replacement_id != 0 && !internal && replaced->id != id);
+    records->push_back({kafka::RemoveTopicRecord{.topic_id = replaced->id}, 0});
+  }
   origin.first_leader_epoch = epoch.value();
   records->push_back({kafka::TopicRecord{.name = std::string(name), .topic_id = id}, 0});
   for (const auto& [key, value] : RestoredSettings(context, loaded, origin))
@@ -226,6 +261,7 @@ Status AppendRestoredTopic(const DecisionContext& context, const LoadedPoint& lo
 StatusOr<RecordList> BeginTopicRestore(const DecisionContext& context, const LoadedPoint& loaded,
                                        const backup::Request& request) {
   DOHLE_RETURN_IF_ERROR(CheckTopicRestore(context.image, request));
+  DOHLE_RETURN_IF_ERROR(CheckReplacement(context.image, context.config, loaded, request));
   RecordList records;
   backup::TopicRestore origin;
   const std::string offsets(kafka::kConsumerOffsetsTopic);
@@ -239,6 +275,7 @@ StatusOr<RecordList> BeginTopicRestore(const DecisionContext& context, const Loa
   origin.requested_time_ms = request.time_ms;
   origin.allow_partial = request.allow_partial;
   origin.bucket = request.bucket;
+  origin.replacement_id = request.replacement_id;
   origin.older_metadata_ms = loaded.older_metadata_ms;
   DOHLE_RETURN_IF_ERROR(AppendRestoredTopic(context, loaded, request.target_topic, origin, &records));
   return records;

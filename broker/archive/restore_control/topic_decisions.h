@@ -17,14 +17,18 @@ using TopicReports = std::map<std::pair<bool, int32_t>, backup::PartitionReport>
 // The newest BrokerReport::retention of each broker.
 using BrokerRetention = std::map<NodeId, backup::TextMap>;
 
-// Returns an error unless `request` may create its target topic, which must be named. If that topic exists, the
-// code is kAlreadyExists.
+// Returns an error unless `request` may create its target topic, which must be named. If that topic exists and must
+// not be replaced, the code is kAlreadyExists.
 Status CheckTopicRestore(const metadata::MetadataImage& image, const backup::Request& request);
+// Returns an error if `request` would delete a topic although that is disabled, or only to get its latest point.
+Status CheckReplacement(const metadata::MetadataImage& image, const kafka::BrokerSettings& settings,
+                        const LoadedPoint& loaded, const backup::Request& request);
 // Returns whether `request` repeats the one that has created `origin`. Two requests for the latest point count as
 // equal, even if there are newer points by now.
 bool StemsFrom(const backup::TopicRestore& origin, const backup::Request& request);
 
-// Returns the batch that creates the target topic with a new id, and __consumer_offsets if the import needs it.
+// Returns the batch that creates the target topic with a new id, and __consumer_offsets if the import needs it. A
+// replaced topic is deleted in the same batch, so no client can create it again in between.
 StatusOr<metadata::RecordList> BeginTopicRestore(const controller::DecisionContext& context,
                                                  const LoadedPoint& loaded, const backup::Request& request);
 
