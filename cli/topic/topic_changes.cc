@@ -11,6 +11,7 @@
 #include "cli/configs/topic_client.h"
 #include "lib/kafka/client/kafka_status.h"
 #include "lib/kafka/client/topic_admin.h"
+#include "lib/kafka/client/topic_readers.h"
 #include "lib/kafka/internal_topics.h"
 #include "lib/kafka/messages/delete_records_request.h"
 #include "lib/kafka/messages/delete_records_response.h"
@@ -95,6 +96,17 @@ Status RefuseInternalTopic(const Session& session, std::string_view action, cons
                       absl::FailedPreconditionError("the brokers would lose the state that they keep in it"));
 }
 
+Status ConfirmGrowth(Session& session, ClusterClient& client, const TopicClient& topic, int64_t partitions) {
+  const kafka::client::TopicReaders readers = session.Wait(kafka::client::FindTopicReaders(client));
+  if (const auto obstacle = kafka::client::FindGrowthObstacle(readers, topic.name())) {
+    session.Note(fmt::format("Warning: More partitions for {} may stop an application, because {}.",
+                             topic.name(), obstacle->cause));
+  }
+  return session.Confirm(
+      {{"topic", "partitions", "new_partitions"}, {{topic.name(), topic.partition_count(), partitions}}},
+      "Keys will move to other partitions, and this cannot be undone. Add the partitions?");
+}
+
 Status RunTopicAlter(const Invocation& invocation, Session& session) {
   const std::string& name = invocation.arguments[0];
   DOHLE_ASSIGN_OR_RETURN(const int64_t partitions, invocation.Integer("--partitions", 0, 1, INT32_MAX));
@@ -115,11 +127,8 @@ Status RunTopicAlter(const Invocation& invocation, Session& session) {
   }
   DOHLE_RETURN_IF_ERROR(session.ConfirmIfManaged(Managed::kTopic, name));
   DOHLE_RETURN_IF_ERROR(ReviewSettingChanges(session, {.name = name}, changes));
-  if (partitions > topic.partition_count()) {
-    DOHLE_RETURN_IF_ERROR(session.Confirm(
-        {{"topic", "partitions", "new_partitions"}, {{name, topic.partition_count(), partitions}}},
-        "Keys will move to other partitions, and this cannot be undone. Add the partitions?"));
-  }
+  if (partitions > topic.partition_count())
+    DOHLE_RETURN_IF_ERROR(ConfirmGrowth(session, *client, topic, partitions));
   // The settings come first, because only they can be reverted if the other step fails.
   if (!changes.empty()) DOHLE_RETURN_IF_ERROR(AlterSettings(session, {.name = name}, changes));
   if (partitions > topic.partition_count()) {

@@ -44,6 +44,8 @@ DECISIONS = {
     "ConsumerStuck": ("A consumer is stuck", WARNING),
     "ConsumersUnknown": ("The consumers are unknown", NEUTRAL),
     "FewPartitionsBehind": ("Only a few partitions lag", WARNING),
+    "PartitionCountInUse": ("Growth would stop an application", WARNING),
+    "ReadersUnknown": ("The readers are unknown", WARNING),
 }
 NO_AUTOSCALING = "Off or no data"
 

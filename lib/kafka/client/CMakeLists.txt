@@ -9,6 +9,15 @@ dohle_library(kafka_client PROFILE compact
     one_record.cc security_admin.cc serving_brokers.cc topic_admin.cc
   DEPS kafka_connection)
 
+# Finds the applications that a growth of a topic would stop.
+dohle_library(kafka_topic_readers PROFILE compact
+  SRCS topic_readers.cc
+  DEPS kafka_client)
+
+dohle_test(kafka_topic_readers_test
+  SRCS topic_readers_test.cc
+  DEPS kafka_topic_readers env_sim)
+
 dohle_test(kafka_client_test
   SRCS admin_test.cc cluster_client_test.cc connection_test.cc node_client_test.cc
   DEPS kafka_client env_sim)

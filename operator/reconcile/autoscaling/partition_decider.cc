@@ -10,6 +10,7 @@
 #include "lib/base/check.h"
 #include "operator/api/quantity.h"
 #include "operator/reconcile/autoscaling/number_format.h"
+#include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile::autoscaling {
 namespace {
@@ -186,6 +187,10 @@ std::optional<PartitionDecision> DecideByLag(const PartitionObservation& observe
   return state.lag;
 }
 
+bool RespectsKeys(const PartitionLimits& limits, const PartitionObservation& observed) {
+  return observed.compacted == false && (observed.keyless || limits.key_order == api::KeyOrder::kRelaxed);
+}
+
 // Applies the key order and the limits to a decision to grow.
 PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObservation& observed,
                               PartitionDecision decision) {
@@ -206,7 +211,7 @@ PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObse
                    "the topic's cleanup.policy could not be read. Check that the operator may describe the "
                    "topic's configuration.");
   }
-  if (!IsSafeToGrow(limits, observed)) {
+  if (!RespectsKeys(limits, observed)) {
     return blocked(partition_reason::kKeyOrder,
                    "keyOrder is Strict, and the topic has records with keys or its brokers have not ruled "
                    "that out. Set keyOrder to Relaxed if no consumer relies on the order of keys.");
@@ -219,7 +224,7 @@ PartitionDecision ApplyLimits(const PartitionLimits& limits, const PartitionObse
                    fmt::format("a broker may hold at most {} replicas. Add brokers.", kMaxReplicasPerBroker));
   }
   decision.wanted = std::min(decision.wanted, max_partitions);
-  return decision;
+  return observed.obstacle ? BlockedBy(*observed.obstacle, std::move(decision)) : decision;
 }
 
 PartitionDecision DecideNow(const PartitionLimits& limits, const PartitionObservation& observed,
@@ -242,7 +247,13 @@ bool IsOutdated(std::string_view reason, const PartitionLimits& limits,
                 const PartitionObservation& observed) {
   if (reason == partition_reason::kCompacted) return observed.compacted == false;
   if (reason == partition_reason::kUnknownPolicy) return observed.compacted.has_value();
-  return reason == partition_reason::kKeyOrder && IsSafeToGrow(limits, observed);
+  return reason == partition_reason::kKeyOrder && RespectsKeys(limits, observed);
+}
+
+// Returns true if `reason` replaces another reason that is still being held.
+bool IsReportedAtOnce(std::string_view reason) {
+  return reason == partition_reason::kCompacted || reason == partition_reason::kCountInUse ||
+         reason == partition_reason::kUnknownReaders;
 }
 
 // Keeps reporting why growth is prevented while the load fluctuates around the threshold.
@@ -280,7 +291,22 @@ PartitionLimits LimitsOf(const api::TopicAutoscaling& autoscaling) {
 }
 
 bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed) {
-  return observed.compacted == false && (observed.keyless || limits.key_order == api::KeyOrder::kRelaxed);
+  return RespectsKeys(limits, observed) && !observed.obstacle;
+}
+
+bool WouldGrow(const PartitionLimits& limits, const PartitionObservation& observed,
+               PartitionScalingState state) {
+  return DecidePartitions(limits, observed, state).grow;
+}
+
+PartitionDecision BlockedBy(const kafka::GrowthObstacle& obstacle, PartitionDecision decision) {
+  decision.grow = false;
+  decision.reason = obstacle.certain ? partition_reason::kCountInUse : partition_reason::kUnknownReaders;
+  decision.note += fmt::format(
+      " The load needs {} partitions, but {}. {}", decision.wanted, StatusText(obstacle.cause),
+      obstacle.certain ? "To grow the topic anyway, raise spec.partitions and approve that change."
+                       : "The operator keeps checking.");
+  return decision;
 }
 
 PartitionDecision DecidePartitions(const PartitionLimits& limits, const PartitionObservation& observed,
@@ -309,7 +335,7 @@ PartitionDecision DecidePartitions(const PartitionLimits& limits, const Partitio
     return decision;
   }
   if (IsOutdated(state.blocked_decision.reason, limits, observed) ||
-      (decision.reason == partition_reason::kCompacted && state.blocked_decision.reason != decision.reason))
+      (IsReportedAtOnce(decision.reason) && state.blocked_decision.reason != decision.reason))
     state.blocked_ms.reset();
   return KeepBlockedDecision(observed, std::move(decision), state);
 }

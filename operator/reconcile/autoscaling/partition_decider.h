@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "lib/kafka/growth_obstacle.h"
 #include "operator/api/topic.h"
 #include "operator/reconcile/autoscaling/rate_history.h"
 
@@ -61,6 +62,8 @@ struct PartitionObservation {
   int32_t max_partitions_that_fit = INT32_MAX;
   // The consumer groups, or nullopt if there is no new measurement. Lag is measured only every few seconds.
   std::optional<std::vector<GroupLag>> groups;
+  // Set if growth could stop an application. Finding that out is expensive, so see WouldGrow().
+  std::optional<kafka::GrowthObstacle> obstacle;
 };
 
 // The values of PartitionDecision::reason. The first two accompany a decision to grow.
@@ -75,6 +78,8 @@ inline constexpr std::string_view kClusterFull = "ClusterIsFull";
 inline constexpr std::string_view kKeyOrder = "KeyOrderStrict";
 inline constexpr std::string_view kCompacted = "Compacted";
 inline constexpr std::string_view kUnknownPolicy = "CleanupPolicyUnknown";
+inline constexpr std::string_view kCountInUse = "PartitionCountInUse";
+inline constexpr std::string_view kUnknownReaders = "ReadersUnknown";
 // These explain why more partitions would not help a lagging group.
 inline constexpr std::string_view kFewConsumers = "FewerConsumersThanPartitions";
 inline constexpr std::string_view kUnknownConsumers = "ConsumersUnknown";
@@ -113,8 +118,16 @@ struct PartitionScalingState {
   int32_t lag_partitions = 0;            // The number of partitions at that time.
 };
 
-// Returns true if adding partitions cannot separate records that must stay in one partition.
+// Returns true if adding partitions can neither separate records that must stay in one partition nor stop an
+// application.
 bool IsSafeToGrow(const PartitionLimits& limits, const PartitionObservation& observed);
+
+// Returns true if DecidePartitions() would decide to grow. Only then does PartitionObservation::obstacle matter.
+bool WouldGrow(const PartitionLimits& limits, const PartitionObservation& observed,
+               PartitionScalingState state);
+
+// Turns a decision to grow into one that reports `obstacle`.
+PartitionDecision BlockedBy(const kafka::GrowthObstacle& obstacle, PartitionDecision decision);
 
 // Returns the decision for the observation `observed` and updates `state`. Call it for every observation, in
 // chronological order. A decision to grow is returned only once, so the caller must remember it until the

@@ -67,6 +67,7 @@ class TopicRun {
     observed.bytes_in_per_second = rate;
     observed.compacted = compacted_;
     observed.keyless = keyless_;
+    if (obstacle_ && WouldGrow(limits_, observed, state_)) observed.obstacle = obstacle_;
     observed.max_partitions_that_fit = max_partitions_that_fit_;
     const PartitionDecision decision = DecidePartitions(limits_, observed, state_);
     if (decision.grow) {
@@ -82,6 +83,7 @@ class TopicRun {
 
   std::optional<bool> compacted_ = false;
   bool keyless_ = false;
+  std::optional<kafka::GrowthObstacle> obstacle_;
   PartitionLimits limits_;
   PartitionScalingState state_;
   int32_t partitions_;
@@ -174,6 +176,20 @@ TEST(PartitionDecider, ATopicThatMayBeCompactedNeverGrows) {
   topic.Run(20'000, Steady(100));
   EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kCompacted);
   EXPECT_EQ(topic.partitions_, 4);
+}
+
+TEST(PartitionDecider, GrowsOnlyIfNoApplicationCanDependOnThePartitions) {
+  TopicRun topic(4);
+  topic.obstacle_ = {false, "the readers are unknown"};
+  topic.Run(10'000, Steady(100));
+  EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kUnknownReaders);
+  topic.obstacle_ = {true, "an application reads the topic"};
+  topic.Run(20'000, Steady(100));
+  EXPECT_EQ(topic.reported_reasons_.back(), partition_reason::kCountInUse);
+  EXPECT_EQ(topic.partitions_, 4);
+  topic.obstacle_.reset();
+  topic.Run(22'000, Steady(100));
+  EXPECT_GT(topic.partitions_, 4);
 }
 
 TEST(PartitionDecider, BlockingReasonDoesNotFlapUnderNoise) {

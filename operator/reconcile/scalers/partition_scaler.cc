@@ -14,6 +14,8 @@ constexpr absl::Duration kPartitionSampleInterval = absl::Seconds(1);
 constexpr absl::Duration kNewSampleCheckInterval = absl::Milliseconds(200);
 // A request for more partitions expires if it has not been applied within this time.
 constexpr int64_t kGrowthRequestTtlMs = 60'000;
+// The topic reconciler reads the groups again before it adds partitions, so an older result does no harm.
+constexpr absl::Duration kTopicReadersTtl = absl::Seconds(5);
 
 bool IsBehind(const GroupLag& group, double seconds) {
   return std::any_of(group.partitions.begin(), group.partitions.end(),
@@ -110,6 +112,8 @@ env::Task<void> PartitionScaler::Evaluate(std::string key, EvaluationInput input
     if (const auto found = groups.find(topic.name); found != groups.end()) {
       observed.groups = std::move(found->second);
     }
+    co_await CheckReaders(input.client.get(), &cluster, topic.name, LimitsOf(*names.at(topic.name)),
+                          &observed);
     changed = Decide(known, *names.at(topic.name), observed) || changed;
     known.report = PartitionReport(LimitsOf(*names.at(topic.name)), observed, known.state,
                                    known.scaling.decision, known.report);
@@ -160,6 +164,21 @@ env::Task<void> PartitionScaler::CountConsumers(kafka::client::Admin* admin, Gro
       if (described->ok()) behind[i]->members = (*described)->members;
     }
   }
+}
+
+env::Task<void> PartitionScaler::CheckReaders(KafkaClient* kafka, Cluster* cluster, std::string name,
+                                              PartitionLimits limits, PartitionObservation* observed) {
+  Topic& topic = cluster->topics[name];
+  const bool requested = topic.scaling.partitions > observed->partitions;
+  if (!requested && !WouldGrow(limits, *observed, topic.state)) co_return;
+  const env::Clock& clock = dependencies_.executor.clock();
+  if (clock.Now() >= cluster->readers_expire) {
+    cluster->readers = co_await kafka::client::FindTopicReaders(kafka->client);
+    cluster->readers_expire = clock.Now() + kTopicReadersTtl;
+  }
+  observed->obstacle = kafka::client::FindGrowthObstacle(cluster->readers, name);
+  // The pause after a request that is now withdrawn would claim that the topic has enough partitions.
+  if (observed->obstacle) topic.state.grown_ms.reset();
 }
 
 bool PartitionScaler::Decide(Topic& topic, const api::TopicAutoscaling& autoscaling,

@@ -18,6 +18,7 @@
 
 #include "lib/env/env.h"
 #include "lib/env/stop_signal.h"
+#include "lib/kafka/client/topic_readers.h"
 #include "lib/kafka/lag/lag_snapshot.h"
 #include "operator/reconcile/autoscaling/scaler_report.h"
 #include "operator/reconcile/scraping/cluster_sample.h"
@@ -62,6 +63,8 @@ class PartitionScaler {
     SampleWindow window;
     std::map<std::string, Topic, std::less<>> topics;
     std::shared_ptr<const kafka::lag::LagSnapshot> lag;  // The snapshot that was last evaluated.
+    kafka::client::TopicReaders readers;  // They are only read while the load of some topic demands growth.
+    env::MonotonicTime readers_expire;
     int64_t brokers = 0;
     bool busy = false;  // True while this cluster is being evaluated.
   };
@@ -80,6 +83,9 @@ class PartitionScaler {
                            env::StopSignal* stop);
   GroupsByTopic NewLag(const std::string& key, Cluster& cluster, const Names& names) const;
   env::Task<void> CountConsumers(kafka::client::Admin* admin, GroupsByTopic* topics, const Names* names);
+  // Sets `observed->obstacle` if the topic `name` is about to grow.
+  env::Task<void> CheckReaders(KafkaClient* kafka, Cluster* cluster, std::string name, PartitionLimits limits,
+                               PartitionObservation* observed);
   bool Decide(Topic& topic, const api::TopicAutoscaling& autoscaling, const PartitionObservation& observed);
 
   const Dependencies dependencies_;

@@ -13,6 +13,7 @@
 #include "lib/backup/messages.h"
 #include "lib/base/string_map.h"
 #include "lib/kafka/client/admin.h"
+#include "lib/kafka/growth_obstacle.h"
 #include "operator/api/kinds.h"
 #include "operator/reconcile/common/event_sink.h"
 #include "operator/reconcile/kafka/kafka_address.h"
@@ -119,6 +120,8 @@ struct TopicInput {
   bool creation_unconfirmed = false;                     // A request to create the topic got no response.
   std::optional<api::TopicMetrics> metrics;              // Unset if nothing has been measured yet.
   std::optional<TopicScaling> scaling;                   // Unset if autoscaling is off or has no data yet.
+  // Set if the topic is about to grow, and that could stop an application (see growth_review.h).
+  std::optional<kafka::GrowthObstacle> growth_obstacle;
 };
 
 struct TopicDecision {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "lib/kafka/client/kafka_status.h"
+#include "operator/reconcile/topic/growth_review.h"
 #include "operator/reconcile/topic/topic_plan.h"
 
 namespace dohle::reconcile {
@@ -22,6 +23,10 @@ const Value* FindByTopic(const StringMap<Value>& map, const TopicResource& resou
 
 // A Topic with an invalid spec only reports its errors, and does not compete for its topic.
 bool IsInert(const TopicResource& resource) { return !resource.errors.empty() && !resource.meta.deleting(); }
+
+std::optional<TopicScaling> ScalingOf(const TopicResource& resource, const TopicInputs& inputs) {
+  return resource.spec.autoscaling && inputs.scaling ? inputs.scaling(resource.KafkaName()) : std::nullopt;
+}
 
 env::Task<Status> FetchTopicConfigs(KafkaClient* kafka, const std::vector<TopicCandidate>* candidates,
                                     TopicSnapshot* snapshot) {
@@ -133,6 +138,17 @@ bool TopicObserver::NeedsBrokerConfig(const TopicResource& resource, bool full_r
   return configs != nullptr && OmitsRetention(resource.spec.config, *configs);
 }
 
+env::Task<void> ObserveReaders(KafkaClient* kafka, const std::vector<TopicCandidate>* candidates,
+                               const TopicInputs* inputs, TopicSnapshot* snapshot) {
+  const bool needed = std::ranges::any_of(*candidates, [&](const TopicCandidate& candidate) {
+    const TopicResource& resource = *candidate.resource;
+    const ObservedTopic* topic = FindByTopic(snapshot->topics, resource);
+    return topic != nullptr && candidate.owns_topic() &&
+           NeedsReaders(resource, *topic, ScalingOf(resource, *inputs));
+  });
+  if (needed) snapshot->readers = co_await kafka::client::FindTopicReaders(kafka->client);
+}
+
 std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const TopicSnapshot& snapshot,
                                        const TopicInputs& inputs) {
   const TopicResource& resource = *candidate.resource;
@@ -156,7 +172,13 @@ std::optional<TopicInput> PlannerInput(const TopicCandidate& candidate, const To
   if (input.configs == nullptr && candidate.owns_topic() &&
       NeedsConfigs(resource, *input.status, input.topic))
     return std::nullopt;
-  if (resource.spec.autoscaling && inputs.scaling) input.scaling = inputs.scaling(name);
+  input.scaling = ScalingOf(resource, inputs);
+  if (input.topic != nullptr && candidate.owns_topic() &&
+      NeedsReaders(resource, *input.topic, input.scaling)) {
+    // The autoscaler may have made its request after the observation.
+    if (!snapshot.readers) return std::nullopt;
+    input.growth_obstacle = kafka::client::FindGrowthObstacle(*snapshot.readers, name);
+  }
   if (candidate.in_slice && inputs.metrics) input.metrics = inputs.metrics(name);
   return input;
 }

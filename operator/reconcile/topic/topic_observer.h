@@ -47,6 +47,11 @@ class TopicObserver {
   absl::flat_hash_map<TopicId, env::MonotonicTime> deleted_;
 };
 
+// Adds the readers of the topics to `snapshot` if a candidate is about to grow. The
+// arguments must outlive the task.
+env::Task<void> ObserveReaders(KafkaClient* kafka, const std::vector<TopicCandidate>* candidates,
+                               const TopicInputs* inputs, TopicSnapshot* snapshot);
+
 // Returns the planner's input for `candidate`, which points into `snapshot`. Returns nothing if the snapshot
 // has a gap, in which case the Topic must wait for a later pass. If the cluster is unavailable, or if the
 // Topic has an invalid spec and is not being deleted, the result has nothing from Kafka. A null

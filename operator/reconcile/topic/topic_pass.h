@@ -9,6 +9,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/kafka/client/topic_readers.h"
 #include "operator/reconcile/topic/deletion_store.h"
 #include "operator/reconcile/topic/topic_decision.h"
 #include "operator/reconcile/topic/topic_record.h"
@@ -69,6 +70,7 @@ struct TopicSnapshot {
   StringMap<kafka::client::TopicConfigs> configs;
   Topology topology;  // It is only fetched if replication factors or throttles need attention.
   StringMap<ObservedReplication> replication;
+  std::optional<kafka::client::TopicReaders> readers;  // They are only read if a topic is about to grow.
 };
 
 // A Topic that needs an action or a write in this pass.

@@ -10,6 +10,7 @@
 #include "lib/kafka/client/kafka_status.h"
 #include "operator/api/config_keys.h"
 #include "operator/reconcile/common/message_text.h"
+#include "operator/reconcile/topic/growth_review.h"
 #include "operator/reconcile/topic/topic_deletion.h"
 #include "operator/reconcile/topic/topic_restore.h"
 
@@ -51,6 +52,7 @@ void DecideConflict(TopicDecision& decision, const TopicInput& input, const Obse
   // A restored status may name this Topic as the owner too. Clearing the id ends that.
   decision.status = {};
   decision.status.conditions = input.status->conditions;
+  api::RemoveCondition(decision.status.conditions, kGrowthBlockedCondition);
   decision.status.deletion_policy = input.status->deletion_policy;
   decision.status.observed_generation = input.resource->meta.generation;
   decision.status.cluster_id = observed.cluster_id;
@@ -244,9 +246,10 @@ void Grow(TopicDecision& decision, const TopicInput& input, int32_t desired) {
   decision.Inform("PartitionsGrown", "{}", note);
 }
 
-void ReportScaling(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
+void ReportScaling(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed,
+                   const std::optional<TopicScaling>& scaling) {
   std::optional<api::AutoscalingStatus>& status = decision.status.autoscaling;
-  status = ScalingStatus(input.resource->spec, input.status->autoscaling, input.scaling, observed.now_ms);
+  status = ScalingStatus(input.resource->spec, input.status->autoscaling, scaling, observed.now_ms);
   if (!status || !IsGrowthBlocked(*status)) return;
   if (input.status->autoscaling && input.status->autoscaling->reason == status->reason) return;
   decision.Warn("PartitionsNotGrown", "Did not add partitions to topic {}. {}", input.resource->KafkaName(),
@@ -312,14 +315,17 @@ void DecideExisting(TopicDecision& decision, const TopicInput& input, const Obse
   if (ReportTopicRestore(decision, input, observed)) return;
   DecideConfigs(decision, input, observed);
   if (input.metrics) status.SetMetrics(*input.metrics);
-  ReportScaling(decision, input, observed);
-  const int32_t desired = DesiredPartitions(spec, input.scaling);
-  if (topic.partitions < desired) Grow(decision, input, desired);
+  const ReviewedGrowth growth = ReviewGrowth(decision, input, observed);
+  ReportScaling(decision, input, observed, growth.scaling);
+  if (topic.partitions < growth.partitions) Grow(decision, input, growth.partitions);
   if (DecideReplicas(decision, input, observed)) return;
   const int32_t max_partitions =
       spec.autoscaling ? spec.autoscaling->max_partitions : spec.partitions.value_or(topic.partitions);
   if (ContradictsRestore(input, observed)) {
     RefuseRestore(decision, input, observed);
+  } else if (const api::Condition* blocked = api::FindCondition(status.conditions, kGrowthBlockedCondition)) {
+    const api::Condition copy = *blocked;  // SetReady() can move the conditions.
+    SetReady(decision, input, observed, false, copy.reason, copy.message);
   } else if (topic.partitions > max_partitions) {
     SetReady(
         decision, input, observed, true, reason::kMorePartitions,
@@ -387,6 +393,7 @@ void CheckDecision(const TopicDecision& decision, const TopicInput& input, const
   }
   if (decision.grow) {
     DOHLE_CHECK(decision.grow->partitions > input.topic->partitions);
+    DOHLE_CHECK(!input.growth_obstacle || decision.grow->partitions == input.resource->approved_partitions);
     DOHLE_CHECK(decision.grow->partitions <=
                 std::max(spec.MinPartitions(), spec.autoscaling ? spec.autoscaling->max_partitions : 0));
   }
@@ -428,6 +435,7 @@ void Complete(TopicDecision& decision, const TopicInput& input, const ObservedCl
   decision.status.origin = api::TopicOrigin::kCreated;
   decision.annotate = input.resource->spec.adoption_policy == api::AdoptionPolicy::kRefuse;
   decision.status.partitions = decision.create->partitions;
+  api::RemoveCondition(decision.status.conditions, kGrowthBlockedCondition);
   decision.status.replicas = std::max<int32_t>(decision.create->replication_factor, 0);
   if (decision.status.replicas == 0) decision.requeue_after = kReplicationPoll;
   RecordDeletionPolicy(input.resource->spec, decision.status);

@@ -16,6 +16,8 @@
 //   replication BROKERS FEWEST MOST PARTITIONS REPLICAS...
 //   autoscaling MAX [WANTED REASON]    The spec's limit and the stored status of autoscaling.
 //   wants PARTITIONS REASON NOTE       The autoscaler's decision. With `holds`, it may not add partitions.
+//   obstacle KIND CAUSE                Growth could stop an application. KIND is `certain` or `unknown`.
+//   approve PARTITIONS                 The value of the annotation that approves a growth.
 #include "operator/reconcile/topic/topic_plan.h"
 
 #include <fmt/format.h>
@@ -71,6 +73,7 @@ struct Scenario {
   ObservedCluster observed;
   std::optional<Status> failure;
   std::optional<TopicScaling> scaling;
+  std::optional<kafka::GrowthObstacle> obstacle;
   std::optional<ObservedReplication> replication;
 
   Scenario() {
@@ -164,6 +167,12 @@ struct Scenario {
     if (verb == "seen") return ReadObserved(in);
     if (verb == "autoscaling") return ReadAutoscaling(in);
     if (verb == "wants" || verb == "holds") return ReadScalingDecision(in, verb == "wants");
+    if (verb == "approve") in >> resource.approved_partitions;
+    if (verb == "obstacle") {
+      in >> word;
+      obstacle.emplace().certain = word == "certain";
+      std::getline(in >> std::ws, obstacle->cause);
+    }
     if (verb == "unclear") unconfirmed = true;
     if (verb == "replication") ReadReplication(in);
     if (verb == "lost") failure = UnavailableError("connection to a:1 is gone");
@@ -207,6 +216,7 @@ struct Scenario {
     input.configs = configs_observed ? &configs : nullptr;
     input.creation_unconfirmed = unconfirmed;
     input.scaling = scaling;
+    input.growth_obstacle = obstacle;
     input.replication = replication ? &*replication : nullptr;
     return input;
   }

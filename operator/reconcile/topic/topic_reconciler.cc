@@ -125,7 +125,8 @@ env::Task<bool> TopicReconciler::Reconcile(const TopicInputs* inputs, bool full_
   // This comes first, so that a slow API server cannot delay the deletion of a topic that was seen empty.
   co_await ObserveKubernetes(inputs, candidates, snapshot);
   if (cluster_.state == KafkaCluster::State::kReady) {
-    observed.observe_status = co_await YieldToDeletions(inputs, Observe(full_resync, candidates, snapshot));
+    observed.observe_status =
+        co_await YieldToDeletions(inputs, Observe(inputs, full_resync, candidates, snapshot));
     if (closed_) co_return false;
     if (observed.observe_status.ok()) {
       unreachable_since_.reset();
@@ -149,12 +150,13 @@ env::Task<bool> TopicReconciler::Reconcile(const TopicInputs* inputs, bool full_
   co_return next == candidates->end();
 }
 
-env::Task<Status> TopicReconciler::Observe(bool full_resync, std::vector<TopicCandidate>* candidates,
-                                           TopicSnapshot* snapshot) {
+env::Task<Status> TopicReconciler::Observe(const TopicInputs* inputs, bool full_resync,
+                                           std::vector<TopicCandidate>* candidates, TopicSnapshot* snapshot) {
   if (kafka_ == nullptr) co_return unusable_;
   DOHLE_CO_RETURN_IF_ERROR(co_await observer_.Observe(kafka_.get(), full_resync, candidates, snapshot));
   DOHLE_CO_RETURN_IF_ERROR(co_await reassigner_.ObserveReplicas(kafka_.get(), candidates, snapshot));
   co_await ObserveTopicRestores(kafka_.get(), candidates, snapshot);
+  co_await ObserveReaders(kafka_.get(), candidates, inputs, snapshot);
   co_await FindEmptyTopics(kafka_.get(), candidates, snapshot);
   co_return OkStatus();
 }

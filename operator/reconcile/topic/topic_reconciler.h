@@ -61,8 +61,8 @@ class TopicReconciler {
   // Runs the stages 2 to 6. Returns false if some candidates were left for the next pass.
   env::Task<bool> Reconcile(const TopicInputs* inputs, bool full_resync,
                             std::vector<TopicCandidate>* candidates, TopicSnapshot* snapshot);
-  env::Task<Status> Observe(bool full_resync, std::vector<TopicCandidate>* candidates,
-                            TopicSnapshot* snapshot);
+  env::Task<Status> Observe(const TopicInputs* inputs, bool full_resync,
+                            std::vector<TopicCandidate>* candidates, TopicSnapshot* snapshot);
   env::Task<void> ObserveKubernetes(const TopicInputs* inputs, const std::vector<TopicCandidate>* candidates,
                                     TopicSnapshot* snapshot);
   env::Task<Status> Sweep(const TopicInputs* inputs);

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "lib/base/parse_number.h"
 #include "operator/api/decode.h"
 #include "operator/reconcile/ownership/attachment.h"
 
@@ -16,6 +17,8 @@ StatusOr<TopicResource> ReadTopicResource(const k8s::Json& object) {
   TopicResource resource;
   DOHLE_ASSIGN_OR_RETURN(resource.meta, k8s::ReadMeta(object));
   resource.annotated_id = resource.meta.Annotation(kTopicIdAnnotation);
+  resource.approved_partitions =
+      ParseNumber<int32_t>(resource.meta.Annotation(kApprovePartitionsAnnotation)).value_or(0);
   resource.manifest = ManifestOf(object);
   resource.meta.labels = {};
   resource.meta.annotations = {};

@@ -15,14 +15,17 @@ namespace dohle::reconcile {
 
 // On Topics: a copy of status.topicId, which survives a restore from a backup that drops the status.
 inline constexpr std::string_view kTopicIdAnnotation = "dohle.dev/topic-id";
+// On Topics: the value of spec.partitions that the user wants even if it stops an application.
+inline constexpr std::string_view kApprovePartitionsAnnotation = "dohle.dev/approve-partitions";
 
 struct TopicResource {
   k8s::ObjectMeta meta;  // Labels, annotations and owner references are omitted.
   api::TopicSpec spec;
   api::TopicStatus status;
   std::string errors;  // The validation errors of the spec, with paths and remedies, or "" if it is valid.
-  std::string annotated_id;  // The value of kTopicIdAnnotation. The author of the Topic can forge it.
-  std::string manifest;      // The result of ManifestOf(), for the backup.
+  std::string annotated_id;         // The value of kTopicIdAnnotation. The author of the Topic can forge it.
+  std::string manifest;             // The result of ManifestOf(), for the backup.
+  int32_t approved_partitions = 0;  // The value of kApprovePartitionsAnnotation, or 0.
 
   // Returns the name of the topic in Kafka.
   const std::string& KafkaName() const { return spec.topic_name ? *spec.topic_name : meta.name.name; }

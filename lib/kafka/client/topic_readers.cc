@@ -1,0 +1,237 @@
+#include "lib/kafka/client/topic_readers.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "lib/kafka/client/admin.h"
+#include "lib/kafka/client/admin_requests.h"
+#include "lib/kafka/internal_topics.h"
+#include "lib/kafka/messages/describe_cluster_request.h"
+#include "lib/kafka/messages/describe_cluster_response.h"
+#include "lib/kafka/messages/describe_groups_request.h"
+#include "lib/kafka/messages/describe_groups_response.h"
+#include "lib/kafka/messages/offset_fetch_request.h"
+#include "lib/kafka/messages/offset_fetch_response.h"
+#include "lib/kafka/messages/streams_group_describe_request.h"
+#include "lib/kafka/messages/streams_group_describe_response.h"
+#include "lib/kafka/subscribed_topics.h"
+
+namespace dohle::kafka::client {
+namespace {
+
+using ReadingGroup = TopicReaders::Group;
+using ReadersById = std::map<std::string, ReadingGroup, std::less<>>;
+
+constexpr size_t kMaxReadersPerRequest = 200;
+constexpr size_t kMaxShownGroupIdBytes = 100;
+constexpr VersionRange kReaderOffsetVersions{8, 9};  // These versions take several groups and topic names.
+
+// Kafka Streams names its internal topics APPLICATION-NAME-SUFFIX. The application's id is also its group id.
+bool HasStreamsInternalName(std::string_view topic) {
+  for (const std::string_view suffix :
+       {"-changelog", "-repartition", "-subscription-registration-topic", "-subscription-response-topic"}) {
+    if (topic.ends_with(suffix)) return topic.find('-') < topic.size() - suffix.size();
+  }
+  return topic.ends_with("-topic") && topic.find("-KTABLE-FK-JOIN-SUBSCRIPTION-") != std::string_view::npos;
+}
+
+// Kafka Streams commits the version 1 or 2 and a timestamp or -1 with each offset, encoded in base64.
+bool IsStreamsOffsetMetadata(std::string_view metadata) {
+  constexpr size_t kEncodedBytes = 12;
+  return metadata.size() >= kEncodedBytes && (metadata.starts_with("AQAA") || metadata.starts_with("AgAA") ||
+                                              metadata.starts_with("Af//") || metadata.starts_with("Av//"));
+}
+
+void AskAbout(const std::string& id, DescribeGroupsRequest& request) { request.groups.emplace_back(id); }
+void AskAbout(const std::string& id, StreamsGroupDescribeRequest& request) {
+  request.group_ids.emplace_back(id);
+}
+void AskAbout(const std::string& id, OffsetFetchRequest& request) {
+  auto& group = request.groups.emplace_back();
+  group.group_id = id;
+  group.topics.reset();  // Null requests all topics.
+}
+
+Status LearnFrom(const DescribeGroupsResponse::DescribedGroup& group, ReadingGroup& reader) {
+  reader.streams = reader.streams || group.protocol_data.view() == "stream";
+  reader.rebalancing = !group.members.empty() && group.protocol_data.view().empty();
+  for (const auto& member : group.members) {
+    reader.streams =
+        reader.streams || member.client_id.view().find("-StreamThread-") != std::string_view::npos;
+    SubscriptionParser parser;
+    parser.AddSubscription(member.member_metadata.view());
+    parser.AddAssignment(member.member_assignment.view());
+    for (const std::string_view topic : parser.TakeTopics()) reader.topics.emplace(topic);
+  }
+  return OkStatus();
+}
+
+Status LearnFrom(const StreamsGroupDescribeResponse::DescribedGroup& group, ReadingGroup& reader) {
+  if (!group.topology || !group.topology->subtopologies)
+    return group.members.empty() ? OkStatus() : UnavailableError("its topology is not known yet");
+  for (const auto& part : *group.topology->subtopologies) {
+    for (const Text& topic : part.source_topics) reader.topics.emplace(topic.view());
+    for (const auto* topics : {&part.repartition_source_topics, &part.state_changelog_topics}) {
+      for (const auto& topic : *topics) reader.topics.emplace(topic.name.view());
+    }
+  }
+  return OkStatus();
+}
+
+Status LearnFrom(const OffsetFetchResponse::OffsetFetchResponseGroup& group, ReadingGroup& reader) {
+  for (const auto& topic : group.topics) {
+    reader.topics.emplace(topic.name.view());
+    for (const auto& partition : topic.partitions)
+      reader.streams = reader.streams || IsStreamsOffsetMetadata(View(partition.metadata));
+  }
+  return OkStatus();
+}
+
+// Sends one kind of request about `ids` to their coordinator, and adds the results to `readers`.
+template <typename Request, typename Response>
+env::Task<Status> ExamineReaders(ClusterClient& client, NodeId coordinator, std::vector<std::string> ids,
+                                 VersionRange versions, ReadersById* readers) {
+  Status first_error;
+  for (const Slice slice : SplitByCount(ids.size(), kMaxReadersPerRequest)) {
+    Request request;
+    for (size_t i = slice.begin; i < slice.end; ++i) AskAbout(ids[i], request);
+    const auto response =
+        co_await client.Call<Response>(Route::Broker(coordinator), std::move(request), versions);
+    if (!response.ok()) co_return response.status();
+    if (response->message.groups.size() != slice.end - slice.begin)
+      co_return UnavailableError("the response of broker {} omits some groups", coordinator.value());
+    for (const auto& group : response->message.groups) {
+      const auto reader = readers->find(group.group_id.view());
+      if (reader == readers->end()) continue;
+      // A group that is not found may have changed its type since it was listed, so that is an error too.
+      Status status = StatusFromKafka(group.error_code);
+      if (status.ok()) status = LearnFrom(group, reader->second);
+      if (status.ok()) continue;
+      first_error.Update(UnavailableError("group {} cannot be examined: {}",
+                                          reader->first.substr(0, kMaxShownGroupIdBytes), Message(status)));
+    }
+  }
+  co_return first_error;
+}
+
+// ListGroups silently omits groups unless the principal may describe the cluster.
+env::Task<Status> CheckMayListAllGroups(ClusterClient& client) {
+  constexpr int32_t kDescribeOperation = 1 << 8;  // The bit of AclOperation.DESCRIBE.
+  DescribeClusterRequest request;
+  request.include_cluster_authorized_operations = true;
+  const auto response = co_await client.Call<DescribeClusterResponse>(Route::Any(), std::move(request));
+  if (!response.ok()) co_return response.status();
+  DOHLE_CO_RETURN_IF_ERROR(StatusFromKafka(response->message.error_code));
+  if ((response->message.cluster_authorized_operations & kDescribeOperation) != 0) co_return OkStatus();
+  co_return absl::PermissionDeniedError("listing all groups needs the permission to describe the cluster");
+}
+
+// Returns the leaders of __consumer_offsets. No broker lists the groups of a partition that has no leader.
+StatusOr<std::vector<NodeId>> GroupCoordinatorsIn(const std::vector<TopicDescription>& topics) {
+  std::vector<NodeId> leaders;
+  for (const TopicDescription& topic : topics) {
+    if (topic.name != kConsumerOffsetsTopic) continue;
+    for (const PartitionDescription& partition : topic.partitions) {
+      if (partition.leader == kNoNode)
+        return UnavailableError("partition {} of {} has no leader", partition.index, topic.name);
+      leaders.push_back(partition.leader);
+    }
+  }
+  return leaders;
+}
+
+void MarkOwnersOfInternalTopics(const std::vector<TopicDescription>& topics, ReadersById& readers) {
+  for (const TopicDescription& topic : topics) {
+    const std::string_view name = topic.name;
+    if (!HasStreamsInternalName(name)) continue;
+    for (size_t end = name.find('-'); end != std::string_view::npos; end = name.find('-', end + 1)) {
+      if (const auto owner = readers.find(name.substr(0, end)); owner != readers.end())
+        owner->second.streams = true;
+    }
+  }
+}
+
+struct GroupsOfCoordinator {
+  std::vector<std::string> classic, streams, all;
+};
+
+env::Task<Status> CollectReaders(ClusterClient& client, ReadersById* readers) {
+  Admin admin(client);
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto before, co_await admin.ListTopics());
+  Status status = co_await CheckMayListAllGroups(client);
+  const GroupListings listings = co_await admin.ListGroups();
+  status.Update(listings.status);
+  DOHLE_CO_ASSIGN_OR_RETURN(const auto topics, co_await admin.ListTopics());
+  const StatusOr<std::vector<NodeId>> coordinators = GroupCoordinatorsIn(topics);
+  status.Update(coordinators.status());
+  if (coordinators != GroupCoordinatorsIn(before))
+    status.Update(UnavailableError("a group coordinator has moved while the groups were listed"));
+
+  std::map<NodeId, GroupsOfCoordinator> by_coordinator;
+  for (const GroupListing& group : listings.groups) {
+    const bool streams = absl::EqualsIgnoreCase(group.type, "streams");
+    const bool classic = (group.type.empty() || absl::EqualsIgnoreCase(group.type, "classic")) &&
+                         (group.protocol_type.empty() || group.protocol_type == "consumer");
+    if ((!streams && !classic) || !readers->emplace(group.id, ReadingGroup{group.id, streams}).second)
+      continue;
+    GroupsOfCoordinator& groups = by_coordinator[group.coordinator];
+    (streams ? groups.streams : groups.classic).push_back(group.id);
+    groups.all.push_back(group.id);
+  }
+  for (const auto& entry : by_coordinator) {
+    const Status classic = co_await ExamineReaders<DescribeGroupsRequest, DescribeGroupsResponse>(
+        client, entry.first, entry.second.classic, DescribeGroupsRequest::kVersions, readers);
+    const Status streams = co_await ExamineReaders<StreamsGroupDescribeRequest, StreamsGroupDescribeResponse>(
+        client, entry.first, entry.second.streams, StreamsGroupDescribeRequest::kVersions, readers);
+    const Status offsets = co_await ExamineReaders<OffsetFetchRequest, OffsetFetchResponse>(
+        client, entry.first, entry.second.all, kReaderOffsetVersions, readers);
+    status.Update(classic);
+    status.Update(streams);
+    status.Update(offsets);
+  }
+  MarkOwnersOfInternalTopics(topics, *readers);
+  co_return status;
+}
+
+}  // namespace
+
+env::Task<TopicReaders> FindTopicReaders(ClusterClient& client) {
+  ReadersById by_id;
+  TopicReaders readers;
+  readers.status = co_await CollectReaders(client, &by_id);
+  for (auto& entry : by_id) readers.groups.push_back(std::move(entry.second));
+  co_return readers;
+}
+
+std::optional<GrowthObstacle> FindGrowthObstacle(const TopicReaders& readers, std::string_view topic) {
+  if (IsInternalTopic(topic))
+    return GrowthObstacle{true, "the brokers find their state in this topic by its number of partitions"};
+  if (HasStreamsInternalName(topic)) {
+    return GrowthObstacle{true,
+                          "the topic is named like an internal topic of a Kafka Streams application, which "
+                          "stops if the number of partitions changes"};
+  }
+  std::optional<GrowthObstacle> doubt;
+  for (const ReadingGroup& group : readers.groups) {
+    const bool reads = group.topics.contains(topic);
+    const std::string id = group.id.substr(0, kMaxShownGroupIdBytes);
+    if (group.streams && reads) {
+      return GrowthObstacle{true,
+                            fmt::format("the Kafka Streams application {} reads the topic, and it stops "
+                                        "if its state stores or joins depend on the number of partitions",
+                                        id)};
+    }
+    // A plain consumer of other topics is no obstacle, so that one unstable group cannot block all growth.
+    if (group.rebalancing && (reads || group.streams || group.topics.empty()) && !doubt)
+      doubt = {false, fmt::format("the readers of the topic are unknown while group {} rebalances", id)};
+  }
+  if (readers.status.ok()) return doubt;
+  return GrowthObstacle{false,
+                        fmt::format("the readers of the topic are unknown ({})", Message(readers.status))};
+}
+
+}  // namespace dohle::kafka::client

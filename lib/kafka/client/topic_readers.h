@@ -1,0 +1,42 @@
+// Finds the applications that depend on the number of partitions of a topic.
+//
+// Kafka Streams gives its internal topics as many partitions as their inputs have, and it requires the inputs of a
+// join to have the same number. It stops if such a topic grows, and partitions cannot be removed again. No API
+// reveals which inputs are joined, so every topic that a Streams application reads counts.
+//
+// The operator and the command-line tool both ask FindGrowthObstacle() before they add partitions.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "lib/kafka/client/cluster_client.h"
+#include "lib/kafka/growth_obstacle.h"
+
+namespace dohle::kafka::client {
+
+// The groups of a cluster that may belong to Kafka Streams, whether or not they have members.
+struct TopicReaders {
+  struct Group {
+    std::string id;
+    // True if the group's type, assignor, client ids, offset metadata or internal topics show Kafka Streams.
+    bool streams = false;
+    // True for a classic group during a rebalance, which reports neither its assignor nor its subscriptions.
+    bool rebalancing = false;
+    std::set<std::string, std::less<>> topics = {};  // The topics of its members, topology and offsets.
+  };
+  std::vector<Group> groups;
+  Status status = {};  // If this is an error, groups or their topics may be missing.
+};
+
+// Reads all groups with a few requests for each broker, and does not retry. The principal must be allowed to
+// describe the cluster and its groups. The task runs on the executor of `client`, which must outlive it.
+env::Task<TopicReaders> FindTopicReaders(ClusterClient& client);
+
+// Returns why `topic` must not grow without the user's consent, or nullopt if it may. The function is pure.
+std::optional<GrowthObstacle> FindGrowthObstacle(const TopicReaders& readers, std::string_view topic);
+
+}  // namespace dohle::kafka::client

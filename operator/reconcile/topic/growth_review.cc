@@ -1,0 +1,72 @@
+#include "operator/reconcile/topic/growth_review.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "lib/base/check.h"
+#include "operator/reconcile/common/message_text.h"
+
+namespace dohle::reconcile {
+namespace {
+
+// Neither an annotation nor a change of the groups makes a Topic due, so a blocked growth is polled.
+constexpr absl::Duration kApprovalPoll = absl::Seconds(5);
+constexpr absl::Duration kUnknownReadersPoll = absl::Seconds(2);
+
+// Returns the number of partitions that the topic may have despite an obstacle.
+int32_t ApprovedPartitions(const TopicResource& resource, const ObservedTopic& topic) {
+  const int32_t wanted = resource.spec.MinPartitions();
+  return std::max(topic.partitions, resource.approved_partitions == wanted ? wanted : 0);
+}
+
+void ReportBlockedGrowth(TopicDecision& decision, const TopicInput& input, const ObservedCluster& observed) {
+  namespace cause = autoscaling::partition_reason;
+  const kafka::GrowthObstacle& obstacle = *input.growth_obstacle;
+  const TopicResource& resource = *input.resource;
+  api::Condition blocked{
+      std::string(kGrowthBlockedCondition), "True",
+      std::string(obstacle.certain ? cause::kCountInUse : cause::kUnknownReaders),
+      fmt::format(
+          "Topic {} keeps its {}, because {}. Partitions cannot be removed again. To add them anyway, "
+          "set the annotation {} to \"{}\".",
+          resource.KafkaName(), CountText(input.topic->partitions, "partition"), StatusText(obstacle.cause),
+          kApprovePartitionsAnnotation, resource.spec.MinPartitions()),
+      resource.meta.generation};
+  const api::Condition* before = api::FindCondition(input.status->conditions, kGrowthBlockedCondition);
+  // Unknown readers deserve no warning, because a rebalance or an election normally ends within seconds.
+  if (obstacle.certain && (before == nullptr || before->message != blocked.message))
+    decision.Warn("GrowthNeedsApproval", "{}", blocked.message);
+  api::SetCondition(decision.status.conditions, std::move(blocked), observed.now_ms);
+}
+
+}  // namespace
+
+bool NeedsReaders(const TopicResource& resource, const ObservedTopic& topic,
+                  const std::optional<TopicScaling>& scaling) {
+  return !resource.meta.deleting() &&
+         DesiredPartitions(resource.spec, scaling) > ApprovedPartitions(resource, topic);
+}
+
+ReviewedGrowth ReviewGrowth(TopicDecision& decision, const TopicInput& input,
+                            const ObservedCluster& observed) {
+  DOHLE_CHECK(input.topic != nullptr);
+  const api::TopicSpec& spec = input.resource->spec;
+  const int32_t desired = std::max(input.topic->partitions, DesiredPartitions(spec, input.scaling));
+  ReviewedGrowth growth{desired, input.scaling};
+  if (input.growth_obstacle) growth.partitions = ApprovedPartitions(*input.resource, *input.topic);
+  DOHLE_CHECK(growth.partitions <= desired);
+  if (growth.partitions < desired)
+    decision.requeue_after = input.growth_obstacle->certain ? kApprovalPoll : kUnknownReadersPoll;
+  if (growth.partitions < desired && desired > spec.MinPartitions())
+    growth.scaling = TopicScaling{0, autoscaling::BlockedBy(*input.growth_obstacle, input.scaling->decision)};
+  if (growth.partitions < spec.MinPartitions()) {
+    ReportBlockedGrowth(decision, input, observed);
+  } else {
+    api::RemoveCondition(decision.status.conditions, kGrowthBlockedCondition);
+  }
+  return growth;
+}
+
+}  // namespace dohle::reconcile

@@ -1,0 +1,31 @@
+// Decides how far a topic may grow if an application could depend on its number of partitions
+// (lib/kafka/client/topic_readers.h). Every growth by the operator passes this review. The autoscaler never
+// overrules an obstacle, and spec.partitions does so only with kApprovePartitionsAnnotation. All functions are pure.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "operator/reconcile/topic/topic_decision.h"
+
+namespace dohle::reconcile {
+
+// The condition that a Topic has while spec.partitions is not applied because of an obstacle.
+inline constexpr std::string_view kGrowthBlockedCondition = "GrowthBlocked";
+
+// Returns true if ReviewGrowth() needs TopicInput::growth_obstacle.
+bool NeedsReaders(const TopicResource& resource, const ObservedTopic& topic,
+                  const std::optional<TopicScaling>& scaling);
+
+struct ReviewedGrowth {
+  int32_t partitions = 0;  // The number that the topic should have. It is never below the current one.
+  std::optional<TopicScaling> scaling;  // TopicInput::scaling, or the refusal of its request.
+};
+
+// Reviews the growth of `input.topic`, which must exist. Sets or removes kGrowthBlockedCondition in `decision`,
+// and adds a warning if the user has to decide.
+ReviewedGrowth ReviewGrowth(TopicDecision& decision, const TopicInput& input,
+                            const ObservedCluster& observed);
+
+}  // namespace dohle::reconcile
