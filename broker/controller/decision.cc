@@ -60,15 +60,11 @@ ElectionSettings ElectionSettingsOf(const DecisionContext& context, const TopicI
   // The value is stored as it was typed, for example " +2". Brokers use the default if it is invalid.
   const int32_t min_isr =
       ParseJavaInt(JavaTrim(value)).value_or(context.config.topic_defaults.min_insync_replicas);
-  // As in Apache Kafka, the first partition determines the topic's replication factor.
-  const PartitionRegistration* first = topic.Partition(PartitionIndex(0));
-  const size_t replication_factor = first == nullptr ? 1 : first->replicas.size();
   const std::string unclean =
       EffectiveTopicConfig(context, topic.name, kUncleanElectionProperty,
                            context.config.topic_defaults.unclean_leader_election_enable ? "true" : "false");
-  return {
-      std::clamp(min_isr, 1, std::max(1, static_cast<int32_t>(replication_factor))),
-      absl::EqualsIgnoreCase(std::string(JavaTrim(unclean)), "true") || !context.config.rules.elect_in_sync};
+  return {std::max(min_isr, 1), absl::EqualsIgnoreCase(std::string(JavaTrim(unclean)), "true") ||
+                                    !context.config.rules.elect_in_sync};
 }
 
 bool VisitPartitions(const DecisionContext& context,

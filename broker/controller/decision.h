@@ -95,7 +95,8 @@ inline constexpr size_t kMaxBatchBytes = 8 << 20;
 
 // The settings of a topic that affect elections. They are looked up once for all of its partitions.
 struct ElectionSettings {
-  int32_t min_isr = 1;  // min.insync.replicas, clamped between 1 and the topic's replication factor.
+  // The configured min.insync.replicas. EffectiveMinIsr() in min_isr.h returns the value for a partition.
+  int32_t min_isr = 1;
   bool unclean_election = false;
 };
 ElectionSettings ElectionSettingsOf(const DecisionContext& context, const TopicImage& topic);

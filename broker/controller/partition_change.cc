@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 
+#include "broker/controller/min_isr.h"
 #include "broker/controller/replica_lists.h"
 #include "broker/controller/restart_permits.h"
 #include "broker/controller/unclean_recovery.h"
@@ -23,7 +24,6 @@ class Builder {
         change_(change),
         view_(partition),
         partition_(partition.state),
-        min_isr_(static_cast<size_t>(partition.settings.min_isr)),
         elr_enabled_(context.image.features.elr_enabled()),
         isr_(change.isr.value_or(partition_.isr)),
         replicas_(change.replicas.value_or(partition_.replicas)),
@@ -67,7 +67,7 @@ class Builder {
     if (adding_.size() < removing_.size() && !ContainsAll(isr, replicas)) return;
     // Acknowledged records may depend on the replicas that are being removed, whether those are in the ISR or
     // the ELR. At least min.insync.replicas must therefore remain in sync. Apache Kafka requires only one.
-    if (isr.size() < std::min(min_isr_, replicas.size())) return;
+    if (std::ssize(isr) < EffectiveMinIsr(view_.settings, replicas)) return;
     replicas_ = replicas;
     isr_ = isr;
     removing_.clear();
@@ -78,7 +78,7 @@ class Builder {
   // the high watermark no longer advances (KIP-966).
   void PopulateElr() {
     if (!elr_enabled_) return;
-    if (isr_.size() >= min_isr_) {
+    if (std::ssize(isr_) >= EffectiveMinIsr(view_.settings, replicas_, adding_)) {
       elr_.clear();
       return;
     }
@@ -275,7 +275,6 @@ class Builder {
   const PartitionChange& change_;
   const PartitionView& view_;
   const PartitionRegistration& partition_;
-  const size_t min_isr_;
   const bool elr_enabled_;
   Replicas isr_;
   Replicas replicas_;

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "broker/controller/min_isr.h"
 #include "broker/controller/partition_change.h"
 #include "broker/controller/placement.h"
 #include "broker/controller/replica_lists.h"
@@ -29,8 +30,8 @@ size_t ReplicationFactor(const PartitionRegistration& partition) {
 bool EnoughReplicasRemainInSync(const DecisionContext& context, const PartitionView& partition,
                                 const Replicas& replicas, const Replicas& isr) {
   if (!context.image.features.elr_enabled() || partition.settings.unclean_election) return true;
-  const auto min_isr = static_cast<size_t>(partition.settings.min_isr);
-  return isr.size() >= std::min({min_isr, replicas.size(), partition.state.isr.size()});
+  const auto min_isr = static_cast<size_t>(EffectiveMinIsr(partition.settings, replicas));
+  return isr.size() >= std::min(min_isr, partition.state.isr.size());
 }
 
 ApiError Cancel(const DecisionContext& context, const PartitionView& partition, RecordList* records) {
@@ -79,7 +80,13 @@ ApiError Start(const DecisionContext& context, const PartitionView& partition,
   DOHLE_CHECK(!target.empty() && AreDistinct(target));
   // These lists are sorted by ID, as in Apache Kafka's records.
   const Replicas removing = Sorted(Without(partition.state.replicas, target));
-  const Replicas adding = Sorted(Without(target, partition.state.replicas));
+  Replicas adding = Without(target, partition.state.replicas);
+  // Unlike in Apache Kafka, the new replicas of a replaced reassignment stay new. They would otherwise raise the
+  // effective min.insync.replicas before they have the records.
+  for (const NodeId id : partition.state.adding_replicas) {
+    if (!Contains(adding, id)) adding.push_back(id);
+  }
+  adding = Sorted(std::move(adding));
   PartitionChange change{.replicas = target};
   change.replicas->insert(change.replicas->end(), removing.begin(), removing.end());
   // No replica is dropped before the new ones are in sync.

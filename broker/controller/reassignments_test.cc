@@ -1,5 +1,7 @@
 #include "broker/controller/reassignments.h"
 
+#include "broker/controller/min_isr.h"
+#include "broker/controller/partition_change.h"
 #include "broker/controller/testing/test_cluster.h"
 
 namespace dohle::controller {
@@ -186,6 +188,32 @@ TEST_F(ReassignmentsTest, ListsReassignmentsInProgress) {
   listed = ListPartitionReassignments(cluster.Context(), request).response;
   ASSERT_EQ(listed.topics.size(), 1u);
   EXPECT_EQ(listed.topics[0].partitions.size(), 1u);
+}
+
+TEST_F(ReassignmentsTest, NewReplicasNeverRaiseTheMinimumBeforeTheEnd) {
+  cluster.AddTopic("single", {Ids({1})});
+  cluster.SetConfig(metadata::ConfigResourceType::kTopic, "single", "min.insync.replicas", "2");
+  const auto view = [&] {
+    const metadata::TopicImage& topic = *cluster.image().topics.Find("single");
+    return PartitionView{topic, PartitionIndex(0), cluster.Partition("single"),
+                         ElectionSettingsOf(cluster.Context(), topic)};
+  };
+  const auto set_isr = [&](metadata::Replicas isr) {
+    RecordList records;
+    AppendPartitionChange(cluster.Context(), view(), {.isr = std::move(isr)}, &records);
+    cluster.Replay(records);
+  };
+  EXPECT_EQ(Alter(Request({{2}}, 0, "single")), kOk);
+  EXPECT_EQ(EffectiveMinIsr(view()), 1);
+  EXPECT_EQ(Alter(Request({{1, 3, 4}}, 0, "single")), kOk);
+  EXPECT_EQ(EffectiveMinIsr(view()), 1);
+  // The leader goes on committing alone, so a replica that leaves the ISR must not stay eligible.
+  set_isr(Ids({1, 3}));
+  set_isr(Ids({1}));
+  EXPECT_TRUE(cluster.Partition("single").elr.empty());
+  set_isr(Ids({1, 3, 4}));
+  EXPECT_EQ(cluster.Partition("single").replicas, Ids({1, 3, 4}));
+  EXPECT_EQ(EffectiveMinIsr(view()), 2);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/controller/min_isr.h"
 #include "broker/controller/replica_lists.h"
 #include "lib/base/parse_number.h"
 
@@ -46,7 +47,7 @@ class UnavailableNodes {
 };
 
 ApiError CheckPartition(const UnavailableNodes& unavailable, const PartitionView& partition) {
-  const int32_t min_isr = partition.settings.min_isr;
+  const int32_t min_isr = EffectiveMinIsr(partition);
   const auto left =
       std::ranges::count_if(partition.state.isr, [&](NodeId id) { return !unavailable.Has(id); });
   DOHLE_CHECK(left < std::ssize(partition.state.isr));  // The node that is restarted does not count.

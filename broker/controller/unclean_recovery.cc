@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <tuple>
 
+#include "broker/controller/min_isr.h"
 #include "broker/controller/replica_lists.h"
 #include "broker/metadata/recovered_image.h"
 
@@ -28,7 +29,7 @@ void IgnoreContradictedBatches(const PartitionView& partition, ReplicaLogs& logs
              other.second.log_end_offset > log.log_end_offset;
     });
     if (contradicting == 0 ||
-        std::ssize(partition.state.replicas) - contradicting >= partition.settings.min_isr)
+        std::ssize(partition.state.replicas) - contradicting >= EffectiveMinIsr(partition))
       continue;
     log.last_batch_epoch = log.previous_epoch;
     log.log_end_offset = log.lone_batch_offset;

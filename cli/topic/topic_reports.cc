@@ -5,7 +5,9 @@
 #include "absl/strings/numbers.h"
 #include "cli/configs/settings.h"
 #include "cli/configs/topic_client.h"
+#include "lib/kafka/client/cluster_admin.h"
 #include "lib/kafka/client/topic_admin.h"
+#include "lib/kafka/min_in_sync.h"
 
 namespace dohle::cli {
 namespace {
@@ -45,6 +47,25 @@ StatusOr<size_t> MinIsrOf(Session& session, const std::string& topic) {
                     topic);
 }
 
+using OngoingMoves = std::vector<kafka::client::OngoingReassignment>;
+
+// Returns no reassignments if they cannot be listed, for example without a controller.
+OngoingMoves MovesIfAvailable(Session& session) {
+  const auto client = session.Connect();
+  if (!client.ok()) return {};
+  return session.Wait(kafka::client::ClusterAdmin(**client).ListReassignments()).value_or(OngoingMoves());
+}
+
+size_t EffectiveMinIsrOf(size_t configured, const std::string& topic,
+                         const kafka::client::PartitionDescription& partition, const OngoingMoves& moves) {
+  std::vector<NodeId> adding;
+  for (const auto& move : moves) {
+    if (move.partition == partition.index && move.topic == topic) adding = move.adding;
+  }
+  return static_cast<size_t>(kafka::EffectiveMinInSync(
+      static_cast<int32_t>(configured), kafka::CountEstablishedReplicas(partition.replicas, adding)));
+}
+
 Cell ReplicationFactorOf(const TopicDescription& topic) {
   return topic.partitions.empty() ? Cell() : Cell(topic.partitions[0].replicas.size());
 }
@@ -64,6 +85,7 @@ Status PrintImpairedPartitions(const Invocation& invocation, Session& session, c
   const bool by_min_isr = invocation.Has("--under-min-isr");
   Table table{{"topic", "partition", "leader", "replicas", "isr"}};
   if (by_min_isr) table.columns.push_back("min_isr");
+  std::optional<OngoingMoves> moves;
   for (const auto& [name, topic] : topics) {
     size_t min_isr = 0;
     for (const auto& partition : topic.partitions) {
@@ -73,9 +95,11 @@ Status PrintImpairedPartitions(const Invocation& invocation, Session& session, c
       if (by_min_isr && min_isr == 0) {
         DOHLE_ASSIGN_OR_RETURN(min_isr, MinIsrOf(session, name));
       }
-      if (!offline && !invocation.Has("--under-replicated") && partition.isr.size() >= min_isr) continue;
+      if (!moves && partition.isr.size() < min_isr) moves = MovesIfAvailable(session);
+      const size_t needed = moves ? EffectiveMinIsrOf(min_isr, name, partition, *moves) : min_isr;
+      if (!offline && !invocation.Has("--under-replicated") && partition.isr.size() >= needed) continue;
       table.rows.push_back({name, partition.index, partition.leader, partition.replicas, partition.isr});
-      if (by_min_isr) table.rows.back().push_back(std::min(min_isr, partition.replicas.size()));
+      if (by_min_isr) table.rows.back().push_back(needed);
     }
   }
   if (!table.rows.empty() || session.options().json) return session.Print(table);

@@ -1,6 +1,7 @@
 #include "broker/replica/isr/replication.h"
 
 #include "lib/base/check.h"
+#include "lib/kafka/min_in_sync.h"
 
 namespace dohle::replica {
 // Returns true if `in_sync` is the proposed ISR.
@@ -49,6 +50,7 @@ Replication::Outcome Replication::ApplyMetadata(const Leadership& leadership, co
     if (leadership.leader_epoch > leader_epoch_ + 1) follower.end = Offset(-1);
   }
   followers_ = std::move(followers);
+  established_replicas_ = kafka::CountEstablishedReplicas(leadership.replicas, leadership.adding_replicas);
   if (new_epoch) {
     epoch_start_ = view.log_end_offset;
     leader_epoch_ = leadership.leader_epoch;
@@ -135,7 +137,7 @@ bool Replication::Eligible(const Follower& follower, BrokerStateOf brokers) cons
 
 int32_t Replication::EffectiveMinimum(const LeaderView& view) const {
   if (!rules_.min_in_sync_replicas) return 1;
-  return std::min(view.min_in_sync_replicas, static_cast<int32_t>(followers_.size()) + 1);
+  return kafka::EffectiveMinInSync(view.min_in_sync_replicas, established_replicas_);
 }
 
 bool Replication::EnoughInSync(const LeaderView& view) const {

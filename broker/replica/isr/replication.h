@@ -100,8 +100,7 @@ class Replication {
   // ISR, for a follower whose addition has been proposed, and for followers that are caught up and eligible
   // to join. It does not advance while the ISR is smaller than min.insync.replicas (KIP-966).
   Offset ComputeHighWatermark(const LeaderView& view, BrokerStateOf brokers) const;
-  // Returns true if the ISR is large enough to accept an append with acks=all. If min.insync.replicas exceeds
-  // the number of replicas, all replicas are enough.
+  // Returns true if the ISR is large enough to accept an append with acks=all (see lib/kafka/min_in_sync.h).
   bool EnoughInSync(const LeaderView& view) const;
   // Does the same check after the append was committed. It also counts a follower whose addition is pending.
   bool EnoughAfterAppend(const LeaderView& view) const;
@@ -190,6 +189,7 @@ class Replication {
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;
   Offset epoch_start_{0};
   PartitionEpoch partition_epoch_{0};
+  int32_t established_replicas_ = 1;  // The replicas that no reassignment is adding.
   Offset own_end_{0};
   std::vector<Follower> followers_;
   std::vector<NodeId> in_sync_;

@@ -33,6 +33,7 @@ class ReplicationTest : public ::testing::Test {
     leadership.leader_epoch = LeaderEpoch(leader_epoch);
     leadership.partition_epoch = PartitionEpoch(partition_epoch);
     leadership.replicas = {NodeId(1), NodeId(2), NodeId(3)};
+    leadership.adding_replicas = adding_;
     for (const int32_t id : in_sync) leadership.in_sync_replicas.push_back(NodeId(id));
     last_outcome_ = machine_->ApplyMetadata(leadership, view_);
     machine_->UpdateDurableEnd(view_.log_end_offset);
@@ -85,6 +86,7 @@ class ReplicationTest : public ::testing::Test {
   LeaderView view_;
   std::optional<Replication> machine_{std::in_place, NodeId(1), kMaxLagMs};
   std::optional<Replication::Proposal> proposal_;
+  std::vector<NodeId> adding_;
   Outcome last_outcome_ = Outcome::kNothing;
 };
 
@@ -484,6 +486,18 @@ TEST_F(ReplicationTest, ReadReplicasAreInSyncAndHaveTheOffset) {
   };
   EXPECT_EQ(ids(8), (Ids{1, 2}));
   EXPECT_EQ(ids(9), (Ids{1}));
+}
+
+TEST_F(ReplicationTest, ReplicasThatAreBeingAddedDoNotRaiseTheMinimum) {
+  view_.min_in_sync_replicas = 2;
+  adding_ = {NodeId(2), NodeId(3)};
+  Lead({1});
+  EXPECT_TRUE(machine_->EnoughInSync(view_));
+  EXPECT_EQ(view_.high_watermark, view_.log_end_offset);
+  // With two established replicas, the configured minimum applies during the reassignment too.
+  adding_ = {NodeId(3)};
+  Lead({1}, 1, 2);
+  EXPECT_FALSE(machine_->EnoughInSync(view_));
 }
 
 }  // namespace

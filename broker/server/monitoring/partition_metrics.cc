@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "broker/server/metrics/catalogue.h"
+#include "lib/kafka/min_in_sync.h"
 
 namespace dohle::server {
 namespace {
@@ -38,11 +39,11 @@ ReplicaRow MakeReplicaRow(const PartitionSample& sample, const metadata::Metadat
   row.leader_is_preferred = registration->leader == registration->preferred_leader();
   row.reassigning = !registration->adding_replicas.empty() || !registration->removing_replicas.empty();
   row.replicas = std::ssize(registration->replicas);
-  for (const NodeId id : registration->replicas)
-    row.replication_factor += std::ranges::count(registration->adding_replicas, id) == 0;
+  const int32_t established =
+      kafka::CountEstablishedReplicas(registration->replicas, registration->adding_replicas);
+  row.replication_factor = established;
   row.in_sync = std::ssize(registration->isr);
-  // The effective min.insync.replicas never exceeds the number of replicas.
-  row.min_in_sync = std::min(row.min_in_sync, row.replicas);
+  row.min_in_sync = kafka::EffectiveMinInSync(sample.min_insync_replicas, established);
   return row;
 }
 
