@@ -6130,6 +6130,17 @@ spec:
                       `__dohle_canary` during a rolling restart, and halts the restart
                       if it cannot read them back.
                     type: boolean
+                  clientReconnectSeconds:
+                    default: 10
+                    description: Sets how long a broker must have been ready before
+                      the operator stops another one or lets it be evicted. It should
+                      cover the clients' `reconnect.backoff.max.ms`, because librdkafka
+                      can hang if it loses its last connection. Repairs and hibernation
+                      do not wait.
+                    format: int32
+                    maximum: 3600
+                    minimum: 0
+                    type: integer
                   maxUnavailable:
                     default: 33%
                     description: The largest number of brokers that restart at the

@@ -5759,6 +5759,13 @@ spec:
                       default: true
                       description: If true, the operator sends records through the topic `__dohle_canary` during a rolling restart, and halts the restart if it cannot read them back.
                       type: boolean
+                    clientReconnectSeconds:
+                      default: 10
+                      description: Sets how long a broker must have been ready before the operator stops another one or lets it be evicted. It should cover the clients' `reconnect.backoff.max.ms`, because librdkafka can hang if it loses its last connection. Repairs and hibernation do not wait.
+                      format: int32
+                      maximum: 3600
+                      minimum: 0
+                      type: integer
                     maxUnavailable:
                       default: "33%"
                       description: The largest number of brokers that restart at the same time, as a number or as a percentage of all brokers, which is rounded up. The operator restarts fewer brokers if a partition or the quorum requires it.

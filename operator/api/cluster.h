@@ -134,6 +134,8 @@ struct Roll {
   bool canary = true;
   // The rolling restart halts if a restarted broker takes longer than this to become ready.
   int32_t ready_timeout_seconds = 600;
+  // The time that clients get to reconnect to a broker before another one is stopped.
+  int32_t client_reconnect_seconds = 10;
 };
 
 // Selects whether the operator carries out repairs, or only describes them in the Cluster's status.

@@ -256,6 +256,14 @@ void DescribeRoll(FieldVisitor& v, Roll& roll) {
        .minimum = 10,
        .maximum = 86400},
       roll.ready_timeout_seconds);
+  v.Scalar(
+      {.name = "clientReconnectSeconds",
+       .doc = "Sets how long a broker must have been ready before the operator stops another one or lets it "
+              "be evicted. It should cover the clients' `reconnect.backoff.max.ms`, because librdkafka can "
+              "hang if it loses its last connection. Repairs and hibernation do not wait.",
+       .minimum = 0,
+       .maximum = 3600},
+      roll.client_reconnect_seconds);
 }
 
 void DescribeUpgrade(FieldVisitor& v, Upgrade& upgrade) {

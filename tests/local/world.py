@@ -82,6 +82,8 @@ class World:
                 "storage": storage,
                 "listeners": [{"name": "internal", "port": self.port, "type": "Internal"}],
                 **spec,
+                # Only the tests that ask for it wait for clients.
+                "roll": {"clientReconnectSeconds": 0, **spec.get("roll", {})},
             },
         }
 

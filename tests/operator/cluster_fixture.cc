@@ -89,6 +89,8 @@ env::Task<void> ClusterFixture::MarkRunning(Json pod) {
 env::Task<void> ClusterFixture::ApplyCluster(Json spec, Json annotations) {
   const k8s::ObjectName name{"ns", "quickstart"};
   Json cluster = k8s::NewObject(k8s::kClusters, name);
+  // Only the tests that ask for it wait for clients.
+  if (k8s::Find(spec, "roll.clientReconnectSeconds") == nullptr) spec["roll"]["clientReconnectSeconds"] = 0;
   cluster["spec"] = std::move(spec);
   if (!annotations.empty()) cluster["metadata"]["annotations"] = std::move(annotations);
   co_await Apply(k8s::kClusters, std::move(cluster));

@@ -111,6 +111,38 @@ TEST_P(RollTest, KeepsMinInSyncReplicasDespiteFaultsAndOperatorRestarts) {
   EXPECT_EQ(faulty_->writes(), writes) << "the operator wrote although nothing changed";
 }
 
+TEST_P(RollTest, ClientsGetTimeWithinAndBetweenRollingRestarts) {
+  const Ids all = {0, 1, 2};
+  const int32_t wait_s = api::Roll().client_reconnect_seconds;
+  const auto apply = [&](int requests) {
+    Json spec = RollSpec(requests, "1");
+    spec["roll"]["clientReconnectSeconds"] = wait_s;
+    ApplySpec(3, std::move(spec));
+  };
+  StartOperator();
+  apply(400);
+  ASSERT_TRUE(Ready(all));
+  std::map<int32_t, env::MonotonicTime> last_down;
+  for (int requests = 401; requests <= 402; ++requests) {
+    const Uids before = Pods(all);
+    apply(requests);
+    const env::MonotonicTime deadline = world_.now() + absl::Minutes(5);
+    while (kafka_.running() != all || CountUnchanged(before, Pods(all)) > 0) {
+      ASSERT_TRUE(world_.now() < deadline);
+      world_.RunFor(absl::Milliseconds(100));
+      for (const int32_t id : all) {
+        if (kafka_.running().contains(id)) continue;
+        for (const auto& [other, time] : last_down)
+          ASSERT_TRUE(other == id || world_.now() - time >= absl::Seconds(wait_s))
+              << id << " after " << other;
+        last_down[id] = world_.now();
+      }
+    }
+  }
+  EXPECT_EQ(last_down.size(), all.size());
+  ExpectNoViolations();
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, RollTest, testing::ValuesIn(Seeds(1, 6)));
 
 }  // namespace

@@ -113,9 +113,11 @@ PlannedSteps AwaitCertificates(const CertificateReport& report) {
   return steps;
 }
 
-// `throttle` is the desired replication throttle in bytes per second, or 0 for none.
+// `throttle` is the desired replication throttle in bytes per second, or 0 for none. `clients_reconnect` is
+// ClientReconnects::pending().
 DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStates& volumes, int64_t throttle,
-                               const resources::Options& options, int64_t now_ms, ProvenRevision* revision) {
+                               const resources::Options& options, int64_t now_ms, bool clients_reconnect,
+                               ProvenRevision* revision) {
   const ClusterObservation& observation = observed.observation;
   const ClusterResource& cluster = *observation.cluster;
   DesiredState desired{DesiredObjects(cluster, observation.membership, observed.live, options)};
@@ -128,7 +130,8 @@ DesiredState BuildDesiredState(const ClusterSnapshot& observed, const VolumeStat
   SizeClaims(cluster, volumes, &desired.objects);
   MarkRestoredClaims(cluster, observation.restore, &desired.objects);
   AddNetworkPolicies(cluster, observed.live, options, &desired.objects);
-  HoldEvictions(cluster, observation.membership, observation.observed_topology(), &desired.objects);
+  HoldEvictions(cluster, observation.membership, observation.observed_topology(), &desired.objects,
+                clients_reconnect);
   desired.settings = ApplyLiveConfig(cluster, observed.live, observation.topology.broker_defaults,
                                      ThrottleConfigs(throttle), &desired.objects);
   desired.storage = PlanStorage(observed, now_ms, &desired.objects);
@@ -198,9 +201,12 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   // A Cluster without maintenance windows may change at any time.
   const api::MaintenanceStatus windows = plan.deferred.windows.value_or(api::MaintenanceStatus{});
 
+  clients_.Observe(cluster, observation.brokers(), MonotonicMs(), now_ms);
+
   // Decide which nodes join, vote and stop, and where the replicas go.
   const PlannedSteps scaling = PlanScale(cluster, membership, observation.pods, topology, options.addressing);
-  const PlannedSteps stops = PlanStops(cluster, membership, live, topology, now_ms);
+  PlannedSteps stops = PlanStops(cluster, membership, live, topology, now_ms);
+  clients_.Hold(&stops);
   // The sizes of the partitions mean nothing until they are restored.
   const BalanceSteps moves =
       observation.restore.in_progress() ? BalanceSteps() : PlanMoves(observed, windows);
@@ -208,7 +214,8 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   // Compare the desired objects with the existing ones.
   const VolumeStates volumes = FindVolumes(cluster, membership.members, live, topology, now_ms);
   ProvenRevision revision(cluster, membership, live, options);
-  DesiredState desired = BuildDesiredState(observed, volumes, moves.throttle, options, now_ms, &revision);
+  DesiredState desired =
+      BuildDesiredState(observed, volumes, moves.throttle, options, now_ms, clients_.pending(), &revision);
   AddRecoveryRequests(recovery, &desired.objects);
   ProtectExistingData(cluster, membership, live, now_ms, &desired.objects);
   const ObjectSteps objects = PlanObjects(cluster, desired.objects, live, RemovalReasons(membership));
@@ -308,7 +315,7 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
   const auto changing = [&](NodeId id) {
     return dependencies_.expected.Pending(k8s::kPods, {name.ns, resources::PodName(name.name, id.value())});
   };
-  return PlanRestarts(
+  RestartSteps steps = PlanRestarts(
       {.cluster = *observation.cluster,
        .membership = observation.membership,
        .pods = observation.pods,
@@ -319,6 +326,9 @@ RestartSteps ClusterPlanner::PlanRollingRestart(const ClusterObservation& observ
        .now_ms = dependencies_.clock.WallTimeMs(),
        .kept = std::move(kept)},
       pending);
+  clients_.Hold(&steps.restarts);
+  clients_.Hold(&steps.requested);
+  return steps;
 }
 
 ClusterPlanner::Repairs ClusterPlanner::PlanRepairs(const ClusterSnapshot& observed) {

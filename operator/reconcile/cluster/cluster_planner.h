@@ -17,6 +17,7 @@
 #include "operator/reconcile/healing/heal_plan.h"
 #include "operator/reconcile/healing/healing_tracker.h"
 #include "operator/reconcile/plan/planned_step.h"
+#include "operator/reconcile/rolling/client_reconnects.h"
 #include "operator/reconcile/rolling/roll_monitor.h"
 #include "operator/reconcile/rolling/roll_steps.h"
 #include "operator/reconcile/state/cluster_resource.h"
@@ -69,6 +70,7 @@ class ClusterPlanner {
   RecoveryTracker recovery_;
   Balancer balancer_;
   HealingTracker healing_;
+  ClientReconnects clients_;
 };
 
 }  // namespace dohle::reconcile

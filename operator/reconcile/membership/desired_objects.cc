@@ -82,7 +82,7 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
 }
 
 void HoldEvictions(const ClusterResource& cluster, const Membership& membership, const Topology* topology,
-                   std::vector<resources::DesiredObject>* desired) {
+                   std::vector<resources::DesiredObject>* desired, bool clients_reconnect) {
   const bool has_served = membership.quorum.formed || !cluster.status.cluster_id.empty();
   const bool unobserved = topology == nullptr && has_served && !cluster.spec.hibernated;
   const bool under_replicated =
@@ -97,7 +97,7 @@ void HoldEvictions(const ClusterResource& cluster, const Membership& membership,
     if (unobserved) {
       spec["minAvailable"] = std::ssize(brokers ? membership.brokers() : membership.controllers());
       spec["unhealthyPodEvictionPolicy"] = "IfHealthyBudget";
-    } else if (under_replicated && brokers && spec["minAvailable"] > 0) {
+    } else if ((under_replicated || clients_reconnect) && brokers && spec["minAvailable"] > 0) {
       spec["minAvailable"] = spec["minAvailable"].get<int64_t>() + 1;
       spec["unhealthyPodEvictionPolicy"] = "AlwaysAllow";
     }

@@ -30,9 +30,10 @@ std::vector<resources::DesiredObject> DesiredObjects(const ClusterResource& clus
 // then, even if it is not ready, unless the Cluster is hibernated or has never had a quorum.
 //
 // While a partition is under-replicated, only brokers that are not ready can be evicted. Replicas that a
-// reassignment is adding do not count as missing, and a budget whose minAvailable is 0 is not changed.
+// reassignment is adding do not count as missing, and a budget whose minAvailable is 0 is not changed. The same
+// applies while `clients_reconnect` is true (see rolling/client_reconnects.h).
 void HoldEvictions(const ClusterResource& cluster, const Membership& membership, const Topology* topology,
-                   std::vector<resources::DesiredObject>* desired);
+                   std::vector<resources::DesiredObject>* desired, bool clients_reconnect = false);
 
 // Returns one entry for each member that has a Pod or should have one, sorted by ID. The name is empty if the
 // Pod does not exist.
