@@ -156,8 +156,7 @@ class Steps {
     const bool sets =
         std::ranges::any_of(changes.changes, [](const auto& one) { return one.value.has_value(); });
     Add("AlterConfigs",
-        sets ? "the replication throttle from spec.balance.throttle is applied to the topics that are being "
-               "copied"
+        sets ? "the replication throttle is applied to the topics that are being copied"
              : "the replication throttle is removed from the topics whose copies have finished",
         std::move(changes));
   }
@@ -232,7 +231,7 @@ Approved DeferUntilWindow(const Topology& topology, BalanceGoals goals, Approved
 }
 
 int64_t WantedThrottle(const api::Balance& spec, const ThrottleState& throttle) {
-  if (spec.throttle == api::kNoThrottle || throttle.set_externally) return 0;
+  if (spec.throttle == api::kNoThrottle) return 0;
   return ThrottleRate({.bytes_per_second = Quantity(spec.throttle),  // It is 0 for kAutoThrottle.
                        .broker_bytes_per_second = Quantity(spec.network_bytes_per_second),
                        .busiest_bytes_per_second = throttle.busiest_broker,
@@ -256,13 +255,39 @@ void PostponeUntilThrottled(const BalancePlan& plan, BalanceWave& wave) {
 bool IsThrottled(const Topology& topology) {
   if (!topology.throttled_topics) return true;  // Assume the worst while the state is unknown.
   return std::any_of(topology.throttled_topics->begin(), topology.throttled_topics->end(),
-                     [](const auto& topic) { return topic.second == "*"; });
+                     [](const auto& topic) { return topic.second == "*" || IsOperatorList(topic.second); });
+}
+
+// Does the same as PlanThrottle() while an administrator has set the cluster-wide rate. That rate applies only to
+// the replicas that a topic lists, so the copies would otherwise run at full speed.
+AlterConfigs PlanUnderForeignRate(const api::Balance& spec, const Topology& topology,
+                                  const ThrottleState& throttle, const BalancePlan& plan, BalanceWave& wave,
+                                  BalanceSteps* planned) {
+  if (spec.throttle == api::kNoThrottle) {
+    planned->permitted = throttle.requested_topics;
+    return ThrottleListedReplicas(topology, {}, {});
+  }
+  if (!topology.throttled_topics) {
+    PostponeUntilThrottled(plan, wave);
+    return {};
+  }
+  const Topology started = TopologyAfterStart(topology, plan, wave);
+  std::set<std::string> copied = CopiedTopics(started);
+  copied.merge(RefilledTopics(topology));
+  AlterConfigs changes = ThrottleListedReplicas(started, copied, throttle.requested_topics);
+  for (const std::string& topic : throttle.requested_topics) {
+    if (topology.throttled_topics->contains(topic) &&
+        std::ranges::count(changes.changes, topic, &AlterConfigs::Change::name) == 0)
+      planned->permitted.insert(topic);
+  }
+  return changes;
 }
 
 // Sets the throttle rate and the permitted topics in `planned`, and postpones `wave` if the throttle is not in
 // place yet. Returns the changes to the throttles of the topics.
 AlterConfigs PlanThrottle(const api::Balance& spec, const Topology& topology, const ThrottleState& throttle,
                           const BalancePlan& plan, BalanceWave& wave, BalanceSteps* planned) {
+  if (throttle.set_externally) return PlanUnderForeignRate(spec, topology, throttle, plan, wave, planned);
   const int64_t rate = WantedThrottle(spec, throttle);
   std::set<std::string> other_copied_topics = RefilledTopics(topology);
   other_copied_topics.insert(throttle.requested_topics.begin(), throttle.requested_topics.end());
@@ -355,9 +380,9 @@ BalanceSteps PlanBalance(const ClusterResource& cluster, const Topology& topolog
   if (approval.deferred) steps.AwaitWindow(goals->window_blocker);
   planned.waits_for_window = approval.deferred.has_value();
   planned.steps = steps.TakeSteps();
-  // The operator never sets a throttle on top of that of another tool.
-  DOHLE_CHECK(!throttle.set_externally || planned.throttle == 0 ||
-              planned.throttle == throttle.operator_rate);
+  // The operator never sets a rate on top of that of another tool.
+  DOHLE_CHECK(!throttle.set_externally || planned.throttle == 0);
+  planned.foreign_throttles = FindForeignThrottles(topology, throttle.set_externally);
   if (goals && plan.load_wait_reason.empty())
     planned.pending = PendingMovesOf(topology, approval.deferred ? *approval.deferred : plan);
   planned.remaining = CountRemainingMoves(topology, plan);

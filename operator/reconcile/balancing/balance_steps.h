@@ -19,6 +19,7 @@
 #include "operator/api/cluster.h"
 #include "operator/reconcile/balancing/balance_goals.h"
 #include "operator/reconcile/balancing/remaining_moves.h"
+#include "operator/reconcile/balancing/replication_throttle.h"
 #include "operator/reconcile/kafka/topology.h"
 #include "operator/reconcile/membership/membership.h"
 #include "operator/reconcile/plan/planned_step.h"
@@ -57,6 +58,7 @@ struct BalanceSteps {
   // previous value then stays valid.
   std::optional<PendingMoves> pending;
   bool waits_for_window = false;  // True if moves for load wait for a maintenance window.
+  ForeignThrottles foreign_throttles;
 };
 
 // Returns the balance goals for `membership`. Brokers that stay hold the replicas. Brokers that leave or get

@@ -281,7 +281,11 @@ TEST_F(BalanceStepsTest, PermitsTopicCopiesOnceThrottleIsSet) {
   EXPECT_EQ(ConfigsText(planned), "brokers 50000000\n");
   EXPECT_EQ(planned.permitted, Names{"orders"}) << "the other topic has not been observed yet";
   state.set_externally = true;
-  EXPECT_EQ(Plan(kBalanced, kThrottled, state).permitted, state.requested_topics);
+  EXPECT_EQ(Plan(kBalanced, kThrottled, state).permitted, Names{"orders"});
+  throttled_topics_ = Topics{{"orders", "2147483647:0,0:0,0:1"}};
+  EXPECT_EQ(Plan(kBalanced, kThrottled, state).permitted, Names()) << "the list lacks a partition";
+  throttled_topics_ = Topics{{"orders", "2147483647:0,0:0,0:1,1:0,1:1"}};
+  EXPECT_EQ(Plan(kBalanced, kThrottled, state).permitted, Names{"orders"});
 }
 
 TEST_F(BalanceStepsTest, ThrottlesRecoveryOfLostDiskUntilInSync) {
@@ -348,6 +352,41 @@ TEST_F(BalanceStepsTest, BusiestBrokerExcludesReplicasBeingAdded) {
 TEST_F(BalanceStepsTest, KeepsThrottleOfOtherTools) {
   throttled_topics_ = Topics{{"orders", "*"}};
   EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled, {.set_externally = true})), "brokers 0\nmove\n");
+}
+
+TEST_F(BalanceStepsTest, ThrottlesItsCopiesWithTheRateOfAnAdministrator) {
+  const ThrottleState theirs = {.set_externally = true};
+  EXPECT_EQ(ConfigsText(Plan(kUneven, kThrottled, theirs)),
+            "brokers 0\nwait: the replication throttle must be set first\n");
+  throttled_topics_.emplace();
+  const BalanceSteps started = Plan(kUneven, kThrottled, theirs);
+  ASSERT_EQ(started.steps.size(), 2U);
+  const std::string list = started.steps[0].request<AlterConfigs>()->changes.at(0).value.value();
+  for (const auto& move : started.steps[1].request<ReassignPartitions>()->moves)
+    EXPECT_NE(list.find(fmt::format(",{}:1", move.partition)), std::string::npos) << list;
+  throttled_topics_ = Topics{{"orders", list}, {"theirs", "*"}};
+  EXPECT_EQ(
+      ConfigsText(Plan("broker 0\nbroker 1\ntopic orders\norders-0 1\norders-1 0\n", kThrottled, theirs)),
+      "brokers 0\norders leader.replication.throttled.replicas=unset\n"
+      "orders follower.replication.throttled.replicas=unset\n");
+}
+
+TEST_F(BalanceStepsTest, NamesTheThrottlesOfOtherToolsThatAffectACopy) {
+  Topology topology = TopologyText(kMoving).topology;
+  const auto warns_of = [&](const char* text, bool foreign_default = false) {
+    return FindForeignThrottles(topology, foreign_default).warning.find(text) != std::string::npos;
+  };
+  topology.broker_defaults = ThrottleConfigs(50'000'000);
+  topology.throttled_topics = Topics{{"orders", "*"}};
+  EXPECT_FALSE(warns_of("throttle"));
+  EXPECT_TRUE(warns_of("cluster-wide", true));
+  topology.broker_throttles = {{NodeId(0), 20'000}, {NodeId(1), 10'000}};
+  EXPECT_TRUE(warns_of("on broker 1"));
+  EXPECT_EQ(FindForeignThrottles(topology, false).lowest_rate, 10'000);
+  topology.throttled_topics = Topics{{"orders", "5:1"}};
+  EXPECT_TRUE(warns_of("Topic orders"));
+  topology.throttled_topics->clear();
+  EXPECT_FALSE(warns_of("throttle")) << "a rate has no effect on a topic that lists no replicas";
 }
 
 TEST_F(BalanceStepsTest, RemovesDisabledThrottleDuringMoves) {

@@ -1,12 +1,18 @@
 #include "operator/reconcile/balancing/replication_throttle.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <charconv>
 #include <cmath>
 #include <optional>
 #include <set>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/strings/str_split.h"
+#include "lib/base/byte_size_text.h"
+#include "operator/reconcile/common/message_text.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -32,7 +38,43 @@ constexpr int64_t kMinRefillBytes = 256 << 20;
 bool IsThrottled(const Topology& topology, const std::string& topic) {
   if (!topology.throttled_topics) return false;
   const auto throttled = topology.throttled_topics->find(topic);
-  return throttled != topology.throttled_topics->end() && throttled->second == "*";
+  return throttled != topology.throttled_topics->end() &&
+         (throttled->second == "*" || IsOperatorList(throttled->second));
+}
+
+void SetThrottledReplicas(const std::string& topic, const std::optional<std::string>& value,
+                          AlterConfigs& changes) {
+  for (const char* key : kReplicas)
+    changes.changes.push_back({AlterConfigs::Kind::kTopic, topic, key, value});
+}
+
+// A list of throttled replicas. It ignores the entries that a configuration value has no room for.
+class ThrottledList {
+ public:
+  void Add(int32_t partition, NodeId broker) {
+    constexpr size_t kMaxListBytes = 30'000;  // A value has at most 32,767 bytes.
+    if (text_.size() > kMaxListBytes) return;
+    const auto [entry, added] = entries_.insert(fmt::format("{}:{}", partition, broker.value()));
+    if (added) text_ += "," + *entry;
+  }
+  bool IsPartOf(const std::string& list) const {
+    const std::set<std::string> present = absl::StrSplit(list, ',');
+    return std::ranges::includes(present, entries_);
+  }
+  const std::string& text() const { return text_; }
+
+ private:
+  std::set<std::string> entries_;
+  std::string text_{kOperatorListMarker};
+};
+
+// Returns true if a list of another tool leaves one of the new replicas of `partition` unthrottled.
+bool EscapesThrottle(const PartitionInfo& partition, const std::string& list) {
+  if (partition.adding.empty() || list == "*" || IsOperatorList(list)) return false;
+  const std::set<std::string> entries = absl::StrSplit(list, ',');
+  return std::ranges::any_of(partition.adding, [&](NodeId id) {
+    return !entries.contains(fmt::format("{}:{}", partition.index, id.value()));
+  });
 }
 
 struct NetworkLoad {
@@ -146,18 +188,91 @@ std::set<std::string> RefilledTopics(const Topology& topology) {
 AlterConfigs ThrottleTopics(const Topology& topology, const std::set<std::string>& copied) {
   AlterConfigs changes;
   if (!topology.throttled_topics) return changes;
-  const auto change = [&](const std::string& topic, const std::optional<std::string>& value) {
-    for (const char* key : kReplicas)
-      changes.changes.push_back({AlterConfigs::Kind::kTopic, topic, key, value});
-  };
   for (const TopicInfo& topic : topology.topics) {
-    if (copied.contains(topic.name) && !topology.throttled_topics->contains(topic.name))
-      change(topic.name, "*");
+    if (!copied.contains(topic.name)) continue;
+    const auto present = topology.throttled_topics->find(topic.name);
+    if (present == topology.throttled_topics->end() || IsOperatorList(present->second))
+      SetThrottledReplicas(topic.name, "*", changes);
   }
   for (const auto& [topic, replicas] : *topology.throttled_topics) {
-    if (replicas == "*" && !copied.contains(topic)) change(topic, std::nullopt);
+    if (IsThrottled(topology, topic) && !copied.contains(topic))
+      SetThrottledReplicas(topic, std::nullopt, changes);
   }
   return changes;
+}
+
+AlterConfigs ThrottleListedReplicas(const Topology& topology, const std::set<std::string>& copied,
+                                    const std::set<std::string>& upcoming) {
+  AlterConfigs changes;
+  if (!topology.throttled_topics) return changes;
+  std::map<std::string, ThrottledList> lists;
+  // The copies in progress come first, so that they always fit.
+  for (const bool in_progress : {true, false}) {
+    for (const PartitionInfo& partition : topology.partitions) {
+      const std::string& topic = topology.topics[partition.topic].name;
+      const bool lags = !partition.adding.empty() || partition.in_sync.size() < partition.replicas.size();
+      if (in_progress && lags && (copied.contains(topic) || upcoming.contains(topic))) {
+        for (const NodeId id : partition.replicas) lists[topic].Add(partition.index, id);
+      } else if (!in_progress && upcoming.contains(topic)) {
+        for (const BrokerInfo& broker : topology.brokers) lists[topic].Add(partition.index, broker.id);
+      }
+    }
+  }
+  for (const auto& [topic, list] : lists) {
+    const auto present = topology.throttled_topics->find(topic);
+    if (present == topology.throttled_topics->end() ||
+        (IsOperatorList(present->second) && !list.IsPartOf(present->second)))
+      SetThrottledReplicas(topic, list.text(), changes);
+  }
+  for (const auto& [topic, replicas] : *topology.throttled_topics) {
+    if (IsOperatorList(replicas) && !lists.contains(topic))
+      SetThrottledReplicas(topic, std::nullopt, changes);
+  }
+  return changes;
+}
+
+ForeignThrottles FindForeignThrottles(const Topology& topology, bool foreign_default) {
+  ForeignThrottles found;
+  if (!topology.throttled_topics) return found;
+  bool throttled = false;
+  std::string escaping;
+  for (const PartitionInfo& partition : topology.partitions) {
+    if (partition.in_sync.size() >= partition.replicas.size()) continue;
+    const auto list = topology.throttled_topics->find(topology.topics[partition.topic].name);
+    if (list == topology.throttled_topics->end()) continue;
+    throttled = throttled || !partition.adding.empty() || IsThrottled(topology, list->first);
+    if (escaping.empty() && EscapesThrottle(partition, list->second)) escaping = list->first;
+  }
+  if (!throttled) return found;
+  std::vector<std::string> causes;
+  if (foreign_default && topology.broker_defaults) {
+    found.lowest_rate = ThrottleOf(*topology.broker_defaults);
+    causes.push_back(
+        fmt::format("The cluster-wide leader.replication.throttled.rate or "
+                    "follower.replication.throttled.rate is {}/s, and `dohle cluster config unset` "
+                    "removes it.",
+                    BytesText(static_cast<double>(found.lowest_rate))));
+  }
+  if (!topology.broker_throttles.empty()) {
+    const auto& [broker, rate] = *std::ranges::min_element(
+        topology.broker_throttles, [](const auto& a, const auto& b) { return a.second < b.second; });
+    if (found.lowest_rate == 0 || rate < found.lowest_rate) found.lowest_rate = std::max<int64_t>(rate, 1);
+    causes.push_back(fmt::format("A separate rate is set on {}, and the lowest is {}/s on broker {}.",
+                                 CountText(topology.broker_throttles.size(), "broker"),
+                                 BytesText(static_cast<double>(rate)), broker.value()));
+  }
+  if (!escaping.empty()) {
+    causes.push_back(
+        fmt::format("Topic {} has a list of throttled replicas that omits the new replicas.", escaping));
+  }
+  if (!topology.broker_throttles.empty() || !escaping.empty())
+    causes.push_back("If no manual reassignment needs that, run `dohle cluster throttle off`.");
+  if (!causes.empty()) {
+    found.warning =
+        fmt::format("A throttle that the operator has not set overrides spec.balance.throttle. {}",
+                    fmt::join(causes, " "));
+  }
+  return found;
 }
 
 }  // namespace dohle::reconcile

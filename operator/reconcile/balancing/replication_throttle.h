@@ -2,19 +2,30 @@
 // The throttle consists of one rate for all brokers and of the set of topics that are being copied.
 //
 // The rate is set as a cluster-wide dynamic default, so that a broker that is down cannot keep a stale value.
-// The operator records which defaults it has set (config/live_config_plan.h). It always throttles all
-// replicas of a topic with `*`. An explicit list of replicas was set by another tool and is left unchanged.
+// The operator records which defaults it has set (config/live_config_plan.h). With its own rate, it
+// throttles all replicas of a topic with `*`.
+//
+// If an administrator has set the cluster-wide rate, the operator keeps it and only selects the replicas. A `*` may
+// then be the administrator's, so the operator writes explicit lists that begin with kOperatorListMarker. Any other
+// list was set by another tool and is left unchanged.
 #pragma once
 
 #include <cstdint>
 #include <map>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "operator/reconcile/kafka/kafka_action.h"
 #include "operator/reconcile/kafka/topology.h"
 
 namespace dohle::reconcile {
+
+// An entry in a list of throttled replicas that matches no replica, because no topic has that many partitions.
+inline constexpr std::string_view kOperatorListMarker = "2147483647:0";
+
+// Returns true if the operator has written this value of kThrottledReplicas as an explicit list.
+inline bool IsOperatorList(std::string_view replicas) { return replicas.starts_with(kOperatorListMarker); }
 
 // All rates apply to one broker.
 struct ThrottleGoals {
@@ -67,5 +78,19 @@ std::set<std::string> RefilledTopics(const Topology& topology);
 // Returns the changes that throttle exactly the existing topics in `copied`. The result is empty while
 // Topology::throttled_topics is unknown.
 AlterConfigs ThrottleTopics(const Topology& topology, const std::set<std::string>& copied);
+
+// Does the same as ThrottleTopics() under a cluster-wide rate of another tool. The lists cover the partitions of
+// the topics in `copied` that have replicas to catch up. For a topic in `upcoming`, whose moves are not known yet,
+// they cover all partitions on all brokers, as far as the size of a configuration value allows.
+AlterConfigs ThrottleListedReplicas(const Topology& topology, const std::set<std::string>& copied,
+                                    const std::set<std::string>& upcoming);
+
+// The throttles of other tools that decide the speed of the copies in progress.
+struct ForeignThrottles {
+  std::string warning;      // Names them and their remedies. It is empty if there are none.
+  int64_t lowest_rate = 0;  // The lowest of their rates in bytes per second, or 0.
+};
+// `foreign_default` is true if another tool has set the cluster-wide rate.
+ForeignThrottles FindForeignThrottles(const Topology& topology, bool foreign_default);
 
 }  // namespace dohle::reconcile

@@ -265,7 +265,10 @@ ClusterPlan ClusterPlanner::Plan(const ClusterSnapshot& observed, const Recovery
   KeepForeignVolumes(live, &plan.steps);
   plan.balance = moves.status;
   plan.moves = moves.remaining;
-  plan.throttle_bytes_per_second = moves.throttle;
+  const int64_t foreign_rate = moves.foreign_throttles.lowest_rate;
+  const bool slowed = foreign_rate > 0 && (moves.throttle == 0 || foreign_rate < moves.throttle);
+  plan.throttle_bytes_per_second = slowed ? foreign_rate : moves.throttle;
+  plan.throttle_warning = moves.foreign_throttles.warning;
   plan.deferred.rebalancing = moves.waits_for_window;
   plan.deferred.restarts = std::ssize(needed.deferred);
   plan.roll_halted = roll.halted;

@@ -7,7 +7,10 @@
 
 #include "absl/strings/match.h"
 #include "lib/backup/client.h"
+#include "lib/base/parse_number.h"
 #include "lib/kafka/client/kafka_status.h"
+#include "lib/kafka/messages/describe_configs_request.h"
+#include "lib/kafka/messages/describe_configs_response.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -97,6 +100,42 @@ QuorumInfo ToQuorum(const client::QuorumDescription& quorum) {
   return info;
 }
 
+// Returns the lowest throttle that is set for `broker` itself. The effective value would not do, because a broker
+// can still report an earlier cluster-wide default.
+env::Task<std::optional<int64_t>> OwnThrottleOf(client::ClusterClient& cluster, NodeId broker) {
+  constexpr int8_t kDynamicBrokerConfig = 2;  // DescribeConfigsResponse.ConfigSource
+  kafka::DescribeConfigsRequest request;
+  auto& resource = request.resources.emplace_back();
+  resource.resource_type = static_cast<int8_t>(client::ConfigChange::Kind::kBroker);
+  resource.resource_name = kafka::Text(std::to_string(broker.value()));
+  resource.configuration_keys.emplace();
+  resource.configuration_keys->emplace_back(std::string(kLeaderThrottle));
+  resource.configuration_keys->emplace_back(std::string(kFollowerThrottle));
+  const auto response = co_await cluster.Call<kafka::DescribeConfigsResponse>(client::Route::Broker(broker),
+                                                                              std::move(request));
+  std::optional<int64_t> lowest;
+  if (!response.ok()) co_return lowest;
+  for (const auto& result : response->message.results) {
+    for (const auto& config : result.configs) {
+      if (config.config_source != kDynamicBrokerConfig || !config.value) continue;
+      const std::optional<int64_t> rate = ParseNumber<int64_t>(config.value->view());
+      if (rate && (!lowest || *rate < *lowest)) lowest = rate;
+    }
+  }
+  co_return lowest;
+}
+
+// Sets Topology::broker_throttles. A broker that does not respond is asked again in the next observation.
+env::Task<void> AddBrokerThrottles(client::ClusterClient& cluster, Topology* topology) {
+  if (!HasThrottle(*topology) && std::ranges::none_of(topology->partitions, &PartitionInfo::reassigned))
+    co_return;
+  for (const BrokerInfo& broker : topology->brokers) {
+    if (broker.fenced || broker.silent) continue;
+    const std::optional<int64_t> rate = co_await OwnThrottleOf(cluster, broker.id);
+    if (rate) topology->broker_throttles[broker.id] = *rate;
+  }
+}
+
 }  // namespace
 
 Topology TopologyOf(const client::ClusterDescription& cluster,
@@ -160,7 +199,9 @@ env::Task<StatusOr<Topology>> KafkaAdminControl::Observe(KafkaAddress bootstrap)
   }
   auto defaults = co_await kafka->cluster_admin.DescribeBrokerDefaults();
   if (defaults.ok()) topology.broker_defaults = *std::move(defaults);
-  if (HasThrottle(topology)) co_await AddThrottledTopics(kafka->cluster_admin, &topology);
+  co_await AddBrokerThrottles(kafka->client, &topology);
+  if (HasThrottle(topology) || !topology.broker_throttles.empty())
+    co_await AddThrottledTopics(kafka->cluster_admin, &topology);
   co_return topology;
 }
 

@@ -155,8 +155,11 @@ struct Topology {
   // The cluster-wide dynamic broker configuration, or nullopt if unknown.
   std::optional<std::map<std::string, std::string>> broker_defaults;
   // The value of kThrottledReplicas for each topic that sets it, keyed by topic name, or nullopt if unknown.
-  // It is only fetched while a cluster-wide throttle is set.
+  // It is only fetched while a cluster-wide throttle is set, or while `broker_throttles` is not empty.
   std::optional<std::map<std::string, std::string>> throttled_topics;
+  // The brokers that override the cluster-wide throttle, each with its lower rate in bytes per second. It is only
+  // fetched during reassignments and while a cluster-wide throttle is set.
+  std::map<NodeId, int64_t> broker_throttles;
   bool droppable_unknown = false;  // True if that is so for some log directory. Sizes may then be too large.
 };
 

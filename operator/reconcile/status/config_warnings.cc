@@ -54,10 +54,19 @@ void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
   set(kConfigKeptCondition, "RemovedKeyKept", KeptKeysMessage(cluster.kept_config));
 }
 
+void SetThrottleWarning(const ClusterResource& cluster, const std::string& warning, int64_t now_ms,
+                        std::vector<api::Condition>* conditions) {
+  if (warning.empty()) return api::RemoveCondition(*conditions, kThrottleOverriddenCondition);
+  api::SetCondition(*conditions,
+                    {std::string(kThrottleOverriddenCondition), "True", "ForeignThrottle", warning,
+                     cluster.meta.generation},
+                    now_ms);
+}
+
 void EmitConfigWarnings(const ClusterResource& cluster, const std::vector<api::Condition>& before,
                         const std::vector<api::Condition>& after, EventSink* events) {
-  for (const std::string_view type :
-       {kUnknownConfigCondition, kConfigKeptCondition, kIgnoredFieldsCondition}) {
+  for (const std::string_view type : {kUnknownConfigCondition, kConfigKeptCondition,
+                                      kThrottleOverriddenCondition, kIgnoredFieldsCondition}) {
     const api::Condition* now = api::FindCondition(after, type);
     const api::Condition* earlier = api::FindCondition(before, type);
     if (now == nullptr || (earlier != nullptr && earlier->message == now->message)) continue;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -16,13 +17,19 @@ namespace dohle::reconcile {
 inline constexpr std::string_view kUnknownConfigCondition = "UnknownConfig";
 // The type of the condition that lists keys which were removed but stay in effect (kept_config.h).
 inline constexpr std::string_view kConfigKeptCondition = "ConfigKept";
+// The type of the condition that names the throttles of other tools that affect the copies in progress.
+inline constexpr std::string_view kThrottleOverriddenCondition = "ThrottleOverridden";
 
-// Adds, updates or removes the two conditions in `conditions`. `now_ms` is the wall clock time. The function
+// Adds, updates or removes the first two conditions in `conditions`. `now_ms` is the wall clock time. The function
 // is pure.
 void SetConfigWarnings(const ClusterResource& cluster, int64_t now_ms,
                        std::vector<api::Condition>* conditions);
 
-// Emits one Warning event for each of the two conditions, and for kIgnoredFieldsCondition, if it is new in
+// Sets kThrottleOverriddenCondition to `warning`, or removes it if that is empty. The function is pure.
+void SetThrottleWarning(const ClusterResource& cluster, const std::string& warning, int64_t now_ms,
+                        std::vector<api::Condition>* conditions);
+
+// Emits one Warning event for each of these conditions, and for kIgnoredFieldsCondition, if it is new in
 // `after` or has another message than in `before`. Must be called on the executor of `events`.
 void EmitConfigWarnings(const ClusterResource& cluster, const std::vector<api::Condition>& before,
                         const std::vector<api::Condition>& after, EventSink* events);

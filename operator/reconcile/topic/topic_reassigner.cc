@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "operator/reconcile/balancing/replication_throttle.h"
 #include "operator/reconcile/kafka/kafka_admin_control.h"
 #include "operator/reconcile/topic/topic_actions.h"
 #include "operator/reconcile/topic/topic_plan.h"
@@ -27,7 +28,7 @@ env::Task<Status> TopicReassigner::ObserveReplicas(KafkaClient* kafka,
         absl::IsPermissionDenied(described.status()) || absl::IsUnimplemented(described.status());
     if (!described.ok() && !hidden) co_return described.status();
     if (described.ok()) defaults = *std::move(described);
-    may_be_throttled_ = defaults && IsTopicThrottle(*defaults);
+    may_be_throttled_ = defaults && ThrottleOf(*defaults) > 0;
   }
   if (!needed && !may_be_throttled_) co_return OkStatus();
   DOHLE_CO_ASSIGN_OR_RETURN(const auto reassignments, co_await kafka->cluster_admin.ListReassignments());

@@ -33,6 +33,18 @@ std::set<std::string> Throttled(const Topology& topology, std::set<std::string> 
   return copied;
 }
 
+TopicThrottle PlanWithRateOfOtherTool(const Topology& topology, const std::set<std::string>& copied) {
+  if (!topology.throttled_topics) return {.throttle_active = true};
+  std::set<std::string> listed;
+  for (const auto& [topic, replicas] : *topology.throttled_topics) {
+    if (IsOperatorList(replicas)) listed.insert(topic);
+  }
+  const bool active = !listed.empty() || !copied.empty();
+  const std::set<std::string> in_progress = CopiedTopics(topology);
+  std::erase_if(listed, [&](const std::string& topic) { return !in_progress.contains(topic); });
+  return {ThrottleListedReplicas(topology, listed, copied), /*may_copy=*/true, active};
+}
+
 }  // namespace
 
 bool IsTopicThrottle(const std::map<std::string, std::string>& defaults) {
@@ -45,8 +57,9 @@ TopicThrottle PlanTopicThrottle(const Topology& topology, const std::set<std::st
   const bool set_by_operator = topology.broker_defaults && IsTopicThrottle(*topology.broker_defaults);
   const bool set_externally =
       topology.broker_defaults && !set_by_operator && ThrottleOf(*topology.broker_defaults) > 0;
+  if (set_externally) return PlanWithRateOfOtherTool(topology, copied);
   const std::set<std::string> throttled = Throttled(topology, copied);
-  if (!topology.broker_defaults || set_externally || (!set_by_operator && throttled.empty())) {
+  if (!topology.broker_defaults || (!set_by_operator && throttled.empty())) {
     plan.may_copy = true;
     return plan;
   }

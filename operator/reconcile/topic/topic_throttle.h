@@ -5,7 +5,8 @@
 //
 // An external cluster offers no place to record which settings belong to the operator. It therefore marks its
 // throttle by making the follower rate one byte per second higher than the leader rate. Any other rates were
-// set by another tool. They are left unchanged, and the operator then adds no throttle of its own.
+// set by another tool. They are left unchanged, and the operator then only lists the replicas that it copies
+// (see ThrottleListedReplicas()).
 #pragma once
 
 #include <cstdint>

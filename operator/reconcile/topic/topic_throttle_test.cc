@@ -50,7 +50,14 @@ TEST(TopicThrottleTest, IsSetBeforeFirstCopyAndRemovedAfterLast) {
 
 TEST(TopicThrottleTest, PreservesThrottleOfOtherTools) {
   const Values others = {{kLeaderThrottle, "1000"}, {kFollowerThrottle, "1000"}};
-  EXPECT_EQ(Plan(kIdle, others, {}, {"t"}), "copy");
+  EXPECT_EQ(Plan(kIdle, others, {}, {"t"}),
+            "t leader.replication.throttled.replicas=2147483647:0,0:0,0:1\n"
+            "t follower.replication.throttled.replicas=2147483647:0,0:0,0:1\ncopy, throttled");
+  const Values listed = {{"t", "2147483647:0,0:0,0:1"}};
+  EXPECT_EQ(Plan(kCopying, others, listed, {}), "copy, throttled");
+  EXPECT_EQ(Plan(kIdle, others, listed, {}),
+            "t leader.replication.throttled.replicas=-\n"
+            "t follower.replication.throttled.replicas=-\ncopy, throttled");
   EXPECT_EQ(Plan(kIdle, others, {{"t", "*"}}, {}), "copy");
   EXPECT_EQ(Plan(kIdle, {{kFollowerThrottle, "1"}}, {}, {}), "copy")
       << "a partial throttle was not set by the operator";
