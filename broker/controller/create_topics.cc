@@ -288,6 +288,11 @@ struct GrowthBudget {
   }
 };
 
+// Returns the replicas that the partition has when its reassignment has ended.
+Replicas TargetReplicas(const PartitionRegistration& partition) {
+  return Without(partition.replicas, partition.removing_replicas);
+}
+
 // Appends the records of the new partitions, unless it returns an error.
 ApiError Grow(const DecisionContext& context,
               const kafka::CreatePartitionsRequest::CreatePartitionsTopic& wanted, GrowthBudget* budget,
@@ -323,7 +328,7 @@ ApiError Grow(const DecisionContext& context,
     return MakeApiError(ErrorCode::kUnknownServerError,
                         "Invalid state: topic {} appears to have no partitions.", wanted.name.view());
   }
-  const size_t replication_factor = first->replicas.size();
+  const size_t replication_factor = TargetReplicas(*first).size();
   DOHLE_RETURN_IF_API_ERROR(budget->Take(static_cast<size_t>(additional), replication_factor));
   Placement placement;
   if (wanted.assignments.has_value()) {
@@ -334,9 +339,11 @@ ApiError Grow(const DecisionContext& context,
       placement.push_back(ToReplicas(assignment.broker_ids));
     }
   } else {
-    DOHLE_RETURN_IF_API_ERROR(PlaceReplicas(UsableBrokers(image), additional,
-                                            static_cast<int16_t>(replication_factor), context.random,
-                                            &placement));
+    Placement existing;
+    for (const auto& [index, partition] : topic->partitions) existing.push_back(TargetReplicas(partition));
+    DOHLE_RETURN_IF_API_ERROR(PlaceAddedReplicas(
+        UsableBrokers(image), existing, additional, static_cast<int16_t>(replication_factor),
+        ElectionSettingsOf(context, *topic).min_isr, context.random, &placement));
     DOHLE_RETURN_IF_API_ERROR(CheckHasActiveReplicas(image, placement));
   }
   DOHLE_CHECK(placement.front().size() == replication_factor);

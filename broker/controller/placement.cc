@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <tuple>
 
 #include "broker/controller/replica_lists.h"
 #include "lib/base/check.h"
@@ -68,8 +69,6 @@ class Racks {
     if (!racks_.empty()) start_ = random.Below(racks_.size());
   }
 
-  size_t unfenced() const { return unfenced_; }
-
   // The caller must have checked that there are enough brokers and that at least one is unfenced.
   metadata::Replicas Place(int16_t replication_factor) {
     DOHLE_CHECK(unfenced_ > 0);
@@ -126,6 +125,85 @@ class Racks {
   size_t unfenced_ = 0;
 };
 
+// Places one partition after another on the brokers that have the least of one topic.
+class TopicShares {
+ public:
+  TopicShares(std::vector<UsableBroker> brokers, const Placement& existing, env::Random& random) {
+    // The order decides ties, which must not favour the same broker in every topic.
+    Shuffle(&brokers, random);
+    std::map<std::optional<std::string>, size_t> racks;
+    std::map<NodeId, size_t> positions;
+    for (const UsableBroker& broker : brokers) {
+      positions[broker.id] = shares_.size();
+      shares_.push_back(
+          {broker.id, racks.try_emplace(broker.rack, racks.size()).first->second, broker.fenced});
+    }
+    rack_count_ = racks.size();
+    for (const metadata::Replicas& replicas : existing) {
+      for (const NodeId id : replicas) {
+        const auto position = positions.find(id);
+        if (position == positions.end()) continue;
+        ++shares_[position->second].replicas;
+        shares_[position->second].leaders += id == replicas.front();
+      }
+    }
+  }
+
+  // The caller must have checked that there are enough brokers and that at least one is unfenced.
+  metadata::Replicas Place(int16_t replication_factor, int32_t min_isr) {
+    metadata::Replicas replicas;
+    std::vector<int32_t> in_rack(rack_count_);
+    int32_t unfenced = 0;
+    // The brokers that the partition uses move to the front, so that the search skips them.
+    for (auto next = shares_.begin(); std::ssize(replicas) < replication_factor; ++next) {
+      DOHLE_CHECK(next != shares_.end());
+      const auto as_leader = [](const Share& s) { return std::tuple(s.fenced, s.leaders, s.replicas); };
+      // A broker with few leaders will get its replicas as a leader, so it comes last among equals.
+      const auto as_follower = [&](const Share& s) {
+        return std::tuple(s.fenced && unfenced < min_isr, in_rack[s.rack], s.fenced, s.replicas, -s.leaders);
+      };
+      std::iter_swap(next, replicas.empty() ? std::ranges::min_element(next, shares_.end(), {}, as_leader)
+                                            : std::ranges::min_element(next, shares_.end(), {}, as_follower));
+      DOHLE_CHECK(!replicas.empty() || !next->fenced);
+      next->leaders += replicas.empty();
+      ++next->replicas;
+      ++in_rack[next->rack];
+      unfenced += !next->fenced;
+      replicas.push_back(next->id);
+    }
+    return replicas;
+  }
+
+ private:
+  struct Share {
+    NodeId id;
+    size_t rack = 0;
+    bool fenced = false;
+    int32_t replicas = 0, leaders = 0;
+  };
+  std::vector<Share> shares_;
+  size_t rack_count_ = 0;
+};
+
+ApiError CheckEnoughBrokers(const std::vector<UsableBroker>& brokers, int16_t replication_factor) {
+  if (replication_factor <= 0) {
+    return MakeApiError(ErrorCode::kInvalidReplicationFactor,
+                        "Invalid replication factor {}: the replication factor must be positive.",
+                        replication_factor);
+  }
+  if (std::ranges::all_of(brokers, &UsableBroker::fenced))
+    return ApiError(ErrorCode::kInvalidReplicationFactor,
+                    "All brokers are currently fenced, or have all their log directories cordoned.");
+  if (static_cast<size_t>(replication_factor) > brokers.size()) {
+    return MakeApiError(
+        ErrorCode::kInvalidReplicationFactor,
+        "The target replication factor of {} cannot be reached because only {} broker(s) are registered "
+        "or some brokers have all their log directories cordoned.",
+        replication_factor, brokers.size());
+  }
+  return ApiError();
+}
+
 bool FullyCordoned(const metadata::BrokerRegistration& broker) {
   if (!broker.cordoned_log_dirs.has_value() || broker.cordoned_log_dirs->empty()) return false;
   return ContainsAll(*broker.cordoned_log_dirs, broker.log_dirs);
@@ -147,23 +225,18 @@ std::vector<UsableBroker> UsableBrokers(const metadata::MetadataImage& image) {
 
 ApiError PlaceReplicas(const std::vector<UsableBroker>& brokers, int32_t partitions,
                        int16_t replication_factor, env::Random& random, Placement* placement) {
-  if (replication_factor <= 0) {
-    return MakeApiError(ErrorCode::kInvalidReplicationFactor,
-                        "Invalid replication factor {}: the replication factor must be positive.",
-                        replication_factor);
-  }
+  DOHLE_RETURN_IF_API_ERROR(CheckEnoughBrokers(brokers, replication_factor));
   Racks racks(brokers, random);
-  if (racks.unfenced() == 0)
-    return ApiError(ErrorCode::kInvalidReplicationFactor,
-                    "All brokers are currently fenced, or have all their log directories cordoned.");
-  if (static_cast<size_t>(replication_factor) > brokers.size()) {
-    return MakeApiError(
-        ErrorCode::kInvalidReplicationFactor,
-        "The target replication factor of {} cannot be reached because only {} broker(s) are registered "
-        "or some brokers have all their log directories cordoned.",
-        replication_factor, brokers.size());
-  }
   for (int32_t i = 0; i < partitions; ++i) placement->push_back(racks.Place(replication_factor));
+  return ApiError();
+}
+
+ApiError PlaceAddedReplicas(const std::vector<UsableBroker>& brokers, const Placement& existing,
+                            int32_t partitions, int16_t replication_factor, int32_t min_isr,
+                            env::Random& random, Placement* placement) {
+  DOHLE_RETURN_IF_API_ERROR(CheckEnoughBrokers(brokers, replication_factor));
+  TopicShares shares(brokers, existing, random);
+  for (int32_t i = 0; i < partitions; ++i) placement->push_back(shares.Place(replication_factor, min_isr));
   return ApiError();
 }
 

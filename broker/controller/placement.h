@@ -27,6 +27,14 @@ using Placement = std::vector<metadata::Replicas>;  // The replicas of each part
 ApiError PlaceReplicas(const std::vector<UsableBroker>& brokers, int32_t partitions,
                        int16_t replication_factor, env::Random& random, Placement* placement);
 
+// Does the same as PlaceReplicas() for a topic that already has the partitions `existing`. Unlike in Apache Kafka,
+// which starts at a random broker, the new leaders and followers go to the brokers that have the fewest of the
+// topic. The replicas of a partition are in different racks if possible. A fenced broker is chosen only if no other
+// is left, or for the sake of its rack once the partition has `min_isr` replicas on unfenced brokers.
+ApiError PlaceAddedReplicas(const std::vector<UsableBroker>& brokers, const Placement& existing,
+                            int32_t partitions, int16_t replication_factor, int32_t min_isr,
+                            env::Random& random, Placement* placement);
+
 // Validates the replicas that a client assigned to a partition. They must be distinct and registered, and
 // their number must equal `replication_factor` if that is set. Otherwise, returns INVALID_REPLICA_ASSIGNMENT
 // with Kafka's message.

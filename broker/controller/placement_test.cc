@@ -56,5 +56,45 @@ TEST(Placement, PropertyReplicasAreDistinctAndLeadersLive) {
   }));
 }
 
+TEST(Placement, GrowthInSmallStepsStaysEven) {
+  for (const int brokers : {3, 4, 6}) {
+    for (int16_t factor = 1; factor <= 3; ++factor) {
+      SeededRandom random(static_cast<uint64_t>(brokers * factor));
+      std::vector<UsableBroker> usable;
+      for (int i = 0; i < brokers; ++i) usable.push_back({NodeId(i), std::nullopt, false});
+      Placement topic;
+      std::vector<int> leaders(usable.size()), replicas(usable.size());
+      for (int step = 0; step < 24; ++step) {
+        SCOPED_TRACE(::testing::Message() << brokers << " brokers, " << factor << " replicas, step " << step);
+        Placement added;
+        ASSERT_TRUE(PlaceAddedReplicas(usable, topic, 1, factor, 1, random, &added).ok());
+        topic.push_back(added.at(0));
+        ++leaders[static_cast<size_t>(added[0][0].value())];
+        for (const NodeId id : added[0]) ++replicas[static_cast<size_t>(id.value())];
+        EXPECT_LE(std::ranges::max(leaders) - std::ranges::min(leaders), 1);
+        EXPECT_LE(std::ranges::max(replicas) - std::ranges::min(replicas), 1);
+      }
+    }
+  }
+}
+
+TEST(Placement, GrowthRespectsRacksAndFencedBrokers) {
+  SeededRandom random(1);
+  std::vector<UsableBroker> usable = {
+      {NodeId(1), "a", false}, {NodeId(2), "a", false}, {NodeId(3), "b", false}, {NodeId(4), "c", true}};
+  // Broker 9 is being drained, so it is not usable.
+  const Placement existing = {testing::Ids({3, 2}), testing::Ids({2, 3}), testing::Ids({3, 9})};
+  const auto place = [&](int16_t factor, int32_t min_isr) {
+    Placement added;
+    EXPECT_TRUE(PlaceAddedReplicas(usable, existing, 1, factor, min_isr, random, &added).ok());
+    return added.at(0);
+  };
+  EXPECT_EQ(place(2, 1), testing::Ids({1, 3}));
+  EXPECT_EQ(place(3, 2), testing::Ids({1, 3, 4}));
+  EXPECT_EQ(place(3, 3), testing::Ids({1, 3, 2})) << "the partition must accept writes at once";
+  for (UsableBroker& broker : usable) broker.rack.reset();
+  EXPECT_EQ(place(3, 1), testing::Ids({1, 2, 3}));
+}
+
 }  // namespace
 }  // namespace dohle::controller

@@ -1,5 +1,6 @@
 #include "broker/controller/reassignments.h"
 
+#include "broker/controller/create_topics.h"
 #include "broker/controller/min_isr.h"
 #include "broker/controller/partition_change.h"
 #include "broker/controller/testing/test_cluster.h"
@@ -214,6 +215,19 @@ TEST_F(ReassignmentsTest, NewReplicasNeverRaiseTheMinimumBeforeTheEnd) {
   set_isr(Ids({1, 3, 4}));
   EXPECT_EQ(cluster.Partition("single").replicas, Ids({1, 3, 4}));
   EXPECT_EQ(EffectiveMinIsr(view()), 2);
+}
+
+TEST_F(ReassignmentsTest, GrowthDuringAMoveCountsOnlyItsTarget) {
+  EXPECT_EQ(Alter(Request({{4, 2, 3}})), kOk);
+  kafka::CreatePartitionsRequest request;
+  auto& topic = request.topics.emplace_back();
+  topic.name = "demo";
+  topic.count = 3;
+  topic.assignments.reset();
+  cluster.Replay(CreatePartitions(cluster.Context(), request).records);
+  const PartitionRegistration& added = cluster.Partition("demo", 2);
+  EXPECT_EQ(added.replicas.size(), 3u);
+  EXPECT_TRUE(added.HasReplica(NodeId(1)) && added.HasReplica(NodeId(5)));
 }
 
 }  // namespace
