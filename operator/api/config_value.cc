@@ -2,11 +2,14 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cmath>
 #include <cstdint>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_join.h"
 
 namespace dohle::api {
 
@@ -28,6 +31,23 @@ std::string CanonicalConfigValue(std::string_view value) {
   double number = 0;
   if (decimal && absl::SimpleAtod(lower, &number) && std::isfinite(number)) return FormatConfigNumber(number);
   return std::string(value);
+}
+
+std::string CanonicalSetting(kafka::ConfigResource resource, std::string_view key, std::string_view value) {
+  if (IsSecretConfigKey(key)) return std::string(value);
+  const bool of_topic = resource == kafka::ConfigResource::kTopic;
+  const kafka::ConfigKey* row = of_topic ? kafka::FindKey(resource, key) : kafka::FindBrokerKey(key);
+  // Other brokers can have more topic properties, and they trim the items of a list too.
+  if (row == nullptr && of_topic) return CanonicalConfigValue(absl::StrJoin(kafka::SplitList(value), ","));
+  if (row == nullptr || row->sensitive()) return CanonicalConfigValue(value);
+  std::string parsed = kafka::ParseConfigValue(*row, value).value_or(std::string(value));
+  // The order matters in most lists, such as those of protocols and cipher suites.
+  if (key.ends_with("cleanup.policy")) {
+    std::vector<std::string> policies = kafka::SplitList(parsed);
+    std::ranges::sort(policies);
+    parsed = absl::StrJoin(policies, ",");
+  }
+  return CanonicalConfigValue(parsed);
 }
 
 bool IsSecretConfigKey(std::string_view key) {

@@ -5,6 +5,8 @@
 #include <string>
 #include <string_view>
 
+#include "lib/kafka/settings/config_def.h"
+
 namespace dohle::api {
 
 // Returns the shortest text that Kafka parses as `number`. A whole number has no fraction and no exponent, so
@@ -15,6 +17,11 @@ std::string FormatConfigNumber(double number);
 // becomes "false", "0.50" becomes "0.5", and "1.0" and "+01" become "1". Any other value is returned
 // unchanged.
 std::string CanonicalConfigValue(std::string_view value);
+
+// Returns a spelling that is the same for all values that mean the same for the property `key` of a topic or a
+// broker. It parses the value as the brokers do, so "compact, compact" becomes "compact". Use this function for
+// every comparison of two values of a property.
+std::string CanonicalSetting(kafka::ConfigResource resource, std::string_view key, std::string_view value);
 
 // Returns true if the property `key` holds a secret, in which "007" and "7" are different values.
 bool IsSecretConfigKey(std::string_view key);

@@ -36,7 +36,7 @@ Json ConfigPart(const api::ClusterSpec& spec) {
   Json part = Json::object();
   for (const auto& [key, value] : spec.config) {
     if (IsDynamicConfigKey(key)) continue;
-    part[key] = Digest(api::IsSecretConfigKey(key) ? value : api::CanonicalConfigValue(value));
+    part[key] = Digest(api::CanonicalSetting(kafka::ConfigResource::kBroker, key, value));
   }
   return part;
 }

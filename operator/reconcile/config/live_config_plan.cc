@@ -7,7 +7,6 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "operator/api/config_value.h"
 #include "operator/resources/broker_config.h"
 #include "operator/resources/live_config.h"
@@ -20,16 +19,11 @@ using k8s::Json;
 
 constexpr const char* kMinInSyncReplicas = "min.insync.replicas";
 
-// Normalizes a value, because brokers return values in their own spelling.
-std::string Canonical(std::string value) {
-  std::erase_if(value, [](char c) { return c == ' ' || c == '\t'; });
-  absl::AsciiStrToLower(&value);
-  return api::CanonicalConfigValue(value);
-}
-
+// Brokers describe values in their own spelling.
 bool HasValue(const ConfigValues& values, const std::string& key, const std::string& value) {
   const auto it = values.find(key);
-  return it != values.end() && Canonical(it->second) == Canonical(value);
+  return it != values.end() && api::CanonicalSetting(kafka::ConfigResource::kBroker, key, it->second) ==
+                                   api::CanonicalSetting(kafka::ConfigResource::kBroker, key, value);
 }
 
 // Returns the values of log.retention.hours and log.retention.minutes with which `pod` starts its broker.

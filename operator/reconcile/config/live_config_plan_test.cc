@@ -26,6 +26,14 @@ TEST(LiveConfigPlanTest, SetsDesiredValues) {
   EXPECT_EQ(Plan({{"a", "2"}}, {{"a", "2"}}, ConfigValues{{"a", "2"}}), "| a=2");
 }
 
+TEST(LiveConfigPlanTest, AcceptsTheSpellingOfTheBrokers) {
+  const ConfigValues wanted = {{"log.cleanup.policy", "delete, compact,delete"}};
+  const ConfigValues described = {{"log.cleanup.policy", "delete,compact"}};
+  EXPECT_TRUE(PlanLiveConfig(wanted, wanted, described, {}).changes.empty());
+  EXPECT_EQ(PlanLiveConfig({}, wanted, described, {}).changes.size(), 1U)
+      << "the value is the operator's own";
+}
+
 TEST(LiveConfigPlanTest, RemovesOnlyItsOwnSettings) {
   EXPECT_EQ(Plan({}, {{"a", "1"}}, ConfigValues{{"a", "1"}, {"of.others", "x"}}), "a=- | a=1")
       << "the key is remembered until its removal has been observed";

@@ -1,16 +1,15 @@
 #include "operator/reconcile/topic/topic_config.h"
 
 #include <algorithm>
-#include <cmath>
 #include <limits>
 #include <set>
 
-#include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
 #include "lib/base/check.h"
 #include "lib/kafka/restore_properties.h"
 #include "lib/kafka/settings/config_def.h"
+#include "operator/api/config_value.h"
 
 namespace dohle::reconcile {
 namespace {
@@ -19,6 +18,10 @@ constexpr const char* kDefaultReplicationFactorKey = "default.replication.factor
 constexpr std::string_view kCleanupPolicyKey = "cleanup.policy";
 // Tiered storage has no broker default. Turning it off deletes the remote segments or is refused.
 constexpr std::string_view kRemoteStorageKey = "remote.storage.enable";
+
+std::string CanonicalTopicValue(std::string_view key, std::string_view value) {
+  return api::CanonicalSetting(kafka::ConfigResource::kTopic, key, value);
+}
 
 // Returns the topic properties that decide which records may be deleted.
 std::vector<std::string_view> TopicRetentionKeys() {
@@ -38,24 +41,16 @@ bool IsThrottleKey(std::string_view key) {
 // `dohle topic recall` sets the first property while it works. It ends with the second one, without which a
 // cluster that tiers by default would tier the topic again.
 bool BelongsToRecall(std::string_view key, std::string_view value) {
-  return key == "dohle.remote.log.recall" || (key == kRemoteStorageKey && SameConfigValue(value, "false"));
+  return key == "dohle.remote.log.recall" ||
+         (key == kRemoteStorageKey && CanonicalTopicValue(key, value) == "false");
 }
 
 bool HasConfigKey(const api::StringPairs& config, std::string_view key) {
   return std::any_of(config.begin(), config.end(), [&](const auto& pair) { return pair.first == key; });
 }
 
-// Removes the differences in spelling that Kafka ignores.
-std::string NormalizeConfigValue(std::string_view value) {
-  std::string normal(value);
-  std::erase_if(normal, [](char c) { return c == ' ' || c == '\t'; });
-  if (absl::EqualsIgnoreCase(normal, "true")) return "true";
-  if (absl::EqualsIgnoreCase(normal, "false")) return "false";
-  return normal;
-}
-
 std::set<std::string> ParseCleanupPolicies(std::string_view value) {
-  const std::string normal = NormalizeConfigValue(value);
+  const std::string normal = CanonicalTopicValue(kCleanupPolicyKey, value);
   return absl::StrSplit(normal, ',', absl::SkipEmpty());
 }
 
@@ -68,7 +63,7 @@ std::optional<int64_t> ParseRetentionLimit(const std::string& value) {
 
 bool RemovalMayDeleteRecords(const std::string& key, const std::string& value,
                              const kafka::client::TopicConfigs& inherited) {
-  if (key == kRemoteStorageKey) return SameConfigValue(value, "true");
+  if (key == kRemoteStorageKey) return CanonicalTopicValue(key, value) == "true";
   if (!IsRetentionKey(key)) return false;
   const auto fallback = inherited.find(key);
   if (fallback == inherited.end()) return true;
@@ -126,7 +121,8 @@ TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::cli
   TopicConfigPlan plan;
   for (const auto& [key, value] : wanted) {
     const auto it = overrides.find(key);
-    if (it == overrides.end() || !SameConfigValue(it->second, value)) plan.changes.emplace_back(key, value);
+    if (it == overrides.end() || CanonicalTopicValue(key, it->second) != CanonicalTopicValue(key, value))
+      plan.changes.emplace_back(key, value);
   }
   for (const auto& [key, value] : overrides) {
     if (HasConfigKey(wanted, key) || IsThrottleKey(key) || BelongsToRecall(key, value)) continue;
@@ -139,15 +135,6 @@ TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::cli
   }
   DOHLE_CHECK(std::is_sorted(plan.kept.begin(), plan.kept.end()));
   return plan;
-}
-
-bool SameConfigValue(std::string_view a, std::string_view b) {
-  if (a == b) return true;
-  const std::string x = NormalizeConfigValue(a), y = NormalizeConfigValue(b);
-  double p = 0, q = 0;
-  // Above 2^53, two different integers can convert to the same double.
-  constexpr double kExact = 9e15;
-  return x == y || (absl::SimpleAtod(x, &p) && absl::SimpleAtod(y, &q) && p == q && std::abs(p) < kExact);
 }
 
 }  // namespace dohle::reconcile

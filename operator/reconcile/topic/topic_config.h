@@ -47,7 +47,4 @@ struct TopicConfigPlan {
 TopicConfigPlan PlanTopicConfig(const api::StringPairs& wanted, const kafka::client::TopicConfigs& overrides,
                                 const kafka::client::TopicConfigs& inherited);
 
-// Returns true if Kafka gives both values the same meaning, as with "0.50" and "0.5".
-bool SameConfigValue(std::string_view a, std::string_view b);
-
 }  // namespace dohle::reconcile

@@ -68,13 +68,17 @@ TEST(TopicConfigTest, AnExplicitValueShortensRetention) {
 }
 
 TEST(TopicConfigTest, ComparesValuesByMeaning) {
-  EXPECT_TRUE(SameConfigValue("compact,delete", "compact, delete"));
-  EXPECT_TRUE(SameConfigValue("0.50", "0.5"));
-  EXPECT_TRUE(SameConfigValue("TRUE", "true"));
-  EXPECT_TRUE(SameConfigValue(" 100 ", "100"));
-  EXPECT_FALSE(SameConfigValue("100", "1000"));
-  EXPECT_FALSE(SameConfigValue("9223372036854775807", "9223372036854775806"));
-  EXPECT_FALSE(SameConfigValue("compact,delete", "delete"));
+  const auto same = [](const char* key, const char* wanted, const char* described) {
+    return PlanTopicConfig({{key, wanted}}, {{key, described}}, {}).changes.empty();
+  };
+  EXPECT_TRUE(same("cleanup.policy", "delete, compact", "compact,delete"));
+  EXPECT_TRUE(same("cleanup.policy", "compact,compact", "compact"));
+  EXPECT_TRUE(same("min.cleanable.dirty.ratio", "0.50", "0.5"));
+  EXPECT_TRUE(same("preallocate", "TRUE", "true"));
+  EXPECT_TRUE(same("retention.ms", " 100 ", "100"));
+  EXPECT_FALSE(same("retention.ms", "100", "1000"));
+  EXPECT_FALSE(same("retention.ms", "9223372036854775807", "9223372036854775806"));
+  EXPECT_FALSE(same("cleanup.policy", "compact,delete", "delete"));
 }
 
 }  // namespace
