@@ -35,6 +35,7 @@ Effects GroupShard::SettleAndTakeEffects(std::string_view group_id) {
 
 Effects GroupShard::Join(const Call& call, const kafka::JoinGroupRequest& request, Instant now) {
   core_.now = now;
+  const EpochKind::MetadataPin pin(consumers_);
   if (auto* group = core_.Find<ConsumerGroup>(request.group_id);
       group != nullptr && group->member_count() > 0) {
     // The start offsets come first, so that the join fails if their write fails.
@@ -82,6 +83,7 @@ Effects GroupShard::Leave(const Call& call, const kafka::LeaveGroupRequest& requ
 Effects GroupShard::ConsumerHeartbeat(const Call& call, const kafka::ConsumerGroupHeartbeatRequest& request,
                                       Instant now, std::optional<RegexJob>* job) {
   core_.now = now;
+  const EpochKind::MetadataPin pin(consumers_);
   std::optional<RegexJob> claimed = heartbeats_.Heartbeat(call, request);
   if (job != nullptr) *job = std::move(claimed);
   // Most heartbeats change nothing.
@@ -99,6 +101,7 @@ Effects GroupShard::OnRegexResolved(RegexJob job, std::string_view address, Inst
 Effects GroupShard::StreamsHeartbeat(const Call& call, const ParsedStreamsHeartbeat& heartbeat, Instant now,
                                      MissingStreamsTopics* missing) {
   core_.now = now;
+  const EpochKind::MetadataPin pin(streams_);
   MissingStreamsTopics topics = streams_heartbeats_.Heartbeat(call, heartbeat);
   if (missing != nullptr) *missing = std::move(topics);
   return core_.appended_bytes() == 0 ? core_.TakeEffects()
@@ -108,12 +111,14 @@ Effects GroupShard::StreamsHeartbeat(const Call& call, const ParsedStreamsHeartb
 Effects GroupShard::ShareHeartbeat(const Call& call, const kafka::ShareGroupHeartbeatRequest& request,
                                    Instant now, std::optional<ShareStateJob>* job) {
   core_.now = now;
+  const EpochKind::MetadataPin pin(share_);
   share_heartbeats_.Heartbeat(call, request, job);
   return core_.appended_bytes() == 0 ? core_.TakeEffects() : SettleAndTakeEffects(request.group_id);
 }
 
 Effects GroupShard::PlanShareAlteration(const Call& call, ShareStateJob* job, Instant now) {
   core_.now = now;
+  const EpochKind::MetadataPin pin(share_);
   share_states_.PlanAlteration(call, job);
   return SettleAndTakeEffects(job->group_id);
 }

@@ -86,12 +86,14 @@ env::Task<kafka::OffsetCommitRequest> CheckCommit(const kafka::OffsetCommitReque
   accepted.member_id = request.member_id;
   accepted.group_instance_id = request.group_instance_id;
   accepted.retention_time_ms = request.retention_time_ms;
+  // The id and the name must refer to the same topic, even if it is deleted and created again meanwhile.
+  const std::shared_ptr<const TopicLookup> pinned = topics.Pin();
   auto slice = env::TimeSlice::WithMaxWork(kElementsPerTurn);
   for (const auto& topic : request.topics) {
     if (slice.IsOver(1 + topic.partitions.size())) co_await slice.Pause();
     std::string name(topic.name.view());
-    if (by_id) name = topics.NameOf(topic.topic_id).value_or("");
-    const std::optional<TopicLookup::Topic> found = name.empty() ? std::nullopt : topics.Find(name);
+    if (by_id) name = pinned->NameOf(topic.topic_id).value_or("");
+    const std::optional<TopicLookup::Topic> found = name.empty() ? std::nullopt : pinned->Find(name);
     const Uuid id = by_id ? topic.topic_id : (found ? found->id : Uuid());
     ErrorCode error = ErrorCode::kNone;
     if (by_id && name.empty()) {

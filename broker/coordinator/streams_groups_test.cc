@@ -137,6 +137,36 @@ class StreamsGroupTest : public testing::Test {
   std::map<std::string, Thread> threads_;
 };
 
+// Deletes the source topic after a given number of lookups, as another thread could.
+class VanishingSourceTopic final : public TopicLookup {
+ public:
+  VanishingSourceTopic(FakeConsumerMetadata& metadata, int lookups)
+      : metadata_(metadata), lookups_(lookups) {}
+
+  std::optional<Topic> Find(std::string_view name) const override {
+    if (lookups_-- == 0) metadata_.SetTopic("input", 0);
+    return metadata_.Find(name);
+  }
+  std::optional<std::string> NameOf(const Uuid& id) const override { return metadata_.NameOf(id); }
+  std::shared_ptr<const TopicLookup> Pin() const override { return metadata_.Topics(); }
+
+ private:
+  FakeConsumerMetadata& metadata_;
+  mutable int lookups_;
+};
+
+TEST_F(StreamsGroupTest, ASourceTopicMayBeDeletedWhileAJoinIsChecked) {
+  Request request{.group_id = "app", .member_id = "thread", .member_epoch = kJoinEpoch};
+  for (const TaskRole role : kTaskRoles) TasksInRole(request, role).emplace();
+  request.rebalance_timeout_ms = 300'000;
+  request.topology = WordCount();
+  for (int lookups = 0; lookups < 10; ++lookups) {
+    metadata_.SetTopic("input", 4);
+    ParsedStreamsHeartbeat parsed;
+    EXPECT_FALSE(ParseStreamsHeartbeat(request, VanishingSourceTopic(metadata_, lookups), &parsed));
+  }
+}
+
 TEST_F(StreamsGroupTest, ANewCoordinatorRepeatsAnAssignmentUntilItArrives) {
   threads_["first"].process = "0";
   for (int step = 0; step < 5; ++step) Round(/*with_faults=*/false);

@@ -76,9 +76,21 @@ EpochKind::EpochKind(ShardCore& core, const ConsumerMetadata* metadata, GroupTyp
   core.AddKind(type, this, record_types);
 }
 
+EpochKind::MetadataPin::MetadataPin(EpochKind& kind) : kind_(kind) {
+  DOHLE_CHECK(!kind.pinned_version_);
+  kind.pinned_version_ = kind.metadata_version();
+}
+
+EpochKind::MetadataPin::~MetadataPin() {
+  kind_.pinned_version_.reset();
+  kind_.pinned_topics_ = nullptr;
+}
+
 std::shared_ptr<const TopicSnapshot> EpochKind::Topics() const {
   if (metadata_ == nullptr) return std::make_shared<EmptyTopicSnapshot>();
-  return metadata_->Topics();
+  if (!pinned_version_) return metadata_->Topics();
+  if (pinned_topics_ == nullptr) pinned_topics_ = metadata_->Topics();
+  return pinned_topics_;
 }
 
 const GroupSettings& EpochKind::SettingsOf(EpochGroup& group) const {

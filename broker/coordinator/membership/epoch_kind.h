@@ -57,7 +57,22 @@ Described StartDescription(GroupType wanted, std::string_view group_id, const Gr
 
 class EpochKind : public GroupKind {
  public:
-  uint64_t metadata_version() const { return metadata_ == nullptr ? 0 : metadata_->version(); }
+  // While this object exists, metadata_version() and Topics() keep their results, so that all steps of one request see
+  // the same topics. `kind` must outlive it, and can have only one at a time.
+  class MetadataPin {
+   public:
+    explicit MetadataPin(EpochKind& kind);
+    MetadataPin(const MetadataPin&) = delete;
+    ~MetadataPin();
+
+   private:
+    EpochKind& kind_;
+  };
+
+  uint64_t metadata_version() const {
+    if (pinned_version_) return *pinned_version_;
+    return metadata_ == nullptr ? 0 : metadata_->version();
+  }
   // Returns the current topics. The result is never null.
   std::shared_ptr<const TopicSnapshot> Topics() const;
   const GroupSettings& SettingsOf(EpochGroup& group) const;
@@ -93,6 +108,9 @@ class EpochKind : public GroupKind {
  private:
   const ConsumerMetadata* const metadata_;
   const GroupType type_;
+  std::optional<uint64_t> pinned_version_;
+  // Most heartbeats look up no topic, so the first call of Topics() takes this snapshot.
+  mutable std::shared_ptr<const TopicSnapshot> pinned_topics_;
 };
 
 }  // namespace dohle::coordinator

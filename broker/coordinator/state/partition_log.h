@@ -2,6 +2,7 @@
 // and TopicLookup for the cluster's topics.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -12,7 +13,7 @@
 namespace dohle::coordinator {
 
 // Looks up topics in the current cluster metadata. The methods must be thread-safe, and return nullopt for an
-// unknown topic.
+// unknown topic. Two calls can see different metadata, so a decision that needs several lookups must use Pin().
 class TopicLookup {
  public:
   virtual ~TopicLookup() = default;
@@ -24,6 +25,9 @@ class TopicLookup {
   };
   virtual std::optional<Topic> Find(std::string_view name) const = 0;
   virtual std::optional<std::string> NameOf(const Uuid& id) const = 0;
+  // Returns a lookup whose results never change. It must not outlive this object. The default implementation returns
+  // this object itself, so a lookup whose results can change concurrently must override it.
+  virtual std::shared_ptr<const TopicLookup> Pin() const { return {std::shared_ptr<const void>(), this}; }
 };
 
 }  // namespace dohle::coordinator

@@ -47,7 +47,8 @@ struct ConfiguredTopology {
   std::map<std::string_view, InternalTopic> internal_topics;
 };
 
-// Returns the number of partitions of a topic, which is positive, or nullopt if the topic does not exist.
+// Returns the number of partitions of a topic, which is positive, or nullopt if the topic does not exist. It must
+// return the same result for a topic each time.
 using PartitionCounter = absl::FunctionRef<std::optional<int32_t>(std::string_view topic)>;
 
 // Returns kInvalidArgument with a message for the client if CheckTopologyShape() does, or if the topology reads

@@ -83,7 +83,7 @@ std::optional<MemberError> ParseStreamsHeartbeat(const StreamsRequest& request, 
   }
   *parsed = {.request = &request};
   if (request.topology) {
-    StatusOr<std::shared_ptr<const Topology>> topology = ParseJoinTopology(*request.topology, topics);
+    StatusOr<std::shared_ptr<const Topology>> topology = ParseJoinTopology(*request.topology, *topics.Pin());
     if (!topology.ok()) return InvalidTopologyError(topology.status());
     parsed->topology = *std::move(topology);
   }

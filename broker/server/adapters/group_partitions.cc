@@ -10,20 +10,41 @@
 #include "lib/kafka/restore_properties.h"
 
 namespace dohle::server {
+namespace {
+
+class PinnedTopicLookup final : public coordinator::TopicLookup {
+ public:
+  explicit PinnedTopicLookup(metadata::ImagePtr image) : image_(std::move(image)) {}
+
+  std::optional<Topic> Find(std::string_view name) const override {
+    const metadata::TopicImage* topic = image_->topics.Find(name);
+    if (topic == nullptr) return std::nullopt;
+    return Topic{topic->id, topic->partition_count(),
+                 image_->configs.Topic(name).contains(kafka::kRestoreSourceProperty)};
+  }
+
+  std::optional<std::string> NameOf(const Uuid& id) const override {
+    const metadata::TopicImage* topic = image_->topics.Find(id);
+    if (topic == nullptr) return std::nullopt;
+    return topic->name;
+  }
+
+ private:
+  const metadata::ImagePtr image_;
+};
+
+}  // namespace
 
 std::optional<coordinator::TopicLookup::Topic> ImageTopicLookup::Find(std::string_view name) const {
-  const metadata::ImagePtr image = metadata_.Current();
-  const metadata::TopicImage* topic = image->topics.Find(name);
-  if (topic == nullptr) return std::nullopt;
-  return Topic{topic->id, topic->partition_count(),
-               image->configs.Topic(name).contains(kafka::kRestoreSourceProperty)};
+  return PinnedTopicLookup(metadata_.Current()).Find(name);
 }
 
 std::optional<std::string> ImageTopicLookup::NameOf(const Uuid& id) const {
-  const metadata::ImagePtr image = metadata_.Current();
-  const metadata::TopicImage* topic = image->topics.Find(id);
-  if (topic == nullptr) return std::nullopt;
-  return topic->name;
+  return PinnedTopicLookup(metadata_.Current()).NameOf(id);
+}
+
+std::shared_ptr<const coordinator::TopicLookup> ImageTopicLookup::Pin() const {
+  return std::make_shared<const PinnedTopicLookup>(metadata_.Current());
 }
 
 env::Task<void> GroupPublisher::Publish(const metadata::MetadataUpdate& update) {

@@ -23,6 +23,7 @@ class ImageTopicLookup : public coordinator::TopicLookup {
 
   std::optional<Topic> Find(std::string_view name) const override;
   std::optional<std::string> NameOf(const Uuid& id) const override;
+  std::shared_ptr<const TopicLookup> Pin() const override;
 
  private:
   const metadata::MetadataCache& metadata_;

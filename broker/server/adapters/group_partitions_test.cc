@@ -228,5 +228,16 @@ TEST_F(InternalTopicLogTest, RejectsBatchLargerThanSegment) {
   EXPECT_EQ(*taken, Offset(0));
 }
 
+TEST(ImageTopicLookupTest, APinnedLookupKeepsItsImage) {
+  metadata::MetadataCache cache;
+  const std::weak_ptr<const MetadataImage> first = cache.Current();
+  const ImageTopicLookup lookup(cache);
+  std::shared_ptr<const coordinator::TopicLookup> pinned = lookup.Pin();
+  cache.Set(std::make_shared<const MetadataImage>());
+  EXPECT_FALSE(first.expired());
+  pinned = nullptr;
+  EXPECT_TRUE(first.expired());
+}
+
 }  // namespace
 }  // namespace dohle::server
