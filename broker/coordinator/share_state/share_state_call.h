@@ -13,8 +13,8 @@ struct ShareStateCall {
 
   Kind kind = Kind::kSummary;
   share::SharePartitionKey key;
-  // kInitialize uses the state epoch and the start offset, kRead uses the leader epoch, and kWrite uses all fields.
-  // An epoch of -1 is never fenced.
+  // kInitialize uses the state epoch, the start offset and the log epoch. kRead uses the leader epoch, and kWrite uses
+  // all fields. An epoch of -1 is never fenced.
   share::ShareState state;
 };
 

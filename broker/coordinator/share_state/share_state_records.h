@@ -1,5 +1,6 @@
 // The records of __share_group_state, and their effect on the state of a share partition (KIP-932). Both equal those
-// of Apache Kafka 4.3.1, so a coordinator can move between the two programs. The functions are pure.
+// of Apache Kafka 4.3.1, so a coordinator can move between the two programs. Only ShareState::log_epoch is an
+// extension, in a tagged field that Apache Kafka skips. The functions are pure.
 //
 // A snapshot holds the whole state, and a tombstone removes it. An update holds only the changed batches. The topic
 // is not compacted. Instead, its coordinator removes the records before the oldest snapshot that is still needed.
@@ -79,6 +80,7 @@ void CopyStateTo(const share::ShareState& state, Message* message) {
     message->delivery_complete_count = state.delivery_complete_count;
   if constexpr (requires { message->state_batches; })
     ToGeneratedBatches(state.batches, &message->state_batches);
+  if constexpr (requires { message->log_epoch; }) message->log_epoch = state.log_epoch.value();
 }
 // The reverse of CopyStateTo(). The fields that `message` lacks keep their defaults.
 template <typename Message>
@@ -91,6 +93,7 @@ share::ShareState StateIn(const Message& message) {
     state.delivery_complete_count = message.delivery_complete_count;
   if constexpr (requires { message.state_batches; })
     state.batches = FromGeneratedBatches(message.state_batches);
+  if constexpr (requires { message.log_epoch; }) state.log_epoch = LeaderEpoch(message.log_epoch);
   return state;
 }
 

@@ -100,6 +100,21 @@ TEST_F(ShareStateShardTest, LateRequestsDoNotUndoProgress) {
   EXPECT_EQ(Stored()->start_offset, Offset(9));
 }
 
+TEST_F(ShareStateShardTest, TheLogEpochFollowsTheProgressAndNotTheReaders) {
+  const auto read_log_epoch = [this](int32_t leader_epoch) {
+    Reload();
+    EXPECT_EQ(Send(kRead, {.leader_epoch = LeaderEpoch(leader_epoch)}), ErrorCode::kNone);
+    return result_.state.log_epoch.value();
+  };
+  Send(kInitialize, {.start_offset = Offset(5), .log_epoch = LeaderEpoch(3)});
+  for (int32_t epoch = 4; epoch < 20; ++epoch) EXPECT_EQ(read_log_epoch(epoch), 3);
+  Send(kWrite, {.start_offset = Offset(9), .log_epoch = LeaderEpoch(20)});
+  Send(kWrite, {.start_offset = Offset(7), .log_epoch = LeaderEpoch(19)});
+  EXPECT_EQ(read_log_epoch(21), 20);
+  Send(kWrite, {.start_offset = Offset(12)});  // This is how a leader that runs Apache Kafka writes.
+  EXPECT_EQ(read_log_epoch(22), -1);
+}
+
 TEST_F(ShareStateShardTest, TheStatesOfADeletedTopicAreRemovedByTheNextCoordinator) {
   for (int32_t partition = 0; partition < 500; ++partition) Send(kInitialize, {}, partition);
   deleted_ = true;

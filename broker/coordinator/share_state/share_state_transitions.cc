@@ -1,5 +1,6 @@
 #include "broker/coordinator/share_state/share_state_transitions.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "broker/share/persister/state_merge.h"
@@ -43,12 +44,16 @@ std::optional<ShareStateRecord> InitialSnapshot(const share::ShareState& wanted,
     return std::nullopt;
   // A replacement has a higher state epoch instead. Apache Kafka may not store the epoch of its next reader.
   const bool unread = stored == nullptr || stored->snapshot.state.leader_epoch == kNoLeaderEpoch;
-  return ShareStateRecord{
-      ShareStateRecord::Type::kSnapshot,
-      stored == nullptr ? 0 : NextSnapshotEpoch(*stored),
-      {wanted.state_epoch, unread ? kNoLeaderEpoch : LeaderEpoch(0), wanted.start_offset, resolved ? 0 : -1},
-      now_ms,
-      now_ms};
+  return ShareStateRecord{ShareStateRecord::Type::kSnapshot,
+                          stored == nullptr ? 0 : NextSnapshotEpoch(*stored),
+                          {wanted.state_epoch,
+                           unread ? kNoLeaderEpoch : LeaderEpoch(0),
+                           wanted.start_offset,
+                           resolved ? 0 : -1,
+                           {},
+                           wanted.log_epoch},
+                          now_ms,
+                          now_ms};
 }
 
 ShareStateRecord RecordOfChange(share::ShareState change, const StoredShareState& stored,
@@ -65,11 +70,13 @@ ShareStateTransition DecideShareRead(LeaderEpoch leader_epoch, const StoredShare
                                      const ShareStateContext& context) {
   const share::ShareState& state = stored.snapshot.state;
   ShareStateTransition transition;
-  transition.result.state = {state.state_epoch, kNoLeaderEpoch, state.start_offset, -1, state.batches};
+  transition.result.state = {state.state_epoch, kNoLeaderEpoch, state.start_offset, -1,
+                             state.batches,     state.log_epoch};
   // The comparison uses the epoch that the next snapshot would have, so that the fence outlasts the pruning.
   if (leader_epoch != kNoLeaderEpoch && leader_epoch != state.leader_epoch) {
-    transition.record =
-        RecordOfChange({0, leader_epoch, state.start_offset, state.delivery_complete_count}, stored, context);
+    transition.record = RecordOfChange(
+        {0, leader_epoch, state.start_offset, state.delivery_complete_count, {}, state.log_epoch}, stored,
+        context);
   }
   return transition;
 }
@@ -84,6 +91,8 @@ ShareStateRecord RecordOfWrite(const share::ShareState& update, const StoredShar
     change.delivery_complete_count = state.delivery_complete_count;
   }
   change.batches = share::MergeBatches(update.batches, change.start_offset);
+  // A late write must not lower the log epoch. A write without one can refer to any epoch.
+  if (update.log_epoch != kNoLeaderEpoch) change.log_epoch = std::max(update.log_epoch, state.log_epoch);
   return RecordOfChange(std::move(change), stored, context);
 }
 

@@ -1,7 +1,8 @@
 # Delivers records to share groups: the sessions of the members, and the leaders of the share partitions.
 dohle_library(broker_share_fetch
-  SRCS fetched_batches.cc share_leader.cc share_leaders.cc share_metrics.cc share_sessions.cc share_settings.cc
-  DEPS broker_fetch broker_share_delivery)
+  SRCS checked_state.cc fetched_batches.cc share_leader.cc share_leaders.cc share_metrics.cc share_sessions.cc
+    share_settings.cc
+  DEPS broker_fetch broker_share_delivery broker_share_persister)
 
 dohle_test(broker_share_fetch_test
   SRCS fetched_batches_test.cc share_sessions_test.cc waiting_fetches_test.cc

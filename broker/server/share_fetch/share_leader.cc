@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/server/share_fetch/checked_state.h"
 #include "broker/server/share_fetch/fetched_batches.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
@@ -29,7 +30,8 @@ bool EndsLeadership(ErrorCode error) {
 
 // The Java client throws an exception for most other errors in a fetch, even for retriable ones.
 ErrorCode ErrorOfLoad(ErrorCode error) {
-  if (error == ErrorCode::kCoordinatorNotAvailable) return ErrorCode::kNone;
+  if (error == ErrorCode::kCoordinatorNotAvailable || error == ErrorCode::kFencedStateEpoch)
+    return ErrorCode::kNone;
   if (error == ErrorCode::kFencedLeaderEpoch) return ErrorCode::kNotLeaderOrFollower;
   return error == ErrorCode::kUnknownTopicOrPartition ? error : ErrorCode::kUnknownServerError;
 }
@@ -104,7 +106,10 @@ env::Task<void> ShareLeader::Run() {
     verifies = !verifies && unverified && now_ms >= verify_at_ms;
     std::optional<share::ShareState> update = verifies ? std::nullopt : state_->TakeWrite(now_ms);
     Confirmations confirmations;
-    if (update) confirmations.swap(confirmations_);
+    if (update) {
+      update->log_epoch = leader_epoch_;
+      confirmations.swap(confirmations_);
+    }
     wake_at_ms_ = 0;
     Settle();
     const int64_t wake_at_ms = std::min(state_->next_deadline_ms(), unverified ? verify_at_ms : INT64_MAX);
@@ -135,7 +140,8 @@ env::Task<void> ShareLeader::Load() {
   const StatusOr<replica::PartitionBounds> leads = co_await partition_->CheckEpochAndBounds(log.leader_epoch);
   if (!log.leader || !leads.ok()) co_return Retire(ErrorCode::kNotLeaderOrFollower);
   const uint64_t ticket = TakeSessionChanges(/*is_idle=*/false).first;
-  share::PersisterResult stored = co_await context_.persister.Read(key_, log.leader_epoch);
+  share::PersisterResult stored =
+      co_await ReadCheckedState(context_.persister, key_, *partition_, log.leader_epoch);
   StatusOr<Offset> reset_offset = stored.state.start_offset;
   if (stored.error == ErrorCode::kNone && *reset_offset < Offset(0)) reset_offset = co_await ResetOffset(log);
   if (stored.error != ErrorCode::kNone || !reset_offset.ok()) {

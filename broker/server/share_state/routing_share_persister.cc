@@ -27,6 +27,12 @@ std::vector<coordinator::ShareStateCall> CallsFor(coordinator::ShareStateCall::K
   return calls;
 }
 
+LeaderEpoch CurrentLeaderEpoch(const metadata::MetadataImage& image, const SharePartitionKey& key) {
+  const metadata::TopicImage* topic = image.topics.Find(key.topic_id);
+  const auto* partition = topic == nullptr ? nullptr : topic->Partition(key.partition);
+  return partition == nullptr ? kNoLeaderEpoch : partition->leader_epoch;
+}
+
 bool IsCoordinatorUnreachable(ErrorCode error) {
   return error == ErrorCode::kNotCoordinator || error == ErrorCode::kCoordinatorLoadInProgress ||
          error == ErrorCode::kCoordinatorNotAvailable || error == ErrorCode::kNetworkException;
@@ -43,10 +49,15 @@ env::Task<std::vector<PersisterResult>> RoutingSharePersister::Initialize(
     std::vector<Initialization> partitions) {
   std::vector<Call> calls;
   calls.reserve(partitions.size());
+  const metadata::ImagePtr image = parts_.metadata.Current();
   for (Initialization& partition : partitions) {
+    const LeaderEpoch log_epoch =
+        partition.start_offset > Offset(0) ? CurrentLeaderEpoch(*image, partition.key) : kNoLeaderEpoch;
     calls.push_back({Call::Kind::kInitialize,
                      std::move(partition.key),
-                     {.state_epoch = partition.state_epoch, .start_offset = partition.start_offset}});
+                     {.state_epoch = partition.state_epoch,
+                      .start_offset = partition.start_offset,
+                      .log_epoch = log_epoch}});
   }
   return PerformAll(std::move(calls));
 }

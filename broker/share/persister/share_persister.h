@@ -59,6 +59,10 @@ struct ShareState {
   // The number of acknowledged or archived records from `start_offset` on, or -1 if it is unknown (KIP-1226).
   int32_t delivery_complete_count = -1;
   std::vector<StateBatch> batches;  // Disjoint and in ascending order. An offset in no batch is available.
+  // The offsets of the state refer to the log as it was in this leader epoch, so they say nothing about the records of
+  // later epochs. Each initialisation and each write sets it. It is kNoLeaderEpoch after a change by Apache Kafka, which
+  // neither sends nor stores this field.
+  LeaderEpoch log_epoch = kNoLeaderEpoch;
 
   friend bool operator==(const ShareState&, const ShareState&) = default;
 };
@@ -86,7 +90,8 @@ class SharePersister {
 
   virtual ~SharePersister() = default;
 
-  // Replaces the states with empty ones. Reports FENCED_STATE_EPOCH if the stored state epoch is higher.
+  // Replaces the states with empty ones, whose start offsets refer to the logs in their current leader epochs. Reports
+  // FENCED_STATE_EPOCH if the stored state epoch is higher.
   virtual env::Task<std::vector<PersisterResult>> Initialize(std::vector<Initialization> partitions) = 0;
   // Returns the state, and fences the writes of all earlier leaders. Reports INVALID_REQUEST if the state was never
   // initialised, and FENCED_LEADER_EPOCH if a later leader has read it. The result has no leader epoch and no

@@ -62,8 +62,25 @@ void ApplyUpdate(const ShareState& update, ShareState* state) {
   if (update.start_offset != kNoOffset) state->start_offset = update.start_offset;
   if (update.leader_epoch != kNoLeaderEpoch) state->leader_epoch = update.leader_epoch;
   state->delivery_complete_count = update.delivery_complete_count;
+  state->log_epoch = update.log_epoch;
   state->batches.insert(state->batches.end(), update.batches.begin(), update.batches.end());
   state->batches = MergeBatches(std::move(state->batches), state->start_offset);
+}
+
+std::optional<ShareState> CutState(const ShareState& state, Offset end) {
+  const bool has_later_batch = !state.batches.empty() && state.batches.back().last_offset >= end;
+  if (state.start_offset <= end && !has_later_batch) return std::nullopt;
+  ShareState cut{state.state_epoch, state.leader_epoch, std::min(state.start_offset, end)};
+  int64_t finished = 0;
+  for (StateBatch batch : state.batches) {
+    if (batch.first_offset >= end) break;
+    batch.last_offset = std::min(batch.last_offset, end - 1);
+    if (batch.state == DeliveryState::kAcknowledged || batch.state == DeliveryState::kArchived)
+      finished += batch.last_offset.value() - batch.first_offset.value() + 1;
+    cut.batches.push_back(batch);
+  }
+  cut.delivery_complete_count = static_cast<int32_t>(std::min<int64_t>(finished, INT32_MAX));
+  return cut;
 }
 
 }  // namespace dohle::share

@@ -2,6 +2,7 @@
 // Kafka, because both programs replay the same records. The functions are pure.
 #pragma once
 
+#include <optional>
 #include <vector>
 
 #include "broker/share/persister/share_persister.h"
@@ -17,5 +18,9 @@ std::vector<StateBatch> MergeBatches(std::vector<StateBatch> batches, Offset sta
 // Merges `update` into `state`. A start offset or a leader epoch of -1 leaves that field unchanged. Any other start
 // offset replaces the stored one, even if it is lower. The state epoch never changes.
 void ApplyUpdate(const ShareState& update, ShareState* state);
+
+// Returns `state` without its progress in the offsets from `end` on, or nullopt if it has no such progress. The result
+// has no log epoch. `end` must not be negative.
+std::optional<ShareState> CutState(const ShareState& state, Offset end);
 
 }  // namespace dohle::share

@@ -59,5 +59,20 @@ TEST(StateMergeTest, AgreesWithAModelThatTracksEachOffset) {
   }
 }
 
+TEST(CutStateTest, KeepsOnlyTheProgressBelowTheEnd) {
+  const ShareState state{.start_offset = Offset(10),
+                         .batches = {{Offset(12), Offset(15), DeliveryState::kAcknowledged, 1},
+                                     {Offset(18), Offset(19), DeliveryState::kAvailable, 2}}};
+  EXPECT_FALSE(CutState(state, Offset(20)));
+  EXPECT_FALSE(CutState({.start_offset = Offset(10)}, Offset(10)));
+  EXPECT_FALSE(CutState({}, Offset(0)));
+  EXPECT_TRUE(CutState(state, Offset(14)) ==
+              (ShareState{.start_offset = Offset(10),
+                          .delivery_complete_count = 2,
+                          .batches = {{Offset(12), Offset(13), DeliveryState::kAcknowledged, 1}}}));
+  EXPECT_TRUE(CutState(state, Offset(4)) ==
+              (ShareState{.start_offset = Offset(4), .delivery_complete_count = 0}));
+}
+
 }  // namespace
 }  // namespace dohle::share

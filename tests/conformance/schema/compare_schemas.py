@@ -24,6 +24,11 @@ EXTENSIONS = {
     ("ListPartitionReassignmentsResponse", "backup_response"),
     ("ListOffsetsRequest", "history_format"),
     ("ListOffsetsResponse", "history"),
+    ("InitializeShareGroupStateRequest", "log_epoch"),
+    ("ReadShareGroupStateResponse", "log_epoch"),
+    ("WriteShareGroupStateRequest", "log_epoch"),
+    ("ShareSnapshotValue", "log_epoch"),
+    ("ShareUpdateValue", "log_epoch"),
 }
 JARS = {  # For each jar, maps Kafka's message types to their names in Dohle's schemas.
     "kafka-clients": {},

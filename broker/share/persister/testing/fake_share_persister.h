@@ -44,7 +44,8 @@ class FakeSharePersister : public SharePersister {
       if (Fenced(leader_epoch.value(), state.leader_epoch.value()))
         return {kafka::ErrorCode::kFencedLeaderEpoch};
       state.leader_epoch = std::max(state.leader_epoch, leader_epoch);
-      return {.state = {state.state_epoch, kNoLeaderEpoch, state.start_offset, -1, state.batches}};
+      return {.state = {state.state_epoch, kNoLeaderEpoch, state.start_offset, -1, state.batches,
+                        state.log_epoch}};
     };
     co_return co_await Run(change);
   }
