@@ -129,6 +129,17 @@ Effects GroupShard::PlanShareDeletion(const Call& call, bool all_topics, ShareSt
   return SettleAndTakeEffects(job->group_id);
 }
 
+std::optional<ShareStateJob> GroupShard::TakeShareCheck(std::string_view group_id, Instant now) {
+  core_.now = now;
+  return share_states_.TakeCheck(group_id);
+}
+
+Effects GroupShard::PlanShareRepair(const Call& call, ShareStateJob* job, Instant now) {
+  core_.now = now;
+  share_states_.PlanRepair(call, job);
+  return SettleAndTakeEffects(job->group_id);
+}
+
 Effects GroupShard::FinishShareJob(const Call& call, const ShareStateJob& job, Instant now) {
   core_.now = now;
   share_states_.Finish(call, job);

@@ -95,6 +95,8 @@ class GroupShard final : public ReplayTarget {
                          std::optional<ShareStateJob>* job);
   Effects PlanShareAlteration(const Call& call, ShareStateJob* job, Instant now);
   Effects PlanShareDeletion(const Call& call, bool all_topics, ShareStateJob* job, Instant now);
+  std::optional<ShareStateJob> TakeShareCheck(std::string_view group_id, Instant now);
+  Effects PlanShareRepair(const Call& call, ShareStateJob* job, Instant now);
   Effects FinishShareJob(const Call& call, const ShareStateJob& job, Instant now);
   // Topics carry both their name and their id in every version. A commit for a reserved group is a growth
   // announcement (growth_announcements.h). With `transaction`, the offsets stay pending until its marker is

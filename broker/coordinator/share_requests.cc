@@ -85,6 +85,17 @@ env::Task<ShareJobResponse> PerformShareJob(GroupDriver& driver, share::SharePer
   co_return planned.error_code != 0 ? std::move(planned) : std::move(finished);
 }
 
+// Creates the missing states among the partitions of `job`. After a failure, the group's next check tries again.
+env::Task<void> RepairShareStates(std::shared_ptr<GroupDriver> driver, share::SharePersister* persister,
+                                  ShareStateJob job) {
+  co_await KeepMissingStates(*persister, &job);
+  if (job.topics.empty()) co_return;
+  GroupDriver::Operation plan = [&job](GroupShard& shard, RequestId id, Instant now) {
+    return shard.PlanShareRepair({.id = id}, &job, now);
+  };
+  co_await PerformShareJob(*driver, persister, job, std::move(plan));
+}
+
 // Lists the partitions that have a state, without the topics that the client may not describe.
 env::Task<void> ListInitializedPartitions(GroupDriver& driver, const TopicLookup& topics,
                                           const TopicFilter& may_describe, DescribedShareGroup& group) {
@@ -197,7 +208,10 @@ env::Task<kafka::ShareGroupHeartbeatResponse> ShareRequests::Heartbeat(
     co_return ErrorResponse<kafka::ShareGroupHeartbeatResponse>(*error);
   GroupDriver& driver = shards_.For(request.group_id);
   std::optional<ShareStateJob> job;
+  std::optional<ShareStateJob> check;
   const auto heartbeat = [&](GroupShard& shard, RequestId id, Instant now) {
+    if (persister_ != nullptr && request.member_epoch >= 0)
+      check = shard.TakeShareCheck(request.group_id, now);
     return shard.ShareHeartbeat({id, 1, origin.client_id, origin.client_host}, request, now, &job);
   };
   GroupDriver::Operation operation = std::cref(heartbeat);  // A reference needs no allocation.
@@ -208,6 +222,9 @@ env::Task<kafka::ShareGroupHeartbeatResponse> ShareRequests::Heartbeat(
     env::Spawn(driver.executor(), CompleteShareJobInBackground(driver.shared_from_this(), persister_,
                                                                *std::move(job), response.error_code));
   }
+  if (check)
+    env::Spawn(driver.executor(),
+               RepairShareStates(driver.shared_from_this(), persister_, *std::move(check)));
   co_return response;
 }
 

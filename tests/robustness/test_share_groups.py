@@ -90,3 +90,12 @@ def test_queue_repeats_nothing_after_a_crash_without_a_loss(queue):
     for name in ("first", "second", "third"):
         queue.check_receives(queue.write(name, 3))
         queue.cut_power("jobs", queue.segment("jobs").stat().st_size)
+
+
+def test_queue_starts_again_if_its_state_is_lost(queue):
+    jobs = queue.write("early", 3)
+    queue.check_receives(jobs, unfinished=jobs[1:])
+    with queue.worker() as worker:
+        worker.configure(auto_offset_reset="latest")
+    queue.cut_power("__share_group_state", 0)
+    queue.check_receives(jobs)

@@ -80,4 +80,24 @@ env::Task<void> RunShareStateJob(share::SharePersister* persister, ShareStateJob
   if (!steps.empty()) co_await RunShareJobSteps(*persister, *job, steps);
 }
 
+env::Task<void> KeepMissingStates(share::SharePersister& persister, ShareStateJob* job) {
+  bool available = true;  // The persister waits several seconds for each call to an unavailable coordinator.
+  for (ShareStateJob::Topic& topic : job->topics) {
+    const std::vector<ShareStateJob::Partition> listed = std::exchange(topic.partitions, {});
+    for (size_t first = 0; available && first < listed.size(); first += kMaxKeysPerPersisterCall) {
+      std::vector<share::SharePartitionKey> keys;
+      for (size_t i = first; i < listed.size() && keys.size() < kMaxKeysPerPersisterCall; ++i)
+        keys.push_back({job->group_id, topic.id, PartitionIndex(listed[i].index)});
+      const std::vector<share::PersisterResult> stored = co_await persister.ReadSummary(std::move(keys));
+      for (size_t i = 0; i < stored.size(); ++i) {
+        const auto& [error, message, state] = stored[i];
+        if (error == kafka::ErrorCode::kCoordinatorNotAvailable) available = false;
+        if (error == kafka::ErrorCode::kNone && state.state_epoch == 0 && state.start_offset == kNoOffset)
+          topic.partitions.push_back(listed[first + i]);
+      }
+    }
+  }
+  std::erase_if(job->topics, [](const ShareStateJob::Topic& topic) { return topic.partitions.empty(); });
+}
+
 }  // namespace dohle::coordinator

@@ -52,4 +52,8 @@ struct ShareStateJob {
 // COORDINATOR_NOT_AVAILABLE. Both arguments must outlive the task, which must not run inside a lane.
 env::Task<void> RunShareStateJob(share::SharePersister* persister, ShareStateJob* job);
 
+// Removes all partitions from `job` except those whose share coordinator confirms that they have no state. It also
+// removes the topics that are left without partitions. The rules of RunShareStateJob() for the arguments apply.
+env::Task<void> KeepMissingStates(share::SharePersister& persister, ShareStateJob* job);
+
 }  // namespace dohle::coordinator

@@ -14,6 +14,7 @@ using ShareAction = ShareStateJob::Action;
 // The persister gives up much sooner, so a job that takes this long has probably been cancelled.
 constexpr int64_t kShareJobTimeoutMs = 60'000;
 constexpr int64_t kShareJobRetryDelayMs = 1'000;
+constexpr int64_t kShareCheckIntervalMs = 10'000;
 
 // Returns the partitions that the group lists as initialised if `topic` succeeds.
 std::vector<int32_t> ListedPartitions(const ShareStateJob::Topic& topic) {
@@ -186,6 +187,48 @@ void ShareStates::PlanDeletion(const Call& call, bool all_topics, ShareStateJob*
   Write(writer, std::move(topics));
   writer.Append();
   Accept(group, job);
+  core_.RespondWhenCommitted(call.id, ShareJobResponse());
+}
+
+std::optional<ShareStateJob> ShareStates::TakeCheck(std::string_view group_id) {
+  ShareGroup* group = core_.Find<ShareGroup>(group_id);
+  if (group == nullptr || core_.now.monotonic < group->activity.check_at) return std::nullopt;
+  group->activity.check_at = core_.After(kShareCheckIntervalMs);
+  ShareStateJob job{.group_id = group->id()};
+  for (const auto& [id, listed] : group->state_topics()) {
+    if (listed.initialized.empty()) continue;
+    job.topics.push_back({id, listed.name});
+    for (const int32_t index : listed.initialized)
+      job.topics.back().partitions.push_back({index, ShareAction::kInitialize, Offset(0)});
+  }
+  if (job.topics.empty()) return std::nullopt;
+  return job;
+}
+
+void ShareStates::PlanRepair(const Call& call, ShareStateJob* job) {
+  ShareGroup* group = core_.Find<ShareGroup>(job->group_id);
+  if (group == nullptr || IsBusy(*group)) return core_.Respond(call.id, ShareJobResponse());
+  // An administrator may have deleted the states since the check has begun.
+  for (ShareStateJob::Topic& topic : job->topics) {
+    std::erase_if(topic.partitions, [&](const ShareStateJob::Partition& partition) {
+      return !group->IsInitialized({topic.id, partition.index});
+    });
+  }
+  std::erase_if(job->topics, [this](const ShareStateJob::Topic& topic) {
+    return topic.partitions.empty() || IsRestoring(topic.name);
+  });
+  if (job->topics.empty()) return core_.Respond(call.id, ShareJobResponse());
+  for (const ShareStateJob::Topic& topic : job->topics) {
+    log::LimitedWarning(
+        "coordinator",
+        "The state of share group {:.256} is missing for {} partitions of topic {}. The group "
+        "receives all records of these partitions again.",
+        job->group_id, topic.partitions.size(), topic.name);
+  }
+  ShareGroupWriter writer(core_, *group);
+  membership_.UpdateEpoch(writer, /*force=*/true);
+  writer.Append();
+  Accept(*group, job);
   core_.RespondWhenCommitted(call.id, ShareJobResponse());
 }
 

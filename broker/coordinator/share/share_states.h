@@ -29,6 +29,14 @@ class ShareStates {
   std::optional<ShareStateJob> PlanInitialization(const Call& call, ShareGroup& group);
   void StartInitialization(ShareGroup& group, ShareStateJob* job);
 
+  // The list and the states are in different logs, so a power failure can remove a state that the list still has.
+  // Returns a job with all listed partitions if the group exists and is due for a check. The caller must pass it to
+  // KeepMissingStates(), and then to PlanRepair() if partitions remain.
+  std::optional<ShareStateJob> TakeCheck(std::string_view group_id);
+  // Accepts the job for those of its partitions that the group still lists. They start at the offset 0, because their
+  // progress is unknown. It accepts nothing while the group has another job, and responds with a ShareJobResponse.
+  void PlanRepair(const Call& call, ShareStateJob* job);
+
   // The next three methods respond with a ShareJobResponse. They report COORDINATOR_LOAD_IN_PROGRESS while the group
   // has another job.
 

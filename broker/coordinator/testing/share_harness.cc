@@ -124,6 +124,9 @@ void ShareHarness::Control(const TextCommand& command) {
         persister_.states.at({command.group(), metadata_.Find(topic)->id, PartitionIndex(partition)});
     state.start_offset = Offset(command.Int("start", 0));
     state.delivery_complete_count = command.Int("finished", 0);
+  } else if (command.name == "lose") {
+    const auto [topic, partition] = SplitPartitionName(command.subject);
+    persister_.states.erase({command.group(), metadata_.Find(topic)->id, PartitionIndex(partition)});
   } else if (command.name == "persister") {
     persister_.next_outcomes.resize(static_cast<size_t>(command.Int("skip", 0)));
     persister_.next_outcomes.push_back(

@@ -30,6 +30,7 @@ class ShareHarness {
   //   describe, commit, fetch, announce T partitions=N
   //   topic T partitions=N [restoring=1]     Creates or grows a topic, or deletes it if N is 0.
   //   progress P start= [finished=]          Stores progress as a partition's leader does.
+  //   lose P                                 Removes a state, as a power failure can.
   //   states                                 Shows the persister's states.
   //   persister [skip=N] [error=1] [effect=1] [delay=MS]   Sets the outcome of the call after the next N ones.
   //   advance ms=N, fail-writes, commit-writes, reload

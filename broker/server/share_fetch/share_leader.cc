@@ -32,6 +32,8 @@ bool EndsLeadership(ErrorCode error) {
 ErrorCode ErrorOfLoad(ErrorCode error) {
   if (error == ErrorCode::kCoordinatorNotAvailable || error == ErrorCode::kFencedStateEpoch)
     return ErrorCode::kNone;
+  // The state is missing, and the group coordinator will create it again if the group has members.
+  if (error == ErrorCode::kInvalidRequest) return ErrorCode::kNone;
   if (error == ErrorCode::kFencedLeaderEpoch) return ErrorCode::kNotLeaderOrFollower;
   return error == ErrorCode::kUnknownTopicOrPartition ? error : ErrorCode::kUnknownServerError;
 }

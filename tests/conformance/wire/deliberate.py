@@ -103,6 +103,11 @@ ANSWERS = {
         "",
         "all kinds of group have the same message",
     ),
+    ("share_groups/unknown_partitions", 'ShareFetch 2 {"groupId": "never.joined"'): (
+        '"partitionIndex": 0, "errorCode": -1',
+        '"partitionIndex": 0, "errorCode": 0',
+        "a worker must survive until the group coordinator has created a lost state again",
+    ),
     (
         "share_groups/fetch_limits",
         'ShareFetch 2 {"groupId": "fetch_limits", "memberId": "<member 1>", "shareSessionEpoch": 4,',
