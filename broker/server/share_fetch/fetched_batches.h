@@ -1,5 +1,5 @@
 // Lists the batches that a read of the log has returned, so that a share group can acquire their offsets and receive
-// only the bytes that it needs. The functions read the batch headers, which must be in the page cache.
+// only the bytes that it needs. The functions read the batches, which must be in the page cache.
 #pragma once
 
 #include <span>
@@ -19,10 +19,13 @@ struct FetchedBatches {
   std::vector<uint64_t> ends;  // For each batch, the position of its end within `records`.
 };
 
-// Lists the whole batches in `records`, and stops after the first one that reaches the offset `until`. `aborted` are
-// the aborted transactions of that read. Returns kDataLoss if the first batch is damaged. Damage in a later batch ends
-// the list.
+// Lists the whole batches in `records`, which were read from the offset `from`. It stops when it has found a record and
+// has reached the offset `until`. `aborted` are the aborted transactions of that read. Returns kDataLoss if the first
+// batch is damaged. Damage in a later batch ends the list.
+//
+// Some clients do not acknowledge a response without records, so its offsets would stay locked. The list therefore omits
+// or skips the offsets before the first record, such as transaction markers, and all batches that compaction has emptied.
 StatusOr<FetchedBatches> ListBatches(env::FileSlice records, std::vector<storage::AbortedTransaction> aborted,
-                                     Offset until);
+                                     Offset from, Offset until);
 
 }  // namespace dohle::server

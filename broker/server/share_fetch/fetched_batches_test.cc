@@ -4,6 +4,7 @@
 
 #include "broker/storage/testing/test_batches.h"
 #include "lib/env/memory_file.h"
+#include "lib/kafka/record_batch_builder.h"
 
 namespace dohle::server {
 namespace {
@@ -20,9 +21,26 @@ class FetchedBatchesTest : public testing::Test {
     log_ += batch;
     return batch;
   }
-  StatusOr<FetchedBatches> List(int64_t until, std::vector<storage::AbortedTransaction> aborted = {}) {
+  StatusOr<FetchedBatches> List(int64_t until, std::vector<storage::AbortedTransaction> aborted = {},
+                                int64_t from = 0) {
     return ListBatches({std::make_shared<env::MemoryFile>(log_), 0, log_.size()}, std::move(aborted),
-                       Offset(until));
+                       Offset(from), Offset(until));
+  }
+  // Appends a batch that covers the offsets [first, last], but has records only at `offsets`.
+  void AppendCompacted(int64_t first, int64_t last, const std::vector<int64_t>& offsets) {
+    kafka::RecordBatchBuilder builder({.base_offset = Offset(first), .codec = kafka::Codec::kGzip});
+    for (const int64_t offset : offsets) builder.AppendAt(Offset(offset), 1000, "key", "value");
+    builder.ExtendTo(Offset(last));
+    log_ += builder.Build().value();
+  }
+  // Returns the offsets that a group can acquire, as "first-last ".
+  std::string Deliverable(int64_t from, int64_t until) {
+    const FetchedBatches fetched = List(until, {}, from).value();
+    std::string text;
+    for (const share::LogBatch& batch : fetched.batches) {
+      if (!batch.skipped) text += fmt::format("{}-{} ", batch.first.value(), batch.last.value());
+    }
+    return text;
   }
 
   std::string log_;
@@ -56,8 +74,26 @@ TEST_F(FetchedBatchesTest, AnAbortedTransactionEndsWithTheMarkerOfItsProducer) {
   Append(5, transactional(7));
   const FetchedBatches fetched = List(100, {{ProducerId(7), Offset(0)}}).value();
   std::vector<bool> aborted;
-  for (const share::LogBatch& batch : fetched.batches) aborted.push_back(batch.aborted);
+  for (const share::LogBatch& batch : fetched.batches) aborted.push_back(batch.skipped);
   EXPECT_EQ(aborted, (std::vector<bool>{true, false, false, true, false, false}));
+}
+
+TEST_F(FetchedBatchesTest, TheFirstDeliverableOffsetHasARecord) {
+  AppendCompacted(0, 2999, {});
+  Append(3000, MarkerBatch(7, 0, /*abort=*/false));
+  AppendCompacted(3001, 8999, {5000, 7000});
+  AppendCompacted(9000, 9999, {});
+  Append(10'000, SimpleBatch(5));
+  EXPECT_EQ(Deliverable(0, 10), "5000-8999 ");
+  EXPECT_EQ(Deliverable(0, 20'000), "5000-8999 10000-10004 ");
+  EXPECT_EQ(Deliverable(5001, 5001), "7000-8999 ");
+  EXPECT_EQ(Deliverable(7001, 7001), "10000-10004 ");
+}
+
+TEST_F(FetchedBatchesTest, ADamagedBatchIsNotTakenForAnEmptyOne) {
+  Append(0, SimpleBatch(5));
+  kafka::StoreBigEndian<int32_t>(log_.data() + storage::kBatchHeaderBytes - sizeof(int32_t), 0);
+  EXPECT_EQ(Deliverable(0, 100), "0-4 ");
 }
 
 }  // namespace

@@ -262,7 +262,7 @@ env::Task<ShareDelivery> ShareLeader::Acquire(const ShareRead& read, const Share
     delivery.withheld_bytes = fetched.records.length;
   } else if (plan) {
     StatusOr<FetchedBatches> batches = ListBatches(std::move(fetched.records), std::move(fetched.aborted),
-                                                   plan->offset + (plan->offsets - 1));
+                                                   plan->offset, plan->offset + (plan->offsets - 1));
     if (!batches.ok()) delivery.error = ErrorOfShareRead(batches.status());
     if (batches.ok()) listed = *std::move(batches);
   }

@@ -174,9 +174,9 @@ std::vector<AcquiredRange> SharePartition::Acquire(const AcquireOptions& options
     next = std::max(next, records_.start());
     if (batch.last < next) continue;
     if (next >= std::max(records_.end(), LockLimit())) break;
-    const Offset first_visible = batch.aborted ? batch.last + 1 : std::max(next, batch.first);
+    const Offset first_visible = batch.skipped ? batch.last + 1 : std::max(next, batch.first);
     if (next < first_visible) Skip(next, first_visible - 1, now_ms);
-    if (!batch.aborted && !Select(options, first_visible, batch.last, selection)) break;
+    if (!batch.skipped && !Select(options, first_visible, batch.last, selection)) break;
     next = batch.last + 1;
   }
   std::vector<AcquiredRange> ranges = selection.Take();

@@ -25,12 +25,13 @@
 
 namespace dohle::share {
 
-// The offsets of a batch in the log. Control batches and the offsets that compaction has removed from a batch are
-// delivered like records, and the client acknowledges them as gaps.
+// The offsets of a batch in the log. Unless the batch is skipped, its offsets without records are delivered like records,
+// and the client acknowledges them as gaps.
 struct LogBatch {
   Offset first;
   Offset last;
-  bool aborted = false;  // True if the group must not see the batch, because its transaction was aborted.
+  bool skipped =
+      false;  // True if the batch has no records for the group, for example because they were aborted.
 };
 
 // The part of the log that an acquisition needs.
