@@ -148,6 +148,9 @@ enum class HistogramForm {
 };
 
 // Builds the Prometheus text for one scrape. The class is not thread-safe.
+//
+// A label value may be any bytes. The text is always valid UTF-8, and different values stay different. To that end, a
+// control character, an invalid byte and each byte of U+FFFD appear as U+FFFD followed by two hexadecimal digits.
 class Exposition {
  public:
   using LabelViews = std::initializer_list<std::pair<std::string_view, std::string_view>>;
@@ -180,7 +183,7 @@ class Registry {
 
   // Returns a handle for a counter. The same name and the same labels in the same order always refer to the
   // same series. Metric names and label names must match [a-z_][a-z0-9_]*, which is not checked. Label values
-  // may be any UTF-8 text.
+  // may be any bytes (see Exposition).
   //
   // In all three Add methods, the first use of a name determines its help text and its type. The process
   // aborts if the name is used again with another type or another HistogramForm.

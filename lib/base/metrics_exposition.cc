@@ -1,9 +1,12 @@
 // Writes version 0.0.4 of the Prometheus text format.
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <bit>
 #include <cmath>
 #include <iterator>
 
+#include "lib/base/java_text.h"
 #include "lib/base/metrics.h"
 
 namespace dohle::metrics {
@@ -21,20 +24,36 @@ std::string_view Name(Type type) {
   return "untyped";
 }
 
+constexpr std::string_view kReplacementCharacter = "\xef\xbf\xbd";
+
+// Returns the length of the character at the start of `text`, or 0 if its first byte must be written as a number.
+size_t PrintableCharacterBytes(std::string_view text) {
+  const auto first = static_cast<uint8_t>(text.front());
+  if (first < 0x80) return first >= ' ' || first == '\t' ? 1 : 0;
+  const std::string_view character = text.substr(0, static_cast<size_t>(std::countl_one(first)));
+  return IsUtf8(character) && character != kReplacementCharacter ? character.size() : 0;
+}
+
+// Prometheus rejects a whole page that is not UTF-8. An invalid byte is therefore written as U+FFFD and two hexadecimal
+// digits. The bytes of U+FFFD itself are written in that way too, so that different texts never have the same result.
 void AppendEscaped(std::string_view text, bool quotes, std::string& out) {
-  if (text.find_first_of(quotes ? "\\\n\"" : "\\\n") == std::string_view::npos) {
+  const auto is_plain = [](char c) { return c >= ' ' && c <= '~' && c != '\\' && c != '"'; };
+  if (std::ranges::all_of(text, is_plain)) {
     out += text;
     return;
   }
-  for (const char c : text) {
+  while (!text.empty()) {
+    const char c = text.front();
+    const size_t bytes = PrintableCharacterBytes(text);
     if (c == '\n') {
       out += "\\n";
-    } else if (c == '\\' || (c == '"' && quotes)) {
-      out += '\\';
-      out += c;
+    } else if (bytes == 0) {
+      fmt::format_to(std::back_inserter(out), "{}{:02X}", kReplacementCharacter, static_cast<uint8_t>(c));
     } else {
-      out += c;
+      if (c == '\\' || (c == '"' && quotes)) out += '\\';
+      out += text.substr(0, bytes);
     }
+    text.remove_prefix(std::max<size_t>(bytes, 1));
   }
 }
 

@@ -11,6 +11,7 @@
 #include <sstream>
 #include <thread>
 
+#include "lib/base/java_text.h"
 #include "lib/base/metrics_cells.h"
 
 namespace dohle::metrics {
@@ -49,6 +50,31 @@ TEST(Metrics, SeriesLiveAsLongAsTheirHandlesAndStartAtZero) {
     EXPECT_THAT(registry.Collect(0), HasSubstr("bytes_total{topic=\"a\"} 5\n"));
   }
   EXPECT_EQ(registry.Collect(0), "");
+}
+
+std::string SampleWithLabel(std::string_view value) {
+  Exposition out;
+  out.Sample({{"a", value}}, int64_t{1});
+  return out.Take();
+}
+
+TEST(Metrics, AnyLabelValueGivesAValidAndDistinctSeries) {
+  EXPECT_EQ(SampleWithLabel("gr\u00fcn \U0001F426"), "{a=\"gr\u00fcn \U0001F426\"} 1\n");
+  EXPECT_EQ(SampleWithLabel("x\xff"), "{a=\"x\uFFFDFF\"} 1\n");
+  // These bytes form escapes, U+FFFD, surrogates, overlong encodings and incomplete characters.
+  constexpr std::string_view kBytes("\0\n\r\"\\nF\x80\xa0\xbd\xbf\xc0\xed\xef\xff", 15);
+  std::vector<std::string> values = {""};
+  for (size_t i = 0; values[i].size() < 4; ++i) {
+    for (const char c : kBytes) values.push_back(values[i] + c);
+  }
+  values.emplace_back("\uFFFDFF");
+  std::set<std::string> lines;
+  for (const std::string& value : values) {
+    const std::string line = SampleWithLabel(value);
+    ASSERT_TRUE(IsUtf8(line));
+    ASSERT_EQ(line.find_first_of(kBytes.substr(0, 3)), line.size() - 1);
+    ASSERT_TRUE(lines.insert(line).second) << line;
+  }
 }
 
 TEST(Metrics, KeepsCountsOfExitedThreads) {

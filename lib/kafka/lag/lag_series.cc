@@ -47,7 +47,7 @@ class LabelBudget {
   // Returns whether `samples` more samples with these labels fit, and counts them if they do.
   bool Take(std::string_view group, std::string_view topic, size_t samples) {
     const size_t bytes = samples * (kSampleOverheadBytes + group.size() + topic.size());
-    // Prometheus rejects a whole page if one label is not valid UTF-8.
+    // The page would need five bytes for each byte that is not valid UTF-8.
     if (group.size() > kMaxGroupLabelBytes || bytes > room_bytes_ || !IsUtf8(group)) return false;
     room_bytes_ -= bytes;
     return true;
