@@ -220,8 +220,8 @@ void ShareExchange::Subscribe(const SharePartitionId& id, ShareSession::Entry& e
   }
   if (item.refusal != ErrorCode::kNone) return;
   if (entry.subscription == nullptr)
-    entry.subscription =
-        components_.leaders.Subscribe(session().group_id(), session().member(), replica, settings_);
+    entry.subscription = components_.leaders.Subscribe(session().group_id(), session().member(), replica,
+                                                       settings_, session().client());
   item.subscription = entry.subscription;
   if (item.subscription != nullptr) fetched_.push_back(&item);
 }

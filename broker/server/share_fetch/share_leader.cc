@@ -50,12 +50,13 @@ ErrorCode ErrorOfShareRead(const Status& status) {
 
 ShareLeader::ShareLeader(ShareLeaderContext& context, share::SharePartitionKey key,
                          std::shared_ptr<replica::Partition> partition, const ShareSettings& settings,
-                         std::shared_ptr<DeliverySeries> series)
+                         std::shared_ptr<DeliverySeries> series, std::shared_ptr<ShareClient> client)
     : context_(context),
       key_(std::move(key)),
       partition_(std::move(partition)),
       initial_settings_(settings),
-      series_(std::move(series)) {
+      series_(std::move(series)),
+      client_(std::move(client)) {
   Account(0, 0);
 }
 
@@ -134,6 +135,7 @@ env::Task<void> ShareLeader::Run() {
   state_.reset();
   series_->in_flight_records -= in_flight_records_;
   context_.memory_bytes -= memory_bytes_;
+  client_->delivery_bytes -= memory_bytes_;
 }
 
 env::Task<void> ShareLeader::Load() {
@@ -207,7 +209,7 @@ env::Task<void> ShareLeader::Write(share::ShareState update, Confirmations confi
 }
 
 std::optional<share::ReadPlan> ShareLeader::Plan(share::AcquireOptions& options) const {
-  const int64_t used_bytes = context_.memory_bytes;
+  const int64_t used_bytes = DeliveryBytesFor(context_, *client_);
   if (used_bytes < context_.max_memory_bytes / 2) return state_->PlanRead(options);
   log::LimitedWarning(
       "server",
@@ -337,7 +339,10 @@ void ShareLeader::Settle() {
 
 void ShareLeader::Account(int64_t bytes, int64_t in_flight_records) {
   bytes += kBareLeaderBytes + 2 * std::ssize(key_.group_id);
-  if (bytes != memory_bytes_) context_.memory_bytes += bytes - std::exchange(memory_bytes_, bytes);
+  if (const int64_t growth = bytes - std::exchange(memory_bytes_, bytes); growth != 0) {
+    context_.memory_bytes += growth;
+    client_->delivery_bytes += growth;
+  }
   if (in_flight_records != in_flight_records_)
     series_->in_flight_records += in_flight_records - std::exchange(in_flight_records_, in_flight_records);
 }

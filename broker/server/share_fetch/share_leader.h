@@ -7,6 +7,7 @@
 // The methods may be called on any executor, but not from inside a lane.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <functional>
 #include <memory>
@@ -41,6 +42,18 @@ struct ShareLeaderContext {
   std::atomic<int64_t> memory_bytes = 0;
 };
 
+// The memory that the clients at one address hold, in bytes.
+struct ShareClient {
+  std::atomic<int64_t> session_bytes = 0;
+  std::atomic<int64_t> delivery_bytes = 0;  // The memory of the leaders that these clients have started.
+};
+
+// Returns the memory that counts against ShareLeaderContext::max_memory_bytes for the leaders of `client`. One address
+// reaches that limit with three quarters of it.
+inline int64_t DeliveryBytesFor(const ShareLeaderContext& context, const ShareClient& client) {
+  return std::max(context.memory_bytes.load(), client.delivery_bytes / 3 * 4);
+}
+
 // The limits of one attempt to acquire records from a share partition.
 struct ShareRead {
   share::AcquireOptions options;
@@ -70,10 +83,11 @@ struct PendingAcknowledgement {
 
 class ShareLeader {
  public:
-  // `settings` decide the start offset if the share partition has none. Nothing happens until Run() is called.
+  // `settings` decide the start offset if the share partition has none. The leader charges its memory to `client`.
+  // Nothing happens until Run() is called.
   ShareLeader(ShareLeaderContext& context, share::SharePartitionKey key,
               std::shared_ptr<replica::Partition> partition, const ShareSettings& settings,
-              std::shared_ptr<DeliverySeries> series);
+              std::shared_ptr<DeliverySeries> series, std::shared_ptr<ShareClient> client);
 
   // Loads the state, and then performs the background work until the leader has retired. Call it once.
   env::Task<void> Run();
@@ -133,6 +147,7 @@ class ShareLeader {
   const std::shared_ptr<replica::Partition> partition_;
   const ShareSettings initial_settings_;
   const std::shared_ptr<DeliverySeries> series_;
+  const std::shared_ptr<ShareClient> client_;
   const std::shared_ptr<WaitingFetches> waiting_ = std::make_shared<WaitingFetches>();
   env::AutoResetEvent wake_;  // It wakes Run().
   std::atomic<bool> retired_ = false;

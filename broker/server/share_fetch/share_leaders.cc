@@ -15,7 +15,8 @@ void ShareSubscription::Resume() {
 
 std::shared_ptr<ShareSubscription> ShareLeaders::Subscribe(
     const std::string& group_id, share::MemberHandle member,
-    const std::shared_ptr<replica::Partition>& partition, const ShareSettings& settings) {
+    const std::shared_ptr<replica::Partition>& partition, const ShareSettings& settings,
+    const std::shared_ptr<ShareClient>& client) {
   share::SharePartitionKey key{group_id, partition->topic_id(), partition->name().partition};
   std::unique_lock lock(mutex_);
   if (const auto found = leaders_.find(key); found != leaders_.end()) {
@@ -25,9 +26,9 @@ std::shared_ptr<ShareSubscription> ShareLeaders::Subscribe(
     if (const std::optional<uint64_t> ticket = leader->Attach())
       return std::make_shared<ShareSubscription>(leader, member, *ticket);
   }
-  if (stopped_ || context_.memory_bytes >= context_.max_memory_bytes) return nullptr;
-  const auto leader = std::make_shared<ShareLeader>(context_, key, partition, settings,
-                                                    metrics_.SeriesOf(group_id, partition->name().topic));
+  if (stopped_ || DeliveryBytesFor(context_, *client) >= context_.max_memory_bytes) return nullptr;
+  const auto leader = std::make_shared<ShareLeader>(
+      context_, key, partition, settings, metrics_.SeriesOf(group_id, partition->name().topic), client);
   auto subscription = std::make_shared<ShareSubscription>(leader, member, *leader->Attach());
   leaders_[std::move(key)] = leader;
   env::Task<void> run = RunLeader(leader, running_.Take());

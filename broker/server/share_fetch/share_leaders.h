@@ -32,11 +32,12 @@ class ShareLeaders {
   // `context` must outlive this object.
   explicit ShareLeaders(ShareLeaderContext& context) : context_(context) {}
 
-  // Returns a new subscription, or null if the memory is exhausted or Stop() has been called. A new leader runs on the
-  // executor of the caller, which may be in a lane.
+  // Returns a new subscription, or null if `client` can get no more memory or Stop() has been called. A new leader runs
+  // on the executor of the caller, which may be in a lane.
   std::shared_ptr<ShareSubscription> Subscribe(const std::string& group_id, share::MemberHandle member,
                                                const std::shared_ptr<replica::Partition>& partition,
-                                               const ShareSettings& settings);
+                                               const ShareSettings& settings,
+                                               const std::shared_ptr<ShareClient>& client);
   // Retires all leaders, and waits for their tasks. Stop the persister first.
   env::Task<void> Stop();
 

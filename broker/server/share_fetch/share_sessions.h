@@ -22,9 +22,15 @@ inline constexpr int32_t kCloseShareSession = -1;
 // The resources that all sessions of a broker hold.
 struct ShareSessionUsage {
   static constexpr int64_t kMaxMemoryBytes = int64_t{128} << 20;
-  // A session with this many partitions can grow only while less than half of the memory is used. The other half
-  // suffices for the default number of smaller sessions.
+  // A session with this many partitions, or with a longer group id, can grow only while less than half of the memory is
+  // used, and less than a quarter by its address. The other half suffices for the default number of smaller sessions.
   static constexpr size_t kLargeSessionPartitions = 120;
+  static constexpr size_t kLongGroupIdBytes = 1024;
+
+  bool HasRoom(const ShareClient& client, bool for_large_session) const {
+    if (!for_large_session) return memory_bytes < kMaxMemoryBytes;
+    return memory_bytes < kMaxMemoryBytes / 2 && client.session_bytes < kMaxMemoryBytes / 4;
+  }
 
   std::atomic<int64_t> memory_bytes = 0;
   std::atomic<int64_t> partitions = 0;
@@ -42,11 +48,14 @@ class ShareSession {
   };
   using Entries = std::map<PartitionId, Entry>;
 
-  ShareSession(std::string group_id, share::MemberHandle member, std::shared_ptr<ShareSessionUsage> usage);
+  ShareSession(std::string group_id, share::MemberHandle member, std::shared_ptr<ShareSessionUsage> usage,
+               std::shared_ptr<ShareClient> client);
   ~ShareSession();
 
   const std::string& group_id() const { return group_id_; }
   share::MemberHandle member() const { return member_; }
+  // Returns the account of the address that has created the session.
+  const std::shared_ptr<ShareClient>& client() const { return client_; }
 
   // The following methods must be called in `lane`. Fetch() returns false if the memory for sessions is exhausted.
   bool Fetch(const PartitionId& partition);
@@ -59,11 +68,12 @@ class ShareSession {
   std::atomic<uint64_t> generation = 0;
 
  private:
-  void Account(int64_t partitions);
+  void Account(int64_t partitions, int64_t other_bytes = 0);
 
   const std::string group_id_;
   const share::MemberHandle member_;
   const std::shared_ptr<ShareSessionUsage> usage_;
+  const std::shared_ptr<ShareClient> client_;
   Entries entries_;
 };
 
@@ -80,6 +90,9 @@ class ShareSessions : public std::enable_shared_from_this<ShareSessions> {
 
   // Opens a session that ends with `connection`. If the member has a session already, that one starts again with its
   // first epoch, and the member keeps its records. Reports SHARE_SESSION_LIMIT_REACHED if there is no room.
+  //
+  // If all slots are taken, the first session of a connection replaces a session of a client that has more than its
+  // share. That is the address with the most sessions, or else a connection or a group at the same address.
   Use Open(std::string_view group_id, std::string_view member_id, ConnectionInfo& connection);
   // Finds the session, which may belong to another connection, and advances its epoch. kCloseShareSession removes it,
   // and it then ends with the last request that uses it. Reports SHARE_SESSION_NOT_FOUND or
@@ -97,12 +110,21 @@ class ShareSessions : public std::enable_shared_from_this<ShareSessions> {
     const ShareConnection* owner = nullptr;
     int32_t next_epoch = 1;
   };
+  // The keys are the member id and the group id, and refer to the slot.
+  using Slots = std::map<std::pair<std::string_view, std::string_view>, Slot>;
+
+  // These methods require `mutex_`.
+  std::shared_ptr<ShareClient> ClientAt(const std::string& address);
+  // Returns the slot that a new session may take over, or end().
+  Slots::iterator FindExcessSlot(const ShareClient* client, const ShareConnection* owner,
+                                 std::string_view group_id);
 
   const size_t max_sessions_;
   const std::shared_ptr<ShareSessionUsage> usage_ = std::make_shared<ShareSessionUsage>();
   std::mutex mutex_;  // It guards the following members.
-  // The keys are the member id and the group id, and refer to the slot.
-  std::map<std::pair<std::string_view, std::string_view>, Slot> slots_;
+  Slots slots_;
+  std::map<std::string, std::weak_ptr<ShareClient>> clients_;  // The key is the address.
+  size_t sweep_clients_at_ = 0;  // When `clients_` has this size, its expired entries are removed.
   share::MemberHandle last_member_ = share::kNoMember;
 };
 
