@@ -12,13 +12,14 @@
 
 namespace dohle::coordinator {
 
-size_t ShareTopicBytes(const ShareTopics& topics) {
-  // The estimate includes the entry of each partition in a ShareStateJob.
-  constexpr size_t kBytesPerListedPartition = 32;
+size_t ShareTopicBytes(const ShareTopics& topics, std::string_view group_id) {
+  // A share coordinator does not know which client has created a state. Each state therefore counts about twice here, so
+  // that the budget of one address cannot fill the memory of the share coordinators.
+  const size_t bytes_per_partition = 768 + 2 * group_id.size();
   size_t bytes = 0;
   for (const auto& [id, topic] : topics) {
     bytes += 256 + topic.name.size() +
-             kBytesPerListedPartition * (topic.initializing.size() + topic.initialized.size());
+             bytes_per_partition * (topic.initializing.size() + topic.initialized.size());
   }
   return bytes;
 }
@@ -66,9 +67,9 @@ bool ShareGroup::IsInitialized(const AssignedPartition& partition) const {
 }
 
 void ShareGroup::SetStateTopics(ShareTopics topics) {
-  CountBytes(ShareTopicBytes(state_topics_), false);
+  CountBytes(ShareTopicBytes(state_topics_, id()), false);
   std::swap(state_topics_, topics);
-  CountBytes(ShareTopicBytes(state_topics_), true);
+  CountBytes(ShareTopicBytes(state_topics_, id()), true);
   activity.initialized_hash.reset();
   activity.target_is_checked = false;
   Remember([this, old = std::move(topics)]() mutable { SetStateTopics(std::move(old)); });

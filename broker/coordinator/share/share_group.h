@@ -38,8 +38,8 @@ struct ShareTopic {
 using ShareTopics = std::map<TopicId, ShareTopic>;
 inline constexpr int16_t kShareTopicsRecordType = 15;
 
-// Estimates the memory of `topics`.
-size_t ShareTopicBytes(const ShareTopics& topics);
+// Estimates the memory of `topics`, including that of their states in the share coordinators.
+size_t ShareTopicBytes(const ShareTopics& topics, std::string_view group_id);
 
 class ShareGroup final : public MemberGroup<ShareMember> {
  public:

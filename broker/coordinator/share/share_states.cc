@@ -35,9 +35,9 @@ ShareTopics WithInitializing(ShareTopics topics, const ShareStateJob& job) {
   return topics;
 }
 
-size_t AddedBytes(const ShareTopics& before, const ShareTopics& after) {
-  const size_t bytes = ShareTopicBytes(after);
-  return bytes - std::min(bytes, ShareTopicBytes(before));
+size_t AddedBytes(const ShareTopics& before, const ShareTopics& after, std::string_view group_id) {
+  const size_t bytes = ShareTopicBytes(after, group_id);
+  return bytes - std::min(bytes, ShareTopicBytes(before, group_id));
 }
 
 bool HasInitialized(const ShareTopics& topics, const TopicId& id) {
@@ -93,7 +93,8 @@ std::optional<ShareStateJob> ShareStates::PlanInitialization(const Call& call, S
     activity.waiting_since.reset();
     return std::nullopt;
   }
-  const size_t bytes = AddedBytes(group.state_topics(), WithInitializing(group.state_topics(), job));
+  const size_t bytes =
+      AddedBytes(group.state_topics(), WithInitializing(group.state_topics(), job), group.id());
   if (!job.topics.empty() &&
       core_.Reserve(group, {.address = call.client_host, .member_bytes = bytes}) == ErrorCode::kNone) {
     return job;
@@ -142,7 +143,7 @@ void ShareStates::PlanAlteration(const Call& call, ShareStateJob* job) {
   }
   if (job->topics.empty()) return core_.Respond(call.id, ShareJobResponse());
   ShareTopics after = WithInitializing(before, *job);
-  const size_t bytes = AddedBytes(before, after);
+  const size_t bytes = AddedBytes(before, after, job->group_id);
   std::vector<Record> records;
   if (existing == nullptr) {
     if (const auto error = membership_.CreateGroup(call, job->group_id, bytes, &records))
