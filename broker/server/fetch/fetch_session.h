@@ -91,6 +91,7 @@ struct SessionOwner {
   // These are copies of the fields of SessionClient.
   std::string principal_name = "";
   std::string host = "";
+  std::string address = "";  // The client's IP address. Unlike `host`, it is also set without an authorizer.
 };
 
 // The estimated memory of all sessions of a cache, in bytes. A session may outlive its cache.
@@ -120,6 +121,7 @@ class FetchSession {
   bool uses_topic_ids() const { return uses_topic_ids_; }
   // Returns whether the session belongs to a follower, which gives it priority in the cache.
   bool privileged() const { return owner_.follower != kNoNode; }
+  const std::string& address() const { return owner_.address; }
   // Returns whether `client` may use or close the session. A client that has guessed the id of a follower's
   // session could otherwise change its fetch offsets, and so acknowledge records in the follower's name.
   bool BelongsTo(SessionClient client) const {

@@ -21,12 +21,24 @@ env::Task<std::shared_ptr<FetchSession>> FetchSessionCache::Find(int32_t id, Ses
   co_return found->second;
 }
 
-bool FetchSessionCache::MakeRoom(bool privileged) {
+std::optional<std::string> FetchSessionCache::FindDominantAddress() const {
+  absl::flat_hash_map<std::string_view, size_t> counts;
+  for (const auto& [id, session] : sessions_) {
+    if (!session->privileged() && ++counts[session->address()] > (max_sessions_ + 1) / 2)
+      return session->address();
+  }
+  return std::nullopt;
+}
+
+bool FetchSessionCache::MakeRoom(bool privileged, const std::string& address) {
   if (sessions_.size() < max_sessions_) return true;
   const env::MonotonicTime now = clock_.Now();
-  if (!privileged && now < full_until_) return false;
+  if (!privileged && now < full_until_ && dominant_address_.value_or(address) == address) return false;
+  dominant_address_ = FindDominantAddress();
   const auto evictable = [&](const FetchSession& session) {
-    return (privileged && !session.privileged()) || now - session.last_used >= kEvictableAfter;
+    const bool exceeds_share = session.address() == dominant_address_ && session.address() != address;
+    return ((privileged || exceeds_share) && !session.privileged()) ||
+           now - session.last_used >= kEvictableAfter;
   };
   auto oldest = sessions_.end();
   env::MonotonicTime next = now + kEvictableAfter;
@@ -78,7 +90,8 @@ env::Task<std::shared_ptr<FetchSession>> FetchSessionCache::Create(bool uses_top
   const bool privileged = owner.follower != kNoNode;
   if (privileged)
     absl::erase_if(sessions_, [&](const auto& session) { return session.second->ReplacedBy(owner); });
-  if (!MakeRoomInMemory(privileged, expected_bytes) || !MakeRoom(privileged)) co_return nullptr;
+  if (!MakeRoomInMemory(privileged, expected_bytes) || !MakeRoom(privileged, owner.address))
+    co_return nullptr;
   int32_t id = kNoFetchSession;
   while (id == kNoFetchSession || sessions_.contains(id)) {
     id = static_cast<int32_t>(random_.Below(std::numeric_limits<int32_t>::max()));

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -45,8 +47,11 @@ class FetchSessionCache {
  private:
   // Returns whether a slot is free, after evicting the least recently used evictable session if necessary. A
   // session is evictable if it has been unused for two minutes. A follower (`privileged`) may also evict any
-  // consumer's session (KIP-227).
-  bool MakeRoom(bool privileged);
+  // consumer's session (KIP-227). If the consumers at one address hold more than half of the slots, the consumers at
+  // any other `address` may evict their sessions.
+  bool MakeRoom(bool privileged, const std::string& address);
+  // Returns the address whose consumers hold more than half of the slots, if there is one.
+  std::optional<std::string> FindDominantAddress() const;
   // Returns whether `bytes` more fit. If necessary, the function evicts sessions, starting with the largest.
   // Any client may evict a session that has been unused for two minutes. A follower (`privileged`) may also
   // evict any consumer's session. Among followers, and among consumers, a session in use is evictable only if
@@ -63,6 +68,7 @@ class FetchSessionCache {
   // No session becomes evictable by age before this time. Clients without a session ask for one in every
   // fetch, so the cache avoids repeating the scan until then.
   env::MonotonicTime full_until_;
+  std::optional<std::string> dominant_address_;  // The result of FindDominantAddress() at the last scan.
 };
 
 }  // namespace dohle::server

@@ -36,6 +36,24 @@ TEST(FetchSessionCacheTest, FullCacheEvictsForFollowersAndEvictsExpiredSessions)
   EXPECT_TRUE(is_made({NodeId(2), BrokerEpoch(1), "fetcher"}));
 }
 
+TEST(FetchSessionCacheTest, OneAddressCannotKeepMoreThanHalfOfTheSlots) {
+  env::SimWorld world(1);
+  env::Env& env = world.AddNode("node").env();
+  FetchSessionCache cache(6, env.clock, env.random);
+  const auto create_all = [&](const std::string& address) {
+    int created = 0;
+    while (
+        created < 100 &&
+        env::RunInWorld(world, *env.executors.front(), cache.Create(false, {.address = address})).value() !=
+            nullptr)
+      ++created;
+    return created;
+  };
+  EXPECT_EQ(create_all("10.0.0.1"), 6);
+  EXPECT_EQ(create_all("10.0.0.2"), 3);
+  EXPECT_EQ(create_all("10.0.0.1"), 0);
+}
+
 TEST(FetchSessionCacheTest, OnlyTheOwnerFindsOrRemovesASession) {
   env::SimWorld world(1);
   env::Env& env = world.AddNode("node").env();

@@ -77,9 +77,12 @@ env::Task<FetchSessionContext> OpenSession(FetchSessionCache& cache, const Fetch
   if (request.session_epoch == kInitialFetchEpoch || request.session_epoch == kFinalFetchEpoch) {
     if (request.session_id != kNoFetchSession) co_await cache.Remove(request.session_id, reader.client);
     if (request.session_epoch == kInitialFetchEpoch && !request.topics.empty()) {
-      SessionOwner owner{reader.follower, reader.broker_epoch,
+      SessionOwner owner{reader.follower,
+                         reader.broker_epoch,
                          std::string(reader.client_id.substr(0, kMaxOwnerIdBytes)),
-                         std::string(reader.client.principal_name), std::string(reader.client.host)};
+                         std::string(reader.client.principal_name),
+                         std::string(reader.client.host),
+                         std::string(reader.address)};
       use.session = co_await cache.Create(reader.uses_topic_ids, std::move(owner), SessionBytes(request));
     }
     co_return use;

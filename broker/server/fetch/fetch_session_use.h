@@ -28,7 +28,8 @@ struct FetchReader {
   NodeId follower = kNoNode;  // The follower's broker id, or kNoNode for a consumer.
   BrokerEpoch broker_epoch{-1};
   std::string_view client_id;
-  SessionClient client;  // Borrows from the connection.
+  std::string_view address;  // The IP address of the sender. It borrows from the connection.
+  SessionClient client;      // Borrows from the connection.
   bool uses_topic_ids = false;
   bool only_from_leader = true;  // If false, a follower replica may serve the request (KIP-392).
   // The consumer's rack (KIP-392). It is empty if no preferred read replica is to be selected.

@@ -41,6 +41,7 @@ FetchReader ReaderOf(const RequestContext& context, const FetchComponents& compo
                      const FetchRequest& request) {
   FetchReader reader;
   reader.client_id = context.client_id;
+  reader.address = context.connection.client_host;
   reader.acl_generation = AclGeneration(context);
   if (context.authorizer != nullptr)
     reader.client = {context.connection.principal.name, context.connection.client_host};
