@@ -1,5 +1,5 @@
 dohle_library(broker_replica
-  SRCS closing_logs.cc leaderless_logs.cc log_compactor.cc log_directories.cc log_maintenance.cc
+  SRCS closing_logs.cc leaderless_logs.cc log_compactor.cc log_directories.cc log_maintenance.cc producer_shares.cc
        maintenance_scheduler.cc metadata_changes.cc move_scheduler.cc replica_set.cc unloadable_logs.cc
        fetcher/fetch_plan.cc fetcher/followed_partitions.cc fetcher/log_truncation.cc
        fetcher/replica_fetcher.cc fetcher/replica_fetchers.cc fetcher/replication_quota.cc

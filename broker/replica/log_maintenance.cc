@@ -1,8 +1,10 @@
 #include "broker/replica/log_maintenance.h"
 
+#include "broker/replica/producer_shares.h"
 #include "broker/replica/tiered/local_copies.h"
 #include "broker/storage/flush_schedule.h"
 #include "broker/storage/local_retention.h"
+#include "broker/storage/producers/producer_eviction.h"
 #include "lib/base/log.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/time_slice.h"
@@ -13,6 +15,9 @@ namespace {
 constexpr int64_t kCheckpointWhileFlushingMs = 5000;
 constexpr size_t kFewFlushes = 16;
 constexpr int kMaxFlushChecks = 10;
+// A producer takes 250 to 500 bytes, depending on how full its table is.
+constexpr size_t kBaseProducerLimit = 300'000;
+constexpr size_t kProducerLimitPerLog = 100;
 
 struct UploadedSegment {
   Partition* partition;
@@ -167,19 +172,29 @@ size_t FairShare(std::vector<size_t> counts, size_t total) {
 env::Task<void> LogMaintenance::LimitProducers(size_t limit) {
   const Partitions all = partitions_.Filter(
       [](const Partition& partition) { return partition.local_log().producer_count() > 0; });
-  std::vector<size_t> counts;
+  limit = std::min(limit, kBaseProducerLimit + kProducerLimitPerLog * all.size());
   size_t total = 0;
-  for (const auto& partition : all) total += counts.emplace_back(partition->local_log().producer_count());
+  for (const auto& partition : all) total += partition->local_log().producer_count();
   if (total <= limit) co_return;
-  const size_t share = FairShare(std::move(counts), limit / 5 * 4);
   log::LimitedWarning(
       "replica",
-      "This broker remembers {} producer ids, but its limit is {}. Each partition keeps only its {} most "
-      "recent producers. Reuse producers, or lower producer.id.expiration.ms.",
-      total, limit, share);
-  for (const auto& partition : all) {
-    LocalLog& local = partition->local_log();
-    if (local.producer_count() <= share) continue;
+      "This broker remembers {} producer ids, but its limit is {}. It forgets some of them, and "
+      "prefers those that have written only once. Reuse producers, or lower producer.id.expiration.ms.",
+      total, limit);
+  std::vector<ProducerCounts> counts(all.size());
+  env::TimeSlice slice;
+  for (size_t i = 0; i < all.size(); ++i) {
+    if (slice.IsOver()) co_await slice.Pause();
+    LocalLog& local = all[i]->local_log();
+    env::LaneGuard in_lane = co_await local.EnterLane();
+    if (local.usable())
+      counts[i] = {local.log().producer_count(), storage::CountEstablishedProducers(local.log().producers())};
+  }
+  const std::vector<size_t> shares = ProducerShares(counts, limit / 5 * 4);
+  for (size_t i = 0; i < all.size(); ++i) {
+    const size_t share = shares[i];
+    if (counts[i].all <= share) continue;
+    LocalLog& local = all[i]->local_log();
     env::LaneGuard in_lane = co_await local.EnterLane();
     if (!local.usable()) continue;
     co_await OnIoThread(local.pool(), [&] { local.log().EvictIdleProducers(share); });

@@ -15,7 +15,7 @@ namespace dohle::replica {
 env::Task<StatusOr<std::vector<std::string>>> RollAndApplyRetention(Partition& partition, int64_t now_ms,
                                                                     bool space_is_low = false);
 
-// The number of producers that all logs of a broker remember together.
+// The number of producers that all logs of a broker with very many partitions remember together.
 inline constexpr size_t kMaxProducersPerBroker = 1'000'000;
 
 // Returns the greatest limit for each of `counts` with which their sum is at most `total`. Returns SIZE_MAX if
@@ -36,8 +36,8 @@ class LogMaintenance {
   env::Task<void> ManageSpace();
   // Forgets the producers that have been idle for producer.id.expiration.ms.
   env::Task<void> ExpireProducers();
-  // If the logs remember more than `limit` producers together, reduces them to four fifths of it. The logs with
-  // the most producers forget those that have been idle for the longest time.
+  // If the logs remember too many producers together, reduces them to four fifths of the limit. That limit is 300,000
+  // plus 100 for each log with producers, and at most `limit`. producer_shares.h divides it among the logs.
   env::Task<void> LimitProducers(size_t limit);
   // Flushes the logs whose unflushed data is large or old, so that a recovery has little to read.
   env::Task<void> FlushTails();

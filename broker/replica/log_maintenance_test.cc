@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "broker/replica/producer_shares.h"
 #include "broker/replica/testing/test_lead.h"
 
 namespace dohle::replica {
@@ -31,6 +32,13 @@ TEST_F(LogMaintenanceTest, FailedRollDoesNotPreventRetention) {
 TEST(FairShareTest, ReducesOnlyTheLargestCounts) {
   EXPECT_EQ(FairShare({500, 10, 900, 30}, 240), 100U);
   EXPECT_EQ(FairShare({10, 30}, 40), SIZE_MAX);
+}
+
+TEST(ProducerSharesTest, NewIdsInOtherLogsDoNotDisplaceEstablishedProducers) {
+  const ProducerCounts logs[] = {{5000, 0}, {5000, 0}, {5000, 300}, {10, 10}};
+  EXPECT_EQ(ProducerShares(logs, 1000), (std::vector<size_t>{130, 130, 730, 10}));
+  const ProducerCounts established[] = {{5000, 5000}, {5000, 5000}, {50, 0}};
+  EXPECT_EQ(ProducerShares(established, 1000), (std::vector<size_t>{475, 475, 50}));
 }
 
 TEST_F(LogMaintenanceTest, DeletedSegmentsDoNotCountAsUnflushed) {

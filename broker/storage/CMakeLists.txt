@@ -6,7 +6,7 @@ dohle_library(broker_storage
        compaction/offset_map.cc
        files/checkpoint_file.cc files/damage.cc files/flush_plan.cc files/partition_directory.cc
        files/segment_place.cc
-       producers/producer_replay.cc producers/producer_snapshot_files.cc
+       producers/producer_eviction.cc producers/producer_replay.cc producers/producer_snapshot_files.cc
        producers/producer_snapshot_format.cc producers/producer_state.cc
        registry/disk_reserve.cc registry/future_log.cc registry/log_directory.cc registry/log_registry.cc
        registry/meta_properties.cc registry/recovered_tail.cc registry/stored_log.cc

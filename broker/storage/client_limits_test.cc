@@ -86,7 +86,7 @@ TEST_F(ClientLimitsTest, SearchForTheGreatestTimestampIsDeferredToo) {
             1001);
 }
 
-TEST_F(ClientLimitsTest, InventedProducerIdsEvictOnlyIdleProducers) {
+TEST_F(ClientLimitsTest, InventedProducerIdsDoNotEvictEstablishedProducers) {
   constexpr int64_t kIdle = 1;
   constexpr int64_t kActive = 2;
   constexpr int64_t kTransactional = 3;
@@ -101,13 +101,15 @@ TEST_F(ClientLimitsTest, InventedProducerIdsEvictOnlyIdleProducers) {
   };
   write(kIdle);
   for (int64_t id = 10; id < 60'000; ++id) {
-    if (id % 10'000 == 10) write(kActive);
+    // This producer starts in the middle of the flood, and then pauses.
+    if (id == 10'000 || id == 10'001) write(kActive);
     write(id);
     ASSERT_LE(states.producers().size(), ProducerStates::kMaxProducers + 1);
-    ASSERT_TRUE(states.producers().contains(ProducerId(kActive)));
   }
-  EXPECT_FALSE(states.producers().contains(ProducerId(kIdle)));
-  EXPECT_TRUE(states.producers().contains(ProducerId(kTransactional)));
+  states.EvictIdleProducers(8);
+  EXPECT_EQ(states.producers().size(), 9);
+  for (const int64_t id : {kIdle, kActive, kTransactional, int64_t{59'999}})
+    EXPECT_TRUE(states.producers().contains(ProducerId(id))) << id;
 }
 
 }  // namespace

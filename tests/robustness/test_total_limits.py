@@ -61,18 +61,26 @@ def test_replicas_have_a_total_limit(cluster):
 
 
 def test_producer_ids_have_a_total_limit(cluster):
-    node, partitions = cluster.nodes[1], 500
+    node, partitions, limit = cluster.nodes[1], 100, 310_000
     cluster.state.create_topic("orders", partitions, 1)
-    for producer_id in range(2001):
-        records = batch_of(1, producer_id=producer_id, producer_epoch=0, base_sequence=0)
+
+    def write(producer_id, sequence=0):
+        """Writes one batch to every partition, and returns their offsets."""
+        records = batch_of(1, producer_id=producer_id, producer_epoch=0, base_sequence=sequence)
         data = [{"index": index, "records": records} for index in range(partitions)]
-        cluster.state.ask(
-            node,
-            "Produce",
-            3,
-            {"acks": 1, "timeoutMs": 10000, "topicData": [{"name": "orders", "partitionData": data}]},
-        )
+        body = {"acks": 1, "timeoutMs": 10000, "topicData": [{"name": "orders", "partitionData": data}]}
+        response = cluster.state.ask(node, "Produce", 3, body)
+        return [result["baseOffset"] for result in response["responses"][0]["partitionResponses"]]
+
+    eventually(lambda: write(0) == [0] * partitions, "all partitions accept the first producer")
+    for producer_id in range(2, 4000):
+        write(producer_id)
+        if producer_id == 1000:
+            write(1)
+            offsets = write(1, sequence=1)
     eventually(
-        lambda: Admin(node).scrape().get("kafka_server_replicamanager_produceridcount") == 800_000,
-        "idle producers are forgotten",
+        lambda: Admin(node).scrape().get("kafka_server_replicamanager_produceridcount") <= limit,
+        "the broker forgets producers",
     )
+    equal([0] * partitions, write(0), "the offsets for a retry of the oldest producer")
+    equal(offsets, write(1, sequence=1), "the offsets for a retry of a producer that has written twice")

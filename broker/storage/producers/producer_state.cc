@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "broker/storage/producers/producer_eviction.h"
 #include "lib/base/check.h"
 #include "lib/kafka/control_record.h"
 #include "lib/kafka/record.h"
@@ -208,28 +209,19 @@ const ProducerEntry* ProducerStates::FindTransactional(ProducerId producer_id) c
 ProducerEntry& ProducerStates::EntryFor(ProducerId producer_id, bool transactional) {
   if (producers_.size() >= kMaxProducers + ongoing_.size() && !producers_.contains(producer_id))
     EvictIdleProducers(kMaxProducers - kEvictedProducers);
-  ProducerEntry& entry = producers_[producer_id];
+  const auto [place, is_new] = producers_.try_emplace(producer_id);
+  ProducerEntry& entry = place->second;
   if (entry.transactional != transactional && !entry.in_transaction()) {
     entry = ProducerEntry();
     entry.transactional = transactional;
+    entry.known_since = end_offset_;
   }
+  if (is_new) entry.known_since = end_offset_;
   return entry;
 }
 
 void ProducerStates::EvictIdleProducers(size_t keep) {
-  // Offsets decide instead of timestamps, because clients choose the timestamps.
-  std::vector<std::pair<int64_t, int64_t>> last_offsets_and_ids;
-  last_offsets_and_ids.reserve(producers_.size());
-  for (const auto& [id, entry] : producers_) {
-    if (entry.in_transaction()) continue;
-    const ProducerBatch* last = entry.last_batch();
-    last_offsets_and_ids.emplace_back(last == nullptr ? -1 : last->last_offset.value(), id.value());
-  }
-  const size_t kept = std::min(last_offsets_and_ids.size(), keep);
-  const auto first_kept = last_offsets_and_ids.end() - static_cast<ptrdiff_t>(kept);
-  std::nth_element(last_offsets_and_ids.begin(), first_kept, last_offsets_and_ids.end());
-  for (auto it = last_offsets_and_ids.begin(); it != first_kept; ++it)
-    producers_.erase(ProducerId(it->second));
+  for (const ProducerId id : ProducersToForget(*this, keep)) producers_.erase(id);
   producers_.rehash(0);  // The table does not shrink on its own.
 }
 
@@ -327,6 +319,8 @@ void ProducerStates::RemoveExpired(int64_t now_ms, int64_t expiration_ms) {
   absl::erase_if(producers_, [&](const auto& entry) {
     return !entry.second.in_transaction() && now_ms - entry.second.last_timestamp_ms >= expiration_ms;
   });
+  // The broker's limit counts producers, so a table must not keep the memory of expired ones.
+  if (producers_.size() < producers_.capacity() / 4) producers_.rehash(0);
 }
 
 void ProducerStates::Insert(ProducerId producer_id, const ProducerEntry& entry) {

@@ -66,6 +66,8 @@ struct ProducerEntry {
   // delivery timeout.
   int32_t first_inherited_sequence = -1;
   int32_t last_inherited_sequence = -1;
+  // The offset at which the log has created this entry, or -1 if the entry comes from a snapshot.
+  Offset known_since{-1};
 
   const ProducerBatch* last_batch() const { return batch_count == 0 ? nullptr : &batches[batch_count - 1]; }
   int32_t last_sequence() const { return batch_count == 0 ? -1 : last_batch()->last_sequence; }
@@ -100,8 +102,8 @@ inline std::optional<EndTransactionMarker> MarkerOf(const BatchHeader& header, s
 class ProducerStates {
  public:
   // Clients can invent producer ids, so the number of producers without an open transaction is limited. When
-  // a new producer exceeds the limit, the kEvictedProducers that have not written for the longest time are
-  // forgotten, as if they had expired.
+  // a new producer exceeds the limit, kEvictedProducers are forgotten, as if they had expired.
+  // producer_eviction.h chooses them.
   static constexpr size_t kMaxProducers = 25'000;
   static constexpr size_t kEvictedProducers = 5'000;
 
@@ -127,7 +129,7 @@ class ProducerStates {
   std::optional<int64_t> oldest_transaction_timestamp_ms() const;
   // Forgets idle producers without an open transaction.
   void RemoveExpired(int64_t now_ms, int64_t expiration_ms);
-  // Forgets the producers without an open transaction, except for the `keep` that have written most recently.
+  // Forgets the producers without an open transaction, except for `keep` of them (see ProducersToForget()).
   void EvictIdleProducers(size_t keep);
 
   // Adds an entry that was loaded from a snapshot.
