@@ -113,6 +113,7 @@ nav:
       - runbooks/DohleLogDirOffline.md
       - runbooks/DohleNoActiveController.md
       - runbooks/DohleOfflinePartitions.md
+      - runbooks/DohleOffsetBeyondLogEnd.md
       - runbooks/DohleOperatorAbsent.md
       - runbooks/DohleOperatorNotLeading.md
       - runbooks/DohlePlanStuck.md

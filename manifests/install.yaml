@@ -7377,7 +7377,8 @@ spec:
                   records:
                     description: The number of records that the group has not read.
                       A share group counts a record until it is accepted or rejected,
-                      or has reached the delivery limit.
+                      or has reached the delivery limit. It is negative if the group
+                      has committed an offset beyond the end of a log.
                     format: int64
                     type: integer
                   seconds:
@@ -7458,7 +7459,8 @@ spec:
                     type: string
                   lag:
                     description: '`largestLag.seconds` as a duration, such as `45s`
-                      or `3m20s`. It is `-` if no consumer group reads the topic.'
+                      or `3m20s`. It is `-` if no consumer group reads the topic,
+                      and `invalid` if an offset lies beyond the end of a log.'
                     type: string
                   out:
                     description: '`bytesOutPerSecond` with a unit.'

@@ -224,6 +224,14 @@ groups:
           summary: Consumer group {{ $labels.consumergroup }} is {{ $value | humanizeDuration }} behind in topic {{ $labels.topic }}.
           description: The group's consumers in cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} are too slow, stuck or not running.
           runbook: docs/runbooks/DohleConsumerLag.md
+      - alert: DohleOffsetBeyondLogEnd
+        expr: max by (namespace, dohle_cluster, consumergroup, topic) (dohle_consumergroup_partitions_beyond_end) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer group {{ $labels.consumergroup }} has committed an offset beyond the end of topic {{ $labels.topic }}.
+          description: The group in cluster {{ $labels.namespace }}/{{ $labels.dohle_cluster }} will skip or repeat records, and its lag is unknown. Move its offsets.
+          runbook: docs/runbooks/DohleOffsetBeyondLogEnd.md
   - name: dohle-operator
     rules:
       - alert: DohleOperatorAbsent

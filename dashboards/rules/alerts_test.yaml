@@ -304,6 +304,16 @@ tests:
         eval_time: 13m
         exp_samples: [{labels: 'ALERTS{alertname="DohleConsumerLag", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 1}]
       - {expr: 'ALERTS{alertname="DohleConsumerLag"}', eval_time: 14m}
+  - name: DohleOffsetBeyondLogEnd
+    interval: 1m
+    input_series:
+      - {series: 'dohle_consumergroup_partitions_beyond_end{namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', values: "0 0 1 1 1 0"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="DohleOffsetBeyondLogEnd", alertstate="firing"}', eval_time: 2m}
+      - expr: ALERTS{alertname="DohleOffsetBeyondLogEnd", alertstate="firing"}
+        eval_time: 4m
+        exp_samples: [{labels: 'ALERTS{alertname="DohleOffsetBeyondLogEnd", alertstate="firing", severity="warning", namespace="n", dohle_cluster="c", consumergroup="g", topic="t"}', value: 1}]
+      - {expr: 'ALERTS{alertname="DohleOffsetBeyondLogEnd"}', eval_time: 5m}
   - name: DohleOperatorAbsent
     interval: 1m
     input_series:

@@ -211,7 +211,8 @@ void DescribeLag(FieldVisitor& v, TopicLag& lag) {
   v.Scalar(
       {.name = "records",
        .doc = "The number of records that the group has not read. A share group counts a record until it is "
-              "accepted or rejected, or has reached the delivery limit."},
+              "accepted or rejected, or has reached the delivery limit. It is negative if the group has "
+              "committed an offset beyond the end of a log."},
       lag.records);
   v.Scalar({.name = "seconds",
             .doc = "The time since the oldest unread record arrived, in seconds. It is a lower bound if the "
@@ -249,12 +250,13 @@ void DescribeSummary(FieldVisitor& v, const TopicStatus& s) {
   std::string out = s.bytes_out_per_second.Text(rate);
   // Only a topic that has been measured is known to have no consumers.
   std::string lag(s.records_in_per_second.known() ? "-" : kUnknown);
-  if (s.largest_lag) lag = ShortDuration(std::llround(s.largest_lag->seconds));
+  if (s.largest_lag)
+    lag = s.largest_lag->records < 0 ? "invalid" : ShortDuration(std::llround(s.largest_lag->seconds));
   v.Scalar({.name = "in", .doc = "`bytesInPerSecond` with a unit, such as `1.5 MiB/s`."}, in);
   v.Scalar({.name = "out", .doc = "`bytesOutPerSecond` with a unit."}, out);
   v.Scalar({.name = "lag",
             .doc = "`largestLag.seconds` as a duration, such as `45s` or `3m20s`. It is `-` if no consumer "
-                   "group reads the topic."},
+                   "group reads the topic, and `invalid` if an offset lies beyond the end of a log."},
            lag);
 }
 

@@ -18,6 +18,8 @@ std::string LoggedName(const std::string& ns, const std::string& name) {
 
 std::string Lag(const TopicRow& topic) {
   if (!topic.largest_lag) return std::string(topic.records_in_per_second.known() ? "-" : api::kUnknown);
+  if (topic.largest_lag->records < 0)
+    return fmt::format("offset beyond the end ({})", topic.largest_lag->group);
   return fmt::format("{} records, {:.0f} s ({})", topic.largest_lag->records, topic.largest_lag->seconds,
                      topic.largest_lag->group);
 }

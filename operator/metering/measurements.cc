@@ -299,7 +299,8 @@ void Measurements::CollectLargestLags(runtime::MetricSink& sink) const {
       if (!cluster->results().groups_known) continue;
       for (const auto& [topic, lag] : cluster->results().largest_lags) {
         double value = std::numeric_limits<double>::quiet_NaN();
-        if (lag) value = seconds ? lag->seconds : static_cast<double>(lag->records);
+        if (lag && !seconds) value = static_cast<double>(lag->records);
+        if (lag && seconds && lag->records >= 0) value = lag->seconds;
         sink.Sample(TopicLabels(cluster->key, topic), value);
       }
     }

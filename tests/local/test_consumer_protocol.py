@@ -8,13 +8,21 @@ import types
 
 import pytest
 
-from harness import packages
+from harness import packages, wire
 from harness.cluster import BOTH, DOHLE, Cluster
 from harness.numbered_producer import NumberedProducer
 from harness.process import Child
 from harness.scenario import check, contains, equal, eventually
+from harness.tool import Tool
 from interop import drivers, transactions
-from local.clients import CLIENTS, await_topic_on_all_brokers, finish_stream, start_stream
+from local.clients import (
+    CLIENTS,
+    BootstrapNode,
+    await_topic_on_all_brokers,
+    cluster_state,
+    finish_stream,
+    start_stream,
+)
 from local.consumed_topic import ConsumedTopic
 from local.world import LONG, topic
 
@@ -99,6 +107,33 @@ def test_members_and_lag_are_reported(shared_world, protocol):
     world.await_broker_total("kafka_consumergroup_lag_sum", 7, consumergroup=name)
     world.await_broker_total("kafka_consumergroup_members", 0, consumergroup=name)
     _await_largest_lag(world, name, group=name, records=7, members=0, idleMembers=0)
+
+
+def test_offset_beyond_the_end_is_reported_until_the_runbook_is_followed(shared_world, tmp_path):
+    world, name = shared_world, "ahead"
+    _new_topic(world, name, 1)
+    world.produce(name, range(20))
+    state, protocol = cluster_state(world), wire.Protocol()
+    topics = [{"name": name, "partitions": [{"partitionIndex": 0, "committedOffset": 5000}]}]
+
+    def commit():
+        found = state.ask(BootstrapNode(world), "FindCoordinator", 3, {"key": name})
+        check(found["errorCode"] == 0, "the group has no coordinator")
+        with contextlib.closing(wire.Connection(found["port"], LONG, found["host"])) as connection:
+            connection.send(protocol.request("OffsetCommit", 8, {"groupId": name, "topics": topics}))
+            response = protocol.response("OffsetCommit", 8, connection.receive())[1]
+        return response["topics"][0]["partitions"][0]["errorCode"] == 0
+
+    with contextlib.closing(state):
+        eventually(commit, "the group commits its offset", LONG)
+    world.await_broker_total("dohle_consumergroup_partitions_beyond_end", 1, consumergroup=name)
+    _await_largest_lag(world, name, group=name, records=-4980)
+    equal(-4980, world.metric("dohle_topic_largest_lag_records", topic=name), "the operator's metric")
+
+    with contextlib.closing(Tool(tmp_path, world.bootstrap)) as dohle:
+        dohle.run_page("docs/runbooks/DohleOffsetBeyondLogEnd.md", " group ", {"GROUP": name})
+    world.await_broker_total("dohle_consumergroup_partitions_beyond_end", 0, consumergroup=name)
+    _await_largest_lag(world, name, group=name, records=20)
 
 
 def test_growth_of_a_consumer_group(shared_world):

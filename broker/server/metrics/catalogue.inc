@@ -23,6 +23,7 @@
 {"dohle_connections_closed_total", kCounter, "listener,reason", "Connections that were closed or refused, by reason."},
 {"dohle_consumergroup_idle_members", kGauge, "consumergroup", "The number of members of the group that have no partition and wait for none."},
 {"dohle_consumergroup_info", kGauge, "consumergroup,type", "1 for each group. The type is classic, consumer, share or streams."},
+{"dohle_consumergroup_partitions_beyond_end", kGauge, "consumergroup,topic", "The number of partitions in which the committed offset lies beyond the end of the log."},
 {"dohle_consumergroup_record_age_seconds", kGauge, "consumergroup,topic,partition", "The age of the oldest unread record according to its own timestamp, which retention uses."},
 {"dohle_consumergroup_stale_partitions", kGauge, "consumergroup,topic", "The number of partitions whose lag is unknown, a lower bound, or from an earlier measurement."},
 {"dohle_consumergroup_start_offset", kGauge, "consumergroup,topic,partition", "The offset from which the lag is counted while the group has not committed an offset."},

@@ -267,7 +267,8 @@ TEST_F(BrokerMetricsSourceTest, ReportsLagInRecordsAndSeconds) {
   EXPECT_EQ(Value("kafka_consumergroup_lag_seconds" + known), 0);
   Commit(0, 9);
   Scrape();
-  EXPECT_EQ(Value("kafka_consumergroup_lag" + known), 0) << "The lag must not be negative.";
+  EXPECT_TRUE(std::isnan(Value("kafka_consumergroup_lag" + known))) << "An invalid offset has no known lag.";
+  EXPECT_EQ(Value(R"(dohle_consumergroup_partitions_beyond_end{consumergroup="g\"1",topic="t"})"), 1);
 }
 
 TEST_F(BrokerMetricsSourceTest, OperatorViewOmitsExpensiveSeries) {

@@ -174,13 +174,29 @@ TEST_F(LagMeterTest, AShareGroupCountsUpToTheHighWatermark) {
 TEST_F(LagMeterTest, CountsEveryPartitionButNoDeletedRecords) {
   for (int32_t partition = 0; partition < 4; ++partition) Append(partition, {90, 60, 30});
   logs_->logs[2].bounds.start = 2;
-  const TopicLag lag = Measure({{0, 1}, {2, 1}, {3, 9}});
+  const TopicLag lag = Measure({{0, 1}, {2, 1}, {3, 3}});
   EXPECT_EQ(Samples(LagSeries::kLag), (std::vector<double>{2, 3, 1, 0}));
   EXPECT_EQ(Samples(LagSeries::kLagSum), std::vector<double>{6});
-  EXPECT_EQ(Samples(LagSeries::kCurrentOffset), (std::vector<double>{1, 1, 9}));
+  EXPECT_EQ(Samples(LagSeries::kCurrentOffset), (std::vector<double>{1, 1, 3}));
   EXPECT_EQ(Samples(LagSeries::kStalePartitions), std::vector<double>{0});
   const std::vector<double> ages = {60, 90, 30, 0};
   for (size_t i = 0; i < ages.size(); ++i) EXPECT_NEAR(lag.partitions[i].seconds.value(), ages[i], 0.5) << i;
+}
+
+TEST_F(LagMeterTest, AnOffsetBeyondTheEndHasNoLagAndIsCounted) {
+  Append(0, {30, 20, 10});
+  EXPECT_EQ(Measure({{0, 3}}).Records(), 0);
+  EXPECT_EQ(Samples(LagSeries::kBeyondEnd), std::vector<double>{0});
+  // The log may have grown while its leader does not respond.
+  logs_->logs[0].fails = true;
+  EXPECT_EQ(Measure({{0, 5000}}).partitions[0].beyond_end, 0);
+  for (const bool fails : {false, true}) {
+    logs_->logs[0].fails = fails;
+    EXPECT_EQ(Measure({{0, 5000}}).partitions[0].beyond_end, 4997);
+    EXPECT_EQ(Samples(LagSeries::kBeyondEnd), std::vector<double>{1});
+    EXPECT_TRUE(std::isnan(Samples(LagSeries::kLag).at(0)));
+    EXPECT_TRUE(std::isnan(Samples(LagSeries::kLagSeconds).at(0)));
+  }
 }
 
 TEST_F(LagMeterTest, MeasuresTieredRecordsByTheirArrivalTimes) {

@@ -26,6 +26,8 @@ constexpr LagFamily kLagFamilies[] = {
      "1 for each group. The type is classic, consumer, share or streams."},
     {LagSeries::kStalePartitions, "dohle_consumergroup_stale_partitions",
      "The number of partitions whose lag is unknown, a lower bound, or from an earlier measurement."},
+    {LagSeries::kBeyondEnd, "dohle_consumergroup_partitions_beyond_end",
+     "The number of partitions in which the committed offset lies beyond the end of the log."},
     {LagSeries::kRecordAge, "dohle_consumergroup_record_age_seconds",
      "The age of the oldest unread record according to its own timestamp, which retention uses."},
     {LagSeries::kStartOffset, "dohle_consumergroup_start_offset",
@@ -78,6 +80,10 @@ std::optional<double> TopicValue(const TopicLag& lag, LagSeries series) {
   if (series == LagSeries::kLagSum) return ValueOrNan(lag.Records());
   if (series == LagSeries::kStalePartitions) {
     return static_cast<double>(std::ranges::count_if(lag.partitions, &PartitionLag::stale));
+  }
+  if (series == LagSeries::kBeyondEnd) {
+    return static_cast<double>(
+        std::ranges::count_if(lag.partitions, [](const PartitionLag& one) { return one.beyond_end > 0; }));
   }
   if (series != LagSeries::kCurrentOffsetSum) return std::nullopt;
   double sum = 0;

@@ -29,7 +29,8 @@ enum class LagSeries {
   kIdleMembers,       // The number of members without partitions, for each group.
   kGroupInfo,         // The value 1 for each group, with the group's type as the label "type".
   kStalePartitions,   // The number of partitions whose lag is stale, for each group and topic.
-  kLeftOut,           // One sample with the number of pairs of group and partition that have no series.
+  kBeyondEnd,  // The number of partitions whose offset is beyond the log end, for each group and topic.
+  kLeftOut,    // One sample with the number of pairs of group and partition that have no series.
 };
 
 // A metric family. All of these families are gauges.

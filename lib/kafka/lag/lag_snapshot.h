@@ -25,6 +25,13 @@ struct LogBounds {
   int64_t end = 0;                  // The high watermark.
   int64_t last_stable = INT64_MAX;  // The last stable offset. A value above `end` has no effect.
 
+  // Returns by how much the offset `committed` exceeds the high watermark, or 0. Such an offset is invalid, so the lag
+  // is unknown. The group will skip records or reset its position.
+  int64_t BeyondEnd(int64_t committed) const { return committed > end ? committed - end : 0; }
+  // Returns the first offset that a group with the offset `committed` can still read.
+  int64_t FirstUnread(int64_t committed) const { return std::max(committed, start); }
+  // Returns the number of offsets from there to the high watermark.
+  int64_t Unread(int64_t committed) const { return std::max<int64_t>(end - FirstUnread(committed), 0); }
   // Returns whether a group at `position` may use read_committed. Such a group never passes the last stable offset.
   bool MayReadCommitted(int64_t position) const { return position <= last_stable; }
   // Returns the offset up to which a group at `position` is expected to read.
@@ -61,6 +68,8 @@ struct PartitionLag {
   // The age of the oldest unread record according to its timestamp, which retention goes by. It equals `seconds`
   // for a record without a timestamp. It is empty if there is no such record or if it has not been read yet.
   std::optional<double> record_age_seconds = std::nullopt;
+  // The result of LogBounds::BeyondEnd() for `committed`. If it is positive, `records` and `seconds` are empty.
+  int64_t beyond_end = 0;
 };
 
 // The lag of one group in one topic.

@@ -48,7 +48,7 @@ bool IsSettled(PositionSource source) {
 
 // Returns the number of records that a share group with this start offset has not finished.
 int64_t UnfinishedRecords(int64_t start_offset, const ShareProgress& progress, const LogBounds& bounds) {
-  const int64_t stored = std::max<int64_t>(bounds.end - std::max(start_offset, bounds.start), 0);
+  const int64_t stored = bounds.Unread(start_offset);
   // The finished records may be among those that retention has deleted, so they are not subtracted from `stored`.
   const int64_t unfinished =
       progress.reported_lag.value_or(bounds.end - start_offset - progress.delivery_complete_count);
@@ -304,7 +304,17 @@ void LagTracker::FillLag(const Partition& partition, int64_t end, const Partitio
                          int64_t now_ms, PartitionLag* lag) const {
   if (!partition.bounds_are_current || lag->source == PositionSource::kUnknown) lag->stale = true;
   if (!partition.bounds || lag->source == PositionSource::kUnknown) return;
-  lag->position = std::max(lag->position, partition.bounds->start);
+  if (lag->committed && partition.bounds_are_current) {
+    lag->beyond_end = partition.bounds->BeyondEnd(*lag->committed);
+  } else if (previous != nullptr && previous->committed == lag->committed) {
+    // A valid commit can exceed bounds that were read before it, so only an earlier finding counts.
+    lag->beyond_end = previous->beyond_end;
+  }
+  if (lag->beyond_end > 0) {
+    lag->stale = true;
+    return;
+  }
+  lag->position = partition.bounds->FirstUnread(lag->position);
   lag->records = std::max<int64_t>(end - lag->position, 0);
   if (*lag->records == 0) {
     lag->seconds = 0;

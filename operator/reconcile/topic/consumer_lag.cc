@@ -22,6 +22,14 @@ StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapsho
       known = std::move(candidate);
     }
   }
+  for (const kafka::lag::TopicLag& lag : snapshot.lags) {
+    for (const kafka::lag::PartitionLag& partition : lag.partitions) {
+      if (partition.beyond_end == 0) continue;
+      std::optional<api::TopicLag>& known = largest[lag.topic];
+      if (!known || -partition.beyond_end < known->records)
+        known = api::TopicLag{lag.group, -partition.beyond_end};
+    }
+  }
   for (auto& [topic, lag] : largest) {
     if (!lag) continue;
     const kafka::lag::GroupSize* size = snapshot.FindGroup(lag->group);

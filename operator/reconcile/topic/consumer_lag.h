@@ -11,6 +11,9 @@ namespace dohle::reconcile {
 
 // Returns, for each consumed topic, the lag of the group with the most unread records. The value is empty if
 // the lag of some partition is unknown, because a partial sum would be misleading.
+//
+// A group with an offset beyond the end of a log takes precedence over all others. Its `records` are the negative
+// distance, as in Apache Kafka's tools.
 StringMap<std::optional<api::TopicLag>> LargestLags(const kafka::lag::LagSnapshot& snapshot);
 
 }  // namespace dohle::reconcile

@@ -34,5 +34,16 @@ TEST(ConsumerLagTest, TheLargestLagIsACompleteSumOverPartitions) {
   EXPECT_FALSE(largest.at("offline").has_value());
 }
 
+TEST(ConsumerLagTest, AnOffsetBeyondTheEndIsNeverHidden) {
+  kafka::lag::LagSnapshot snapshot;
+  snapshot.lags = {GroupLagOf("a", "orders", {50, 0}), GroupLagOf("b", "orders", {0, std::nullopt}),
+                   GroupLagOf("c", "orders", {std::nullopt, 0})};
+  snapshot.lags[1].partitions[1].beyond_end = 4980;
+  const std::optional<api::TopicLag> largest = LargestLags(snapshot).at("orders");
+  ASSERT_TRUE(largest.has_value());
+  EXPECT_EQ(largest->group, "b");
+  EXPECT_EQ(largest->records, -4980);
+}
+
 }  // namespace
 }  // namespace dohle::reconcile

@@ -348,7 +348,7 @@ spec:
                       format: int32
                       type: integer
                     records:
-                      description: The number of records that the group has not read. A share group counts a record until it is accepted or rejected, or has reached the delivery limit.
+                      description: The number of records that the group has not read. A share group counts a record until it is accepted or rejected, or has reached the delivery limit. It is negative if the group has committed an offset beyond the end of a log.
                       format: int64
                       type: integer
                     seconds:
@@ -417,7 +417,7 @@ spec:
                       description: "`bytesInPerSecond` with a unit, such as `1.5 MiB/s`."
                       type: string
                     lag:
-                      description: "`largestLag.seconds` as a duration, such as `45s` or `3m20s`. It is `-` if no consumer group reads the topic."
+                      description: "`largestLag.seconds` as a duration, such as `45s` or `3m20s`. It is `-` if no consumer group reads the topic, and `invalid` if an offset lies beyond the end of a log."
                       type: string
                     out:
                       description: "`bytesOutPerSecond` with a unit."

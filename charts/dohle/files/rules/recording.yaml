@@ -26,11 +26,13 @@ groups:
           / (max by (namespace, dohle_cluster) (dohle_group_coordinator_partitions) > 0)
       # Brokers are scraped at different moments, so a group whose coordinator moves can briefly appear twice or not
       # at all. The two rules below count such a group once. They keep their previous value while a coordinator is
-      # missing or the lag is unknown (NaN, which fails the comparison with 0).
+      # missing or the lag is unknown (NaN, which fails the comparison with 0). An offset beyond the log end
+      # makes the previous value misleading, so the rules then have none.
       - record: dohle_consumergroup:lag_seconds:max
         expr: >-
           max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_seconds) >= 0
           or dohle_consumergroup:lag_seconds:max and on (namespace, dohle_cluster, consumergroup, topic) kafka_consumergroup_lag_sum
+            unless on (namespace, dohle_cluster, consumergroup, topic) dohle_consumergroup_partitions_beyond_end > 0
           or dohle_consumergroup:lag_seconds:max and on (namespace, dohle_cluster) dohle_cluster:coordinators_scraped:ratio < 1
       # kafka_consumergroup_lag_sum is the fallback for a group that exceeds the limit on series.
       - record: dohle_consumergroup:lag_records:sum
@@ -39,6 +41,7 @@ groups:
               max by (namespace, dohle_cluster, consumergroup, topic, partition) (kafka_consumergroup_lag))
             or max by (namespace, dohle_cluster, consumergroup, topic) (kafka_consumergroup_lag_sum)) >= 0
           or dohle_consumergroup:lag_records:sum and on (namespace, dohle_cluster, consumergroup, topic) kafka_consumergroup_lag_sum
+            unless on (namespace, dohle_cluster, consumergroup, topic) dohle_consumergroup_partitions_beyond_end > 0
           or dohle_consumergroup:lag_records:sum and on (namespace, dohle_cluster) dohle_cluster:coordinators_scraped:ratio < 1
       # kafka_broker_info excludes dedicated controllers, which have no client traffic.
       - record: dohle_broker:bytes_in:rate2m
