@@ -3,4 +3,4 @@ dohle_library(cli_group
   DEPS cli_core cli_configs)
 
 set(DOHLE_PROFILE common)
-dohle_test(cli_group_test SRCS offset_plan_test.cc DEPS cli_group)
+dohle_test(cli_group_test SRCS group_test.cc offset_plan_test.cc DEPS cli_group)

@@ -2,12 +2,18 @@
 
 #include <algorithm>
 
+#include "lib/kafka/lag/lag_snapshot.h"
+
 namespace dohle::cli {
 
 int64_t PartitionLag::lag() const {
-  if (reported) return *reported;
-  if (range.end < 0 || committed > range.end) return -1;
-  if (committed >= 0) return range.end - committed;
+  const bool has_range = range.start >= 0 && range.end >= 0;
+  const kafka::lag::LogBounds bounds{range.start, range.end};
+  if (has_range && bounds.BeyondEnd(committed) > 0) return -1;
+  // The coordinator of a share group also counts the records that retention has deleted.
+  if (reported) return has_range ? std::min(*reported, bounds.Unread(committed)) : *reported;
+  if (!has_range) return -1;
+  if (committed >= 0) return bounds.Unread(committed);
   return range.start == range.end ? 0 : -1;
 }
 

@@ -59,7 +59,7 @@ struct PartitionLag {
   LogRange range;
   std::optional<int64_t> reported;  // See Group::reported_lags.
 
-  // Returns the number of offsets that the group has yet to read, or -1 if that is unknown. Without a committed offset,
+  // Returns the number of offsets that the group can still read, or -1 if that is unknown. Without a committed offset,
   // or with one beyond the end, the position depends on the consumers' auto.offset.reset, which the brokers do not know.
   int64_t lag() const;
 };

@@ -163,7 +163,8 @@ Subject GroupCommands() {
   constexpr Flag kDryRun{"--dry-run", "", "Shows the old and the new offsets, and changes nothing."};
   constexpr std::string_view kLagDetails =
       "The lag is the distance from the committed offset to the high watermark, so it includes transaction "
-      "markers. It is unknown, and shown as \"-\", if a partition is offline or has records but no committed "
+      "markers. It leaves out deleted records. It is unknown, and shown as \"-\", if a partition is offline "
+      "or has records but no committed "
       "offset. A total such as \">=12\" leaves out such partitions, and is null in JSON. The committed "
       "offset of a share group is "
       "its oldest unfinished record, and its lag leaves out the later records that it has finished.";
