@@ -6,6 +6,7 @@
 
 #include "broker/container/draft.h"
 #include "broker/server/config/properties.h"
+#include "broker/server/config/setting_names.h"
 
 namespace dohle::container {
 namespace {
@@ -120,6 +121,7 @@ void CheckUnusedFiles(Draft& draft) {
         std::ranges::any_of(kBrokerOnlyKeys, [&](std::string_view key) { return values.contains(key); });
     if (!file.conventional && !for_broker) continue;
     for (const auto& [key, value] : values) {
+      if (!server::LooksLikeSetting(key, value)) continue;
       if (draft.Value(key) == Trimmed(value) || !WouldBeMissed(draft, file, key)) continue;
       draft.Refuse(
           file.path,

@@ -10,6 +10,7 @@
 #include "broker/server/config/config_providers.h"
 #include "broker/server/config/properties.h"
 #include "broker/server/config/setting_effect.h"
+#include "broker/server/config/setting_names.h"
 
 namespace dohle::server {
 namespace {
@@ -119,6 +120,31 @@ class MergedSettings {
   std::map<std::string, std::vector<std::string>> secrets_;
 };
 
+// Removes the entries that are not meant as settings, and adds a warning without their text for each run of them.
+void RemoveStrayLines(const std::string& file_name, std::vector<PropertyLine>& lines,
+                      std::vector<PlacedText>& warnings) {
+  std::vector<PropertyLine> settings;
+  std::vector<std::pair<int, int>> runs;
+  bool in_run = false;
+  for (PropertyLine& line : lines) {
+    const bool is_stray = line.error.empty() && !LooksLikeSetting(line.key, line.value);
+    if (is_stray && !in_run) runs.emplace_back(line.number, line.number);
+    if (is_stray) runs.back().second = line.number;
+    if (!is_stray) settings.push_back(std::move(line));
+    in_run = is_stray;
+  }
+  lines = std::move(settings);
+  for (const auto& [first, last] : runs) {
+    const std::string place =
+        first == last ? fmt::format("line {}", first) : fmt::format("lines {} to {}", first, last);
+    warnings.push_back(
+        {first, fmt::format("{}, {}: This text is ignored, because it is not a setting of a broker. It is "
+                            "not shown, because it may be secret. If it continues a value, end each "
+                            "line of that value except the last with a backslash.",
+                            file_name, place)});
+  }
+}
+
 std::vector<std::string> InOrderOfPlaces(std::vector<PlacedText> messages) {
   std::sort(messages.begin(), messages.end());
   std::vector<std::string> texts;
@@ -135,6 +161,7 @@ StatusOr<LoadedConfig> LoadConfigSources(const ConfigSources& sources) {
   for (const std::string& text : sources.errors) errors.push_back({0, text});
   for (const std::string& text : sources.warnings) warnings.push_back({INT32_MAX, text});
   DOHLE_ASSIGN_OR_RETURN(std::vector<PropertyLine> lines, ParsePropertyLines(sources.file_text));
+  RemoveStrayLines(sources.file_name, lines, warnings);
   for (PropertyLine& line : lines) {
     const std::string place = fmt::format("{}, line {}", sources.file_name, line.number);
     if (!line.error.empty()) {

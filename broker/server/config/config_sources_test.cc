@@ -26,6 +26,30 @@ TEST(ConfigSources, LaterSourcesOverrideEarlierOnes) {
   EXPECT_THAT(loaded->warnings, ElementsAre());
 }
 
+TEST(ConfigSources, DoesNotRepeatLinesThatMayBeSecret) {
+  const auto loaded = LoadConfigSources({"f",
+                                         "ssl.keystore.key=-----BEGIN PRIVATE KEY-----\n"
+                                         "MIIEvQIBADANBgkqhkiG9w0BAQEFAASC/secret+1\n"
+                                         "secret==\n"
+                                         "secret=${other:value}\n"
+                                         "-----END PRIVATE KEY-----\n"
+                                         "my.plugin.setting=1\n"
+                                         "eyJhbGciOiJIUzI1NiJ9.secret.dBjftJeZ4CVP==\n"
+                                         "my.secret.password\n"
+                                         "logdirs=/data\n"
+                                         "  user_secret=\"word\";\n"});
+  ASSERT_TRUE(loaded.ok()) << loaded.status();
+  std::vector<std::string> warnings = loaded->warnings;
+  std::erase_if(warnings, [](const std::string& text) { return text.starts_with("f, line 1:"); });
+  EXPECT_THAT(warnings, ElementsAre(StartsWith("f, lines 2 to 5: This text is ignored"),
+                                    StartsWith("f, line 6: my.plugin.setting is ignored"),
+                                    StartsWith("f, lines 7 to 8: This text is ignored"),
+                                    HasSubstr("Did you mean log.dirs?"),
+                                    StartsWith("f, line 10: This text is ignored")));
+  for (const auto& [key, value] : loaded->static_values)
+    EXPECT_THAT(key, ::testing::Not(HasSubstr("secret")));
+}
+
 TEST(ConfigSources, ReportsAllMistakesWithTheirPlaces) {
   const auto loaded = LoadConfigSources(
       {"f",
