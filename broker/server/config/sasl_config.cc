@@ -102,6 +102,19 @@ StatusOr<std::vector<sasl::JaasEntry>> FindJaasEntries(const EffectiveValues& va
   return entries;
 }
 
+// Apache Kafka looks for a user in all entries of the module, and the first one that has the user decides. It logs in
+// with the first entry that has a username.
+void AddLaterPasswordEntries(const std::vector<sasl::JaasEntry>& entries, sasl::JaasEntry& chosen) {
+  if (chosen.login_module != kPlainLoginModule && chosen.login_module != kScramLoginModule) return;
+  for (const sasl::JaasEntry& entry : entries) {
+    if (entry.login_module != chosen.login_module) continue;
+    const bool has_first_login = !chosen.options.contains("username") && entry.options.contains("username");
+    for (const auto& [option, value] : entry.options) {
+      if (has_first_login || option.starts_with("user_")) chosen.options.emplace(option, value);
+    }
+  }
+}
+
 Status ChooseJaasEntry(const std::vector<sasl::JaasEntry>& entries, SaslMechanismConfig& config) {
   for (const sasl::JaasEntry& entry : entries) {
     if (std::ranges::count(kStandardLoginModules, entry.login_module) > 0) continue;
@@ -117,6 +130,7 @@ Status ChooseJaasEntry(const std::vector<sasl::JaasEntry>& entries, SaslMechanis
     const auto entry = std::ranges::find(entries, module, &sasl::JaasEntry::login_module);
     if (entry == entries.end()) continue;
     config.jaas = *entry;
+    AddLaterPasswordEntries(entries, config.jaas);
     return OkStatus();
   }
   return InvalidArgumentError("{} has no login module for the mechanism {}. Add {}.", config.jaas_origin,

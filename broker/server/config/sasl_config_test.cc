@@ -35,6 +35,17 @@ TEST(SaslConfig, PrefersTheMostSpecificSetting) {
   EXPECT_EQ(config->mechanisms.at(1).max_reauth_ms, 3);
 }
 
+TEST(SaslConfig, CombinesAllEntriesOfAModule) {
+  const auto config =
+      ReadInner({}, "KafkaServer {" + PlainEntry("user_shop=first") +
+                        PlainEntry("username=node password=own user_shop=second user_audit=third") +
+                        PlainEntry("username=other password=later") + "};");
+  using ::testing::Pair;
+  EXPECT_THAT(config->mechanisms.at(0).jaas.options,
+              ::testing::ElementsAre(Pair("password", "own"), Pair("user_audit", "third"),
+                                     Pair("user_shop", "first"), Pair("username", "node")));
+}
+
 TEST(SaslConfig, RefusesWhatItCannotHonour) {
   using ::testing::HasSubstr;
   const auto error = [](const auto& config) { return std::string(Message(config.status())); };
