@@ -124,8 +124,13 @@ StatusOr<SslConfig> ReadSslConfig(const EffectiveValues& values, std::string_vie
   }
   config.principal_mapping_rules = own.Text("ssl.principal.mapping.rules");
   const std::string algorithm = own.Text("ssl.endpoint.identification.algorithm");
-  if (!algorithm.empty() && !absl::EqualsIgnoreCase(algorithm, "https"))
-    return InvalidArgumentError("ssl.endpoint.identification.algorithm must be https or empty");
+  // Java reads the value only when it connects, so any value works on a node that only accepts TLS.
+  if (!algorithm.empty() && !absl::EqualsIgnoreCase(algorithm, "https")) {
+    config.warnings.push_back(
+        "The value of ssl.endpoint.identification.algorithm is treated as https, so outgoing connections "
+        "check the host "
+        "name. Only an empty value turns that check off.");
+  }
   config.verify_host_name = !algorithm.empty();
   config.allow_dn_changes = own.Text("ssl.allow.dn.changes") == "true";
   config.allow_san_changes = own.Text("ssl.allow.san.changes") == "true";

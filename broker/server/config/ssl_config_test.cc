@@ -37,6 +37,14 @@ TEST(SslConfigTest, SaslListenersOnlyHonourThePrefixedClientAuth) {
             "required");
 }
 
+TEST(SslConfigTest, AnUnknownIdentificationAlgorithmStillChecksHostNames) {
+  for (const char* algorithm : {"none", "LDAPS"}) {
+    const SslConfig config = SslConfigOf({{"ssl.endpoint.identification.algorithm", algorithm}}).value();
+    EXPECT_TRUE(config.verify_host_name);
+    EXPECT_THAT(config.warnings, ::testing::ElementsAre(::testing::HasSubstr("treated as https")));
+  }
+}
+
 TEST(SslConfigTest, RejectsContradictions) {
   const std::pair<ConfigMap, std::string> cases[] = {
       {{{"ssl.keystore.key", "k"}}, "must both be set"},
@@ -44,7 +52,6 @@ TEST(SslConfigTest, RejectsContradictions) {
       {{{"ssl.truststore.certificates", "c"}, {"ssl.truststore.location", "/t"}}, "only one of"},
       {{{"ssl.keystore.type", "PKCS11"}, {"ssl.keystore.location", "/k"}}, "must be JKS, PKCS12 or PEM"},
       {{{"ssl.enabled.protocols", "TLSv1"}}, "must include"},
-      {{{"ssl.endpoint.identification.algorithm", "ldaps"}}, "https or empty"},
       {{{"ssl.engine.factory.class", "a.B"}}, "cannot be honoured"}};
   for (const auto& [settings, message] : cases)
     EXPECT_THAT(Message(SslConfigOf(settings).status()), ::testing::HasSubstr(message));
