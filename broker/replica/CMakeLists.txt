@@ -21,6 +21,7 @@ dohle_test(broker_replica_test
        fetcher/replica_fetchers_test.cc fetcher/replication_quota_test.cc fetcher/truncation_property_test.cc
        isr/fetch_waiter_test.cc isr/isr_scenario_test.cc isr/replication_property_test.cc
        isr/replication_test.cc
+       partition/catch_up_sync_test.cc
        partition/damage_tracker_test.cc partition/duplicate_test.cc partition/errors_test.cc
        partition/fetched_batches_test.cc partition/first_batch_tracker_test.cc
        partition/future_replica_test.cc partition/local_log_test.cc partition/log_flusher_test.cc

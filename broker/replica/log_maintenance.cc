@@ -236,6 +236,19 @@ env::Task<void> LogMaintenance::FlushTails() {
   }
 }
 
+env::Task<void> LogMaintenance::FlushIfMany(Partitions partitions) {
+  std::map<DirectoryId, Partitions> by_directory;
+  for (const auto& partition : partitions) by_directory[partition->directory_id()].push_back(partition);
+  for (const auto& [directory, together] : by_directory) {
+    if (together.size() >= kFewFlushes) co_await FlushTogether(directory, together);
+  }
+}
+
+env::Task<void> LogMaintenance::FlushNow(Partitions partitions) {
+  co_await FlushIfMany(partitions);
+  co_await FlushOneByOne(partitions);
+}
+
 env::Task<bool> LogMaintenance::FlushDueLogs() {
   const Partitions all = partitions_.Filter(
       [](const Partition& partition) { return partition.local_log().unflushed_bytes() > 0; });

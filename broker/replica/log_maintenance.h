@@ -2,7 +2,7 @@
 // creation and closing of files. MaintenanceScheduler schedules them. Failures are logged or reported to the
 // partition's StorageListener.
 //
-// Each task may run concurrently with the other tasks, but not with itself.
+// Each periodic task may run concurrently with the other tasks, but not with itself.
 #pragma once
 
 #include "broker/replica/log_directories.h"
@@ -41,6 +41,11 @@ class LogMaintenance {
   env::Task<void> LimitProducers(size_t limit);
   // Flushes the logs whose unflushed data is large or old, so that a recovery has little to read.
   env::Task<void> FlushTails();
+  // Flushes those of `partitions` that are so many in one log directory that one sync of the file system is
+  // faster. The caller must flush each partition afterwards, which does nothing for the flushed ones.
+  env::Task<void> FlushIfMany(std::vector<std::shared_ptr<Partition>> partitions);
+  // Flushes all of `partitions`.
+  env::Task<void> FlushNow(std::vector<std::shared_ptr<Partition>> partitions);
   // Closes the files that were not used since the last call. It also syncs written files that the background
   // flush would skip, so that a later call can close them.
   env::Task<void> CloseIdleFiles();

@@ -60,6 +60,25 @@ std::vector<std::shared_ptr<Partition>> RemovedPartitions(const MetadataUpdate& 
   return removed;
 }
 
+std::vector<std::shared_ptr<Partition>> ReducedPartitions(const MetadataUpdate& update,
+                                                          const std::vector<AssignedPartition>& changed,
+                                                          const PartitionRegistry& partitions) {
+  std::vector<std::shared_ptr<Partition>> reduced;
+  if (update.before == nullptr) return reduced;
+  for (const AssignedPartition& each : changed) {
+    const metadata::TopicImage* topic = update.before->topics.Find(each.topic->id);
+    const auto* before = topic == nullptr ? nullptr : topic->Partition(each.partition);
+    const auto stays = [&each](NodeId id) { return each.registration->HasReplica(id); };
+    const auto joins = [&](NodeId id) { return stays(id) && !before->InIsr(id); };
+    if (before == nullptr || std::ranges::all_of(before->replicas, stays) ||
+        std::ranges::any_of(before->adding_replicas, joins))
+      continue;
+    if (auto partition = partitions.Find(each.topic->id, each.partition))
+      reduced.push_back(std::move(partition));
+  }
+  return reduced;
+}
+
 std::optional<TopicId> TopicIdOfLog(const metadata::MetadataImage& image, NodeId self,
                                     const TopicPartition& partition, const TopicId& stored) {
   const metadata::TopicImage* topic = image.topics.Find(partition.topic);

@@ -20,6 +20,11 @@ std::vector<AssignedPartition> ChangedPartitions(const metadata::MetadataUpdate&
 // Returns those of `partitions` that `update` has deleted or reassigned to other brokers.
 std::vector<std::shared_ptr<Partition>> RemovedPartitions(const metadata::MetadataUpdate& update, NodeId self,
                                                           const PartitionRegistry& partitions);
+// Returns the partitions in `changed` that `update` has taken from another broker although no new replica has
+// joined the ISR at that moment. No replica has synced its log for such a reassignment.
+std::vector<std::shared_ptr<Partition>> ReducedPartitions(const metadata::MetadataUpdate& update,
+                                                          const std::vector<AssignedPartition>& changed,
+                                                          const PartitionRegistry& partitions);
 // Returns the id of the topic that owns a log whose partition.metadata contains `stored`, which is zero if it
 // is unknown. Returns nothing if the metadata assigns no such replica to this broker.
 std::optional<TopicId> TopicIdOfLog(const metadata::MetadataImage& image, NodeId self,

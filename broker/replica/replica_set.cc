@@ -1,6 +1,7 @@
 #include "broker/replica/replica_set.h"
 
 #include "absl/strings/str_join.h"
+#include "broker/storage/set_aside.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 
@@ -55,6 +56,12 @@ bool CheckpointsListUnknownLogs(const storage::LogRegistry& logs) {
   return false;
 }
 
+// Returns true if the previous process has crashed. A power failure may then have hit the other brokers too.
+bool FollowsCrash(const storage::LogRegistry& logs) {
+  return !std::ranges::all_of(logs.directories(),
+                              [](const auto& directory) { return directory->clean_shutdown(); });
+}
+
 }  // namespace
 
 ReplicaSet::ReplicaSet(ReplicaSetOptions options, env::Env& env, storage::LogRegistry& logs,
@@ -97,6 +104,7 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
     }
   }
   mover_.set_image(update.after);
+  co_await maintenance_.FlushNow(ReducedPartitions(update, changed, partitions_));
 }
 
 std::shared_ptr<const storage::LogConfig> ReplicaSet::ConfigOf(const metadata::MetadataImage& image,
@@ -124,7 +132,10 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
   storage::LoadReport report = co_await logs.Load(env_.blocking_pool, std::move(config_of),
                                                   std::move(belongs), now_ms, options_.recovery_threads);
   directories_.PublishOffline();
-  for (std::string& path : report.to_be_removed) directories_.RemoveLater(std::move(path), now_ms);
+  for (std::string& path : report.to_be_removed) {
+    if (!FollowsCrash(logs) || !storage::KeepIfMarked(env_.file_system, path))
+      directories_.RemoveLater(std::move(path), now_ms);
+  }
   for (const storage::LoadFailure& failure : report.failures)
     unloadable_.OnLoadFailure(*update.after, failure);
   const storage::OffsetCheckpoint high_watermarks = logs.ReadHighWatermarks();
@@ -241,6 +252,7 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     co_await fetchers_->Follow(std::move(changes));
   }
   std::vector<std::unique_ptr<storage::Log>> logs;
+  std::set<const storage::Log*> reassigned;
   std::set<DirectoryId> directories;
   for (const auto& partition : removed) {
     auto log = co_await partition->Release();
@@ -251,6 +263,7 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
     DOHLE_CHECK(!partition->future_replica().active());
     if (log == nullptr) continue;
     directories.insert(partition->directory_id());
+    if (update.after->topics.Find(partition->topic_id()) != nullptr) reassigned.insert(log.get());
     logs.push_back(std::move(log));
   }
   for (const DirectoryId& directory : directories)
@@ -258,9 +271,15 @@ env::Task<void> ReplicaSet::RemovePartitions(const MetadataUpdate& update) {
   env::LaneGuard in_lane = co_await directories_.EnterLane();
   auto remove = [&] {
     const int64_t now_ms = env_.clock.WallTimeMs();
+    const bool may_predate_crash = !own_registration_.begun() && FollowsCrash(directories_.registry());
     for (auto& log : logs) {
       auto path = directories_.registry().Remove(*log);
       if (path.ok()) {
+        // A new replica on Apache Kafka does not sync before it joins the ISR, so a power failure can destroy
+        // it. This copy is therefore kept if the broker crashes before the removal.
+        if (reassigned.contains(log.get()) && storage::MarkSetAside(env_.file_system, *path).ok() &&
+            may_predate_crash && storage::KeepIfMarked(env_.file_system, *path))
+          continue;
         directories_.RemoveLater(std::move(*path), now_ms + log->config().file_delete_delay_ms);
       } else {
         log::Error("replica", "Cannot remove {}: {}", log->directory(), Message(path.status()));

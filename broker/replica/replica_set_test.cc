@@ -316,5 +316,49 @@ TEST_F(ReplicaSetTest, IgnoresConfigChangesOfOtherBrokers) {
   }
 }
 
+TEST_F(ReplicaSetTest, AReassignedReplicaIsSetAsideIfTheBrokerCrashesBeforeItsRemoval) {
+  Publish(true);
+  for (int i = 0; i < 2; ++i) Assign(i, {kSelf}, kSelf);
+  Publish();
+  for (int i = 0; i < 2; ++i) Append(i);
+  Assign(0, {kTwo}, kTwo);
+  Publish();
+  closes_logs_ = false;
+  Stop();
+  incarnation_ = Uuid(0, 2);
+  Start();
+  Publish(true);
+  // The broker learns of this reassignment while it catches up with the metadata.
+  Assign(1, {kTwo}, kTwo);
+  Publish();
+  Run(replicas_->directories().RemoveDueFiles());
+  EXPECT_EQ(Directories(), (Names{"t-0-stray", "t-1-stray"}));
+}
+
+TEST_F(ReplicaSetTest, AReassignedReplicaIsRemovedAfterACleanShutdown) {
+  Publish(true);
+  Assign(0, {kSelf}, kSelf);
+  Publish();
+  Append(0);
+  Assign(0, {kTwo}, kTwo);
+  Publish();
+  Stop();
+  Start();
+  Publish(true);
+  Run(replicas_->directories().RemoveDueFiles());
+  EXPECT_EQ(Directories(), Names());
+}
+
+TEST_F(ReplicaSetTest, SyncsWhenAnotherReplicaIsRemovedWithoutAReplacement) {
+  Publish(true);
+  Assign(0, {kSelf, kTwo}, kSelf);
+  Publish();
+  Append(0);
+  EXPECT_GT(Find(0)->local_log().unflushed_bytes(), 0u);
+  Assign(0, {kSelf}, kSelf);
+  Publish();
+  EXPECT_EQ(Find(0)->local_log().unflushed_bytes(), 0u);
+}
+
 }  // namespace
 }  // namespace dohle::replica

@@ -88,6 +88,9 @@ void DataPlane::MakeFetchers() {
   options.write_checkpoints = [this](DirectoryId directory) {
     return replicas_->directories().WriteCheckpoints(directory);
   };
+  options.flush_if_many = [this](std::vector<std::shared_ptr<replica::Partition>> partitions) {
+    return replicas_->maintenance().FlushIfMany(std::move(partitions));
+  };
   replica::FetcherCounters counters;
   counters.bytes = components_.metrics.replication_bytes_in;
   counters.reassignment_bytes = components_.metrics.reassignment_bytes_in;

@@ -138,6 +138,22 @@ Status MarkSetAside(env::FileSystem& file_system, const std::string& path) {
   return file_system.Open(env::JoinPath(path, kSetAsideFile), env::OpenMode::kCreate).status();
 }
 
+bool KeepIfMarked(env::FileSystem& file_system, const std::string& path) {
+  if (!file_system.Exists(env::JoinPath(path, kSetAsideFile))) return false;
+  const std::string kept = path.substr(0, path.rfind('-')) + "-stray";
+  const Status renamed = file_system.Rename(path, kept);
+  if (renamed.ok()) {
+    log::Info(
+        "storage",
+        "The broker crashed before it removed a replica that was reassigned. The replica was moved to {}, "
+        "and will be removed in seven days.",
+        kept);
+  } else {
+    log::Error("storage", "Cannot set aside a replica that was reassigned: {}", Message(renamed));
+  }
+  return true;
+}
+
 Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& log_directory, int64_t now_ms,
                              absl::FunctionRef<int64_t(const TopicPartition&)> retention_ms) {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(log_directory));

@@ -47,6 +47,10 @@ class RecoverySetAside {
 // Starts the retention time of the stray partition directory `path`.
 Status MarkSetAside(env::FileSystem& file_system, const std::string& path);
 
+// Sets the "-delete" directory `path` aside if MarkSetAside() was called for it. Returns true in that case,
+// even if the rename fails, and the caller must then not remove the directory.
+bool KeepIfMarked(env::FileSystem& file_system, const std::string& path);
+
 // Removes the directories in `log_directory` that were marked long enough before the wall time `now_ms`. That time
 // is kSetAsideRetentionMs, or the result of `retention_ms` for the partition if that is lower and not negative.
 // Stray directories without a mark are kept.

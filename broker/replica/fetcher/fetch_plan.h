@@ -12,8 +12,8 @@
 // Each partition is in one of four states:
 // - A ready partition is fetched.
 // - A delayed partition becomes ready when its delay has elapsed.
-// - A held partition must have its log truncated or reset. It is not fetched until MoveTo() or Delay() is
-//   called.
+// - A held partition must have its log truncated, reset or synced. It is not fetched until MoveTo() or
+//   Delay() is called.
 // - A failed partition is not fetched until Follow() gives it a newer leader epoch.
 //
 // The class uses no clock, network or log, and is not thread-safe. Times are monotonic milliseconds. Except
@@ -122,7 +122,7 @@ class FetchPlan {
   void DelayUntil(const TopicIdPartition& key, LeaderEpoch leader_epoch, int64_t until_ms);
   // Makes all delayed partitions ready, because the quota that delayed them has changed.
   void EndDelays() { WakeDelayed(INT64_MAX); }
-  // Holds a ready partition whose log should be reset although the leader has reported no error.
+  // Holds a ready partition whose log should be reset or synced although the leader has reported no error.
   void Hold(const TopicIdPartition& key) { SetState(key, entries_.at(key), kHeld); }
   // Stops fetching the partition for the rest of this leader epoch.
   void Fail(const TopicIdPartition& key, LeaderEpoch leader_epoch);

@@ -1,6 +1,7 @@
 #include "broker/replica/fetcher/followed_partitions.h"
 
 #include "lib/base/log.h"
+#include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
 
 namespace dohle::replica {
@@ -9,6 +10,8 @@ namespace {
 // A throttled fetcher limits its response size, so that it needs at least this many responses per second to
 // reach the rate.
 constexpr int64_t kThrottledResponsesPerSecond = 20;
+// Each sync occupies one of the I/O threads, which the in-sync replicas need too.
+constexpr size_t kMaxConcurrentSyncs = 2;
 
 bool SameTail(const FetchPosition& a, const FetchPosition& b) {
   return a.fetch_offset == b.fetch_offset && a.last_fetched_epoch == b.last_fetched_epoch &&
@@ -41,11 +44,12 @@ env::Task<void> FollowedPartitions::Apply(const Change& change) {
   // is skipped, so that two fetchers never replicate the same partition.
   if (change.leader_epoch != kNoLeaderEpoch && position.leader_epoch > change.leader_epoch) co_return;
   if (position.leader == leader_) {
-    plan_.Follow(key, position);
+    if (plan_.Follow(key, position)) HoldIfUnsynced(key, position);
     partitions_[key] = change.partition;
   } else if (const auto found = partitions_.find(key);
              found != partitions_.end() && found->second == change.partition) {
     plan_.Forget(key);
+    unsynced_.erase(key);
     partitions_.erase(found);
   }
   DOHLE_CHECK(partitions_.size() == plan_.size());
@@ -111,11 +115,64 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
   plan_.MoveTo(key, position, high_watermark);
   if (context_.quota != nullptr && context_.quota->IsThrottled(partition->name()))
     Throttle(key, records.size());
+  HoldIfUnsynced(key, position);
   // A lag of zero does not prove that the copy is complete, because the high watermark stalls while too few
   // replicas are in sync, although the log keeps growing. The response must also be far from full.
   const bool last = records.size() < static_cast<size_t>(context_.options.replica_fetch_max_bytes) / 2;
   if (copies_ && last && plan_.lag(key) == 0)
     co_await context_.end_copy(FetcherContext::FetcherId(leader_, index_), partition);
+}
+
+void FollowedPartitions::HoldIfUnsynced(const TopicIdPartition& key, const FetchPosition& position) {
+  if (!position.must_sync && unsynced_.empty()) return;
+  const FetchPosition* planned = plan_.Position(key);
+  if (planned == nullptr || planned->leader_epoch != position.leader_epoch) return;
+  unsynced_.erase(key);
+  if (!position.must_sync) return;
+  plan_.Hold(key);
+  unsynced_.emplace(key, position.leader_epoch);
+}
+
+env::Task<void> FollowedPartitions::Sync(Partition& partition, LeaderEpoch leader_epoch, Status& result) {
+  if (!stopped_) result = co_await partition.follower().SyncCopiedRecords(leader_epoch, clock_.WallTimeMs());
+}
+
+env::Task<bool> FollowedPartitions::SyncHeld() {
+  std::vector<std::shared_ptr<Partition>> held;
+  std::vector<LeaderEpoch> epochs;
+  for (const auto& [key, leader_epoch] : unsynced_) {
+    held.push_back(partitions_.at(key));
+    epochs.push_back(leader_epoch);
+  }
+  if (context_.options.flush_if_many) co_await context_.options.flush_if_many(held);
+  std::vector<Status> results(held.size());
+  const auto sync = [&](size_t i) { return Sync(*held[i], epochs[i], results[i]); };
+  co_await env::ForEachBounded(held.size(), kMaxConcurrentSyncs, sync);
+  bool succeeded = true;
+  for (size_t i = 0; i < held.size() && !stopped_; ++i) {
+    ReplicaFollower& follower = held[i]->follower();
+    Status synced = results[i];
+    if (synced.ok() && follower.pending_checkpoint_token() != 0)
+      synced = co_await WritePendingCheckpoints(held[i]->directory_id());
+    const FetchPosition position = co_await follower.Position();
+    const TopicIdPartition key = KeyOf(*held[i]);
+    const auto entry = unsynced_.find(key);
+    if (entry == unsynced_.end() || entry->second != epochs[i]) continue;
+    if (position.leader != leader_ || position.leader_epoch != epochs[i]) {
+      // The log has gone offline, or the fetcher is about to receive a change.
+      unsynced_.erase(entry);
+      plan_.Fail(key, epochs[i]);
+    } else if (synced.ok()) {
+      plan_.MoveTo(key, position, kNoOffset);
+      HoldIfUnsynced(key, position);
+    } else {
+      succeeded = false;
+      log::LimitedError("replica",
+                        "{} cannot join the ISR until its log is synced, which will be retried: {}",
+                        ToString(held[i]->name()), Message(synced));
+    }
+  }
+  co_return succeeded;
 }
 
 // The quota is charged only after a response has arrived. The first responses arrive from all leaders at
@@ -182,6 +239,7 @@ env::Task<void> FollowedPartitions::Truncate(std::vector<PendingTruncation> trun
     // If the log has not changed, the same fetch would fail again, so it is retried with backoff.
     if (position.leader == leader_ && !SameTail(position, pending->before)) {
       plan_.MoveTo(KeyOf(partition), position, kNoOffset);
+      HoldIfUnsynced(KeyOf(partition), position);
     } else {
       plan_.Delay(KeyOf(partition), pending->action.leader_epoch, NowMs());
     }

@@ -2,8 +2,8 @@
 // appends and truncates as the FetchPlan decides, reports the results to the plan, and charges the
 // replication quota. It never uses the network.
 //
-// The object belongs to the executor of its fetcher. Truncate() may overlap with the other methods, which
-// must not overlap with each other.
+// The object belongs to the executor of its fetcher. Truncate() and SyncHeld() may overlap with the other
+// methods, which must not overlap with each other.
 #pragma once
 
 #include <functional>
@@ -30,6 +30,8 @@ struct FetcherOptions : FetchPlanOptions {
   std::function<int16_t()> metadata_version;
   // Calls LogDirectories::WriteCheckpoints() for a directory.
   std::function<env::Task<Status>(DirectoryId)> write_checkpoints;
+  // Calls LogMaintenance::FlushIfMany(). It may be null.
+  std::function<env::Task<void>(std::vector<std::shared_ptr<Partition>>)> flush_if_many;
   // `on_leader_lost` is called whenever a connection to a leader fails or is lost, and `on_leader_response`
   // is called for every fetch response. Both may be null.
   std::function<void(NodeId leader)> on_leader_lost;
@@ -110,12 +112,22 @@ class FollowedPartitions {
   // Returns the logs that HandleResponse() and Truncate() have found to need a starting state. They are not
   // fetched until the caller has removed them from this list and passed them to Truncate().
   std::vector<PendingTruncation>& pending_starts() { return pending_starts_; }
+  // Returns true if a partition is not fetched until SyncHeld() has made its log durable (see CatchUpSync).
+  bool has_unsynced() const { return !unsynced_.empty(); }
+  // Syncs those logs, and lets their fetches continue. Returns false if the caller should wait before it
+  // calls again, because a sync has failed.
+  env::Task<bool> SyncHeld();
   // Makes HandleResponse() ignore all further partitions.
   void Stop() { stopped_ = true; }
 
  private:
   env::Task<void> Append(TopicIdPartition key, LeaderEpoch leader_epoch,
                          const kafka::FetchResponse::PartitionData& data);
+  // Holds the partition if it must not be fetched at `position` yet. It must follow every change of a
+  // position.
+  void HoldIfUnsynced(const TopicIdPartition& key, const FetchPosition& position);
+  // Syncs the log of `partition`, and stores the result.
+  env::Task<void> Sync(Partition& partition, LeaderEpoch leader_epoch, Status& result);
   void Throttle(const TopicIdPartition& key, size_t bytes);
   // Writes the checkpoints of `directory` if a truncated log needs that (see
   // ReplicaFollower::pending_checkpoint_token()).
@@ -135,6 +147,7 @@ class FollowedPartitions {
       partitions_;  // It has the keys of `plan_`.
   std::map<TopicPartition, std::shared_ptr<Partition>> late_copies_;
   std::vector<PendingTruncation> pending_starts_;
+  std::map<TopicIdPartition, LeaderEpoch> unsynced_;  // The partitions that are held for a sync.
   int64_t bytes_ = 0;
   bool stopped_ = false;
 };

@@ -89,5 +89,25 @@ TEST_F(ReplicaFetchersTest, CountsReassignmentBytesSeparately) {
   EXPECT_EQ(counters_.bytes.Value(), 2 * bytes);
 }
 
+TEST_F(ReplicaFetchersTest, CommittedRecordsAreDurableBeforeTheLeaderLearnsOfTheCopy) {
+  for (int i = 0; i < 2; ++i) AppendTo(Lead(i), LeaderEpoch(0), 10);
+  leader_.led[Key(0)].high_watermark = Offset(10);
+  Replica(0);
+  // The flush fails, because it cannot write the leader epochs.
+  follower_node_.disk().AddFault(
+      {.pattern = "/data/t-0/leader-epoch*", .kind = env::DiskFaultKind::kNoSpace});
+  Follow({0, 1});
+  world_.RunFor(absl::Seconds(5));
+  EXPECT_EQ(End(0), Offset(10));
+  EXPECT_EQ(leader_.led[Key(0)].fetched_to, Offset(0));
+  EXPECT_EQ(leader_.led[Key(1)].fetched_to, Offset(10)) << "The other partition is not delayed.";
+
+  follower_node_.disk().ClearFaults();
+  ASSERT_TRUE(
+      world_.RunUntil([&] { return leader_.led[Key(0)].fetched_to == Offset(10); }, absl::Seconds(5)));
+  EXPECT_EQ(logs_[0]->recovery_point(), Offset(10));
+  EXPECT_EQ(logs_[1]->recovery_point(), Offset(0)) << "An in-sync follower does not sync.";
+}
+
 }  // namespace
 }  // namespace dohle::replica

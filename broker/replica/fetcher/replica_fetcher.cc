@@ -22,6 +22,7 @@ constexpr absl::Duration kConnectTimeout = absl::Seconds(2);
 // The producer snapshot in a starting state can exceed 1 MiB, and the size of a response is limited.
 constexpr size_t kMaxStartsPerRequest = 32;
 constexpr absl::Duration kStartPollInterval = absl::Milliseconds(100);
+constexpr absl::Duration kSyncRetryInterval = absl::Milliseconds(250);
 
 constexpr int16_t k35Iv0 = 9, k35Iv1 = 10, k37Iv4 = 19, k39Iv0 = 21, k40Iv3 = 25, k41Iv1 = 27, k42Iv1 = 29;
 
@@ -99,6 +100,7 @@ env::Task<void> ReplicaFetcher::RunFetches([[maybe_unused]] std::shared_ptr<Repl
       for (const Change& change : changes) co_await partitions_.Apply(change);
     }
     if (stopped_) break;
+    MaybeRunSyncs();
     if (const ReplicationQuota* quota = context_.quota) {
       const uint64_t version = quota->version();
       if (std::exchange(quota_version_, version) != version) plan.EndDelays();
@@ -276,6 +278,23 @@ void ReplicaFetcher::OnConnectionLost(std::string_view what, const Status& cause
 
 void ReplicaFetcher::ReportLeaderLost() {
   if (!stopped_ && options_.on_leader_lost) options_.on_leader_lost(id_.first);
+}
+
+// ---- Syncs
+
+void ReplicaFetcher::MaybeRunSyncs() {
+  if (partitions_.has_unsynced() && !std::exchange(syncing_, true))
+    env::Spawn(executor_, RunSyncs(shared_from_this()));
+}
+
+env::Task<void> ReplicaFetcher::RunSyncs([[maybe_unused]] std::shared_ptr<ReplicaFetcher> self) {
+  const env::RunningTasks::Hold hold = running_.Take();
+  while (partitions_.has_unsynced() && !stopped_) {
+    const bool succeeded = co_await partitions_.SyncHeld();
+    Wake();
+    if (!succeeded && !stopped_) co_await env::Sleep(kSyncRetryInterval);
+  }
+  syncing_ = false;
 }
 
 // ---- Truncations

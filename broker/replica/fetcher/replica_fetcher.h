@@ -2,9 +2,10 @@
 // connection. FetchPlan decides what to request, and FollowedPartitions applies the responses.
 //
 // Only one fetch is in flight at a time, as a fetch session requires. The next fetch is sent as soon as the
-// records of the previous one are appended. Logs that must be truncated or reset are handled by a separate
-// coroutine, so that they do not delay the other partitions. If a partition is added while a fetch is waiting
-// at the leader, that fetch is interrupted, so that the new partition does not have to wait for it.
+// records of the previous one are appended. Logs that must be truncated, reset or synced are handled by
+// separate coroutines, so that they do not delay the other partitions. If a partition is added while a fetch
+// is waiting at the leader, that fetch is interrupted, so that the new partition does not have to wait for
+// it.
 //
 // The fetcher runs on one executor. Its public methods may be called from any thread.
 #pragma once
@@ -41,6 +42,7 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   env::Task<void> RunFetches(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> RunTruncations(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> RunStarts(std::shared_ptr<ReplicaFetcher> self);
+  env::Task<void> RunSyncs(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> CopyArrivalTimes(std::shared_ptr<ReplicaFetcher> self);
   env::Task<void> OpenConnection(std::shared_ptr<ReplicaFetcher> self);
   // Ends the fetch that is waiting at the leader, if there is one.
@@ -48,6 +50,8 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
 
   // Spawns RunStarts() if a tiered log needs its starting state, unless it is running.
   void MaybeRunStarts();
+  // Spawns RunSyncs() if a log must be synced before its next fetch, unless it is running.
+  void MaybeRunSyncs();
   // Makes the fetch loop return from WaitForChange().
   void Wake();
   // Waits until Wake() is called, or until the monotonic time `until_ms` if that is set.
@@ -78,6 +82,7 @@ class ReplicaFetcher : public std::enable_shared_from_this<ReplicaFetcher> {
   bool fetch_aborted_ = false;      // True if the connection was closed to end the current fetch.
   bool connecting_ = false;
   bool truncating_ = false;
+  bool syncing_ = false;
   bool copying_times_ = false;
   bool stopped_ = false;
   env::RunningTasks running_;  // It counts the coroutines that use the partitions.

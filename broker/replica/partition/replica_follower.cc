@@ -56,13 +56,43 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
   const storage::Log& log = local_.log();
   const bool may_skip = log.log_start_offset() == log.log_end_offset() && log.config().skips_uploaded() &&
                         started_in_ != leadership.leader_epoch;
+  const bool must_sync =
+      catch_up_.MustSync(leadership.leader_epoch, log.recovery_point(), log.log_end_offset()) ||
+      sync_token_ == pending_checkpoint_token_.load();
   co_return FetchPosition{.leader = role_.leads() ? kNoNode : leadership.leader,
                           .leader_epoch = leadership.leader_epoch,
                           .fetch_offset = local_.log().log_end_offset(),
                           .last_fetched_epoch = local_.log().latest_epoch(),
                           .log_start_offset = local_.log().log_start_offset(),
                           .being_added = Contains(leadership.adding_replicas, role_.node_id()),
-                          .may_skip = may_skip};
+                          .may_skip = may_skip,
+                          .must_sync = must_sync};
+}
+
+env::Task<Status> ReplicaFollower::SyncCopiedRecords(LeaderEpoch leader_epoch, int64_t now_ms) {
+  DOHLE_CO_RETURN_IF_ERROR(co_await flusher_.Flush(now_ms));
+  env::LaneGuard in_lane = co_await local_.EnterLane();
+  if (!role_.follows(leader_epoch)) co_return NotFollowerError(leader_epoch);
+  if (catch_up_.OnSynced(leader_epoch, local_.log().recovery_point(), role_.context().NowMs()))
+    pending_checkpoint_token_ = sync_token_ = local_.change_counter()->load();
+  co_return OkStatus();
+}
+
+void ReplicaFollower::RecordCopy(std::span<const char> batches, Offset old_end,
+                                 Offset leader_high_watermark) {
+  const Leadership& leadership = role_.leadership();
+  // The local metadata may be outdated, but the high watermark never passes an in-sync follower.
+  if (old_end >= leader_high_watermark && Contains(leadership.in_sync_replicas, role_.node_id())) return;
+  const auto parsed = storage::ParsedBatches::Parse({batches.data(), batches.size()});
+  DOHLE_CHECK(parsed.ok() && !parsed->headers.empty());  // The log has accepted these batches.
+  CatchUpSync::Copy copy{.end_offset = old_end,
+                         .first_epoch = parsed->headers.front().leader_epoch,
+                         .reassigning = leadership.reassigning()};
+  for (const storage::BatchHeader& header : parsed->headers) {
+    copy.has_gap = copy.has_gap || header.base_offset > copy.end_offset;
+    copy.end_offset = header.next_offset();
+  }
+  catch_up_.OnCopy(copy, role_.context().NowMs());
 }
 
 env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<const char> batches,
@@ -72,6 +102,8 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
   if (!role_.follows(leader_epoch)) co_return NotFollowerError(leader_epoch);
   DOHLE_CHECK(role_.leader_state() == nullptr);
   storage::Log& log = local_.log();
+  const Offset old_end = log.log_end_offset();
+  catch_up_.OnResponse(leader_epoch, leader_high_watermark);
   const auto selected =
       SelectBatchesToAppend(batches, {log.log_end_offset(), leader_epoch, local_.GapsExpected()});
   StatusOr<storage::AppendResult> appended = storage::AppendResult();
@@ -88,6 +120,7 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
       appended = co_await OnIoThread(local_.pool(), append);
     }
     if (appended.ok()) local_.OnAppend(appended->bytes, now_ms);
+    if (appended.ok() && appended->bytes > 0) RecordCopy(*selected, old_end, leader_high_watermark);
   }
   if (!appended.ok()) {
     local_.ReportFailure("append of fetched records", appended.status());
@@ -134,6 +167,7 @@ env::Task<Status> ReplicaFollower::Truncate(LeaderEpoch leader_epoch,
                  ToString(local_.name()), log.log_end_offset().value(), local_.high_watermark().value());
   }
   local_.OnTruncation();
+  catch_up_.OnTruncation(log.log_end_offset());
   unconfirmed_end_ = std::min(unconfirmed_end_, log.log_end_offset());
   co_return truncated;
 }

@@ -6,6 +6,7 @@
 
 #include <span>
 
+#include "broker/replica/partition/catch_up_sync.h"
 #include "broker/replica/partition/future_replica.h"
 
 namespace dohle::replica {
@@ -23,6 +24,8 @@ struct FetchPosition {
   // True if the log is empty, and should ask its leader where to start before it copies committed records
   // (KIP-1023).
   bool may_skip = false;
+  // True if the fetcher must call ReplicaFollower::SyncCopiedRecords() before it fetches from this position.
+  bool must_sync = false;
 };
 
 class ReplicaFollower {
@@ -38,6 +41,9 @@ class ReplicaFollower {
 
   // Returns the position from which this replica should fetch next.
   env::Task<FetchPosition> Position();
+  // Makes the log durable, so that this replica may join the ISR (see CatchUpSync). It may also set
+  // pending_checkpoint_token(). Returns kFailedPrecondition unless the replica follows in `leader_epoch`.
+  env::Task<Status> SyncCopiedRecords(LeaderEpoch leader_epoch, int64_t now_ms);
 
   // The next three methods apply the leader's responses on a follower. `leader_epoch` is the epoch of the
   // fetch. If the replica is not a follower in that epoch, they return kFailedPrecondition and do nothing. A
@@ -77,6 +83,8 @@ class ReplicaFollower {
 
  private:
   Status NotFollowerError(LeaderEpoch leader_epoch) const;
+  // Tells `catch_up_` about `batches`, which were appended at `old_end`, unless this replica is in sync.
+  void RecordCopy(std::span<const char> batches, Offset old_end, Offset leader_high_watermark);
   // Runs the blocking function `truncate` in the lane, and updates the state that depends on the log end.
   env::Task<Status> Truncate(LeaderEpoch leader_epoch, absl::FunctionRef<Status(storage::Log&)> truncate);
   // Calls `remove`, which removes the records from the offset `from` on, after it has set aside those that may be
@@ -90,8 +98,10 @@ class ReplicaFollower {
   // The end of the records that the previous process left behind. They may all be committed, because the checkpoint of
   // the high watermark can be outdated or damaged.
   Offset unconfirmed_end_;
+  CatchUpSync catch_up_{unconfirmed_end_};
   LeaderEpoch started_in_ = kNoLeaderEpoch;  // The epoch in which StartAfter() has last succeeded.
   std::atomic<uint64_t> pending_checkpoint_token_{0};
+  uint64_t sync_token_ = UINT64_MAX;  // The last token that SyncCopiedRecords() has set.
 };
 
 }  // namespace dohle::replica
