@@ -251,7 +251,8 @@ Status Broker::Parts::OpenStorage() {
   // Check the metadata directory first, because opening a log directory removes its clean shutdown marker.
   DOHLE_ASSIGN_OR_RETURN(metadata_directory,
                          OpenMetadataDirectory(env.file_system, live_config.startup_config()));
-  DOHLE_ASSIGN_OR_RETURN(logs, storage::LogRegistry::Open(env.file_system, env.random, config().log_dirs));
+  DOHLE_ASSIGN_OR_RETURN(logs, storage::LogRegistry::Open(env.file_system, env.random, config().log_dirs,
+                                                          config().metadata_log_dir));
   CopyMetaProperties(env.file_system, StorageDirectories(config()));
   const storage::MetaProperties& properties = metadata_directory.properties;
   cluster_id = properties.cluster_id;

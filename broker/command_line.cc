@@ -37,6 +37,10 @@ constexpr std::string_view kHelp =
   dohle-broker storage info [-c SERVER.PROPERTIES]
       Prints how the log directories are formatted.
 
+  dohle-broker storage forget-directory --directory PATH [-c SERVER.PROPERTIES]
+      Gives up a log directory that was removed from log.dirs. Its replicas then start empty, so the records
+      that no other broker has are lost. Run it while the broker is stopped.
+
   dohle-broker storage random-uuid
       Prints a new random id, which can be used as a cluster id or a directory id.
 
@@ -109,11 +113,13 @@ StatusOr<Command> TakeCommand(std::span<const char* const>& arguments) {
     return Command::kMigrateCheck;
   }
   if (first != "storage") return Command::kServe;
-  if (arguments.size() < 2) return Usage("storage requires a subcommand: format, info or random-uuid");
+  if (arguments.size() < 2)
+    return Usage("storage requires a subcommand: format, info, forget-directory or random-uuid");
   const std::string_view second = arguments[1];
   arguments = arguments.subspan(2);
   if (second == "format") return Command::kStorageFormat;
   if (second == "info") return Command::kStorageInfo;
+  if (second == "forget-directory") return Command::kStorageForgetDirectory;
   if (second == "random-uuid") return Command::kStorageRandomUuid;
   return Usage(fmt::format("unknown storage subcommand {}", second));
 }
@@ -136,6 +142,9 @@ std::vector<cli::Option> OptionsOf(CommandLine& line, std::vector<std::string>* 
             {"--nodes", &line.nodes},
             {"--yes", &line.yes}};
   }
+  if (line.command == Command::kStorageForgetDirectory)
+    return {
+        {"--override", overrides}, {"-c,--config", &line.properties_file}, {"--directory", &line.directory}};
   if (line.command == Command::kStorageInfo) {
     return {{"--override", overrides}, {"-c,--config", &line.properties_file}};
   }
@@ -193,6 +202,8 @@ StatusOr<CommandLine> ParseCommandLine(std::span<const char* const> arguments) {
   }
   for (const std::string& text : features) DOHLE_RETURN_IF_ERROR(AddFeature(text, &line));
   if (line.command == Command::kStorageFormat) DOHLE_RETURN_IF_ERROR(CheckFormatOptions(line));
+  if (line.command == Command::kStorageForgetDirectory && line.directory.empty())
+    return Usage("storage forget-directory requires --directory PATH");
   if (line.command == Command::kRecoverQuorum && line.nodes.empty())
     return Usage(
         "recover-quorum requires --nodes with the metrics address of each node, such as a:9404,b:9404");

@@ -17,6 +17,7 @@ struct CommandLine {
     kServe,
     kStorageFormat,
     kStorageInfo,
+    kStorageForgetDirectory,
     kStorageRandomUuid,
     kAwaitFile,
     kMigrateCheck,
@@ -37,7 +38,8 @@ struct CommandLine {
   // The options of `recover-quorum`.
   std::string nodes;  // --nodes host:port,...
   bool yes = false;
-  std::string listen;  // The option --listen host:port of `backup plan`.
+  std::string listen;     // The option --listen host:port of `backup plan`.
+  std::string directory;  // The option --directory of `storage forget-directory`.
   // The remaining fields are the options of `storage format`.
   std::string cluster_id;
   bool ignore_formatted = false;

@@ -254,6 +254,10 @@ int Main(int argc, char** argv, char** variables) {
                        .io_threads = own.dohle_io_threads > 0 ? own.dohle_io_threads : 8,
                        .background_loop = true});
   if (serve) return Serve(posix, std::move(*config), *adapted, {argv, argv + argc});
+  if (line->command == CommandLine::Command::kStorageForgetDirectory) {
+    const Status forgotten = RunStorageForgetDirectory(posix.env(), line->directory, config->config);
+    return forgotten.ok() ? 0 : Fail(forgotten);
+  }
   Status done = line->command == CommandLine::Command::kStorageFormat
                     ? RunStorageFormat(posix.env(), *line, config->config, env::LocalHostName())
                     : RunStorageInfo(posix.env(), config->config);

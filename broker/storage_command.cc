@@ -10,6 +10,7 @@
 #include "broker/format/metadata_directory.h"
 #include "broker/format/scram_users.h"
 #include "broker/metadata/format.h"
+#include "broker/storage/registry/log_registry.h"
 
 namespace dohle {
 namespace {
@@ -74,6 +75,26 @@ Status RunStorageInfo(env::Env& env, const server::BrokerConfig& config) {
   for (const std::string& text : info.lines) std::printf("%s\n", text.c_str());
   if (info.problems.empty()) return OkStatus();
   return MakeStatus(StatusCode::kFailedPrecondition, "the log directories are not ready for use");
+}
+
+Status RunStorageForgetDirectory(env::Env& env, const std::string& path, const server::BrokerConfig& config) {
+  // This removes the clean shutdown files. The next start therefore tells the controller that records may be
+  // missing, and an empty replica is not elected in place of a complete one.
+  DOHLE_ASSIGN_OR_RETURN(
+      const auto logs,
+      storage::LogRegistry::Open(env.file_system, env.random, config.log_dirs, config.metadata_log_dir));
+  std::string known;
+  for (const storage::ListedDirectory& directory : logs->omitted_directories()) {
+    known += fmt::format(" It waits for {}.", directory.path);
+    if (!storage::IsSamePath(directory.path, path)) continue;
+    DOHLE_RETURN_IF_ERROR(logs->ForgetOmitted(directory.id));
+    std::printf("The broker has forgotten %s. The replicas in that directory will start empty.\n",
+                path.c_str());
+    return OkStatus();
+  }
+  return FailedPreconditionError(
+      "The broker does not wait for {}.{} Remove a directory from log.dirs before you give it up.", path,
+      known);
 }
 
 }  // namespace dohle

@@ -1,5 +1,5 @@
-// Implements the commands `storage format` and `storage info`, which print their results to standard output.
-// Both functions block on the disk.
+// Implements the commands `storage format`, `storage info` and `storage forget-directory`, which print their
+// results to standard output. The functions block on the disk.
 #pragma once
 
 #include <string>
@@ -18,5 +18,8 @@ Status RunStorageFormat(env::Env& env, const CommandLine& line, const server::Br
                         const std::string& host_name);
 // Prints how the directories are formatted. Returns kFailedPrecondition if it finds a problem.
 Status RunStorageInfo(env::Env& env, const server::BrokerConfig& config);
+// Makes the broker stop waiting for the log directory `path`, which is no longer in log.dirs. Returns
+// kFailedPrecondition if the broker is running or does not wait for that directory.
+Status RunStorageForgetDirectory(env::Env& env, const std::string& path, const server::BrokerConfig& config);
 
 }  // namespace dohle

@@ -86,6 +86,11 @@ std::optional<TopicId> TopicIdOfLog(const metadata::MetadataImage& image, NodeId
   return stored.is_zero() || stored == topic->id ? std::optional(topic->id) : std::nullopt;
 }
 
+bool HasCompleteCopyElsewhere(const metadata::PartitionRegistration& partition, NodeId self) {
+  return partition.leader != kNoNode && partition.leader != self && !partition.InIsr(self) &&
+         std::ranges::count(partition.elr, self) == 0;
+}
+
 bool ChangesTopicDefaults(const MetadataUpdate& update, NodeId self) {
   using metadata::ConfigResource;
   using metadata::ConfigResourceType;

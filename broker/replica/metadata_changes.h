@@ -29,6 +29,10 @@ std::vector<std::shared_ptr<Partition>> ReducedPartitions(const metadata::Metada
 // is unknown. Returns nothing if the metadata assigns no such replica to this broker.
 std::optional<TopicId> TopicIdOfLog(const metadata::MetadataImage& image, NodeId self,
                                     const TopicPartition& partition, const TopicId& stored);
+// Returns true if another broker leads `partition`, and the replica of `self` is neither in sync nor an
+// eligible leader replica (KIP-966). That replica cannot be elected until it has caught up, so it may start
+// again empty.
+bool HasCompleteCopyElsewhere(const metadata::PartitionRegistration& partition, NodeId self);
 // Returns true if the broker defaults that topics inherit may have changed. The settings of other brokers are
 // ignored, because they change often. For example, each broker's restart permit is such a setting.
 bool ChangesTopicDefaults(const metadata::MetadataUpdate& update, NodeId self);

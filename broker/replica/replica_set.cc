@@ -92,6 +92,7 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
   if (own_registration_.begun())
     co_await unloadable_.Remove(unloadable_.FindReplaceable(changed), std::nullopt);
   co_await CreateMissingLogs(update, changed);
+  if (own_registration_.begun()) co_await omitted_.ForgetUnneededDirectories(*update.after);
   co_await SetLeadership(changed);
   co_await leaderless_.Update(*update.after, changed);
   co_await ApplyBrokerChanges(update);
@@ -174,7 +175,7 @@ env::Task<void> ReplicaSet::LoadLogs(const MetadataUpdate& update) {
 bool ReplicaSet::MayCreate(const MetadataUpdate& update, const AssignedPartition& assigned) {
   storage::LogRegistry& logs = directories_.registry();
   const TopicPartition partition{assigned.topic->name, assigned.partition};
-  if (unloadable_.Contains(partition)) return false;
+  if (omitted_.MustWait(assigned, own_registration_.begun()) || unloadable_.Contains(partition)) return false;
   if (logs.offline_paths().empty()) return true;
   // The metadata assigns the replica to an online directory (KIP-858). As it is not there, it never had
   // files.
@@ -222,8 +223,9 @@ env::Task<void> ReplicaSet::CreateMissingLogs(const MetadataUpdate& update,
                directory != kMigratingDirectory) {
       log::LimitedWarning(
           "replica",
-          "Creating an empty replica of {}-{}, because its log directory (id {}) is not in log.dirs. If that "
-          "is a mistake, stop the broker and restore log.dirs before clients write to the partition.",
+          "Creating an empty replica of {}-{}, because its log directory (id {}) was replaced or removed. If "
+          "that is a mistake, stop the broker and restore the directory before clients write to the "
+          "partition.",
           topic->name, each.partition.value(), ToString(directory));
     }
     const std::optional<DirectoryId> preferred = mover_.TakePreferredDirectory({topic->id, each.partition});

@@ -13,6 +13,7 @@
 #include "broker/replica/log_compactor.h"
 #include "broker/replica/log_maintenance.h"
 #include "broker/replica/move_scheduler.h"
+#include "broker/replica/omitted_logs.h"
 #include "broker/replica/unloadable_logs.h"
 
 namespace dohle::replica {
@@ -127,6 +128,7 @@ class ReplicaSet : public metadata::MetadataPublisher {
   // Only Publish() changes the members below.
   metadata::OwnRegistration own_registration_{options_.node_id, options_.incarnation_id};
   UnloadableLogs unloadable_{options_.node_id, env_, directories_};
+  OmittedLogs omitted_{options_.node_id, env_, directories_, partitions_};
   LeaderlessLogs leaderless_{partitions_, unloadable_};
   // The configuration of topics without overrides. It is null until the first Publish().
   std::shared_ptr<const storage::LogConfig> default_config_;

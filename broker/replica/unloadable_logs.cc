@@ -52,8 +52,6 @@ std::vector<storage::LoadFailure> UnloadableLogs::FindUnassigned(
   return found;
 }
 
-// A replica that is neither in the ISR nor an eligible leader replica (KIP-966) cannot be elected and is not
-// counted until it has caught up, so discarding its log is safe.
 std::vector<storage::LoadFailure> UnloadableLogs::FindReplaceable(
     const std::vector<AssignedPartition>& changed) const {
   std::vector<storage::LoadFailure> replaceable;
@@ -61,9 +59,7 @@ std::vector<storage::LoadFailure> UnloadableLogs::FindReplaceable(
   for (const AssignedPartition& each : changed) {
     const metadata::PartitionRegistration& partition = *each.registration;
     const auto found = logs_.find({each.topic->name, each.partition});
-    if (found == logs_.end() || !found->second.corrupt() || partition.leader == kNoNode) continue;
-    if (partition.leader == node_id_ || partition.InIsr(node_id_) ||
-        std::ranges::count(partition.elr, node_id_) > 0)
+    if (found == logs_.end() || !found->second.corrupt() || !HasCompleteCopyElsewhere(partition, node_id_))
       continue;
     log::Warning(
         "replica",

@@ -8,6 +8,7 @@ dohle_library(broker_storage
        files/segment_place.cc
        producers/producer_eviction.cc producers/producer_replay.cc producers/producer_snapshot_files.cc
        producers/producer_snapshot_format.cc producers/producer_state.cc
+       registry/directory_list.cc
        registry/disk_reserve.cc registry/future_log.cc registry/log_directory.cc registry/log_registry.cc
        registry/meta_properties.cc registry/recovered_tail.cc registry/stored_log.cc
        repair/segment_repair.cc repair/segment_verifier.cc repair/segment_view.cc
@@ -25,6 +26,7 @@ dohle_test(broker_storage_test
        compaction/log_cleaner_crash_test.cc compaction/log_cleaner_test.cc compaction/offset_map_test.cc
        files/checkpoint_file_test.cc files/partition_directory_test.cc
        producers/producer_replay_test.cc producers/producer_state_test.cc
+       registry/directory_list_test.cc
        registry/disk_reserve_test.cc registry/future_log_test.cc registry/log_registry_test.cc
        registry/recovered_tail_test.cc
        repair/segment_repair_test.cc

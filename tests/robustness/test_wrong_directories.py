@@ -1,6 +1,7 @@
 """Starts nodes with a wrong value of log.dirs, and checks that the mistake is reported and can be undone."""
 
-import base64
+import re
+import subprocess
 
 import pytest
 
@@ -37,32 +38,40 @@ def test_controller_with_an_empty_directory(tmp_path):
         equal([0], list(cluster.state.partitions("orders")), "the partitions")
 
 
-def test_omitted_log_directory_causes_a_warning(new_cluster, tmp_path):
-    """A broker warns when it recreates a replica whose directory is no longer listed."""
+def test_omitted_log_directory(new_cluster, tmp_path):
+    """The only replica waits for a directory that is no longer listed, and the advice in the log works."""
     cluster = new_cluster(size=1)
     node = cluster.nodes[1]
-    node.overrides["log.dirs"] = f"{node.data},{tmp_path / 'second'}"
+    second = tmp_path / "second"
+    both = node.overrides["log.dirs"] = f"{node.data},{second}"
     cluster.start().state.create_topic("orders", 2, 1)
-    eventually(lambda: list((tmp_path / "second").glob("orders-*")), "the second directory has a replica")
-    [metadata_log] = node.data.glob("__cluster_metadata-0/*.log")
-    second_id = next(
-        line
-        for line in (tmp_path / "second/meta.properties").read_text().splitlines()
-        if line.startswith("directory.id=")
+    [directory] = eventually(lambda: list(second.glob("orders-*")), "the second directory has a replica")
+    partition = int(directory.name.rpartition("-")[2])
+
+    def is_served():
+        return cluster.state.fetch(node, "orders", partition, 0)["errorCode"] == 0
+
+    def restart(log_dirs):
+        node.stop()
+        node.overrides["log.dirs"] = log_dirs
+        node.start()
+        eventually(cluster.state.metadata, "the broker responds")
+
+    restart(str(node.data))
+    advice = eventually(
+        lambda: re.search(r"`dohle-broker (storage .*) -c ", node.log_path.read_text()),
+        "the broker explains why the replica is offline",
     )
-    raw_id = base64.urlsafe_b64decode(second_id.partition("=")[2] + "==")
-    # The broker's registration names the directory once, and the assignment of the replica names it again.
-    eventually(
-        lambda: metadata_log.read_bytes().count(raw_id) >= 2,
-        "the controller knows the directory of the replica",
-    )
+    check(not is_served(), "The partition is served without its records.")
+    restart(both)
+    eventually(is_served, "the partition is served from its directory")
+
+    restart(str(node.data))
     node.stop()
-    node.overrides["log.dirs"] = str(node.data)
+    properties = node.directory / "server.properties"
+    subprocess.run([node.program.command(properties)[0], *advice[1].split(), "-c", properties], check=True)
     node.start()
-    eventually(
-        lambda: "is not in log.dirs" in node.log_path.read_text(),
-        "the broker warns about the missing directory",
-    )
+    eventually(is_served, "the partition is served after its directory was given up")
 
 
 def _raise_format_level(data):

@@ -12,7 +12,8 @@
 namespace dohle::storage {
 
 StatusOr<std::unique_ptr<LogRegistry>> LogRegistry::Open(env::FileSystem& file_system, env::Random& random,
-                                                         const std::vector<std::string>& paths) {
+                                                         const std::vector<std::string>& paths,
+                                                         const std::string& metadata_directory) {
   auto registry = std::unique_ptr<LogRegistry>(new LogRegistry(file_system, random));
   Status failure;
   for (const std::string& path : paths) {
@@ -46,7 +47,54 @@ StatusOr<std::unique_ptr<LogRegistry>> LogRegistry::Open(env::FileSystem& file_s
           registry->directories_.front()->path(), first.node_id.value(), first.cluster_id, directory->path(),
           own.node_id.value(), own.cluster_id);
   }
+  registry->UpdateDirectoryLists(metadata_directory);
   return registry;
+}
+
+void LogRegistry::UpdateDirectoryLists(const std::string& metadata_directory) {
+  DirectoryList opened;
+  for (const auto& directory : directories_) {
+    opened.push_back({directory->id(), directory->path()});
+    list_paths_.push_back(env::JoinPath(directory->path(), kDirectoryListFile));
+  }
+  if (!metadata_directory.empty() &&
+      std::ranges::count(opened, metadata_directory, &ListedDirectory::path) == 0)
+    list_paths_.push_back(env::JoinPath(metadata_directory, kDirectoryListFile));
+  std::vector<DirectoryList> stored;
+  for (const std::string& path : list_paths_)
+    stored.push_back(ParseDirectoryList(file_system_.ReadFileToString(path).value_or("")));
+  absent_ = FindAbsentDirectories(stored, opened);
+  // A node with a single directory has no other place in which it could remember that one.
+  if (list_paths_.size() == 1 && stored.front().empty()) return;
+  if (const Status written = WriteDirectoryLists(); !written.ok())
+    log::Warning("storage", "Cannot record which log directories are in use: {}", Message(written));
+}
+
+Status LogRegistry::WriteDirectoryLists() {
+  DirectoryList list;
+  for (const auto& directory : directories_) list.push_back({directory->id(), directory->path()});
+  list.insert(list.end(), absent_.begin(), absent_.end());
+  const std::string text = EncodeDirectoryList(list);
+  Status written;
+  for (const std::string& path : list_paths_) {
+    if (file_system_.ReadFileToString(path).value_or("") != text)
+      written.Update(file_system_.WriteFileAtomically(path, text));
+  }
+  return written;
+}
+
+DirectoryList LogRegistry::omitted_directories() const {
+  DirectoryList omitted = absent_;
+  std::erase_if(omitted, [this](const ListedDirectory& directory) {
+    return std::ranges::any_of(offline_paths_,
+                               [&](const std::string& path) { return IsSamePath(path, directory.path); });
+  });
+  return omitted;
+}
+
+Status LogRegistry::ForgetOmitted(const DirectoryId& id) {
+  std::erase_if(absent_, [&id](const ListedDirectory& directory) { return directory.id == id; });
+  return WriteDirectoryLists();
 }
 
 std::vector<StoredLog> LogRegistry::FindLogs(LoadReport& report) {
@@ -88,8 +136,9 @@ void LogRegistry::ResolveInterruptedMoves(std::vector<StoredLog>& logs, LoadRepo
         report.to_be_removed.push_back(*std::move(removed));
         report.moves.push_back({stored.partition, directory});
       }
-    } else if (!offline_paths_.empty() || future[stored.partition] > 1) {
-      resolved = FailedPreconditionError("it may be an incomplete copy of a log in an offline log directory");
+    } else if (!offline_paths_.empty() || !absent_.empty() || future[stored.partition] > 1) {
+      resolved = FailedPreconditionError(
+          "it may be an incomplete copy of a log in a directory that is offline or missing from log.dirs");
     } else {
       // No current log exists. FutureLog::Replace() renames the current log only after the copy is complete,
       // so the copy can be used.

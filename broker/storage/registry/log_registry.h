@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "broker/storage/registry/directory_list.h"
 #include "broker/storage/registry/stored_log.h"
 #include "lib/env/blocking_pool.h"
 #include "lib/env/random.h"
@@ -66,9 +67,10 @@ class LogRegistry {
   // Locks and opens the log directories in `paths`. A directory that has an I/O error or is write-protected
   // is skipped and listed in offline_paths(). The call fails after any other error, if no directory is
   // usable, or if the directories have different cluster ids or node ids. `file_system` and `random` must
-  // outlive the registry.
+  // outlive the registry. `metadata_directory` is metadata.log.dir, which also remembers the log directories.
   static StatusOr<std::unique_ptr<LogRegistry>> Open(env::FileSystem& file_system, env::Random& random,
-                                                     const std::vector<std::string>& paths);
+                                                     const std::vector<std::string>& paths,
+                                                     const std::string& metadata_directory = "");
 
   // Opens all logs on `parallel` threads of `pool`, and recovers those that need it. `config_of` is called on
   // those threads. If two directories contain a log for the same partition, the one for which `belongs`
@@ -137,6 +139,11 @@ class LogRegistry {
 
   const std::vector<std::unique_ptr<LogDirectory>>& directories() const { return directories_; }
   const std::vector<std::string>& offline_paths() const { return offline_paths_; }
+  // Returns the directories that an earlier process has used, but that are no longer in log.dirs. They may
+  // hold the only copy of a log, and they are remembered across restarts until ForgetOmitted() is called.
+  DirectoryList omitted_directories() const;
+  // Durably forgets the omitted directory with this id.
+  Status ForgetOmitted(const DirectoryId& id);
   // Returns the directory with this id, even if it is offline, or null if there is none.
   LogDirectory* FindDirectory(const DirectoryId& id);
   // Returns the id of the log directory with this path in log.dirs. Returns kNotFound if there is no such
@@ -161,6 +168,9 @@ class LogRegistry {
  private:
   LogRegistry(env::FileSystem& file_system, env::Random& random)
       : file_system_(file_system), random_(random) {}
+  // Compares the opened directories with the stored lists, and updates those lists. Failures are only logged.
+  void UpdateDirectoryLists(const std::string& metadata_directory);
+  Status WriteDirectoryLists();
   LogDirectory* EmptiestDirectory(const std::vector<std::string>& avoided);
   void Place(const TopicPartition& partition, const DirectoryId& directory);
   // Removes `partition` from the placement. Returns false if it was not there.
@@ -174,6 +184,8 @@ class LogRegistry {
   env::Random& random_;
   std::vector<std::unique_ptr<LogDirectory>> directories_;
   std::vector<std::string> offline_paths_;
+  DirectoryList absent_;                 // The directories that are omitted, or that could not be opened.
+  std::vector<std::string> list_paths_;  // The copies of the file kDirectoryListFile.
   absl::flat_hash_map<TopicPartition, DirectoryId> placement_;
   absl::flat_hash_map<DirectoryId, size_t> counts_;  // The number of partitions in each directory.
   absl::flat_hash_map<DirectoryId, uint64_t> checkpoint_turns_;
