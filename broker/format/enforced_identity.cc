@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/storage/files/own_files.h"
 #include "broker/storage/registry/log_directory.h"
 #include "broker/storage/registry/meta_properties.h"
 #include "lib/base/log.h"
@@ -32,7 +33,8 @@ bool HoldsNoData(env::FileSystem& file_system, const std::string& directory) {
 Status Unformat(env::FileSystem& file_system, const std::string& directory) {
   DOHLE_ASSIGN_OR_RETURN(const auto lock, file_system.Lock(env::JoinPath(directory, storage::kLockFile)));
   const std::string properties = env::JoinPath(directory, storage::kMetaPropertiesFile);
-  DOHLE_RETURN_IF_ERROR(file_system.RemoveRecursively(env::JoinPath(directory, storage::kMetadataPartition)));
+  DOHLE_RETURN_IF_ERROR(
+      storage::RemoveOwnFiles(file_system, env::JoinPath(directory, storage::kMetadataPartition)));
   if (file_system.Exists(properties + ".copy"))
     DOHLE_RETURN_IF_ERROR(file_system.Remove(properties + ".copy"));
   DOHLE_RETURN_IF_ERROR(file_system.SyncDirectory(directory));

@@ -305,7 +305,7 @@ class LogDamageTest : public ::testing::Test {
         if (!path.ends_with(kDeletedSuffix)) DamageFile(path, content);
       }
       Replace("/d/t-0/", {}, "removed");
-      Replace("/d/t-0/", {{"/d/t-0/unrelated", ""}}, "emptied");
+      Replace("/d/t-0/", {{"/d/t-0/dohle-unrelated", ""}}, "emptied");
       for (const DiskImage& older : older_) {
         Replace("/d/t-0/", older, "replaced by an older version");
         Replace("/d/.kafka_cleanshutdown", older, "restored");

@@ -2,6 +2,7 @@
 
 #include "broker/storage/files/checkpoint_file.h"
 #include "broker/storage/files/damage.h"
+#include "broker/storage/files/own_files.h"
 #include "broker/storage/lost_segments.h"
 #include "broker/storage/old_messages.h"
 #include "broker/storage/tiered/remote_prefix.h"
@@ -14,6 +15,7 @@ StatusOr<PartitionListing> ListFiles(const PartitionDirectory& directory) {
   DOHLE_ASSIGN_OR_RETURN(const auto entries, directory.file_system().List(directory.path()));
   PartitionListing listing;
   for (const env::DirectoryEntry& entry : entries) {
+    if (!IsOwnFileName(entry.name)) continue;
     listing.has_damage_checkpoint |= entry.name == kDamageCheckpointFile;
     listing.has_remote_prefix_file |= entry.name == kRemotePrefixFile || entry.name == kTieredMarkerFile;
     if (entry.name.starts_with(kFirstSegmentMarkerPrefix)) {

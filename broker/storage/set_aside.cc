@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "broker/storage/files/own_files.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -107,7 +108,7 @@ Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> tr
   }
   // Otherwise, every failed attempt would leave another copy behind.
   if (log.size_bytes() == bytes && !env::IsDeviceFailure(status))
-    (void)log.file_system().RemoveRecursively(directory);
+    (void)RemoveOwnFiles(log.file_system(), directory);
   return status;
 }
 
@@ -166,7 +167,7 @@ Status RemoveExpiredSetAside(env::FileSystem& file_system, const std::string& lo
     const int64_t limit_ms = wanted_ms < 0 ? kSetAsideRetentionMs : std::min(wanted_ms, kSetAsideRetentionMs);
     if (!marked_ms.ok() || now_ms - *marked_ms < limit_ms) continue;
     log::Info("storage", "Removing {}, whose records were set aside more than {} ms ago.", path, limit_ms);
-    DOHLE_RETURN_IF_ERROR(file_system.RemoveRecursively(path));
+    DOHLE_RETURN_IF_ERROR(RemoveOwnFiles(file_system, path));
   }
   return OkStatus();
 }

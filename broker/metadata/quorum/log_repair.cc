@@ -5,6 +5,7 @@
 #include "broker/metadata/format.h"
 #include "broker/metadata/quorum/log_inspection.h"
 #include "broker/metadata/quorum/metadata_store.h"
+#include "broker/storage/files/own_files.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 
@@ -73,7 +74,7 @@ Status LogRepair::BeginRepair(const std::string& damage) {
   env::FileSystem& file_system = *options_.file_system;
   DOHLE_RETURN_IF_ERROR(CreateDirectoryDurably(file_system, directory_));
   // The files of an earlier repair are obsolete only if that repair has finished.
-  if (!abstains_) DOHLE_RETURN_IF_ERROR(file_system.RemoveRecursively(PathOf(kDamagedDirectory)));
+  if (!abstains_) DOHLE_RETURN_IF_ERROR(storage::RemoveOwnFiles(file_system, PathOf(kDamagedDirectory)));
   return file_system.WriteFileAtomically(PathOf(kRepairFile), damage);
 }
 
@@ -93,7 +94,7 @@ Status LogRepair::MoveFilesToDamagedDirectory() {
   DOHLE_ASSIGN_OR_RETURN(const std::vector<env::DirectoryEntry> entries, file_system.List(directory_));
   for (const env::DirectoryEntry& entry : entries) {
     // The node must remember its epoch and its vote.
-    if (entry.is_directory || entry.name == "quorum-state" || entry.name == kRepairFile) continue;
+    if (entry.is_directory || entry.name == "quorum-state" || !storage::IsOwnFileName(entry.name)) continue;
     const std::string target = env::JoinPath(damaged, entry.name);
     // If the target exists, it is the original, and this file comes from an interrupted repair.
     DOHLE_RETURN_IF_ERROR(file_system.Exists(target) ? file_system.Remove(PathOf(entry.name))

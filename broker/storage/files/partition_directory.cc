@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "broker/storage/files/checkpoint_file.h"
+#include "broker/storage/files/own_files.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 
@@ -82,19 +83,24 @@ StatusOr<TopicId> ReadPartitionMetadata(env::FileSystem& file_system, const std:
 
 Status PartitionDirectory::Create(absl::FunctionRef<Status()> create_segment) {
   DOHLE_CHECK(!exists());
-  if (file_system_.Exists(path_)) {
-    // The directory was neither loaded at startup nor created by this log, so its content must not be
-    // overwritten.
+  // Whatever has this name was neither loaded at startup nor created by this log, so it must be neither
+  // overwritten nor removed below. Exists() alone misses a dangling link, and a directory that it cannot
+  // examine.
+  Status created = file_system_.Exists(path_) ? absl::AlreadyExistsError(path_) : CreateWithMetadata();
+  if (absl::IsAlreadyExists(created) || absl::IsFailedPrecondition(created))
     return DataLossError("{} already exists, but it is not a log that this broker has loaded", path_);
-  }
-  Status created = CreateWithMetadata();
   if (created.ok()) created = create_segment();
   if (created.ok()) {
     topic_id_to_write_.reset();
     MarkCreated();
-  } else if (const Status removed = file_system_.RemoveRecursively(path_); !removed.ok()) {
-    log::Error("storage", "Cannot remove the partially created log in {}: {}", path_, Message(removed));
+    return created;
   }
+  // Listing the directory needs a descriptor, and a lack of those may be the reason for the failure. With the
+  // slash, Remove() fails for a link.
+  Status removed = file_system_.Remove(PathOf(kPartitionMetadataFile));
+  if (!removed.ok() || !file_system_.Remove(path_ + "/").ok()) removed = RemoveOwnFiles(file_system_, path_);
+  if (!removed.ok())
+    log::Error("storage", "Cannot remove the partially created log in {}: {}", path_, Message(removed));
   return created;
 }
 

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "broker/storage/files/damage.h"
+#include "broker/storage/files/own_files.h"
 #include "lib/base/log.h"
 
 namespace dohle::storage {
@@ -114,7 +115,8 @@ StatusOr<std::vector<StoredPartition>> LogDirectory::ListPartitions() const {
   for (const env::DirectoryEntry& entry : entries) {
     if (!entry.is_directory || entry.name == kMetadataPartition) continue;
     auto name = ParsePartitionDirectoryName(entry.name);
-    if (!name) {
+    const bool is_log = name && name->kind != PartitionDirectoryKind::kStray;
+    if (!name || (is_log && IsForeignDirectory(file_system_, env::JoinPath(path_, entry.name)))) {
       log::Warning("storage", "Skipping {} because it is not a partition directory.",
                    env::JoinPath(path_, entry.name));
       continue;

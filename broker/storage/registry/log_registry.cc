@@ -5,6 +5,7 @@
 #include <limits>
 #include <tuple>
 
+#include "broker/storage/files/own_files.h"
 #include "lib/base/check.h"
 #include "lib/base/log.h"
 #include "lib/env/one_shot.h"
@@ -322,6 +323,8 @@ StatusOr<std::string> LogRegistry::RemoveUnloaded(const LoadFailure& failure, Pa
   DOHLE_RETURN_IF_ERROR(file_system_.SyncDirectory(env::ParentPath(path)));
   return path;
 }
+
+Status LogRegistry::RemovePath(const std::string& path) { return RemoveOwnFiles(file_system_, path); }
 
 void LogRegistry::ForgetUnloaded(const TopicPartition& partition) {
   for (const auto& directory : directories_) directory->ForgetCheckpointsOf(partition);

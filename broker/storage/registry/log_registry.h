@@ -111,7 +111,8 @@ class LogRegistry {
                                        PartitionDirectoryKind kind = PartitionDirectoryKind::kDelete);
   // Drops the checkpoint entries that were preserved for a log that could not be loaded.
   void ForgetUnloaded(const TopicPartition& partition);
-  Status RemovePath(const std::string& path) { return file_system_.RemoveRecursively(path); }
+  // Removes a deleted file or log, except for the files that the broker has not created.
+  Status RemovePath(const std::string& path);
 
   // Maps the id of each directory in which an operation failed to the error.
   using DirectoryFailures = std::map<DirectoryId, Status>;
