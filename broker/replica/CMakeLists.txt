@@ -12,6 +12,7 @@ dohle_library(broker_replica
        partition/replica_follower.cc partition/replica_role.cc partition/restored_log.cc
        partition/verification_guards.cc
        repair/log_scrubber.cc repair/log_verification.cc repair/peer_reader.cc repair/replica_repairer.cc
+       repair/peer_survey.cc
        tiered/local_copies.cc tiered/starting_state.cc tiered/tiered_log.cc
   DEPS broker_metadata broker_storage kafka_client env)
 

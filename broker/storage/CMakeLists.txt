@@ -11,7 +11,7 @@ dohle_library(broker_storage
        registry/directory_list.cc
        registry/disk_reserve.cc registry/future_log.cc registry/log_directory.cc registry/log_registry.cc
        registry/meta_properties.cc registry/recovered_tail.cc registry/stored_log.cc
-       repair/segment_repair.cc repair/segment_verifier.cc repair/segment_view.cc
+       repair/lost_batches.cc repair/segment_repair.cc repair/segment_verifier.cc repair/segment_view.cc
        segment/append.cc segment/batch_checks.cc segment/batch_scanner.cc segment/index_file.cc
        segment/leader_epoch_cache.cc segment/leader_epoch_scan.cc segment/leader_epoch_store.cc
        segment/segment.cc segment/segment_index.cc segment/segment_list.cc segment/transaction_index.cc
@@ -29,7 +29,7 @@ dohle_test(broker_storage_test
        registry/directory_list_test.cc
        registry/disk_reserve_test.cc registry/future_log_test.cc registry/log_registry_test.cc
        registry/recovered_tail_test.cc
-       repair/segment_repair_test.cc
+       repair/lost_batches_test.cc repair/segment_repair_test.cc
        segment/append_test.cc segment/index_file_test.cc segment/leader_epoch_store_test.cc
        segment/log_offsets_test.cc segment/segment_index_test.cc segment/segment_list_test.cc
        segment/transaction_index_test.cc

@@ -27,13 +27,16 @@ Status CreateSetAsideDirectory(env::FileSystem& file_system, const std::string& 
   return file_system.SyncDirectory(env::ParentPath(directory));
 }
 
-// Durably copies the bytes of `segment` from `start` on into the new file `path`.
-Status CopySegmentBytes(Segment& segment, uint64_t start, const std::string& path) {
+// Durably copies the bytes of `segment` from `start` to `end` into the new file `path`.
+Status CopySegmentBytes(Segment& segment, uint64_t start, const std::string& path,
+                        uint64_t end = UINT64_MAX) {
+  end = std::min(end, segment.size());
   DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> source, segment.FileToRead());
   DOHLE_ASSIGN_OR_RETURN(const std::unique_ptr<env::File> copy,
                          segment.place().file_system->Open(path, env::OpenMode::kCreateExclusive));
-  std::string chunk(std::min(kSetAsideChunkBytes, segment.size() - start), '\0');
-  for (uint64_t position = start; position < segment.size(); position += chunk.size()) {
+  std::string chunk;
+  for (uint64_t position = start; position < end; position += chunk.size()) {
+    chunk.resize(std::min(kSetAsideChunkBytes, end - position));
     DOHLE_ASSIGN_OR_RETURN(const size_t bytes, source->ReadAt(position, chunk.data(), chunk.size()));
     DOHLE_RETURN_IF_ERROR(copy->WriteAt(position - start, std::string_view(chunk.data(), bytes)));
   }
@@ -110,6 +113,17 @@ Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> tr
   if (log.size_bytes() == bytes && !env::IsDeviceFailure(status))
     (void)RemoveOwnFiles(log.file_system(), directory);
   return status;
+}
+
+StatusOr<std::string> SetAsideBytes(Log& log, Segment& segment, Offset offset, uint64_t start, uint64_t end) {
+  env::FileSystem& file_system = log.file_system();
+  const std::string directory = UnusedStrayPath(file_system, log.directory(), log.partition(), offset);
+  Status kept = CreateSetAsideDirectory(file_system, directory);
+  if (kept.ok()) kept = CopySegmentBytes(segment, start, SegmentPathIn(directory, offset), end);
+  if (kept.ok()) kept = file_system.SyncDirectory(directory);
+  if (kept.ok()) return directory;
+  (void)RemoveOwnFiles(file_system, directory);
+  return kept;
 }
 
 Status RecoverySetAside::Keep(Segment& segment, uint64_t position, bool move) {

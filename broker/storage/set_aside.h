@@ -24,6 +24,10 @@ inline constexpr int64_t kSetAsideRetentionMs = int64_t{7} * 24 * 3600 * 1000;
 // result of `truncate`. The caller must be in the lane of the log.
 Status SetAsideAndTruncate(Log& log, Offset from, absl::FunctionRef<Status()> truncate);
 
+// Durably copies the bytes [start, end) of `segment`, which belong at `offset` of `log`, into a new
+// directory, and returns that directory. The caller must be in the lane of the log.
+StatusOr<std::string> SetAsideBytes(Log& log, Segment& segment, Offset offset, uint64_t start, uint64_t end);
+
 // Sets aside the batches that the recovery of one log removes because they follow damaged or lost records. On a
 // full disk, the methods log an error and return OK, and the batches are then lost. Otherwise the log would stay
 // offline, and retention could never free its space.

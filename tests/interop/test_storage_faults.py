@@ -391,7 +391,9 @@ def test_corrupt_closed_segment_spares_the_other_records(testbed):
         lambda: (fetch_error(broker, "t", 0, 0),) if fetch_error(broker, "t", 0, 0) != NOT_LEADER else None,
         "the partition has a leader",
     )[0]
-    equal(CORRUPT_MESSAGE, error, "the error code of a fetch from the corrupt segment")
+    # Dohle restores the length, because the CRC shows that the rest of the batch is intact.
+    expected = 0 if testbed.kind == "dohle" else CORRUPT_MESSAGE
+    equal(expected, error, "the error code of a fetch from the corrupt segment")
     equal(
         large(next_offset, 200), consume(broker, "t", 0, next_offset), "the records after the corrupt segment"
     )
@@ -399,11 +401,7 @@ def test_corrupt_closed_segment_spares_the_other_records(testbed):
     produce(broker, "t", 0, large(200, 210))
     equal(large(next_offset, 210), consume(broker, "t", 0, next_offset), "the records after new writes")
     if testbed.kind == "dohle":
-        contains(
-            "\n".join(lines_with(broker, "t-0", "fetch failed")),
-            first.name[:20],
-            "the log lines about the failed fetch",
-        )
+        equal(large(0, 210), consume(broker, "t", 0), "the records after the repair")
         equal(
             0.0,
             Admin(broker).scrape().get("kafka_log_logmanager_offlinelogdirectorycount"),

@@ -8,15 +8,14 @@ import time
 
 import pytest
 
-from harness import log_files, wire
-from harness.process import Failure
+from harness import log_files, packages, wire
+from harness.process import Failure, run
 from harness.scenario import check, equal, eventually
 from interop.admin_endpoint import Admin
 
 TOPIC_RESOURCE, BROKER_RESOURCE = 2, 4
 SET, DELETE = 0, 1
 MAX_TIMESTAMP = -3
-CORRUPT_MESSAGE = 2
 TRANSACTIONAL = 0x10
 HEADER_BYTES = 61
 VALUE_BYTES = 300
@@ -405,28 +404,85 @@ def test_the_only_replica_restores_its_transaction_index_and_topic_id(new_cluste
     )
 
 
-def test_the_only_replica_keeps_its_data_and_remembers_the_damage(new_cluster):
-    cluster = new_cluster(1, overrides={"min.insync.replicas": 1}).start()
+def read_keys(cluster):
+    """Returns the keys of the topic as librdkafka reads them with CRC checks."""
+    kcat = [
+        packages.command("kcat", "kcat"),
+        "-C",
+        "-b",
+        cluster.bootstrap,
+        "-t",
+        "orders",
+        "-Xcheck.crcs=true",
+    ]
+    return [int(key) for key in run([*kcat, "-e", "-q", "-f", "%k\\n"], timeout_s=60)[1].split()]
+
+
+@pytest.mark.parametrize("replicas", [[1], [1, 2]], ids=["one_replica", "replaced_disk"])
+def test_a_corrupt_batch_without_a_second_copy_costs_only_its_records(new_cluster, replicas):
+    cluster = new_cluster(overrides={"min.insync.replicas": len(replicas)}).start()
     node = cluster.nodes[1]
-    create_topic(cluster, [1], SEGMENTS)
+    create_topic(cluster, replicas, SEGMENTS)
     fill(cluster)
+    if len(replicas) > 1:
+        cluster.nodes[2].stop()
+        shutil.rmtree(cluster.nodes[2].partition_directory("orders", 0))
     path = segments(node)[0]
-    flip(path, batch_bytes(path) + 100)
-    damaged = stored(node)
+    size = batch_bytes(path)
+    flip(path, size + 100)
+    damaged = path.read_bytes()[size : 2 * size]
+    if len(replicas) > 1:
+        cluster.nodes[2].start()
 
     eventually(
-        lambda: cluster.state.fetch(node, "orders", 0, 1)["errorCode"] == CORRUPT_MESSAGE,
-        "the damage is found",
+        lambda: "offsets 1 to 1 of orders-0 are lost" in node.log_path.read_text(), "the loss is logged", 60
     )
-    for offset in (0, 2):
-        check(
-            succeed(cluster.state.fetch(node, "orders", 0, offset), "Fetch")["records"],
-            f"offset {offset} is served",
+    fill(cluster, 1, first=3 * BATCHES_PER_SEGMENT)
+    equal([0, *range(2, 3 * BATCHES_PER_SEGMENT + 1)], read_keys(cluster), "the keys of the records")
+    equal(
+        [damaged],
+        [file.read_bytes() for file in node.data.glob("*-stray/*.log")],
+        "the bytes that were set aside",
+    )
+    check(stored(cluster.nodes[replicas[-1]]) == stored(node), "the replicas are identical")
+    equal(0, metric(node, "dohle_log_damaged_replicas"), "the number of damaged replicas")
+
+
+def test_a_coordinator_loads_without_a_corrupt_batch(new_cluster):
+    overrides = {
+        "min.insync.replicas": 1,
+        "offsets.topic.num.partitions": 1,
+        "offsets.topic.replication.factor": 1,
+    }
+    cluster = new_cluster(1, overrides={**overrides, **NO_SCRUBBER}).start()
+    node, topic = cluster.nodes[1], "__consumer_offsets"
+    create_topic(cluster, [1])
+    eventually(
+        lambda: succeed(cluster.state.ask(node, "FindCoordinator", 3, {"key": "billing"}), "FindCoordinator"),
+        "the group has a coordinator",
+    )
+    for offset in (41, 42):
+        commit = {
+            "groupId": "billing",
+            "topics": [{"name": "orders", "partitions": [{"partitionIndex": 0, "committedOffset": offset}]}],
+        }
+        eventually(
+            lambda commit=commit: succeed(
+                ask_leader(cluster, topic, "OffsetCommit", 8, commit)["topics"][0]["partitions"][0],
+                "OffsetCommit",
+            ),
+            "the offset is committed",
         )
-    node.overrides.update(NO_SCRUBBER)
-    cluster.restart(node)
-    eventually(lambda: metric(node, "dohle_log_damaged_replicas") == 1, "the damage is known after a restart")
-    check(stored(node) == damaged, "no byte has changed")
+    node.stop()
+    flip(segments(node, topic)[0], HEADER_BYTES + 10)
+    node.start()
+
+    fetch = {"groupId": "billing", "topics": [{"name": "orders", "partitionIndexes": [0]}]}
+    response = eventually(
+        lambda: succeed(ask_leader(cluster, topic, "OffsetFetch", 7, fetch), "OffsetFetch"),
+        "the group is loaded",
+    )
+    equal(42, response["topics"][0]["partitions"][0]["committedOffset"], "the committed offset")
 
 
 @pytest.mark.quick

@@ -27,7 +27,10 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
       return retry_later();
     const ReadDecision decision =
         damage.DecideRead(read.offset, waits_for_repair, fetch.follower.has_value());
-    if (decision.action == ReadDecision::Action::kRetry) return retry_later();
+    // Without other replicas, the repair gives up a corrupt batch, which lets the reader continue too.
+    const bool is_given_up_soon = decision.action == ReadDecision::Action::kCorrupt && !waits_for_repair &&
+                                  !from_debugging_replica && damage.ExpectsRepair();
+    if (decision.action == ReadDecision::Action::kRetry || is_given_up_soon) return retry_later();
     if (decision.action == ReadDecision::Action::kCorrupt)
       return DataLossError("offset {} in {} is corrupt", read.offset.value(), log.directory());
     read.upper_bound = std::min(read.upper_bound, decision.upper_bound);
@@ -38,7 +41,7 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
     damage.RequestVerification(
         {.from = read.offset, .max_bytes = std::max<uint64_t>(1, read.max_bytes), .read_failed = true});
     local.PublishDamage();
-    if (waits_for_repair && damage.ExpectsRepair()) return retry_later();
+    if (!from_debugging_replica && damage.ExpectsRepair()) return retry_later();
     return result;
   }
   const std::optional<storage::Damage>& irregularity = result->irregularity;
@@ -103,7 +106,9 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   read.max_bytes = options.max_bytes;
   const bool stable_only = options.read_committed && rules.read_below_last_stable_offset;
   read.upper_bound = stable_only ? fetched.last_stable_offset : local.high_watermark();
-  if (options.follower || !rules.read_below_high_watermark) read.upper_bound = log.log_end_offset();
+  const bool repairs = options.from_debugging_replica && options.last_fetched_epoch != kNoLeaderEpoch;
+  if (options.follower || repairs || !rules.read_below_high_watermark)
+    read.upper_bound = log.log_end_offset();
   DOHLE_CHECK(read.upper_bound <= log.log_end_offset());
   fetched.at_end = options.offset >= read.upper_bound;
   // A consumer without a fetch session asks for all its partitions every time, and most have no new records.

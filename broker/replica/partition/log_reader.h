@@ -30,11 +30,12 @@ struct FetchOptions {
   std::optional<FetchingFollower> follower;
   // True if the request has Kafka's debugging replica id, which other brokers use to fetch batches for a
   // repair (see PeerReader). Such a caller needs to know what this replica contains right now, so the fetch
-  // differs from a consumer's in three ways:
+  // differs from a consumer's in four ways:
   // - It is never asked to retry while a repair is pending. A corrupt batch fails immediately with kDataLoss,
   //   and a gap or a batch with an unexpected leader epoch is served as it is stored.
   // - An offset outside the local log fails with OFFSET_OUT_OF_RANGE even on a follower.
   // - Repeating it does not trigger a verification of the log.
+  // - If it sets `last_fetched_epoch`, it reads up to the log end.
   bool from_debugging_replica = false;
 };
 

@@ -80,7 +80,7 @@ env::Task<Status> VerifyBeforeLoading(Partition& partition, env::BlockingPool& p
     if (!verified.ok() || !partition.local_log().damaged()) co_return verified;
   }
   auto check = [&partition](const ReplicaAccess& replica) -> Status {
-    if (replica.leadership.replicas.size() <= 1 || !replica.damage.HasRepairableDamage()) return OkStatus();
+    if (!replica.damage.HasRepairableDamage()) return OkStatus();
     return UnavailableError("{} is damaged and is being repaired", ToString(partition.name()));
   };
   co_return co_await partition.Inspect(check);

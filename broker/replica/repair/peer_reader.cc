@@ -25,7 +25,7 @@ Status Unavailable(NodeId peer, std::string_view reason) {
   return UnavailableError("broker {} cannot provide the records: {}", peer.value(), reason);
 }
 
-kafka::FetchRequest MakeRequest(const TopicIdPartition& partition, Offset offset) {
+kafka::FetchRequest MakeRequest(const TopicIdPartition& partition, Offset offset, LeaderEpoch epoch) {
   kafka::FetchRequest request;
   request.replica_id = kafka::kDebuggingReplicaId;
   request.max_wait_ms = 0;
@@ -36,6 +36,7 @@ kafka::FetchRequest MakeRequest(const TopicIdPartition& partition, Offset offset
   topic.topic_id = partition.topic_id;
   topic.partitions.push_back({.partition = partition.partition.value(),
                               .fetch_offset = offset.value(),
+                              .last_fetched_epoch = epoch.value(),
                               .partition_max_bytes = kFetchBytes});
   return request;
 }
@@ -47,8 +48,9 @@ StatusOr<std::string> BatchesOf(NodeId peer, const kafka::FetchResponse& respons
   const auto error = static_cast<ErrorCode>(data.error_code);
   if (error == ErrorCode::kCorruptMessage)
     return DataLossError("the copy on broker {} is corrupt as well", peer.value());
-  if (error != ErrorCode::kNone && error != ErrorCode::kOffsetOutOfRange)
-    return Unavailable(peer, kafka::Name(error));
+  if (error == ErrorCode::kOffsetOutOfRange)
+    return MakeStatus(StatusCode::kOutOfRange, "broker {} has no copy of the records", peer.value());
+  if (error != ErrorCode::kNone) return Unavailable(peer, kafka::Name(error));
   if (!data.records || data.records->empty())
     return MakeStatus(StatusCode::kNotFound, "broker {} has no committed copy of the records", peer.value());
   return std::string(data.records->contiguous());
@@ -59,12 +61,13 @@ class FetchingPeerReader : public PeerReader {
   FetchingPeerReader(PeerReaderOptions options, env::Transport& transport, env::Executor& executor)
       : options_(std::move(options)), transport_(transport), executor_(executor) {}
 
-  env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset) override {
+  env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset,
+                                        LeaderEpoch epoch) override {
     const auto [entry, is_new] =
         clients_.try_emplace(peer, transport_, executor_, ClientOptions(), options_.endpoint_of(peer));
     NodeClient& client = entry->second;
     if (!is_new && !client.connected()) co_return Unavailable(peer, "it is not reachable");
-    kafka::FetchRequest request = MakeRequest(partition, offset);
+    kafka::FetchRequest request = MakeRequest(partition, offset, epoch);
     auto response = co_await client.Call<kafka::FetchResponse>(std::move(request), kPeerFetchVersions);
     if (!response.ok()) co_return Unavailable(peer, Message(response.status()));
     co_return BatchesOf(peer, response->message);

@@ -1,7 +1,7 @@
 // Reads committed batches from the replicas on other brokers, whether they lead or follow.
 //
 // It uses the Fetch request with Kafka's debugging replica id, which Apache Kafka serves as well. Such a
-// fetch returns only records below the high watermark, and it does not affect the ISR.
+// fetch normally returns only records below the high watermark, and it does not affect the ISR.
 #pragma once
 
 #include <functional>
@@ -24,9 +24,14 @@ class PeerReader {
   virtual ~PeerReader() = default;
 
   // Returns the batches of `peer`, starting with the one that contains `offset` or follows it. The last batch
-  // may be cut off. Returns kDataLoss if the peer knows that its copy is corrupt, kNotFound if the peer has
-  // responded that it has no committed batch there, and kUnavailable if it is unknown what the peer has.
-  virtual env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset) = 0;
+  // may be cut off. Returns kDataLoss if the peer knows that its copy is corrupt, kOutOfRange if the offset
+  // lies outside its log, kNotFound if it has no committed batch there, and kUnavailable if it is unknown
+  // what it has.
+  //
+  // Unless `epoch` is kNoLeaderEpoch, a peer whose log has that epoch up to `offset` also returns uncommitted
+  // batches. Apache Kafka does not, and the result kOutOfRange then proves nothing.
+  virtual env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset,
+                                                LeaderEpoch epoch) = 0;
 };
 
 struct PeerReaderOptions {

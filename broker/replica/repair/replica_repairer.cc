@@ -1,6 +1,7 @@
 #include "broker/replica/repair/replica_repairer.h"
 
 #include "broker/replica/repair/log_verification.h"
+#include "broker/replica/repair/peer_survey.h"
 #include "broker/storage/repair/segment_repair.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
@@ -40,6 +41,19 @@ bool SkipsOffset(const kafka::RecordBatchView& batch, Offset offset, const Damag
   return batch.base_offset() > offset && !is_damaged_batch;
 }
 
+// Returns true if the damage stops readers, which skip a mere gap. Lost records can follow a torn batch.
+bool IsCorrupt(storage::Log& log, const Damage& damage) {
+  if (damage.kind != Damage::Kind::kMissing) return true;
+  const Status read =
+      log.Read({.offset = damage.first_offset, .max_bytes = 1, .upper_bound = log.log_end_offset()}).status();
+  return absl::IsDataLoss(read) && !env::IsDeviceFailure(read);
+}
+
+// Returns true if the object store may serve `offset` once the damaged segment has been dropped.
+bool MayBeUploaded(const storage::Log& log, Offset offset) {
+  return log.archive_is_known() ? offset < log.archived_end() : log.config().uploads();
+}
+
 }  // namespace
 
 struct ReplicaRepairer::Attempt {
@@ -49,6 +63,9 @@ struct ReplicaRepairer::Attempt {
   Offset high_watermark{0};
   std::unique_ptr<PeerReader> reader;
   std::unique_ptr<storage::SegmentRepair> repair;  // Null until a peer has provided the damaged batch.
+  bool corrupt = false;                            // See IsCorrupt().
+  std::optional<PeerSurvey> survey;                // It is set if this broker may give up batches.
+  Notifications notifications;
   bool in_sync_peer_has_copy = false;
   bool peer_unreachable = false;
 };
@@ -139,6 +156,7 @@ void ReplicaRepairer::ReportDamage(const Partition& partition, const ReplicaAcce
 
 env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
   Attempt attempt{partition};
+  std::optional<storage::LeaderEpochCache> own_epochs;
   auto take = [&](const ReplicaAccess& replica) {
     replica.damage.Trim(replica.log.local_start_offset(), replica.log.log_end_offset());
     ReportDamage(partition, replica);
@@ -146,18 +164,25 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
     if (!replica.leadership.replicas.empty()) attempt.damage = replica.damage.NextRepair(NowMs());
     attempt.leadership = replica.leadership;
     attempt.high_watermark = replica.high_watermark;
+    attempt.corrupt = attempt.damage && IsCorrupt(replica.log, *attempt.damage);
+    if (attempt.corrupt && replica.leadership.leader == node_id_ &&
+        !MayBeUploaded(replica.log, attempt.damage->first_offset))
+      own_epochs = replica.log.epochs();
     return OkStatus();
   };
   (void)co_await partition.Inspect(take);
   if (!attempt.damage) co_return;
   attempt.reader = make_reader_();
+  const TopicIdPartition key{partition.topic_id(), partition.name().partition};
+  if (own_epochs) attempt.survey.emplace(*attempt.reader, key, *std::move(own_epochs));
   const Status result = co_await Repair(attempt);
   // Installing an incomplete copy would lose the rest of the segment.
   DOHLE_CHECK(!result.ok() || attempt.repair->done());
   auto record = [&](const ReplicaAccess& replica) {
     // The installation and its result are recorded without leaving the lane, so that no reader sees a state
     // in between.
-    Status installed = result.ok() ? attempt.repair->Install(replica.log) : result;
+    Status installed = result.ok() ? GiveUpBatches(attempt, replica) : result;
+    if (installed.ok()) installed = attempt.repair->Install(replica.log);
     RecordResult(attempt, installed, replica);
     ReportDamage(partition, replica);
     return installed;
@@ -167,6 +192,28 @@ env::Task<void> ReplicaRepairer::RepairNext(Partition& partition) {
   if (recorded.ok()) resume_offsets_.erase(&partition);
   // The destructor removes the files of a copy that was not installed.
   co_await OnIoThread(env_.blocking_pool, [&attempt] { attempt.repair.reset(); });
+  env::LaneGuard in_lane = co_await partition.local_log().EnterLane();
+  LeaveAndNotify(in_lane, std::move(attempt.notifications));
+}
+
+Status ReplicaRepairer::GiveUpBatches(Attempt& attempt, const ReplicaAccess& replica) {
+  const std::vector<storage::SegmentRepair::GivenUp>& ranges = attempt.repair->given_up();
+  std::vector<std::string> directories;
+  for (const auto& range : ranges) {
+    DOHLE_ASSIGN_OR_RETURN(directories.emplace_back(), attempt.repair->SetAside(replica.log, range));
+  }
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    log::Error(
+        "replica",
+        "The records at the offsets {} to {} of {} are lost, because they are corrupt and no replica has an "
+        "intact copy. Consumers skip these offsets.{}",
+        ranges[i].first_offset.value(), ranges[i].end_offset.value() - 1, ToString(attempt.partition.name()),
+        directories[i].empty() ? "" : " The damaged bytes stay in " + directories[i] + " for seven days.");
+  }
+  // The followers are about to copy the empty batches, which must not acknowledge the lost records.
+  if (!ranges.empty() && ranges.back().end_offset > replica.high_watermark)
+    attempt.partition.role().FailAllWaiters(attempt.notifications);
+  return OkStatus();
 }
 
 void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica) {
@@ -189,9 +236,11 @@ void ReplicaRepairer::RecordResult(Attempt& attempt, const Status& result, const
   if (absl::IsCancelled(result)) return;
   const bool is_temporary = absl::IsUnavailable(result) || absl::IsAborted(result);
   Failure failure = is_temporary ? Failure::kPostponed : Failure::kFailed;
-  const bool lacks_space = absl::IsResourceExhausted(result) && damage.kind == Damage::Kind::kMissing;
+  const bool lacks_space = absl::IsResourceExhausted(result) &&
+                           (damage.kind == Damage::Kind::kMissing || attempt.survey.has_value());
   if (lacks_space || (is_temporary && attempt.peer_unreachable)) failure = Failure::kBlocked;
-  if (attempt.leadership.replicas.size() <= 1) failure = Failure::kImpossible;
+  if (attempt.leadership.replicas.size() <= 1 && (!attempt.corrupt || failure == Failure::kFailed))
+    failure = Failure::kImpossible;
   if (replica.damage.RecordFailure(damage, failure, NowMs())) {
     log::Error(
         "replica",
@@ -218,7 +267,11 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
     // The followers can never copy this uncommitted batch. Under a new leader, this replica truncates it.
     co_await HandOverLeadership(attempt, damage.first_offset);
   }
-  if (!probed.ok()) co_return probed;
+  if (!probed.ok()) {
+    const StatusOr<Offset> lost =
+        co_await FindEndOfLoss(attempt, damage.first_offset, damage.first_offset + 1, probed);
+    if (!lost.ok()) co_return lost.status();
+  }
 
   auto start = [&](const ReplicaAccess& replica) -> Status {
     DOHLE_ASSIGN_OR_RETURN(
@@ -231,10 +284,41 @@ env::Task<Status> ReplicaRepairer::Repair(Attempt& attempt) {
   while (status.ok() && !attempt.repair->done()) {
     if (throttle_.stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
     status = co_await OnIoThread(env_.blocking_pool, step);
-    const std::optional<Offset> needed = attempt.repair->needed_offset();
-    if (status.ok() && needed) status = co_await FetchFromPeers(attempt, *needed);
+    if (status.ok() && attempt.repair->needed_offset()) status = co_await FillHole(attempt);
   }
   co_return status;
+}
+
+env::Task<StatusOr<Offset>> ReplicaRepairer::FindEndOfLoss(Attempt& attempt, Offset from, Offset end,
+                                                           Status failure) {
+  const bool lacks_copy =
+      absl::IsUnavailable(failure) || (absl::IsDataLoss(failure) && !env::IsDeviceFailure(failure));
+  if (!lacks_copy || !attempt.corrupt) co_return failure;
+  if (attempt.survey) {
+    const std::function<bool()> stopped = [this] { return throttle_.stopped(); };
+    const StatusOr<Offset> copy =
+        co_await attempt.survey->FindFirstCopy(PeersOf(attempt.leadership, node_id_), from, end, stopped);
+    if (!copy.ok() || *copy > from) co_return copy;
+  }
+  // The repair is not abandoned, because the leader will give up the batch, and this replica may become the
+  // leader.
+  co_return UnavailableError("{}", Message(failure));
+}
+
+env::Task<Status> ReplicaRepairer::FillHole(Attempt& attempt) {
+  const Offset needed = *attempt.repair->needed_offset();
+  const Status fetched = co_await FetchFromPeers(attempt, needed);
+  if (fetched.ok()) co_return fetched;
+  const StatusOr<Offset> end = co_await FindEndOfLoss(attempt, needed, attempt.repair->needed_end(), fetched);
+  if (!end.ok()) co_return end.status();
+  auto give_up = [&](const ReplicaAccess& replica) -> Status {
+    if (replica.leadership.leader_epoch != attempt.leadership.leader_epoch ||
+        attempt.partition.role().deposed())
+      return MakeStatus(StatusCode::kAborted, "the leader has changed");
+    if (MayBeUploaded(replica.log, needed)) return UnavailableError("the object store may have the records");
+    return attempt.repair->GiveUp(replica.log, *end, /*committed=*/*end <= replica.high_watermark);
+  };
+  co_return co_await attempt.partition.Inspect(give_up);
 }
 
 // Asks one peer after the other until the repair accepts a response. Returns kUnavailable if a later attempt
@@ -255,10 +339,13 @@ env::Task<Status> ReplicaRepairer::FetchFromPeers(Attempt& attempt, Offset offse
   for (const NodeId peer : peers) {
     if (throttle_.stopped()) co_return MakeStatus(StatusCode::kCancelled, "the broker is stopping");
     const bool in_sync = Contains(attempt.leadership.in_sync_replicas, peer);
-    StatusOr<std::string> batches = co_await attempt.reader->Read(peer, key, offset);
+    env::Task<StatusOr<std::string>> read = attempt.survey
+                                                ? attempt.survey->Read(peer, offset)
+                                                : attempt.reader->Read(peer, key, offset, kNoLeaderEpoch);
+    StatusOr<std::string> batches = co_await std::move(read);
     const bool unavailable = absl::IsUnavailable(batches.status());
     attempt.peer_unreachable = attempt.peer_unreachable || unavailable;
-    const bool absent = absl::IsNotFound(batches.status());
+    const bool absent = absl::IsNotFound(batches.status()) || absl::IsOutOfRange(batches.status());
     if (unavailable || (absent && !absence_is_final))
       failure = UnavailableError("{}", Message(batches.status()));
     // A peer hides the records above its high watermark, which may merely lag behind. After a crash, that is

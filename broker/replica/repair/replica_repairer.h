@@ -3,10 +3,12 @@
 // For each partition whose DamageTracker has work, the repairer does the following:
 //
 // 1. It verifies a suspicious range, and stores the known damage in the damage checkpoint.
-// 2. It asks the other replicas for the damaged batch. If none has it, the attempt ends. If this broker leads
-//    and the batch is unreadable and not committed, it first hands over the leadership.
+// 2. It asks the other replicas for the damaged batch. If none has it, this broker leads, and the batch is
+//    unreadable and not committed, it hands over the leadership.
 // 3. If this broker leads and an in-sync replica has the batch, it hands over the leadership.
-// 4. It replaces the segment with a repaired copy (storage::SegmentRepair).
+// 4. It replaces the segment with a repaired copy (storage::SegmentRepair). A leader gives up the corrupt
+//    batches of which no replica can have an intact copy (PeerSurvey). In any other case, a batch that cannot
+//    be fetched ends the attempt.
 //
 // A repair never truncates the log, and it keeps every intact local batch. Other replicas return only batches
 // below their high watermark. Such a batch is committed, so every replica that has its offsets has the same
@@ -64,6 +66,14 @@ class ReplicaRepairer {
   env::Task<void> RepairNext(Partition& partition);
   void RecordResult(Attempt& attempt, const Status& result, const ReplicaAccess& replica);
   env::Task<Status> Repair(Attempt& attempt);
+  // Returns the end of the offsets in [from, end) that may be given up, which is above `from`. If there are
+  // none, it returns `failure`, which is the result of FetchFromPeers(), or a more specific error.
+  env::Task<StatusOr<Offset>> FindEndOfLoss(Attempt& attempt, Offset from, Offset end, Status failure);
+  // Fills the repair's current hole from the peers, or leaves out the offsets that none of them has.
+  env::Task<Status> FillHole(Attempt& attempt);
+  // Sets aside and reports the batches that the repair has left out. It runs in the lane, just before the
+  // repair is installed.
+  Status GiveUpBatches(Attempt& attempt, const ReplicaAccess& replica);
   env::Task<Status> FetchFromPeers(Attempt& attempt, Offset offset);
   // Returns true if the repair accepts `batches`, or if it has not started and the request was only a probe.
   env::Task<StatusOr<bool>> Offer(Attempt& attempt, const std::string& batches);

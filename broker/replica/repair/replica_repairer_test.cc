@@ -15,13 +15,17 @@ constexpr const char* kSegment = "/data-1/t-0/00000000000000000000.log";
 constexpr const char* kDamageCheckpoint = "/data-1/t-0/dohle-damage-checkpoint";
 
 // Returns the same batches for every peer, or kUnavailable if there are none. A peer that has an entry in
-// `errors` returns that error instead.
+// `errors` returns that error instead. With kNotFound, peer 2 has the batches above its high watermark.
 class FakePeerReader : public PeerReader {
  public:
   FakePeerReader(const std::string& batches, const std::map<int32_t, StatusCode>& errors)
       : batches_(batches), errors_(errors) {}
-  env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition, Offset offset) override {
-    if (errors_.contains(peer.value())) co_return MakeStatus(errors_.at(peer.value()), "the peer has failed");
+  env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition, Offset offset,
+                                        LeaderEpoch epoch) override {
+    const bool reveals = epoch != kNoLeaderEpoch && peer == NodeId(2) && errors_.contains(2) &&
+                         errors_.at(2) == StatusCode::kNotFound;
+    if (errors_.contains(peer.value()) && !reveals)
+      co_return MakeStatus(errors_.at(peer.value()), "the peer has failed");
     std::string_view rest = batches_;
     kafka::BatchCursor cursor(rest);
     while (const auto batch = cursor.Next()) {
@@ -52,6 +56,13 @@ class ReplicaRepairerTest : public LeadTest {
     node_.disk().Corrupt(kSegment, storage::testing::SimpleBatch(2, 1000).size() + 70);
   }
   std::string SegmentBytes() { return node_.env().file_system.ReadFileToString(kSegment).value(); }
+  std::vector<int> RecordCounts() {
+    const std::string bytes = SegmentBytes();
+    std::vector<int> counts;
+    kafka::BatchCursor cursor(bytes);
+    while (const auto batch = cursor.Next()) counts.push_back(batch->record_count());
+    return counts;
+  }
   FetchedPartition Consume(int64_t offset) {
     FetchOptions options;
     options.offset = Offset(offset);
@@ -159,16 +170,66 @@ TEST_F(ReplicaRepairerTest, ACompactedLogIsReadAndRepairedWhileAReplicaIsDown) {
   EXPECT_EQ(SegmentBytes(), peer_batches_);
 }
 
-TEST_F(ReplicaRepairerTest, ALeaderGivesUpIfNoOtherReplicaEverHadTheBatch) {
+TEST_F(ReplicaRepairerTest, ALeaderGivesUpABatchOnlyIfNoReplicaCanHaveIt) {
   Prepare({1});
-  peer_errors_ = {{2, StatusCode::kNotFound}, {3, StatusCode::kUnavailable}};
+  const std::string damaged = SegmentBytes();
+  Scrub();
+  for (const StatusCode unknown : {StatusCode::kUnavailable, StatusCode::kNotFound}) {
+    peer_errors_ = {{2, StatusCode::kOutOfRange}, {3, unknown}};
+    RepairRepeatedly();
+    EXPECT_EQ(SegmentBytes(), damaged);
+  }
+  peer_errors_[3] = StatusCode::kDataLoss;
+  Repair();
+  EXPECT_FALSE(partition_->local_log().damaged());
+  EXPECT_EQ(RecordCounts(), (std::vector{2, 0, 2}));
+  EXPECT_TRUE(Run(VerifyBeforeLoading(*partition_, node_.env().blocking_pool, Offset(0), 1 << 20)).ok());
+}
+
+TEST_F(ReplicaRepairerTest, ALeaderFindsACopyAboveTheHighWatermarkOfAPeer) {
+  Prepare({1});
+  peer_errors_ = {{2, StatusCode::kNotFound}, {3, StatusCode::kOutOfRange}};
+  Scrub();
+  Repair();
+  EXPECT_EQ(SegmentBytes(), original_);
+}
+
+TEST_F(ReplicaRepairerTest, OnlyTheBatchThatAllReplicasLackIsGivenUp) {
+  Prepare({1});
+  ASSERT_TRUE(node_.disk().Corrupt(kSegment, 70));
+  peer_batches_[70] ^= 1;
+  Scrub();
+  Repair();
+  EXPECT_EQ(RecordCounts(), (std::vector{0, 0, 2, 2}));
+}
+
+TEST_F(ReplicaRepairerTest, AFollowerWaitsForItsLeaderToGiveUpABatch) {
+  Prepare({1});
+  Lead(*partition_, {2}, 2, 1, 1);
+  peer_errors_ = {{2, StatusCode::kDataLoss}, {3, StatusCode::kOutOfRange}};
   Scrub();
   RepairRepeatedly();
-  EXPECT_TRUE(partition_->local_log().needs_repair());
-  peer_errors_[3] = StatusCode::kNotFound;
-  RepairRepeatedly();
-  EXPECT_FALSE(partition_->local_log().needs_repair());
   EXPECT_TRUE(partition_->local_log().damaged());
+  Lead(*partition_, {1}, 1, 2, 2);
+  Repair();
+  EXPECT_FALSE(partition_->local_log().damaged());
+}
+
+TEST_F(ReplicaRepairerTest, ALostBatchIsNotAcknowledged) {
+  config_.min_insync_replicas = 3;
+  partition_ = Open(1);
+  partitions_.Add({partition_});
+  Lead(*partition_, {1, 2, 3});
+  const auto produced = Begin(Produce(partition_, 2));
+  Settle();
+  ASSERT_TRUE(node_.disk().Corrupt(kSegment, 70));
+  peer_errors_ = {{2, StatusCode::kOutOfRange}, {3, StatusCode::kOutOfRange}};
+  Scrub();
+  Repair();
+  for (const int32_t id : {2, 3}) Fetch(*partition_, id, 2);
+  Settle();
+  EXPECT_EQ(HighWatermark(*partition_), Offset(2));
+  EXPECT_TRUE(absl::IsFailedPrecondition(produced->value()));
 }
 
 TEST_F(ReplicaRepairerTest, AFailedWriteOfTheDamageCheckpointIsRetried) {

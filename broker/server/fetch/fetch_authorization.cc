@@ -60,9 +60,11 @@ env::Task<void> RefuseUnauthorizedItems(const RequestContext& context, const Loc
               ? partitions.AuthorizeTopicId(context, AclOperation::kRead, key.topic_id, item.partition.get())
               : Authorize(context, AclOperation::kRead, AclResource::Topic(key.topic));
     }
-    if (refusal == kafka::ErrorCode::kNone) continue;
+    // With the debugging replica id, this epoch asks for uncommitted records too.
+    const bool wants_uncommitted = may_be_node && item.request.last_fetched_epoch != kNoLeaderEpoch;
+    if (refusal == kafka::ErrorCode::kNone && !wants_uncommitted) continue;
     item.partition = nullptr;
-    item.error = refusal;
+    item.error = refusal == kafka::ErrorCode::kNone ? kafka::ErrorCode::kTopicAuthorizationFailed : refusal;
     item.fetched = {};
     item.read_from = kNoNode;
   }

@@ -1,13 +1,19 @@
 #include "broker/storage/repair/segment_repair.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 #include "broker/storage/old_messages.h"
+#include "broker/storage/set_aside.h"
+#include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/check.h"
 
 namespace dohle::storage {
 namespace {
+
+// More damaged bytes than this are not examined, because they are hardly a single batch.
+constexpr uint64_t kMaxExaminedBytes = 128 << 20;
 
 // Returns the complete batch at the start of `bytes`, or an empty view.
 std::string_view FirstBatch(std::string_view bytes) {
@@ -20,6 +26,10 @@ std::string_view FirstBatch(std::string_view bytes) {
 std::optional<Offset> FirstOffset(std::string_view bytes) {
   if (bytes.size() < kBatchHeaderBytes) return std::nullopt;
   return DecodeBatchHeader(bytes.data()).base_offset;
+}
+
+Status SegmentChangedError() {
+  return MakeStatus(StatusCode::kAborted, "the segment changed during the repair");
 }
 
 }  // namespace
@@ -98,11 +108,25 @@ Status SegmentRepair::CopyLocalBatches(uint64_t max_bytes) {
   } else if (damage->kind == Damage::Kind::kMissing) {
     hole_ = Hole{damage->end_offset, position_};
   } else {
-    // The length of the damaged batch may be wrong, so the search starts inside that batch.
-    DOHLE_ASSIGN_OR_RETURN(hole_, FindEndOfHole(position_ + 1, next_offset_ + 1));
+    DOHLE_ASSIGN_OR_RETURN(const uint64_t behind, SkipDamagedBatch());
+    DOHLE_ASSIGN_OR_RETURN(hole_, FindEndOfHole(behind, next_offset_ + 1));
     hole_->has_intact_records = damage->kind == Damage::Kind::kWrongEpoch;
   }
   return OkStatus();
+}
+
+// Returns the position from which the next intact batch is searched. The length of the damaged batch may be
+// wrong, so that position is inside the batch, unless the next batch confirms both its length and its
+// offsets. The search then cannot find a batch within the value of a record, which matters if no other
+// replica can correct that.
+StatusOr<uint64_t> SegmentRepair::SkipDamagedBatch() const {
+  DOHLE_ASSIGN_OR_RETURN(const auto damaged, ReadBatchHeader(*view_.file, position_, view_.size_bytes));
+  if (!damaged) return position_ + 1;
+  const uint64_t end = position_ + static_cast<uint64_t>(damaged->size());
+  DOHLE_ASSIGN_OR_RETURN(const auto following, ReadBatchHeader(*view_.file, end, view_.size_bytes));
+  const bool confirmed = following ? following->base_offset == damaged->next_offset()
+                                   : end == view_.size_bytes && damaged->next_offset() == end_offset();
+  return confirmed ? end : position_ + 1;
 }
 
 // Finds the first intact local batch at or after `position` whose base offset is at least `min_offset`.
@@ -226,7 +250,7 @@ Status SegmentRepair::CopyFetchedBatch(std::string_view batch) {
   }
   changed_ = true;
   const BatchHeader header = DecodeBatchHeader(batch.data());
-  fetched_transactions_ = fetched_transactions_ || header.transactional();
+  affects_producers_ = affects_producers_ || header.transactional();
   epochs_wrong_ = epochs_wrong_ || view_.rules.epochs.EpochFor(header.last_offset()) != header.leader_epoch;
   hole_->has_intact_records = false;
   // The fetched batch may reveal that the search for the end of the hole has found a false batch.
@@ -235,7 +259,100 @@ Status SegmentRepair::CopyFetchedBatch(std::string_view batch) {
     if (!inside_value && hole_->end_offset >= next_offset_) break;
     DOHLE_ASSIGN_OR_RETURN(hole_, FindEndOfHole(hole_->end_position + 1, next_offset_));
   }
+  hole_->partly_filled = true;
   return OkStatus();
+}
+
+Status SegmentRepair::GiveUp(Log& log, Offset end, bool committed) {
+  DOHLE_CHECK(needs_offer_ && *needed_offset() < end && end <= needed_end());
+  if (view_.FindIn(log) == nullptr) return SegmentChangedError();
+  if (view_.file == nullptr) return DataLossError("{} is missing", view_.Place().Path(kLogSuffix));
+  std::string bytes;
+  if (end == needed_end() && !hole_->partly_filled && hole_->end_position - position_ <= kMaxExaminedBytes) {
+    bytes.resize(hole_->end_position - position_);
+    DOHLE_RETURN_IF_ERROR(view_.file->ReadAt(position_, bytes.data(), bytes.size()).status());
+  }
+  BatchRules rules = view_.rules;
+  rules.epochs = log.epochs();
+  if (const std::optional<std::string> restored = RestoreBatchPrefix(bytes, next_offset_, end, rules)) {
+    affects_producers_ = affects_producers_ || DecodeBatchHeader(restored->data()).transactional();
+    Buffer(*restored);
+    CloseHole();
+  } else {
+    if (hole_->has_intact_records)
+      return DataLossError("the batch at offset {} does not fit between its neighbours",
+                           next_offset_.value());
+    DOHLE_ASSIGN_OR_RETURN(const RemotePrefix before, log.PrefixBelow(base_offset()));
+    const LostBatches lost{*needed_offset(), end, bytes, last_timestamp_ms_,
+                           transactions_.Open(before.producer_snapshot)};
+    DOHLE_ASSIGN_OR_RETURN(const std::vector<LostMarker> markers, FindLostMarkers(log, lost));
+    affects_producers_ = affects_producers_ || !markers.empty() || !committed;
+    BufferAll(BuildReplacement(lost, markers, log.epochs(), committed ? &log.producers() : nullptr));
+    given_up_.push_back({lost.first_offset, end, position_, hole_->end_position});
+    hole_->partly_filled = true;
+  }
+  changed_ = true;
+  needs_offer_ = false;
+  offered_at_ = offered_.size();
+  return OkStatus();
+}
+
+StatusOr<std::vector<LostMarker>> SegmentRepair::FindLostMarkers(Log& log, const LostBatches& lost) {
+  const SegmentList& segments = log.segments();
+  std::vector<AbortedTransactionEntry> aborted;
+  const auto collect = [&](const AbortedTransactionEntry& entry) {
+    if (entry.first_offset < lost.first_offset) aborted.push_back(entry);
+    // A consumer hides a producer's records from an entry of the index up to its marker, so the entry must
+    // go.
+    affects_producers_ = affects_producers_ || entry.last_offset < lost.end_offset;
+    return true;
+  };
+  for (size_t i = segments.IndexOf(base_offset()); i < segments.size(); ++i)
+    DOHLE_RETURN_IF_ERROR(segments.at(i).VisitAbortedTransactions(lost.first_offset, collect));
+  const bool recorded = segments.undecided().empty();
+  std::vector<LostMarker> markers =
+      recorded ? MarkersFromIndex(lost, aborted, log.producers()) : MarkersFromBytes(lost);
+  const auto limit = static_cast<size_t>(lost.end_offset - lost.first_offset);
+  DOHLE_RETURN_IF_ERROR(DropMarkersThatFollow(log, limit, /*any_outcome=*/!recorded, markers));
+  if (markers.size() > limit) markers.resize(limit);
+  return markers;
+}
+
+// Reads on behind the hole until at most `limit` of `markers` are left. A commit marker is not needed if the
+// producer's next marker commits too. With `any_outcome`, every marker is dropped if the producer has a later
+// one.
+Status SegmentRepair::DropMarkersThatFollow(Log& log, size_t limit, bool any_outcome,
+                                            std::vector<LostMarker>& markers) const {
+  const SegmentList& segments = log.segments();
+  const size_t first = segments.IndexOf(base_offset());
+  std::set<ProducerId> seen;
+  for (size_t i = first; i < segments.size() && markers.size() > limit; ++i) {
+    Segment& segment = segments.at(i);
+    if (segment.size() == 0) continue;
+    DOHLE_ASSIGN_OR_RETURN(const std::shared_ptr<env::File> file, segment.FileToRead());
+    WholeBatchReader reader(*file, i == first ? hole_->end_position : 0, segment.size());
+    reader.ConfirmLargeLengths();
+    while (markers.size() > limit) {
+      DOHLE_ASSIGN_OR_RETURN(const std::string_view batch, reader.Next());
+      if (batch.empty()) break;
+      const BatchHeader header = DecodeBatchHeader(batch.data());
+      const std::optional<EndTransactionMarker> next = MarkerOf(header, batch);
+      if (!next || !BatchCrcMatches(batch) || !seen.insert(header.producer_id).second) continue;
+      std::erase_if(markers, [&](const LostMarker& marker) {
+        return marker.transaction.producer_id == header.producer_id &&
+               (any_outcome || (marker.commit && !next->abort));
+      });
+    }
+    if (!segments.is_active(i)) segment.CloseFiles();
+  }
+  return OkStatus();
+}
+
+StatusOr<std::string> SegmentRepair::SetAside(Log& log, const GivenUp& range) const {
+  Segment* segment = view_.FindIn(log);
+  if (segment == nullptr) return SegmentChangedError();
+  if (range.position == range.end_position) return std::string();
+  return SetAsideBytes(log, *segment, range.first_offset, range.position, range.end_position);
 }
 
 // Returns true if the header that seems to end the hole is part of a record of `batch`.
@@ -257,6 +374,17 @@ void SegmentRepair::Buffer(std::string_view batch) {
   const BatchHeader header = DecodeBatchHeader(batch.data());
   DOHLE_CHECK(header.base_offset >= next_offset_ && header.next_offset() <= end_offset());
   next_offset_ = header.next_offset();
+  last_timestamp_ms_ = header.max_timestamp;
+  transactions_.Apply(header);
+}
+
+void SegmentRepair::BufferAll(std::string_view batches) {
+  while (!batches.empty()) {
+    const std::string_view batch = FirstBatch(batches);
+    DOHLE_CHECK(!batch.empty());
+    Buffer(batch);
+    batches.remove_prefix(batch.size());
+  }
 }
 
 Status SegmentRepair::WriteBuffer() {
@@ -284,9 +412,8 @@ Status SegmentRepair::Complete() {
 
 Status SegmentRepair::Install(Log& log) {
   DOHLE_CHECK(done_);
-  if (view_.FindIn(log) == nullptr)
-    return MakeStatus(StatusCode::kAborted, "the segment changed during the repair");
-  if (changed_) DOHLE_RETURN_IF_ERROR(log.InstallRepaired(*copy_, fetched_transactions_));
+  if (view_.FindIn(log) == nullptr) return SegmentChangedError();
+  if (changed_) DOHLE_RETURN_IF_ERROR(log.InstallRepaired(*copy_, affects_producers_));
   log.MarkComplete(base_offset());
   return epochs_wrong_ ? log.RebuildEpochs() : OkStatus();
 }

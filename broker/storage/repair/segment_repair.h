@@ -5,7 +5,8 @@
 // and a single rename then replaces it. The log is never truncated and its offsets never change.
 //
 // Every intact local batch is kept. Other replicas are asked only for the offsets between two intact local
-// batches, because they may have lost other parts of the segment or may have compacted it differently.
+// batches, because they may have lost other parts of the segment or may have compacted it differently. If
+// no replica has such offsets, the caller can give them up, and batches without records take their place.
 //
 //   auto repair = SegmentRepair::Start(log, offset, ...);  // In the lane of the log.
 //   while (!repair->done()) {
@@ -22,7 +23,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "broker/storage/repair/lost_batches.h"
 #include "broker/storage/repair/segment_view.h"
 
 namespace dohle::storage {
@@ -54,6 +57,32 @@ class SegmentRepair {
   // offsets in between. The caller must therefore offer such a response only if no replica has these offsets.
   StatusOr<bool> Offer(std::string_view batches);
 
+  // Returns the offset of the next intact local batch, or the end of the segment. needed_offset() must be
+  // set.
+  Offset needed_end() const { return hole_->end_offset; }
+
+  // Continues without the offsets from needed_offset() to `end`, which is at most needed_end(). The caller
+  // must know that no replica has an intact copy of them, and it must hold the lane of the log. A batch whose
+  // damage lies outside its CRC is restored instead. Returns kAborted if the log has changed the segment
+  // since Start().
+  //
+  // If `committed` is false, the log also forgets that the producers have written those batches, so that
+  // their retries are not acknowledged as duplicates.
+  Status GiveUp(Log& log, Offset end, bool committed);
+
+  // A range that GiveUp() has replaced, and the place of its damaged bytes in the segment.
+  struct GivenUp {
+    Offset first_offset{0};
+    Offset end_offset{0};
+    uint64_t position = 0;
+    uint64_t end_position = 0;
+  };
+  const std::vector<GivenUp>& given_up() const { return given_up_; }
+  // Durably sets aside the damaged bytes of `range`, and returns their directory. The result is empty if
+  // there are no such bytes. The caller must do this for every range before Install(), without leaving the
+  // lane in between.
+  StatusOr<std::string> SetAside(Log& log, const GivenUp& range) const;
+
   // Returns true when the copy is complete and synced.
   bool done() const { return done_; }
 
@@ -79,11 +108,17 @@ class SegmentRepair {
     uint64_t end_position = 0;
     // True if the hole is a batch whose records are intact, so that only a copy of it may replace it.
     bool has_intact_records = false;
+    bool partly_filled = false;  // True if the damaged bytes begin before `next_offset_`.
   };
 
   SegmentRepair(SegmentView view, Offset last_expected_offset, int32_t index_interval_bytes, int64_t now_ms);
   Status CopyLocalBatches(uint64_t max_bytes);
   StatusOr<Hole> FindEndOfHole(uint64_t position, Offset min_offset) const;
+  StatusOr<uint64_t> SkipDamagedBatch() const;
+  StatusOr<std::vector<LostMarker>> FindLostMarkers(Log& log, const LostBatches& lost);
+  Status DropMarkersThatFollow(Log& log, size_t limit, bool any_outcome,
+                               std::vector<LostMarker>& markers) const;
+  void BufferAll(std::string_view batches);
   void CloseHole();
   bool AcceptGap(Offset peer_offset);
   bool FitsIntoHole(const BatchHeader& header) const;
@@ -108,10 +143,14 @@ class SegmentRepair {
   std::optional<Hole> hole_;  // It is set while batches must come from other replicas.
   std::string offered_;
   size_t offered_at_ = 0;
+  TransactionTracker transactions_;
+  int64_t last_timestamp_ms_ = -1;
+  std::vector<GivenUp> given_up_;
   uint64_t fetched_bytes_ = 0;
   bool needs_offer_ = false;
   bool changed_ = false;
-  bool fetched_transactions_ = false;  // True if a transactional batch or a marker was replaced.
+  // True if the producer state must be rebuilt, for example because a marker was replaced.
+  bool affects_producers_ = false;
   bool epochs_wrong_ = false;
   bool done_ = false;
 };

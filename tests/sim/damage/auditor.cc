@@ -135,10 +135,8 @@ env::Task<Status> Auditor::AuditGroupOffset() {
 env::Task<Status> Auditor::Audit(bool write) {
   const std::vector<TopicPartition> partitions = AuditedPartitions();
   Status status;
-  unavailable_.clear();
   for (const TopicPartition& partition : partitions) {
     const Status audited = co_await AuditPartition(partition, write);
-    if (!audited.ok()) unavailable_.insert(partition);
     status.Update(audited);
   }
   const Status audited = co_await AuditGroupOffset();

@@ -36,8 +36,6 @@ class Auditor {
   // Returns the violations of transaction isolation.
   const Findings& isolation() const { return isolation_; }
   const Omissions& omissions() const { return omissions_; }
-  // Returns the partitions for which the last Audit() failed.
-  const std::set<TopicPartition>& unavailable() const { return unavailable_; }
 
  private:
   env::Task<Status> AuditPartition(TopicPartition partition, bool write);
@@ -58,7 +56,6 @@ class Auditor {
   int writes_ = 0;
   Findings isolation_;
   Omissions omissions_;
-  std::set<TopicPartition> unavailable_;
 };
 
 }  // namespace dohle::sim

@@ -51,21 +51,6 @@ bool MovesRecordsWithinAGap(const StoppedCluster& stopped, const Combination& co
   });
 }
 
-// Returns true if the damage has destroyed a committed record of `partition` of which only the damaged node had
-// a copy.
-bool DestroysAnOnlyCopy(const StoppedCluster& stopped, const Combination& combination,
-                        const TopicPartition& partition) {
-  RecordSet destroyed;
-  for (const size_t node : combination.damaged) destroyed.merge(RecordsInLog(stopped.disks[node], partition));
-  for (const DiskImage& disk : combination.disks) {
-    for (const StoredRecord& record : RecordsInLog(disk, partition)) destroyed.erase(record);
-  }
-  const auto committed = stopped.ledger.find(partition);
-  return committed != stopped.ledger.end() && std::ranges::any_of(destroyed, [&](const StoredRecord& record) {
-           return committed->second.contains(record);
-         });
-}
-
 class DamageRun {
  public:
   DamageRun(const StoppedCluster& stopped, const Combination& combination, uint64_t seed)
@@ -229,12 +214,6 @@ Verdict DamageRun::Execute() {
   const auto is_down = [this](size_t node) { return !cluster_.serving(node); };
   if (std::ranges::any_of(combination_.without_identity, is_down))
     return {false, "limit: a node without any intact meta.properties does not start", ""};
-  const auto lost_an_only_copy = [this](const TopicPartition& partition) {
-    return DestroysAnOnlyCopy(stopped_, combination_, partition);
-  };
-  if (availability.failed && availability.details.ends_with("CORRUPT_MESSAGE") &&
-      !auditor_.unavailable().empty() && std::ranges::all_of(auditor_.unavailable(), lost_an_only_copy))
-    return {false, "limit: the only copy of a batch is corrupt", ""};
   if (availability.failed) return availability;
   return omission.value_or(availability);
 }
