@@ -299,7 +299,8 @@ void Broker::Parts::MakeComponents() {
     archive_plane = std::make_unique<ArchivePlane>(
         security.controller_env(),
         ArchivePlane::Components{live_config, *metadata_log, data->partitions(),
-                                 data->replicas().directories(), *store, registry, archive_services},
+                                 data->replicas().directories(), *store, registry, archive_services,
+                                 control->isr_updates},
         cluster_id, rules.archive);
   }
 

@@ -5,6 +5,7 @@
 #include "broker/controller/placement.h"
 #include "broker/controller/registrations.h"
 #include "broker/controller/testing/test_cluster.h"
+#include "broker/metadata/leader_recovery.h"
 
 namespace dohle::controller {
 namespace {
@@ -303,6 +304,20 @@ TEST_F(BrokersTest, LastKnownLeaderIsElectedAfterDirectoryAssignment) {
   cluster.Replay(decided.records);
   EXPECT_EQ(cluster.Partition("alone").leader, NodeId(1));
   EXPECT_EQ(cluster.Partition("alone").leader_recovery_state, LeaderRecoveryState::kRecovering);
+}
+
+TEST_F(BrokersTest, OnlyReplicaWithObjectStorageAwaitsARefillAfterACrash) {
+  cluster.SetFeature(metadata::kElrVersion, 0);
+  cluster.AddTopic("alone", {Ids({1})});
+  for (const uint64_t incarnation : {77u, 78u}) {
+    sessions.EndSession(NodeId(1));
+    auto registration = Registration(1, incarnation, -1);
+    registration.features.emplace_back().name = std::string(metadata::kObjectStorageFeature);
+    ASSERT_EQ(Register(registration), ErrorCode::kNone);
+    Heartbeat(Request(1));
+    EXPECT_EQ(cluster.Partition("alone").leader, NodeId(1));
+  }
+  EXPECT_TRUE(metadata::AwaitsRefill(cluster.image(), cluster.Partition("alone")));
 }
 
 TEST_F(BrokersTest, UncleanRestartOfUnfencedBrokerMovesItsLeaderships) {

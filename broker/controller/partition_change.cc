@@ -9,6 +9,7 @@
 #include "broker/controller/unclean_recovery.h"
 #include "broker/metadata/delta.h"
 #include "broker/metadata/image_writer.h"
+#include "broker/metadata/leader_recovery.h"
 
 namespace dohle::controller {
 namespace {
@@ -193,7 +194,9 @@ class Builder {
   void SetRecoveryState() {
     LeaderRecoveryState recovery = change_.leader_recovery_state.value_or(partition_.leader_recovery_state);
     // The last member stays in the ISR although it may have lost records. See NeedsUncleanRecovery().
-    if (!elr_enabled_ && change_.broker.unclean_shutdown && isr_.empty() && replicas_.size() > 1)
+    // Even a single replica may then have fewer records than the bucket.
+    if (!elr_enabled_ && change_.broker.unclean_shutdown && isr_.empty() &&
+        (replicas_.size() > 1 || metadata::HasObjectStorage(context_.image, change_.broker.removed)))
       recovery = LeaderRecoveryState::kRecovering;
     if (recovery != partition_.leader_recovery_state)
       record_.leader_recovery_state = static_cast<int8_t>(recovery);

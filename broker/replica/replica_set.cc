@@ -1,6 +1,10 @@
 #include "broker/replica/replica_set.h"
 
+#include <deque>
+
 #include "absl/strings/str_join.h"
+#include "broker/metadata/leader_recovery.h"
+#include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/set_aside.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
@@ -21,6 +25,19 @@ Leadership LeadershipOf(const metadata::PartitionRegistration& registration) {
           .replicas = copy(registration.replicas),
           .adding_replicas = copy(registration.adding_replicas),
           .removing_replicas = copy(registration.removing_replicas)};
+}
+
+// Returns `changed` with kArchiveLeader in the place of `self` where this broker must not lead yet. The result points
+// into `altered`.
+std::vector<AssignedPartition> WithArchiveLeaders(const metadata::MetadataImage& image, NodeId self,
+                                                  std::vector<AssignedPartition> changed,
+                                                  std::deque<metadata::PartitionRegistration>& altered) {
+  for (AssignedPartition& each : changed) {
+    if (each.registration->leader != self || !metadata::AwaitsRefill(image, *each.registration)) continue;
+    altered.emplace_back(*each.registration).leader = kArchiveLeader;
+    each.registration = &altered.back();
+  }
+  return changed;
 }
 
 // Sets the leadership of `partition`. If its leader epoch has changed, it fills in `change` for the fetchers.
@@ -93,7 +110,11 @@ env::Task<void> ReplicaSet::Publish(const MetadataUpdate& update) {
     co_await unloadable_.Remove(unloadable_.FindReplaceable(changed), std::nullopt);
   co_await CreateMissingLogs(update, changed);
   if (own_registration_.begun()) co_await omitted_.ForgetUnneededDirectories(*update.after);
-  co_await SetLeadership(changed);
+  std::deque<metadata::PartitionRegistration> altered;
+  const std::vector<AssignedPartition> roles =
+      own_registration_.begun() ? WithArchiveLeaders(*update.after, options_.node_id, changed, altered)
+                                : changed;
+  co_await SetLeadership(roles);
   co_await leaderless_.Update(*update.after, changed);
   co_await ApplyBrokerChanges(update);
   if (!first) co_await ApplyConfigChanges(update);

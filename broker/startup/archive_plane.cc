@@ -72,6 +72,10 @@ ArchivePlane::ArchivePlane(env::Env& env, Components components, const std::stri
   options.write_checkpoints =
       std::bind_front(&replica::LogDirectories::TryWriteCheckpoints, &components.directories);
   tiering_.emplace(std::move(options), env, components.partitions, catalog_, *store_, *reader_);
+  archive::RefillerOptions refilling{config_.node_id, tiering_->options(),
+                                     std::bind_front(&archive::Tiering::SetRefillProblem, &*tiering_)};
+  refiller_.emplace(std::move(refilling), env, components.partitions, catalog_, *store_,
+                    components.isr_updates);
 }
 
 void ArchivePlane::Subscribe() {
@@ -79,6 +83,7 @@ void ArchivePlane::Subscribe() {
   metadata_log_.AddQuorumListener(&journal_);
   if (!tiering_) return;
   metadata_log_.AddPublisher(&*tiering_);
+  metadata_log_.AddPublisher(&*refiller_);
   metadata_log_.AddQuorumListener(&link_);
   metadata_log_.AddQuorumListener(&catalog_);
 }
@@ -86,6 +91,7 @@ void ArchivePlane::Subscribe() {
 void ArchivePlane::Start() {
   catalog_.Start();
   tiering_->Start();
+  refiller_->Start();
 }
 
 env::Task<void> ArchivePlane::Stop() {
@@ -93,11 +99,13 @@ env::Task<void> ArchivePlane::Stop() {
   catalog_.Stop();
   link_.Stop();
   store_->Stop();
+  if (refiller_) co_await refiller_->Stop();
   if (reader_) co_await reader_->Stop();
   if (tiering_) co_await tiering_->Stop();
 }
 
 env::Task<void> ArchivePlane::Join() {
+  if (refiller_) co_await refiller_->Join();
   co_await catalog_.Join();
   co_await journal_.Join();
 }

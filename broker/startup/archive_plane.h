@@ -1,5 +1,5 @@
 // Creates and owns the components of tiered storage. A controller runs the journal. A broker runs its copy of
-// the catalog, the reader and the tiering driver. A node without dohle.object.storage.url has no
+// the catalog, the reader, the tiering driver and the refiller. A node without dohle.object.storage.url has no
 // ArchivePlane.
 //
 // Starting and stopping never wait for the store. Unless noted otherwise, the methods must run on the first
@@ -13,6 +13,7 @@
 #include "broker/archive/journal/catalog_replica.h"
 #include "broker/archive/journal/journal.h"
 #include "broker/archive/reader/archive_reader.h"
+#include "broker/archive/refill/refiller.h"
 #include "broker/archive/tiering/tiering.h"
 #include "broker/replica/log_directories.h"
 #include "broker/server/dynamic_config/live_config.h"
@@ -37,6 +38,7 @@ class ArchivePlane {
     object_store::ObjectStore& store;
     metrics::Registry& registry;
     ArchiveServices& services;
+    replica::IsrUpdates& isr_updates;  // It must be stopped before Join().
   };
 
   // `env` connects to the controllers, and must outlive this object.
@@ -67,6 +69,7 @@ class ArchivePlane {
   archive::CatalogReplica catalog_;
   std::optional<archive::ArchiveReader> reader_;
   std::optional<archive::Tiering> tiering_;
+  std::optional<archive::Refiller> refiller_;
 };
 
 }  // namespace dohle

@@ -312,10 +312,13 @@ env::Task<Status> ActiveJournal::Answer(CatalogRequest request, CatalogResponse*
   }
   if (request.fresh) {
     // A replica must not drop records on the strength of chunks that the journal may no longer name.
-    const auto is_settled = [&] { return !TruncationInDoubt(); };
+    // Nor may a refill end below records that the journal may be about to name.
+    const auto is_settled = [&] {
+      return !TruncationInDoubt() && !ChangesRefilledPartition(staged_, *image());
+    };
     co_await WaitUntil(is_settled, deadline);
     if (!is_settled())
-      co_return UnavailableError("A truncation of the archive at {} is not confirmed yet.", options_.url);
+      co_return UnavailableError("A change of the archive at {} is not confirmed yet.", options_.url);
     DOHLE_CO_RETURN_IF_ERROR(CheckServing());
   }
   while (!feed_.Fill(request, response)) {

@@ -107,6 +107,24 @@ TEST_F(JournalTest, ServesDuringAnOutageUnlessATruncationIsInDoubt) {
   EXPECT_EQ(End(), 5);
 }
 
+TEST_F(JournalTest, ARefillWaitsForAnUploadThatIsInDoubt) {
+  bucket_.faults().decide = [](SimOperation, const std::string& key) {
+    return key.starts_with(kCommitPrefix) ? SimOutcome::kLostResponse : SimOutcome::kSuccess;
+  };
+  EXPECT_FALSE(Commit(Upload()).ok());
+  EXPECT_EQ(Refresh(), OkStatus());
+  image()
+      .topics.by_id.FindMutable(kFirst.topic_id)
+      ->partitions.Set(kFirst.index, {.leader = kLeader,
+                                      .leader_recovery_state = metadata::LeaderRecoveryState::kRecovering});
+  PublishImage();
+  EXPECT_FALSE(Refresh().ok());
+  bucket_.faults().decide = nullptr;
+  Wait(20);
+  EXPECT_EQ(Refresh(), OkStatus());
+  EXPECT_EQ(End(), 10);
+}
+
 TEST_F(JournalTest, ADeposedControllerChangesAndConfirmsNothing) {
   bucket_.faults().unreachable = {"2"};
   FailOver();

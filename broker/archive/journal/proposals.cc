@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "broker/archive/catalog/backup_change.h"
+#include "broker/metadata/leader_recovery.h"
 #include "lib/env/for_each_bounded.h"
 
 namespace dohle::archive {
@@ -29,6 +30,14 @@ env::Task<void> CheckUpload(object_store::ObjectStore& store, std::string key, u
     checks->failures[key] =
         MakeStatus(StatusCode::kAborted, "The object {} is incomplete, so it must be replaced.", key);
   }
+}
+
+// Returns true if the partition's next leader may need the records in the bucket.
+bool MayBeRefilled(const metadata::MetadataImage& image, const PartitionId& id, bool without_leader) {
+  const metadata::TopicImage* topic = image.topics.Find(id.topic_id);
+  const auto* partition = topic == nullptr ? nullptr : topic->Partition(id.index);
+  if (partition == nullptr) return false;
+  return partition->leader == kNoNode ? without_leader : metadata::AwaitsRefill(image, *partition);
 }
 
 bool HasNewMetadata(const Catalog& catalog, const RestorePoint& point) {
@@ -187,6 +196,20 @@ env::Task<UploadChecks> CheckUploads(object_store::ObjectStore& store, Catalog c
   };
   if (!uploads.empty()) co_await env::ForEachBounded(uploads.size(), kParallelUploadChecks, check);
   co_return checks;
+}
+
+bool ChangesRefilledPartition(const Proposals& proposals, const metadata::MetadataImage& image) {
+  const auto is_refilled = [&](const PartitionId& id) {
+    return MayBeRefilled(image, id, /*without_leader=*/false);
+  };
+  for (const auto& proposal : proposals) {
+    if (std::ranges::any_of(proposal->changes, is_refilled, &LogChange::partition)) return true;
+    if (!proposal->round) continue;
+    for (const ProposedBackup& proposed : proposal->round->changes) {
+      if (is_refilled(proposed.change.partition)) return true;
+    }
+  }
+  return false;
 }
 
 void AcceptProposals(const Proposals& proposals, const UploadChecks& checks, const JournalState& state,

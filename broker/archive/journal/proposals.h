@@ -32,6 +32,10 @@ struct UploadChecks {
 // otherwise make all replicas drop records that the archive does not have.
 env::Task<UploadChecks> CheckUploads(object_store::ObjectStore& store, Catalog catalog, Proposals proposals);
 
+// Returns whether one of `proposals` concerns a partition whose leader awaits a refill. Such a proposal comes from an
+// earlier leader, but it may have been accepted before the election.
+bool ChangesRefilledPartition(const Proposals& proposals, const metadata::MetadataImage& image);
+
 // Adds the acceptable parts of `proposals` to `commit`, which follows `state`, and sets their results. At most one of
 // them may be a round. `image` is the current metadata. The caller must stage the commit without suspending.
 void AcceptProposals(const Proposals& proposals, const UploadChecks& checks, const JournalState& state,

@@ -5,7 +5,7 @@ namespace dohle::archive {
 std::string_view Name(ProblemKind kind) {
   constexpr std::string_view kNames[] = {"AccessDenied",   "WrongBucket",    "OwnedByAnotherCluster",
                                          "ArchiveDamaged", "RecordsMissing", "Unavailable",
-                                         "UploadBlocked",  "RecallBlocked"};
+                                         "UploadBlocked",  "RecallBlocked",  "RefillPending"};
   return kNames[static_cast<size_t>(kind)];
 }
 

@@ -102,6 +102,12 @@ env::Task<bool> Tiering::ConsumeCopyQuota(uint64_t bytes) {
   return driver_->context.transfers.ConsumeQuota(bytes);
 }
 
+const TieringOptions& Tiering::options() const { return driver_->context.options; }
+
+void Tiering::SetRefillProblem(std::optional<TieringProblem> problem) {
+  driver_->context.metrics.SetRefillProblem(std::move(problem));
+}
+
 void Tiering::WriteMetrics(metrics::Exposition& out) const {
   WorkerContext& context = driver_->context;
   const ReaderStats reads = context.reader.stats();

@@ -5,9 +5,10 @@
 #pragma once
 
 #include <memory>
+#include <optional>
 
 #include "broker/archive/catalog/catalog_client.h"
-#include "broker/archive/tiering/tiering_options.h"
+#include "broker/archive/tiering/problem.h"
 #include "broker/metadata/publisher.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "lib/base/metrics.h"
@@ -38,6 +39,10 @@ class Tiering : public metadata::MetadataPublisher {
   // Charges another upload to the copy quota, and waits until the quota allows it. Returns false after Stop().
   // It must be called on the first executor.
   env::Task<bool> ConsumeCopyQuota(uint64_t bytes);
+
+  const TieringOptions& options() const;
+  // Adds the reason why a leader is waiting for the bucket to the metrics, or removes it.
+  void SetRefillProblem(std::optional<TieringProblem> problem);
 
   // Writes the metrics of tiered storage. It may be called on any thread.
   void WriteMetrics(metrics::Exposition& out) const;

@@ -119,6 +119,11 @@ void TieringMetrics::Remove(const PartitionId& id) {
   if (reports.empty()) topics_.erase(id.topic_id);
 }
 
+void TieringMetrics::SetRefillProblem(std::optional<TieringProblem> problem) {
+  const std::lock_guard lock(mutex_);
+  refill_problem_ = std::move(problem);
+}
+
 void TieringMetrics::Count(const TopicId& topic, int64_t TieringCounts::* counter, int64_t amount) {
   const std::lock_guard lock(mutex_);
   total_.*counter += amount;
@@ -156,6 +161,9 @@ void TieringMetrics::Write(const CatalogClient& catalog, const ReaderStats& read
       rows.back().reports.push_back(report);
     }
   }
+  // It comes first, because it adds the unavailable partitions to the message of its cause.
+  std::vector<TieringProblem> problems;
+  if (refill_problem_) problems.push_back(*refill_problem_);
   lock.unlock();
 
   const Reports& reports = rows.front().reports;
@@ -165,7 +173,6 @@ void TieringMetrics::Write(const CatalogClient& catalog, const ReaderStats& read
   WriteReplicas(reports, out);
   server::WriteMetric(out, "dohle_object_storage_cache_bytes", reads.cache_bytes);
 
-  std::vector<TieringProblem> problems;
   if (health_known && !health.ok()) problems.push_back(JournalProblem(health, options_));
   for (const auto& report : reports) {
     if (report->problem) problems.push_back(*report->problem);

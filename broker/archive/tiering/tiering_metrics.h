@@ -44,6 +44,8 @@ class TieringMetrics {
   // Replaces or removes the report of a partition. A topic has series as long as one of its partitions has a report.
   void Set(const PartitionId& id, PartitionReport report);
   void Remove(const PartitionId& id);
+  // See Tiering::SetRefillProblem().
+  void SetRefillProblem(std::optional<TieringProblem> problem);
   // Adds `amount` to a counter of the topic and of the broker.
   void Count(const TopicId& topic, int64_t TieringCounts::* counter, int64_t amount = 1);
 
@@ -64,6 +66,7 @@ class TieringMetrics {
   mutable std::mutex mutex_;
   std::map<TopicId, Topic> topics_;
   TieringCounts total_;
+  std::optional<TieringProblem> refill_problem_;
   int64_t partitions_missing_records_ = 0;
   std::optional<env::MonotonicTime> health_unknown_since_;
 };

@@ -1,5 +1,6 @@
 #include "broker/replica/partition/log_reader.h"
 
+#include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/local_retention.h"
 #include "broker/storage/remote_log.h"
 
@@ -77,6 +78,7 @@ Status CheckLeaderEpoch(const LocalLog& local, const ReplicaRole& role, LeaderEp
   const LeaderEpoch own = role.leadership().leader_epoch;
   if (current != kNoLeaderEpoch && current < own) return Refusal(kafka::ErrorCode::kFencedLeaderEpoch);
   if (current != kNoLeaderEpoch && current > own) return Refusal(kafka::ErrorCode::kUnknownLeaderEpoch);
+  if (role.leadership().leader == kArchiveLeader) return Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
   if (role.leads() || (!only_from_leader && own != kNoLeaderEpoch)) return OkStatus();
   return Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
 }

@@ -1,5 +1,6 @@
 #include "broker/replica/partition/partition.h"
 
+#include "broker/replica/partition/archive_leader.h"
 #include "lib/base/log.h"
 #include "lib/kafka/control_record.h"
 
@@ -326,7 +327,7 @@ env::Task<StatusOr<Offset>> Partition::DeleteRecordsBefore(Offset offset, absl::
 env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener) {
   FetchedPartition fetched;
   env::LaneGuard in_lane = co_await local_.EnterLane();
-  fetched.leader = role_.leadership().leader;
+  fetched.leader = VisibleLeader(role_.leadership().leader);
   fetched.leader_epoch = role_.leadership().leader_epoch;
   fetched.reassigning = role_.leadership().reassigning();
   fetched.status = CheckLeaderEpoch(local_, role_, options.current_leader_epoch, options.only_from_leader);

@@ -1,5 +1,6 @@
 #include "broker/replica/partition/replica_follower.h"
 
+#include "broker/replica/partition/archive_leader.h"
 #include "broker/replica/partition/fetched_batches.h"
 #include "broker/storage/registry/recovered_tail.h"
 #include "broker/storage/set_aside.h"
@@ -59,7 +60,7 @@ env::Task<FetchPosition> ReplicaFollower::Position() {
   const bool must_sync =
       catch_up_.MustSync(leadership.leader_epoch, log.recovery_point(), log.log_end_offset()) ||
       sync_token_ == pending_checkpoint_token_.load();
-  co_return FetchPosition{.leader = role_.leads() ? kNoNode : leadership.leader,
+  co_return FetchPosition{.leader = role_.leads() ? kNoNode : VisibleLeader(leadership.leader),
                           .leader_epoch = leadership.leader_epoch,
                           .fetch_offset = local_.log().log_end_offset(),
                           .last_fetched_epoch = local_.log().latest_epoch(),

@@ -1,5 +1,6 @@
 #include "broker/replica/partition/replica_role.h"
 
+#include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/registry/recovered_tail.h"
 
 namespace dohle::replica {
@@ -32,13 +33,14 @@ StatusOr<LeadershipChange> ReplicaRole::Apply(Leadership leadership, Notificatio
   if (!local_.offline_cause().ok()) return change;
   if (!local_.usable()) return local_.UnusableError();
   if (EpochsOf(leadership) < EpochsOf(leadership_)) return change;
-  if (leadership.leader_epoch != leadership_.leader_epoch) {
+  const bool refilled = leadership_.leader == kArchiveLeader && leadership.leader == node_id_;
+  if (leadership.leader_epoch != leadership_.leader_epoch || refilled) {
     storage::Log& log = local_.log();
     const bool starts_copy = !log.has_files() || Contains(leadership.adding_replicas, node_id_);
     copying_ = !Contains(leadership.in_sync_replicas, node_id_) && (starts_copy || copying_);
     const bool elected = leadership.leader == node_id_;
     const auto kind = elected ? LeadershipChange::Kind::kLeader : LeadershipChange::Kind::kFollower;
-    change = {kind, leadership.leader, leadership.leader_epoch, copying_};
+    change = {kind, VisibleLeader(leadership.leader), leadership.leader_epoch, copying_};
     notifications.to_wake = local_.consumers().Live();
     // The archived batches have lower epochs. Partition::SetConfig() starts the epoch when the restore ends.
     if (elected && !log.config().restoring())

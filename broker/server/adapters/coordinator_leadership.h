@@ -6,6 +6,7 @@
 #include <optional>
 #include <string_view>
 
+#include "broker/metadata/leader_recovery.h"
 #include "broker/metadata/own_registration.h"
 #include "broker/metadata/publisher.h"
 
@@ -40,18 +41,20 @@ class CoordinatorLeadership {
     if (topic_replaced && after != nullptr && after->partition_count() > 0)
       coordinator.OnTopicFound(after->partition_count());
     for (PartitionIndex index(0); index < end; ++index) {
-      const auto was = led_before && !topic_replaced ? OwnEpoch(before, index) : std::nullopt;
-      const auto is = own_registration_.begun() ? OwnEpoch(after, index) : std::nullopt;
+      const auto was = led_before && !topic_replaced ? OwnEpoch(*update.before, before, index) : std::nullopt;
+      const auto is = own_registration_.begun() ? OwnEpoch(*update.after, after, index) : std::nullopt;
       if (is && was != is) coordinator.OnElected(index, *is);
       if (!is && was) coordinator.OnResigned(index, *was);
     }
   }
 
  private:
-  // Returns the partition's leader epoch if this broker is its leader.
-  std::optional<LeaderEpoch> OwnEpoch(const metadata::TopicImage* topic, PartitionIndex index) const {
+  // Returns the partition's leader epoch if this broker is its leader, and has all records that it can get.
+  std::optional<LeaderEpoch> OwnEpoch(const metadata::MetadataImage& image, const metadata::TopicImage* topic,
+                                      PartitionIndex index) const {
     const auto* registration = topic == nullptr ? nullptr : topic->Partition(index);
     if (registration == nullptr || registration->leader != node_id_) return std::nullopt;
+    if (metadata::AwaitsRefill(image, *registration)) return std::nullopt;
     return registration->leader_epoch;
   }
 

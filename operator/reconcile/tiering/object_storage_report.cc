@@ -25,6 +25,7 @@ constexpr StoreProblemKind kStoreProblemKinds[] = {{"AccessDenied", "ObjectStora
                                                    {"OwnedByAnotherCluster", "ArchiveOwnedByAnotherCluster"},
                                                    {"ArchiveDamaged", "ArchiveDamaged"},
                                                    {"RecordsMissing", "RemoteRecordsMissing"},
+                                                   {"RefillPending", "RefillPending"},
                                                    {"UploadBlocked", "UploadBlocked"},
                                                    {"RecallBlocked", "RecallBlocked"},
                                                    {"Unavailable", "ObjectStorageUnavailable"}};

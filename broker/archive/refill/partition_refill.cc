@@ -1,0 +1,237 @@
+#include "broker/archive/refill/partition_refill.h"
+
+#include "absl/strings/numbers.h"
+#include "broker/archive/journal/journal_reader.h"
+#include "broker/archive/refill/refill_plan.h"
+#include "broker/replica/partition/archive_leader.h"
+#include "broker/storage/tiered/remote_prefix.h"
+#include "lib/base/log.h"
+#include "lib/kafka/control_record.h"
+
+namespace dohle::archive {
+namespace {
+
+using OpenTransactions = std::vector<storage::ProducerDescription>;
+
+constexpr int kMaxRefillSteps = 8;
+constexpr int kFailuresOfLostObject = 5;
+
+std::string MarkerFor(const storage::ProducerDescription& producer, bool commit, Offset offset,
+                      LeaderEpoch epoch, int64_t now_ms) {
+  kafka::BatchOptions marker{.base_offset = offset, .partition_leader_epoch = epoch};
+  marker.producer_id = producer.producer_id;
+  marker.producer_epoch = producer.epoch;
+  return kafka::EndTransactionBatch(marker, commit, std::max(producer.coordinator_epoch, 0), now_ms);
+}
+
+// One call of RefillPartition().
+struct PartitionRefill {
+  env::Task<Status> Run() {
+    DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
+    DOHLE_CO_RETURN_IF_ERROR(co_await FindUnfinishedRefill());
+    for (int steps = 0;; ++steps) {
+      const RefillStep step = PlanRefill(observed, {*source.archived});
+      if (step.action == RefillStep::Action::kNone) break;
+      if (steps == kMaxRefillSteps) co_return absl::AbortedError("The log keeps changing.");
+      if (steps == 0) DOHLE_CO_RETURN_IF_ERROR(co_await Begin());
+      DOHLE_CO_RETURN_IF_ERROR(co_await Perform(step));
+      DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
+    }
+    if (progress.own_end == kNoOffset) co_return OkStatus();
+    if (progress.recovered_end == kNoOffset) progress.recovered_end = observed.log_end;
+    DOHLE_CO_RETURN_IF_ERROR(co_await EndTransactions());
+    DOHLE_CO_RETURN_IF_ERROR(co_await partition.flusher().Flush(clock.WallTimeMs()));
+    const auto finish = [](const replica::ReplicaAccess& replica) {
+      replica.log.EvictIdleProducers(0);
+      return replica.log.file_system().Remove(env::JoinPath(replica.log.directory(), kRefillFile));
+    };
+    co_return co_await partition.Inspect(finish);
+  }
+
+  env::Task<Status> Observe() {
+    DOHLE_CO_ASSIGN_OR_RETURN(observed, co_await replica::ObserveLog(partition));
+    if (observed.leader || observed.leader_epoch != epoch)
+      co_return absl::AbortedError("The leadership has changed.");
+    co_return OkStatus();
+  }
+
+  env::Task<Status> FindUnfinishedRefill() {
+    const auto find = [this](const replica::ReplicaAccess& replica) -> Status {
+      const std::string path = env::JoinPath(replica.log.directory(), kRefillFile);
+      if (progress.own_end != kNoOffset || !replica.log.file_system().Exists(path)) return OkStatus();
+      DOHLE_ASSIGN_OR_RETURN(const std::string text, replica.log.file_system().ReadFileToString(path));
+      // A log that has grown beyond the offset has been in use since, and its transactions are real.
+      int64_t end = 0;
+      if (absl::SimpleAtoi(text, &end) && Offset(end) < observed.log_end)
+        return replica.log.file_system().Remove(path);
+      progress.own_end = observed.log_end;
+      return OkStatus();
+    };
+    co_return co_await partition.Inspect(find);
+  }
+
+  env::Task<Status> Begin() {
+    const Offset end = source.archived->end_offset();
+    const auto mark = [end](const replica::ReplicaAccess& replica) -> Status {
+      DOHLE_RETURN_IF_ERROR(replica.log.CreateFiles());
+      return replica.log.file_system().WriteFileAtomically(
+          env::JoinPath(replica.log.directory(), kRefillFile), std::to_string(end.value()));
+    };
+    DOHLE_CO_RETURN_IF_ERROR(co_await partition.Inspect(mark));
+    if (progress.own_end == kNoOffset) progress.own_end = observed.log_end;
+    co_return OkStatus();
+  }
+
+  env::Task<Status> Perform(RefillStep step) {
+    DOHLE_CHECK(step.action != RefillStep::Action::kNone);
+    if (step.action == RefillStep::Action::kTruncate) co_return co_await Truncate(step.offset);
+    if (step.action == RefillStep::Action::kAdoptChunks)
+      co_return co_await AdoptChunks(step.offset, step.end);
+    co_return co_await follower.RestartAt(epoch, Offset(0));
+  }
+
+  env::Task<Status> Truncate(Offset offset) {
+    const storage::EpochEnd end{kNoLeaderEpoch, offset};
+    co_return co_await follower.TruncateToDiverging(epoch, end);
+  }
+
+  // The checkpoints must describe a truncation before the log grows again, or a crash would hide lost records.
+  env::Task<Status> WriteCheckpoints() {
+    const uint64_t token = follower.pending_checkpoint_token();
+    if (token == 0 || !options.write_checkpoints) co_return OkStatus();
+    const bool written = co_await options.write_checkpoints();
+    if (!written) co_return absl::ResourceExhaustedError("The checkpoints cannot be written.");
+    follower.MarkCheckpointWritten(token);
+    co_return OkStatus();
+  }
+
+  // Returns true if `error` names an object for which the refill waits no longer.
+  env::Task<bool> IsLost(Status error) {
+    const std::optional<std::string> key = UnusableObjectOf(error);
+    if (!key || progress.lost_objects.contains(*key)) co_return key.has_value();
+    if (*key != progress.failing_object) {
+      // Objects that are lost together share one wait.
+      if (!progress.lost_objects.contains(progress.failing_object)) progress.failing_since = clock.Now();
+      progress.failing_object = *key;
+      progress.failures = 0;
+    }
+    if (++progress.failures < kFailuresOfLostObject ||
+        clock.Now() - progress.failing_since < kLostObjectPatience)
+      co_return false;
+    // A broker with the wrong bucket would find every object missing.
+    const auto journal = co_await downloads.store.List(std::string(kCommitPrefix), std::string());
+    if (!journal.ok() || journal->objects.empty()) co_return false;
+    log::Warning("refill", "{} continues without the object {}, which is missing or damaged.",
+                 ToString(partition.name()), *key);
+    progress.lost_objects.insert(*key);
+    co_return true;
+  }
+
+  // Returns the footer of the chunk that holds `offset`, or nothing if there is no such chunk or it is lost.
+  env::Task<StatusOr<std::optional<ChunkFooter>>> FooterAt(Offset offset, bool with_snapshot) {
+    const Chunk* chunk = source.archived->Find(offset);
+    if (chunk == nullptr) co_return std::optional<ChunkFooter>();
+    StatusOr<ChunkFooter> footer = co_await DownloadFooter(downloads.store, source.id, *chunk, with_snapshot);
+    if (footer.ok()) co_return std::optional<ChunkFooter>(*std::move(footer));
+    const bool lost = co_await IsLost(footer.status());
+    if (!lost) co_return footer.status();
+    co_return std::optional<ChunkFooter>();
+  }
+
+  env::Task<Status> AdoptChunks(Offset start, Offset end) {
+    DOHLE_CHECK(start <= end && observed.log_end < end);
+    DOHLE_CO_ASSIGN_OR_RETURN(std::optional<ChunkFooter> footer,
+                              co_await FooterAt(end - 1, /*with_snapshot=*/true));
+    storage::RemotePrefix prefix{start, end};
+    prefix.epochs = storage::EpochsBetween(source.archived->epochs, start, end);
+    if (footer && footer->end_offset == end) prefix.producer_snapshot = std::move(footer->producer_snapshot);
+    const bool keeps_local = options.archive_is_damaged || !footer;
+    DOHLE_CO_RETURN_IF_ERROR(co_await follower.StartAfter(epoch, prefix, /*diverged=*/keeps_local));
+    co_return co_await WriteCheckpoints();
+  }
+
+  // Appends `batches`, which end at the offset `end`. The last two arguments are those of ReplicaFollower::Append().
+  env::Task<Status> Append(std::string_view batches, Offset end, Offset high_watermark, Offset log_start) {
+    DOHLE_CO_RETURN_IF_ERROR(co_await WriteCheckpoints());
+    const std::span<const char> bytes(batches.data(), batches.size());
+    // A follower can stop at a change of the epoch, and it skips the batches that it already has.
+    for (Offset reached = kNoOffset; reached < end;) {
+      DOHLE_CO_RETURN_IF_ERROR(
+          co_await follower.Append(epoch, bytes, high_watermark, log_start, clock.WallTimeMs()));
+      const replica::FetchPosition position = co_await follower.Position();
+      if (position.fetch_offset <= reached) co_return absl::AbortedError("The log accepts no further batch.");
+      reached = position.fetch_offset;
+    }
+    ++progress.appends;
+    co_return OkStatus();
+  }
+
+  env::Task<StatusOr<OpenTransactions>> FindOpenTransactions() {
+    OpenTransactions open;
+    const auto find = [&open](storage::Log& stored, Offset) {
+      open = stored.DescribeProducers();
+      return OkStatus();
+    };
+    DOHLE_CO_RETURN_IF_ERROR(co_await partition.WithLog(find, /*only_from_leader=*/false));
+    std::erase_if(open, [](const auto& each) { return each.current_transaction_first_offset == kNoOffset; });
+    co_return open;
+  }
+
+  env::Task<Status> EndTransactions() {
+    DOHLE_CO_ASSIGN_OR_RETURN(const OpenTransactions open, co_await FindOpenTransactions());
+    if (open.empty()) co_return OkStatus();
+    const storage::ArchivedRange chunks{source.archived->start_offset, source.archived->end_offset(),
+                                        source.archived->epochs};
+    const Offset chunks_end =
+        storage::AgreedEnd(chunks, observed.epochs, observed.log_start, observed.log_end);
+    std::string markers;
+    Offset end = observed.log_end;
+    for (const storage::ProducerDescription& producer : open) {
+      bool commit = false;
+      // A chunk is uploaded only after its transactions have ended, and its footer lists the aborted ones.
+      const Offset first = producer.current_transaction_first_offset;
+      if (chunks.start_offset <= first && first < chunks_end) {
+        DOHLE_CO_ASSIGN_OR_RETURN(const std::optional<ChunkFooter> footer,
+                                  co_await FooterAt(first, /*with_snapshot=*/false));
+        const auto aborts = [&](const storage::AbortedTransactionEntry& entry) {
+          return entry.producer_id == producer.producer_id && entry.first_offset <= first &&
+                 first < entry.last_offset;
+        };
+        commit = footer && std::ranges::none_of(footer->aborted, aborts);
+      }
+      // A returning replica can have other records at these offsets, so the markers need the new epoch.
+      markers += MarkerFor(producer, commit, end, epoch, clock.WallTimeMs());
+      ++end;
+    }
+    co_return co_await Append(markers, end, /*high_watermark=*/Offset(0), /*log_start=*/Offset(0));
+  }
+
+  replica::Partition& partition;
+  PartitionBackup source;
+  const DownloadContext& downloads;
+  const RefillOptions& options;
+  RefillProgress& progress;
+
+  const env::Clock& clock = downloads.executor.clock();
+  const LeaderEpoch epoch = options.leader_epoch;
+  replica::ReplicaFollower& follower = partition.follower();
+  replica::ObservedLog observed;
+};
+
+}  // namespace
+
+env::Task<bool> FollowsArchive(replica::Partition& partition, LeaderEpoch leader_epoch) {
+  const env::LaneGuard in_lane = co_await partition.local_log().EnterLane();
+  co_return partition.role().follows(leader_epoch) &&
+      partition.role().leadership().leader == replica::kArchiveLeader;
+}
+
+env::Task<Status> RefillPartition(replica::Partition& partition, const Catalog& catalog,
+                                  const DownloadContext& downloads, const RefillOptions& options,
+                                  RefillProgress& progress) {
+  PartitionBackup source(catalog, {partition.topic_id(), partition.name().partition});
+  PartitionRefill refill{partition, std::move(source), downloads, options, progress};
+  co_return co_await refill.Run();
+}
+
+}  // namespace dohle::archive

@@ -1,0 +1,235 @@
+// Tests how an uncleanly elected leader gets the records that only the bucket has.
+#include <gmock/gmock.h>
+
+#include "broker/archive/journal/journal_reader.h"
+#include "broker/archive/journal/journal_rules.h"
+#include "broker/archive/reader/testing/test_archive.h"
+#include "broker/archive/refill/partition_refill.h"
+#include "broker/archive/refill/refill_plan.h"
+#include "broker/archive/refill/refiller.h"
+#include "broker/metadata/leader_recovery.h"
+#include "broker/replica/partition/archive_leader.h"
+#include "broker/replica/testing/test_lead.h"
+#include "broker/storage/segment_transfer.h"
+
+namespace dohle::archive {
+namespace {
+
+using kafka::ErrorCode;
+using storage::testing::MarkerBatch;
+using storage::testing::ProducerBatchOf;
+using storage::testing::SimpleBatch;
+using ::testing::HasSubstr;
+using enum RefillStep::Action;
+
+constexpr PartitionId kId{TopicId(0, 7), PartitionIndex(0)};
+constexpr int32_t kElectedEpoch = 9;
+
+// Each character of `text` is the leader epoch of one record, and a dot is a record that has been deleted.
+storage::ArchivedRange RangeIn(std::string_view text) {
+  storage::ArchivedRange range{Offset(std::ranges::count(text, '.')), Offset(std::ssize(text))};
+  for (Offset offset = range.start_offset; offset < range.end_offset; ++offset) {
+    const LeaderEpoch epoch(text[static_cast<size_t>(offset.value())] - '0');
+    if (range.epochs.empty() || range.epochs.back().epoch != epoch) range.epochs.push_back({epoch, offset});
+  }
+  return range;
+}
+
+RefillStep PlanFor(std::string_view local, std::string_view chunks) {
+  const storage::ArchivedRange own = RangeIn(local), remote = RangeIn(chunks);
+  storage::LogConfig config;
+  config.remote_storage_enable = true;
+  const replica::ObservedLog log{.config = std::make_shared<const storage::LogConfig>(config),
+                                 .leader_epoch = LeaderEpoch(8),
+                                 .log_start = own.start_offset,
+                                 .local_start = own.start_offset,
+                                 .log_end = own.end_offset,
+                                 .epochs = own.epochs};
+  ArchivedLog archived{.start_offset = remote.start_offset, .epochs = remote.epochs};
+  if (!remote.epochs.empty()) archived.chunks.push_back({remote.start_offset, remote.end_offset});
+  return PlanRefill(log, {archived});
+}
+
+RefillStep Step(RefillStep::Action action, int64_t offset = 0, int64_t end = 0) {
+  return {action, Offset(offset), Offset(end)};
+}
+
+TEST(RefillPlanTest, TheNewerAndThenTheLongerCopyWins) {
+  EXPECT_EQ(PlanFor("", ""), Step(kNone));
+  EXPECT_EQ(PlanFor("", "..1122"), Step(kAdoptChunks, 2, 6));
+  EXPECT_EQ(PlanFor(".11", "111122"), Step(kAdoptChunks, 1, 6));
+  EXPECT_EQ(PlanFor("112222", "1122"), Step(kNone));
+  EXPECT_EQ(PlanFor("113", "112222"), Step(kNone));
+  EXPECT_EQ(PlanFor("111111", "1122"), Step(kTruncate, 2));
+  EXPECT_EQ(PlanFor("111111", "2222"), Step(kDiscard));
+  EXPECT_EQ(PlanFor("", "99"), Step(kNone));
+}
+
+TEST(RefillPlanTest, ExpiredOffsetsAreNotUsedAgain) {
+  EXPECT_EQ(PlanFor("", "...."), Step(kAdoptChunks, 4, 4));
+  EXPECT_EQ(PlanFor("11", "...."), Step(kDiscard));
+  EXPECT_EQ(PlanFor("..", "1111"), Step(kDiscard));
+}
+
+class RefillTest : public replica::LeadTest {
+ protected:
+  RefillTest() { archive_.bucket.objects()[JournalKey(kCommitPrefix, 0)] = "a commit"; }
+  ~RefillTest() override { world_.RunFor(absl::Minutes(1)); }
+
+  // Appends `batch` to the lost leader's log, and returns it as it was stored.
+  std::string Write(std::string batch, int32_t epoch = 3) {
+    kafka::SetBaseOffset(batch.data(), original_->log_end_offset());
+    kafka::SetPartitionLeaderEpoch(batch.data(), LeaderEpoch(epoch));
+    EXPECT_TRUE(original_->AppendReplicated(batch, 0).ok());
+    return batch;
+  }
+  // Writes `batches` to one segment, and `later` to the next one. It then uploads the first segment.
+  void AddChunk(std::vector<std::string> batches, std::vector<std::string> later = {}) {
+    config_.remote_storage_enable = config_.has_object_storage = true;
+    const Offset base = original_->log_end_offset();
+    for (std::string& batch : batches) Write(std::move(batch));
+    ASSERT_TRUE(original_->Roll(0).ok());
+    for (std::string& batch : later) Write(std::move(batch));
+    archive_.Add(kId, storage::ExportSegmentFrom(*original_, base).value());
+  }
+  // Returns the replica of an elected leader whose log has `batches`.
+  std::shared_ptr<replica::Partition> Elect(const std::vector<std::string>& batches = {}) {
+    storage::LoadedLog loaded = LoadLog(1);
+    for (const std::string& batch : batches) EXPECT_TRUE(loaded.log->AppendReplicated(batch, 0).ok());
+    loaded.topic_id = kId.topic_id;
+    const auto partition = std::make_shared<replica::Partition>(NodeId(1), std::move(loaded), Offset(0),
+                                                                node_.env().blocking_pool,
+                                                                storage::FlushTimes{}, nullptr, &context_);
+    Lead(*partition, {1}, replica::kArchiveLeader.value(), kElectedEpoch);
+    progress_ = {};
+    return partition;
+  }
+  Status Refill(replica::Partition& partition) {
+    Catalog catalog = **Run(archive_.Refresh());
+    RefillOptions options{LeaderEpoch(kElectedEpoch)};
+    return Run(RefillPartition(partition, catalog, downloads_, options, progress_));
+  }
+  // Retries for longer than the refill waits for an object.
+  Status RefillPatiently(replica::Partition& partition) {
+    for (int i = 0; i < 30 && !Refill(partition).ok(); ++i) world_.RunFor(absl::Seconds(5));
+    return Refill(partition);
+  }
+  // Describes each local batch by its offsets and its number of records, or by the kind of its marker.
+  static std::string Describe(replica::Partition& partition) {
+    storage::Log& log = partition.local_log().log();
+    std::string text;
+    for (Offset next = log.local_start_offset(); next < log.log_end_offset();) {
+      const std::string bytes =
+          *storage::ReadIntoMemory(log.Read({next, 1 << 20, log.log_end_offset()})->records);
+      const storage::BatchHeader batch = storage::DecodeBatchHeader(bytes.data());
+      const auto marker = storage::MarkerOf(batch, bytes);
+      next = batch.next_offset();
+      text += marker
+                  ? fmt::format("{}{} ", marker->abort ? "abort" : "commit", batch.producer_id.value())
+                  : fmt::format("{}-{}:{} ", batch.base_offset.value(), next.value() - 1, batch.record_count);
+    }
+    return text;
+  }
+
+  TestArchive archive_{world_};
+  const std::unique_ptr<storage::Log> original_ = LoadLog(9).log;
+  env::RunningTasks running_;
+  DownloadContext downloads_{*archive_.store, *node_.env().executors.front(), node_.env().blocking_pool,
+                             running_, std::make_shared<DownloadBudget>(DownloadBudget{128 << 20})};
+  RefillProgress progress_;
+};
+
+TEST_F(RefillTest, ServesNobodyUntilItContinuesAtTheEndOfTheArchive) {
+  AddChunk({SimpleBatch(5)});
+  const auto partition = Elect();
+  EXPECT_TRUE(absl::IsFailedPrecondition(Run(AppendTo(partition, 1, false)).status()));
+  EXPECT_EQ(replica::ErrorCodeOf(Fetch(*partition, 2, 0, kElectedEpoch).status),
+            ErrorCode::kNotLeaderOrFollower);
+  EXPECT_FALSE(Run(partition->CheckEpochAndBounds(kNoLeaderEpoch, /*only_from_leader=*/false)).ok());
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(progress_.recovered_end, Offset(5));
+  EXPECT_EQ(Lead(*partition, {1}, 1, kElectedEpoch, 1).kind, replica::LeadershipChange::Kind::kLeader);
+  EXPECT_EQ(Run(AppendTo(partition, 1, false))->first_offset, Offset(5));
+  EXPECT_EQ(partition->local_log().log().log_start_offset(), Offset(0));
+  EXPECT_EQ(partition->local_log().log().EpochForOffset(Offset(4)), LeaderEpoch(3));
+}
+
+TEST_F(RefillTest, EndsTheTransactionsOfTheLastChunkAsTheyEnded) {
+  AddChunk(
+      {ProducerBatchOf(7, 0, 0, 1, true), ProducerBatchOf(8, 0, 0, 1, true), ProducerBatchOf(9, 0, 0, 1)},
+      {MarkerBatch(7, 0, /*abort=*/true), MarkerBatch(8, 0, /*abort=*/false)});
+  const auto partition = Elect();
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "abort7 commit8 ");
+  EXPECT_EQ(partition->local_log().log().latest_epoch(), LeaderEpoch(kElectedEpoch));
+  EXPECT_FALSE(partition->local_log().log().KnowsProducer(ProducerId(9)));
+}
+
+TEST_F(RefillTest, EndsTransactionsAfterACrashButNotInACompleteLog) {
+  AddChunk({ProducerBatchOf(7, 0, 0, 1, true)}, {MarkerBatch(7, 0, /*abort=*/true)});
+  const std::string first =
+      *storage::ReadIntoMemory(original_->Read({Offset(0), 1 << 20, Offset(1)})->records);
+  auto partition = Elect({first});
+  archive_.bucket.faults().outage = UnavailableError("down");
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-0:1 ");
+  archive_.bucket.faults().outage = OkStatus();
+  ASSERT_TRUE(node_.env().file_system.WriteFileAtomically("/data-1/t-0/dohle-refill", "1").ok());
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-0:1 abort7 ");
+  EXPECT_FALSE(node_.env().file_system.Exists("/data-1/t-0/dohle-refill"));
+}
+
+TEST_F(RefillTest, ALostChunkBlocksForAMinuteButAWrongBucketForEver) {
+  AddChunk({SimpleBatch(5)});
+  const auto partition = Elect();
+  archive_.bucket.objects().clear();
+  EXPECT_FALSE(RefillPatiently(*partition).ok());
+  archive_.bucket.objects()[JournalKey(kCommitPrefix, 0)] = "a commit";
+  EXPECT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(progress_.recovered_end, Offset(5));
+}
+
+TEST_F(RefillTest, WaitsForTheCatalogAndSaysWhyUntilTheArchiveIsGivenUp) {
+  AddChunk({SimpleBatch(5)});
+  archive_.refresh_failure = UnavailableError("down");
+  updates_.error = ErrorCode::kNone;
+  replica::PartitionRegistry partitions;
+  partitions.Add({Elect()});
+  std::optional<TieringProblem> problem;
+  RefillerOptions options{.node_id = NodeId(1)};
+  options.report = [&](std::optional<TieringProblem> reported) { problem = std::move(reported); };
+  Refiller refiller(options, node_.env(), partitions, archive_, *archive_.store, updates_);
+  refiller.Start();
+
+  metadata::MetadataImage image;
+  metadata::BrokerRegistration broker{.id = NodeId(1)};
+  broker.features[std::string(metadata::kObjectStorageFeature)] = {};
+  image.cluster.brokers.Set(broker.id, broker);
+  metadata::TopicImage topic{.name = "t", .id = kId.topic_id};
+  topic.partitions.Set(kId.index, {.replicas = {NodeId(1)},
+                                   .leader = NodeId(1),
+                                   .leader_recovery_state = metadata::LeaderRecoveryState::kRecovering,
+                                   .leader_epoch = LeaderEpoch(kElectedEpoch)});
+  image.topics.by_id.Set(topic.id, topic);
+  const auto publish = [&](const std::string& archive_id) {
+    image.configs.by_resource.Set(metadata::ConfigsImage::Key(metadata::ConfigResourceType::kBroker, ""),
+                                  metadata::ConfigMap{{std::string(kArchiveIdProperty), archive_id}});
+    metadata::MetadataUpdate update;
+    update.before = update.after = std::make_shared<const metadata::MetadataImage>(image);
+    update.changes.everything = true;
+    env::RunInWorld(world_, downloads_.executor, refiller.Publish(update));
+    world_.RunFor(absl::Seconds(10));
+  };
+  publish("an archive");
+  EXPECT_TRUE(updates_.proposals.empty());
+  EXPECT_THAT(problem.value_or(TieringProblem()).message, HasSubstr("t-0 is unavailable"));
+  publish("");
+  EXPECT_FALSE(updates_.proposals.empty());
+  EXPECT_FALSE(problem.has_value());
+  env::RunInWorld(world_, downloads_.executor, refiller.Stop());
+  world_.RunFor(absl::Seconds(10));
+}
+
+}  // namespace
+}  // namespace dohle::archive

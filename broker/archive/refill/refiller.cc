@@ -1,0 +1,250 @@
+#include "broker/archive/refill/refiller.h"
+
+#include <map>
+
+#include "broker/archive/journal/journal_rules.h"
+#include "broker/archive/refill/partition_refill.h"
+#include "broker/metadata/leader_recovery.h"
+#include "broker/replica/metadata_changes.h"
+#include "lib/base/backoff.h"
+#include "lib/env/auto_reset_event.h"
+#include "lib/env/limited_log.h"
+
+namespace dohle::archive {
+namespace {
+
+constexpr Backoff kRefillBackoff{absl::Milliseconds(100), absl::Seconds(3)};
+// Most leaders lack nothing, and need less time than this to learn it.
+constexpr absl::Duration kUnreportedWait = absl::Seconds(5);
+constexpr absl::Duration kRefillReportInterval = absl::Seconds(1);
+constexpr uint64_t kRefillMemoryBytes = 64 << 20;
+
+// The recovery of one partition in one leader epoch.
+struct RefillJob {
+  PartitionId id;
+  TopicPartition name;
+  LeaderEpoch leader_epoch;
+  env::MonotonicTime began;
+  RefillProgress progress;
+  bool waits = false;                   // True while the partition is unavailable because of this job.
+  std::optional<TieringProblem> cause;  // The reason why the last attempt has failed.
+  int64_t appends_at_failure = 0;
+  env::StopSignal stop;
+};
+
+TieringProblem CauseOfFailedRefill(const Status& error, const TieringOptions& options) {
+  if (const std::optional<std::string> key = UnusableObjectOf(error)) {
+    return {ProblemKind::kArchiveDamaged,
+            fmt::format("The object {} is missing or damaged, and is given up after a minute.", *key)};
+  }
+  if (absl::IsResourceExhausted(error))
+    return {ProblemKind::kRefillPending, "The broker's disk is too full. Enlarge the volume."};
+  if (absl::IsAborted(error)) return {ProblemKind::kRefillPending, std::string(Message(error))};
+  return StoreProblem(error.code(), "read from", options);
+}
+
+void LogRefill(const RefillJob& job) {
+  const RefillProgress& progress = job.progress;
+  if (progress.own_end == kNoOffset) return;
+  log::Warning(
+      "refill",
+      "The log of the new leader of {} ended at offset {}. It now has the records of the bucket below "
+      "offset {}. Any later records are lost.",
+      ToString(job.name), progress.own_end.value(), progress.recovered_end.value());
+}
+
+}  // namespace
+
+struct Refiller::Driver {
+  env::Task<void> Run(env::RunningTasks::Hold) {
+    while (!stop.stopped()) {
+      std::erase_if(jobs, [&](const auto& entry) {
+        const bool ended = !PartitionEpochOf(*entry.second);
+        if (ended) entry.second->stop.Stop();
+        return ended;
+      });
+      if (has_new_leaders.exchange(false)) StartJobs(*latest_metadata.Current());
+      options.report(FindProblem());
+      const absl::Duration timeout = jobs.empty() ? absl::InfiniteDuration() : kRefillReportInterval;
+      co_await wake.WaitFor(timeout);
+    }
+    for (const auto& entry : jobs) entry.second->stop.Stop();
+  }
+
+  bool IsDue(const metadata::MetadataImage& image, const metadata::PartitionRegistration& partition) const {
+    return partition.leader == options.node_id && metadata::AwaitsRefill(image, partition);
+  }
+
+  // Returns the current partition epoch, or nothing if the metadata no longer calls for `job`.
+  std::optional<PartitionEpoch> PartitionEpochOf(const RefillJob& job) const {
+    const metadata::ImagePtr image = latest_metadata.Current();
+    const metadata::TopicImage* topic = image->topics.Find(job.id.topic_id);
+    const auto* partition = topic == nullptr ? nullptr : topic->Partition(job.id.index);
+    if (partition == nullptr || partition->leader_epoch != job.leader_epoch || !IsDue(*image, *partition))
+      return std::nullopt;
+    return partition->partition_epoch;
+  }
+
+  void StartJobs(const metadata::MetadataImage& image) {
+    for (const auto& [topic_id, topic] : image.topics.by_id) {
+      for (const auto& [index, partition] : topic.partitions) {
+        if (!IsDue(image, partition)) continue;
+        const PartitionId id{topic_id, index};
+        std::shared_ptr<RefillJob>& job = jobs[id];
+        if (job != nullptr && job->leader_epoch == partition.leader_epoch) continue;
+        if (job != nullptr) job->stop.Stop();
+        job.reset(new RefillJob{id, {topic.name, index}, partition.leader_epoch, env.clock.Now()});
+        env::Spawn(*env.executors.front(), RunJob(job, reporting.Take()));
+      }
+    }
+  }
+
+  std::optional<TieringProblem> FindProblem() {
+    const RefillJob* named = nullptr;
+    int waiting = 0;
+    for (const auto& [id, job] : jobs) {
+      if (!job->waits || env.clock.Now() - job->began < kUnreportedWait) continue;
+      // A failure no longer explains the wait once a download has succeeded.
+      if (job->progress.appends != job->appends_at_failure) job->cause.reset();
+      if (++waiting == 1 || (job->cause && !named->cause)) named = job.get();
+    }
+    if (named == nullptr) return std::nullopt;
+    TieringProblem problem =
+        named->cause.value_or(TieringProblem{ProblemKind::kRefillPending, "It is doing so."});
+    const bool needs_bucket =
+        problem.kind != ProblemKind::kRefillPending && named->progress.failing_object.empty();
+    problem.message = fmt::format(
+        "{} is unavailable{}. Its leader was elected uncleanly, and must first get any records that only the "
+        "bucket "
+        "has. {}",
+        ToString(named->name), waiting > 1 ? ", like other partitions of this broker" : "", problem.message);
+    if (needs_bucket) {
+      problem.message += fmt::format(
+          " Only if the bucket is lost for good, give up all its records with `dohle cluster config unset "
+          "{}`.",
+          kArchiveIdProperty);
+    }
+    return problem;
+  }
+
+  env::Task<void> RunJob(std::shared_ptr<RefillJob> job, env::RunningTasks::Hold) {
+    const auto ended = [&] { return job->stop.stopped() || stop.stopped(); };
+    for (int64_t failures = 0; !ended(); ++failures) {
+      const Status status = co_await Attempt(*job, running.Take());
+      if (status.ok()) break;
+      if (std::exchange(job->appends_at_failure, job->progress.appends) != job->progress.appends)
+        failures = 0;
+      if (job->waits && !ended() && env.clock.Now() - job->began >= kUnreportedWait) {
+        log::LimitedWarning("refill", "{} stays unavailable until it has the records of the bucket: {}",
+                            ToString(job->name), Message(status));
+      }
+      co_await job->stop.SleepFor(kRefillBackoff.JitteredDelay(failures, env.random.Next()));
+    }
+    job->waits = false;
+    if (!ended()) LogRefill(*job);
+    // Only the metadata ends the job, so the response does not matter.
+    for (int64_t attempts = 0; !ended(); ++attempts) {
+      const std::optional<PartitionEpoch> partition_epoch = PartitionEpochOf(*job);
+      if (!partition_epoch) break;
+      replica::IsrProposal proposal{job->name, job->id.topic_id, job->leader_epoch, *partition_epoch};
+      proposal.in_sync_replicas.push_back({options.node_id});
+      (co_await controller.Propose(std::move(proposal))).IgnoreError();
+      co_await job->stop.SleepFor(kRefillBackoff.Delay(attempts));
+    }
+  }
+
+  env::Task<Status> Attempt(RefillJob& job, env::RunningTasks::Hold) {
+    const std::shared_ptr<replica::Partition> partition = partitions.Find(job.id.topic_id, job.id.index);
+    bool follows = false;
+    if (partition != nullptr) follows = co_await FollowsArchive(*partition, job.leader_epoch);
+    job.waits = follows;
+    // The epoch belongs to the previous process, or the log is offline. Another election follows in both cases.
+    if (!follows) co_return UnavailableError("The replica is not ready.");
+
+    const auto config = partition->config();
+    RefillOptions refill{job.leader_epoch};
+    refill.write_checkpoints = std::bind_front(&Driver::WriteCheckpoints, this);
+    Catalog copies;
+    if (config->remote_storage_enable && !config->restoring() &&
+        !AnchoredArchiveId(*latest_metadata.Current()).empty()) {
+      const StatusOr<std::shared_ptr<const Catalog>> refreshed = co_await catalog.Refresh();
+      const ArchiveHealth health = catalog.Health();
+      if (!refreshed.ok()) {
+        job.cause = health.ok() ? StoreProblem(StatusCode::kUnavailable, "use the controller's catalog of",
+                                               options.archive)
+                                : JournalProblem(health, options.archive);
+        co_return refreshed.status();
+      }
+      copies = **refreshed;
+      refill.archive_is_damaged = health.problem == ArchiveProblem::kDamaged;
+    }
+    const Status status = co_await RefillPartition(*partition, copies, downloads, refill, job.progress);
+    if (!status.ok()) job.cause = CauseOfFailedRefill(status, options.archive);
+    co_return status;
+  }
+
+  // One write covers all partitions, so the jobs that ask while it runs share the next one.
+  env::Task<bool> WriteCheckpoints() {
+    const int64_t request = ++checkpoint_requests;
+    while (const auto ended = checkpoint_ended) co_await ended->SleepFor(absl::InfiniteDuration());
+    if (checkpointed_requests >= request || !options.archive.write_checkpoints) co_return true;
+    const int64_t covered = checkpoint_requests;
+    checkpoint_ended = std::make_shared<env::StopSignal>();
+    const bool written = co_await options.archive.write_checkpoints();
+    if (written) checkpointed_requests = covered;
+    std::exchange(checkpoint_ended, nullptr)->Stop();
+    co_return written;
+  }
+
+  const RefillerOptions options;
+  env::Env& env;
+  const replica::PartitionRegistry& partitions;
+  CatalogClient& catalog;
+  object_store::ObjectStore& store;
+  replica::IsrUpdates& controller;
+
+  metadata::MetadataCache latest_metadata;
+  std::atomic<bool> has_new_leaders{false};
+  env::AutoResetEvent wake;
+  env::StopSignal stop;
+  env::RunningTasks running;    // It counts the tasks that use partitions or the store.
+  env::RunningTasks reporting;  // It counts the jobs, which may be waiting for the controller.
+  const DownloadContext downloads{store,
+                                  *env.executors.front(),
+                                  env.blocking_pool,
+                                  running,
+                                  std::make_shared<DownloadBudget>(DownloadBudget{kRefillMemoryBytes}),
+                                  options.archive.rules.verify_downloads};
+  std::map<PartitionId, std::shared_ptr<RefillJob>> jobs;
+  int64_t checkpoint_requests = 0;
+  int64_t checkpointed_requests = 0;
+  std::shared_ptr<env::StopSignal> checkpoint_ended;  // It is null unless checkpoints are being written.
+};
+
+Refiller::Refiller(RefillerOptions options, env::Env& env, const replica::PartitionRegistry& partitions,
+                   CatalogClient& catalog, object_store::ObjectStore& store, replica::IsrUpdates& controller)
+    : driver_(new Driver{std::move(options), env, partitions, catalog, store, controller}) {}
+
+Refiller::~Refiller() = default;
+
+void Refiller::Start() { env::Spawn(*driver_->env.executors.front(), driver_->Run(driver_->running.Take())); }
+
+env::Task<void> Refiller::Stop() {
+  driver_->stop.Stop();
+  driver_->wake.Notify();
+  co_await driver_->running.WaitUntilIdle();
+}
+
+env::Task<void> Refiller::Join() { co_await driver_->reporting.WaitUntilIdle(); }
+
+env::Task<void> Refiller::Publish(const metadata::MetadataUpdate& update) {
+  driver_->latest_metadata.Set(update.after);
+  for (const replica::AssignedPartition& changed :
+       replica::ChangedPartitions(update, driver_->options.node_id, update.changes.everything)) {
+    if (driver_->IsDue(*update.after, *changed.registration)) driver_->has_new_leaders = true;
+  }
+  if (update.changes.everything || !update.changes.partitions.empty()) driver_->wake.Notify();
+  co_return;
+}
+
+}  // namespace dohle::archive

@@ -1,0 +1,55 @@
+// Performs the recovery of this broker's uncleanly elected leaders (KIP-704). While metadata::AwaitsRefill() is true
+// for a partition, the Refiller gets the records that only the bucket has. It then reports with AlterPartition that
+// the leader has recovered, and the resulting metadata makes the replica lead.
+//
+// A partition does not wait for the catalog if it is neither tiered nor backed up, if it is being restored, or if the
+// metadata names no archive. Removing that name is how an administrator gives up a lost bucket.
+//
+// Everything runs on the first executor of the environment. Only Publish() may be called on another one.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "broker/archive/catalog/catalog_client.h"
+#include "broker/archive/tiering/problem.h"
+#include "broker/metadata/publisher.h"
+#include "broker/replica/partition/partition_registry.h"
+#include "lib/env/env.h"
+#include "lib/object_store/object_store.h"
+
+namespace dohle::archive {
+
+struct RefillerOptions {
+  NodeId node_id = kNoNode;
+  // The Refiller uses the texts for messages, `backup_enabled`, `rules` and `write_checkpoints`.
+  TieringOptions archive;
+  // Receives the reason why a partition has been waiting for several seconds, or nothing once none does.
+  std::function<void(std::optional<TieringProblem>)> report;
+};
+
+// The owner must register the object as a metadata publisher after the ReplicaSet.
+class Refiller : public metadata::MetadataPublisher {
+ public:
+  // All references must outlive this object.
+  Refiller(RefillerOptions options, env::Env& env, const replica::PartitionRegistry& partitions,
+           CatalogClient& catalog, object_store::ObjectStore& store, replica::IsrUpdates& controller);
+  ~Refiller() override;
+
+  void Start();
+  // Waits until no partition is in use. The caller first stops the store and the catalog client. It must complete
+  // before the logs are closed, and may be called without Start().
+  env::Task<void> Stop();
+  // Waits for the requests to the controller. The caller first calls Stop(), and stops `controller`.
+  env::Task<void> Join();
+
+  std::string_view name() const override { return "refiller"; }
+  env::Task<void> Publish(const metadata::MetadataUpdate& update) override;
+
+ private:
+  struct Driver;
+  std::unique_ptr<Driver> driver_;
+};
+
+}  // namespace dohle::archive
