@@ -276,6 +276,17 @@ TEST_F(HistoryTest, ALostPackIsReportedAndItsBackupBeginsAnew) {
   EXPECT_TRUE(Verify(Point(Round()).sequence).ok());
 }
 
+TEST_F(HistoryTest, ABackupWithALostPackStaysWhileItMayBeTheOnlyCopy) {
+  const RoundCommit round = Round();
+  ASSERT_TRUE(TryRound(round).ok());
+  objects_.erase(PackKey(round.changes[0].change.extents[0].range.pack));
+  image().topics.by_id.FindMutable(kFirst.topic_id)->partitions.Set(kFirst.index, {.leader = kNoNode});
+  PublishImage();
+  Wait(20);
+  EXPECT_EQ(Point(Round()).stale.size(), 1u);
+  EXPECT_NE(Stored()->FindBackup(kFirst), nullptr);
+}
+
 TEST_F(HistoryTest, KeepsTheLastCompletePointAndHeldPoints) {
   const int64_t expired = Points(1).sequence;
   const int64_t point = Points(20).sequence;

@@ -114,6 +114,8 @@ struct CommitBuilder {
     const bool covered = ChunksCover(catalog, partition, log) || !rules.uncovered_backup_is_stale;
     if (covered && (collector.lost_packs().empty() || std::ranges::none_of(log.extents, is_lost)))
       return true;
+    // The intact packs may be the only copy, and no leader could upload them again.
+    if (covered && MayBeRefilled(image, partition, /*without_leader=*/true)) return false;
     commit.lost_backups.push_back(partition);
     return false;
   }

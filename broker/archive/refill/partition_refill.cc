@@ -3,6 +3,7 @@
 #include "absl/strings/numbers.h"
 #include "broker/archive/journal/journal_reader.h"
 #include "broker/archive/refill/refill_plan.h"
+#include "broker/archive/restore/partition_fill.h"
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/storage/tiered/remote_prefix.h"
 #include "lib/base/log.h"
@@ -15,6 +16,7 @@ using OpenTransactions = std::vector<storage::ProducerDescription>;
 
 constexpr int kMaxRefillSteps = 8;
 constexpr int kFailuresOfLostObject = 5;
+constexpr int32_t kMaxRefillAppendBytes = 1 << 20;
 
 std::string MarkerFor(const storage::ProducerDescription& producer, bool commit, Offset offset,
                       LeaderEpoch epoch, int64_t now_ms) {
@@ -30,7 +32,7 @@ struct PartitionRefill {
     DOHLE_CO_RETURN_IF_ERROR(co_await Observe());
     DOHLE_CO_RETURN_IF_ERROR(co_await FindUnfinishedRefill());
     for (int steps = 0;; ++steps) {
-      const RefillStep step = PlanRefill(observed, {*source.archived});
+      const RefillStep step = PlanRefill(observed, {*source.archived, *source.log, progress.copying});
       if (step.action == RefillStep::Action::kNone) break;
       if (steps == kMaxRefillSteps) co_return absl::AbortedError("The log keeps changing.");
       if (steps == 0) DOHLE_CO_RETURN_IF_ERROR(co_await Begin());
@@ -52,6 +54,7 @@ struct PartitionRefill {
     DOHLE_CO_ASSIGN_OR_RETURN(observed, co_await replica::ObserveLog(partition));
     if (observed.leader || observed.leader_epoch != epoch)
       co_return absl::AbortedError("The leadership has changed.");
+    tail = {observed.log_end, LastEpochOf({observed.log_start, observed.log_end, observed.epochs})};
     co_return OkStatus();
   }
 
@@ -71,7 +74,7 @@ struct PartitionRefill {
   }
 
   env::Task<Status> Begin() {
-    const Offset end = source.archived->end_offset();
+    const Offset end = std::max(source.archived->end_offset(), source.log->end_offset);
     const auto mark = [end](const replica::ReplicaAccess& replica) -> Status {
       DOHLE_RETURN_IF_ERROR(replica.log.CreateFiles());
       return replica.log.file_system().WriteFileAtomically(
@@ -87,6 +90,8 @@ struct PartitionRefill {
     if (step.action == RefillStep::Action::kTruncate) co_return co_await Truncate(step.offset);
     if (step.action == RefillStep::Action::kAdoptChunks)
       co_return co_await AdoptChunks(step.offset, step.end);
+    if (step.action == RefillStep::Action::kRebuild) co_return co_await Rebuild();
+    if (step.action == RefillStep::Action::kCopyBackup) co_return co_await CopyBackup();
     co_return co_await follower.RestartAt(epoch, Offset(0));
   }
 
@@ -150,6 +155,107 @@ struct PartitionRefill {
     co_return co_await WriteCheckpoints();
   }
 
+  // Empties the log. Its records are set aside unless the whole backup has proved readable.
+  env::Task<Status> Rebuild() {
+    BackupReader reader(downloads, source, source.log->chunks_end);
+    StatusOr<std::string_view> batches = co_await reader.Next();
+    while (batches.ok() && !batches->empty()) batches = co_await reader.Next();
+    if (batches.ok()) {
+      DOHLE_CO_RETURN_IF_ERROR(co_await follower.RestartAt(epoch, observed.log_end));
+    } else {
+      const bool lost = co_await IsLost(batches.status());
+      if (!lost) co_return batches.status();
+    }
+    co_return co_await follower.RestartAt(epoch, Offset(0));
+  }
+
+  env::Task<Status> CopyBackup() {
+    progress.copying = true;
+    // This removes an epoch without records, which would hide the older epochs of the copied batches.
+    DOHLE_CO_RETURN_IF_ERROR(co_await Truncate(tail.end));
+    while (tail.end < source.log->end_offset) {
+      const Status copied = co_await CopyBatches();
+      if (copied.ok()) break;
+      const bool lost = co_await IsLost(copied);
+      if (!lost) co_return copied;
+      DOHLE_CO_RETURN_IF_ERROR(co_await SkipObject());
+    }
+    co_return OkStatus();
+  }
+
+  env::Task<Status> CopyBatches() {
+    BackupReader reader(downloads, source, tail.end);
+    for (;;) {
+      const StatusOr<std::string_view> batches = co_await reader.Next();
+      if (!batches.ok()) co_return batches.status();
+      const Offset next =
+          batches->empty() ? source.log->end_offset : kafka::RecordBatchView(*batches).base_offset();
+      DOHLE_CO_RETURN_IF_ERROR(co_await AlignWith(next));
+      if (batches->empty() && tail.end >= next) co_return OkStatus();
+      DOHLE_CO_RETURN_IF_ERROR(co_await AppendWithGaps(*batches, *source.log));
+    }
+  }
+
+  // Moves the log end, if necessary, so that the backup's batch at the offset `next` can be appended.
+  env::Task<Status> AlignWith(Offset next) {
+    // The log start offset can be within the first batch.
+    const Offset base = std::min(source.log->start_offset, next);
+    if (tail.end <= source.log->start_offset && tail.end != base) {
+      DOHLE_CO_RETURN_IF_ERROR(co_await follower.RestartAt(epoch, base));
+      tail = {base};
+    } else if (next < tail.end) {
+      DOHLE_CO_RETURN_IF_ERROR(co_await Truncate(next));
+      co_return absl::AbortedError("The log ended within a batch of the backup.");
+    }
+    co_return OkStatus();
+  }
+
+  // Leaves the offsets of the lost object at the log end empty, so that they are not used again.
+  env::Task<Status> SkipObject() {
+    const BackupLog& backup = *source.log;
+    DOHLE_CO_RETURN_IF_ERROR(co_await AlignWith(std::max(tail.end, backup.start_offset)));
+    DOHLE_CO_ASSIGN_OR_RETURN(const OpenTransactions open, co_await FindOpenTransactions());
+    BackupLog gap{.end_offset = ObjectEnd(tail.end), .epochs = backup.epochs};
+    // The object may have held abort markers. Without them, a later commit would expose the aborted records.
+    while (gap.end_offset - tail.end < std::ssize(open) && gap.end_offset < backup.end_offset)
+      gap.end_offset = ObjectEnd(gap.end_offset);
+    DOHLE_CHECK(tail.end < gap.end_offset);
+    progress.skipped.emplace_back(tail.end, gap.end_offset);
+    std::string markers;
+    Offset offset = tail.end;
+    for (const storage::ProducerDescription& producer : open) {
+      if (offset == gap.end_offset) break;
+      const LeaderEpoch own = LastEpochOf({offset, offset + 1, backup.epochs});
+      markers += MarkerFor(producer, /*commit=*/false, offset, std::max(own, tail.epoch), clock.WallTimeMs());
+      ++offset;
+    }
+    if (!markers.empty()) DOHLE_CO_RETURN_IF_ERROR(co_await AppendWithGaps(markers, gap));
+    while (tail.end < gap.end_offset) DOHLE_CO_RETURN_IF_ERROR(co_await AppendWithGaps("", gap));
+    co_return OkStatus();
+  }
+
+  // Returns the end of the backup's chunk or extent that holds `offset`.
+  Offset ObjectEnd(Offset offset) const {
+    const BackupLog& backup = *source.log;
+    if (const Chunk* chunk = source.archived->Find(offset); chunk != nullptr && offset < backup.chunks_end)
+      return std::min(chunk->end_offset, backup.end_offset);
+    const auto extent = std::ranges::upper_bound(backup.extents, offset, {}, &Extent::end_offset);
+    return extent == backup.extents.end() ? backup.end_offset
+                                          : std::min(extent->end_offset, backup.end_offset);
+  }
+
+  // Appends `batches` as TakeAppend() returns them for `range`.
+  env::Task<Status> AppendWithGaps(std::string_view batches, const BackupLog& range) {
+    const int32_t max_bytes = std::min(
+        {kMaxRefillAppendBytes, observed.config->segment_bytes, observed.config->tiered_segment_bytes});
+    std::string buffer;
+    do {
+      const std::string_view taken = TakeAppend(batches, range, static_cast<size_t>(max_bytes), tail, buffer);
+      DOHLE_CO_RETURN_IF_ERROR(co_await Append(taken, tail.end, tail.end, source.log->start_offset));
+    } while (!batches.empty());
+    co_return OkStatus();
+  }
+
   // Appends `batches`, which end at the offset `end`. The last two arguments are those of ReplicaFollower::Append().
   env::Task<Status> Append(std::string_view batches, Offset end, Offset high_watermark, Offset log_start) {
     DOHLE_CO_RETURN_IF_ERROR(co_await WriteCheckpoints());
@@ -177,9 +283,26 @@ struct PartitionRefill {
     co_return open;
   }
 
+  // Returns the sorted producers whose open transaction was decided to commit at the cut that ends the backup.
+  env::Task<StatusOr<std::vector<ProducerId>>> FindCommitting() {
+    std::vector<ProducerId> committing;
+    if (source.log->sequence < 0 || source.log->end_offset != observed.log_end || !progress.skipped.empty())
+      co_return committing;
+    const StatusOr<JournalObject> commit =
+        co_await ReadEitherCopy(downloads.store, kCommitPrefix, source.log->sequence);
+    if (!commit.ok() && !absl::IsDataLoss(commit.status())) co_return commit.status();
+    if (!commit.ok()) co_return committing;
+    if (const StatusOr<RestorePoint> point = DecodePoint(commit->bytes); point.ok()) {
+      source.point = std::make_shared<const RestorePoint>(*point);
+      committing.assign(source.Committing().begin(), source.Committing().end());
+    }
+    co_return committing;
+  }
+
   env::Task<Status> EndTransactions() {
     DOHLE_CO_ASSIGN_OR_RETURN(const OpenTransactions open, co_await FindOpenTransactions());
     if (open.empty()) co_return OkStatus();
+    DOHLE_CO_ASSIGN_OR_RETURN(const std::vector<ProducerId> committing, co_await FindCommitting());
     const storage::ArchivedRange chunks{source.archived->start_offset, source.archived->end_offset(),
                                         source.archived->epochs};
     const Offset chunks_end =
@@ -187,7 +310,7 @@ struct PartitionRefill {
     std::string markers;
     Offset end = observed.log_end;
     for (const storage::ProducerDescription& producer : open) {
-      bool commit = false;
+      bool commit = std::ranges::binary_search(committing, producer.producer_id);
       // A chunk is uploaded only after its transactions have ended, and its footer lists the aborted ones.
       const Offset first = producer.current_transaction_first_offset;
       if (chunks.start_offset <= first && first < chunks_end) {
@@ -216,6 +339,7 @@ struct PartitionRefill {
   const LeaderEpoch epoch = options.leader_epoch;
   replica::ReplicaFollower& follower = partition.follower();
   replica::ObservedLog observed;
+  LogTail tail;
 };
 
 }  // namespace
@@ -230,6 +354,7 @@ env::Task<Status> RefillPartition(replica::Partition& partition, const Catalog& 
                                   const DownloadContext& downloads, const RefillOptions& options,
                                   RefillProgress& progress) {
   PartitionBackup source(catalog, {partition.topic_id(), partition.name().partition});
+  if (!options.uses_backup) source.log = std::make_shared<const BackupLog>();
   PartitionRefill refill{partition, std::move(source), downloads, options, progress};
   co_return co_await refill.Run();
 }

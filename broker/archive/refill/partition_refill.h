@@ -26,6 +26,7 @@ inline constexpr absl::Duration kLostObjectPatience = absl::Minutes(1);
 
 struct RefillOptions {
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
+  bool uses_backup = false;
   bool archive_is_damaged = false;  // If it is true, the local copies of adopted chunks are set aside.
   // Makes the checkpoints of the log directories durable, and returns whether that has succeeded. It may be null.
   std::function<env::Task<bool>()> write_checkpoints;
@@ -37,8 +38,11 @@ struct RefillProgress {
   Offset own_end = kNoOffset;
   // The end of the recovered records, which is set on success. Any later records of the partition are lost.
   Offset recovered_end = kNoOffset;
+  // The first and the exclusive end offset of each range that was left empty, because its object is lost.
+  std::vector<std::pair<Offset, Offset>> skipped;
 
   int64_t appends = 0;
+  bool copying = false;  // See BucketCopies.
   std::set<std::string> lost_objects;
   // The object that was last found unusable, how often that has happened, and since when objects are failing.
   std::string failing_object;

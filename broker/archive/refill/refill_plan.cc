@@ -47,9 +47,33 @@ LeaderEpoch LastEpochOf(const ArchivedRange& copy) {
 RefillStep PlanRefill(const replica::ObservedLog& log, const BucketCopies& bucket) {
   ArchivedRange chunks{bucket.archived.start_offset, bucket.archived.end_offset(), bucket.archived.epochs};
   Offset start = std::max(chunks.start_offset, log.start_is_certain ? log.log_start : Offset(0));
-  if (!log.config->remote_storage_enable) return {};
-  return PlanForCopy(log, chunks, {RefillAction::kAdoptChunks, start, chunks.end_offset})
-      .value_or(RefillStep());
+  const ArchivedRange backup{bucket.backup.start_offset, bucket.backup.end_offset, bucket.backup.epochs};
+  if (CommonEndOf(chunks, backup) == std::min(chunks.end_offset, backup.end_offset)) {
+    // The archive is trimmed late and only by whole chunks, whereas the backup has the exact log start offset.
+    if (backup.start_offset < std::min(chunks.end_offset, backup.end_offset))
+      start = std::max(start, backup.start_offset);
+  } else if (LastEpochOf(backup) > LastEpochOf(chunks)) {
+    // The previous leader has corrected the backup, but has not truncated the archive yet.
+    chunks.end_offset = std::min(chunks.end_offset, bucket.backup.chunks_end);
+    chunks.start_offset = std::min(chunks.start_offset, chunks.end_offset);
+  }
+  const bool backup_is_older =
+      LastEpochOf(backup) != kNoLeaderEpoch && LastEpochOf(backup) < LastEpochOf(chunks);
+  const bool backup_suffices = chunks.start_offset == chunks.end_offset
+                                   ? backup.end_offset >= chunks.end_offset
+                                   : backup.start_offset >= chunks.end_offset && !backup_is_older;
+  if (log.config->remote_storage_enable && !backup_suffices) {
+    if (const auto step = PlanForCopy(log, chunks, {RefillAction::kAdoptChunks, start, chunks.end_offset}))
+      return *step;
+  }
+  const RefillStep copy{RefillAction::kCopyBackup, log.log_end, backup.end_offset};
+  const RefillStep step = PlanForCopy(log, backup, copy).value_or(RefillStep());
+  // The backup may lack the tombstone of a value that the log still has.
+  const auto is_compacted = [&](const Extent& e) { return !e.dense && e.end_offset > log.log_end; };
+  if (step == copy && !bucket.copying && log.local_start < log.log_end &&
+      std::ranges::any_of(bucket.backup.extents, is_compacted))
+    return {RefillAction::kRebuild};
+  return step;
 }
 
 }  // namespace dohle::archive

@@ -18,6 +18,8 @@ struct RefillStep {
     kTruncate,     // Set the local records from `offset` on aside, because a later leader has replaced them.
     kDiscard,      // Set all local records aside, and make the log empty at offset 0.
     kAdoptChunks,  // Replace the log with the remote records in [offset, end).
+    kRebuild,      // Make the log empty at offset 0, because a compacted backup cannot continue it.
+    kCopyBackup,   // Append the backup's records in [offset, end).
   };
 
   Action action = Action::kNone;
@@ -31,6 +33,8 @@ struct RefillStep {
 // that does not exist or does not count.
 struct BucketCopies {
   const ArchivedLog& archived;
+  const BackupLog& backup;
+  bool copying = false;  // True if the log already ends with records that were copied from this backup.
 };
 
 // Returns the epoch of the last record, or kNoLeaderEpoch if there is none.

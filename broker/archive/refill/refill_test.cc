@@ -8,9 +8,11 @@
 #include "broker/archive/refill/refill_plan.h"
 #include "broker/archive/refill/refiller.h"
 #include "broker/metadata/leader_recovery.h"
+#include "broker/replica/fetcher/log_truncation.h"
 #include "broker/replica/partition/archive_leader.h"
 #include "broker/replica/testing/test_lead.h"
 #include "broker/storage/segment_transfer.h"
+#include "lib/base/crc32c.h"
 
 namespace dohle::archive {
 namespace {
@@ -35,8 +37,8 @@ storage::ArchivedRange RangeIn(std::string_view text) {
   return range;
 }
 
-RefillStep PlanFor(std::string_view local, std::string_view chunks) {
-  const storage::ArchivedRange own = RangeIn(local), remote = RangeIn(chunks);
+RefillStep PlanFor(std::string_view local, std::string_view chunks, std::string_view backed_up = "") {
+  const storage::ArchivedRange own = RangeIn(local), remote = RangeIn(chunks), saved = RangeIn(backed_up);
   storage::LogConfig config;
   config.remote_storage_enable = true;
   const replica::ObservedLog log{.config = std::make_shared<const storage::LogConfig>(config),
@@ -47,7 +49,9 @@ RefillStep PlanFor(std::string_view local, std::string_view chunks) {
                                  .epochs = own.epochs};
   ArchivedLog archived{.start_offset = remote.start_offset, .epochs = remote.epochs};
   if (!remote.epochs.empty()) archived.chunks.push_back({remote.start_offset, remote.end_offset});
-  return PlanRefill(log, {archived});
+  const BackupLog backup{
+      .start_offset = saved.start_offset, .end_offset = saved.end_offset, .epochs = saved.epochs};
+  return PlanRefill(log, {archived, backup});
 }
 
 RefillStep Step(RefillStep::Action action, int64_t offset = 0, int64_t end = 0) {
@@ -71,6 +75,15 @@ TEST(RefillPlanTest, ExpiredOffsetsAreNotUsedAgain) {
   EXPECT_EQ(PlanFor("..", "1111"), Step(kDiscard));
 }
 
+TEST(RefillPlanTest, TheBackupContinuesTheChunks) {
+  EXPECT_EQ(PlanFor("", "1111", ".11122"), Step(kAdoptChunks, 1, 4));
+  EXPECT_EQ(PlanFor(".111", "1111", ".11122"), Step(kCopyBackup, 4, 6));
+  EXPECT_EQ(PlanFor("1122", "1122", "111111"), Step(kNone));
+  EXPECT_EQ(PlanFor("", "111111", "1122"), Step(kCopyBackup, 0, 4));
+  EXPECT_EQ(PlanFor("", "11", "...."), Step(kCopyBackup, 0, 4));
+  EXPECT_EQ(PlanFor("", "...", ".1111"), Step(kCopyBackup, 0, 5));
+}
+
 class RefillTest : public replica::LeadTest {
  protected:
   RefillTest() { archive_.bucket.objects()[JournalKey(kCommitPrefix, 0)] = "a commit"; }
@@ -92,6 +105,17 @@ class RefillTest : public replica::LeadTest {
     for (std::string& batch : later) Write(std::move(batch));
     archive_.Add(kId, storage::ExportSegmentFrom(*original_, base).value());
   }
+  // Adds an extent, and returns the key of its pack.
+  std::string AddExtent(std::string batch, int32_t epoch = 3) {
+    const Offset base = original_->log_end_offset();
+    batch = Write(std::move(batch), epoch);
+    const PackRange range{{1, backup_.extents.size()}, 0, static_cast<uint32_t>(batch.size()), Crc32c(batch)};
+    backup_.extents.push_back({base, original_->log_end_offset(), range});
+    backup_.end_offset = original_->log_end_offset();
+    backup_.epochs = original_->epochs().entries();
+    archive_.bucket.objects()[PackKey(range.pack)] = batch;
+    return PackKey(range.pack);
+  }
   // Returns the replica of an elected leader whose log has `batches`.
   std::shared_ptr<replica::Partition> Elect(const std::vector<std::string>& batches = {}) {
     storage::LoadedLog loaded = LoadLog(1);
@@ -107,6 +131,10 @@ class RefillTest : public replica::LeadTest {
   Status Refill(replica::Partition& partition) {
     Catalog catalog = **Run(archive_.Refresh());
     RefillOptions options{LeaderEpoch(kElectedEpoch)};
+    Catalog::BackupPartitions partitions;
+    partitions.Set(kId.index, std::make_shared<const BackupLog>(backup_));
+    catalog.backups.Set(kId.topic_id, partitions);
+    options.uses_backup = true;
     return Run(RefillPartition(partition, catalog, downloads_, options, progress_));
   }
   // Retries for longer than the refill waits for an object.
@@ -130,12 +158,14 @@ class RefillTest : public replica::LeadTest {
     }
     return text;
   }
+  bool HasSetAside() { return node_.env().file_system.List("/data-1")->size() > 1; }
 
   TestArchive archive_{world_};
   const std::unique_ptr<storage::Log> original_ = LoadLog(9).log;
   env::RunningTasks running_;
   DownloadContext downloads_{*archive_.store, *node_.env().executors.front(), node_.env().blocking_pool,
                              running_, std::make_shared<DownloadBudget>(DownloadBudget{128 << 20})};
+  BackupLog backup_;
   RefillProgress progress_;
 };
 
@@ -188,6 +218,76 @@ TEST_F(RefillTest, ALostChunkBlocksForAMinuteButAWrongBucketForEver) {
   archive_.bucket.objects()[JournalKey(kCommitPrefix, 0)] = "a commit";
   EXPECT_EQ(Refill(*partition), OkStatus());
   EXPECT_EQ(progress_.recovered_end, Offset(5));
+}
+
+TEST_F(RefillTest, CopiesTheBackupAfterTheLastChunk) {
+  AddChunk({SimpleBatch(5)});
+  backup_.chunks_end = Offset(5);
+  AddExtent(SimpleBatch(2));
+  AddExtent(ProducerBatchOf(7, 0, 0, 1, true), 4);
+  const auto partition = Elect();
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "5-6:2 7-7:1 abort7 ");
+  EXPECT_EQ(progress_.recovered_end, Offset(8));
+}
+
+TEST_F(RefillTest, CommitsWhatWasDecidedAtTheLastCut) {
+  AddExtent(ProducerBatchOf(7, 0, 0, 1, true));
+  AddExtent(ProducerBatchOf(8, 0, 0, 1, true));
+  JournalCommit commit;
+  commit.header.sequence = backup_.sequence = 4;
+  commit.point = RestorePoint{.sequence = 4, .committing = {ProducerId(8)}};
+  archive_.bucket.objects()[JournalKey(kCommitPrefix, 4)] = EncodeCommit(commit);
+  const auto partition = Elect();
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-0:1 1-1:1 abort7 commit8 ");
+}
+
+TEST_F(RefillTest, SetsAsideWhatALaterLeaderHasReplaced) {
+  const std::string common = archive_.bucket.objects()[AddExtent(SimpleBatch(2))];
+  std::string replaced = common;
+  kafka::SetBaseOffset(replaced.data(), Offset(2));
+  AddExtent(SimpleBatch(1), 4);
+  const auto partition = Elect({common, replaced});
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-1:2 2-2:1 ");
+  EXPECT_TRUE(HasSetAside());
+}
+
+TEST_F(RefillTest, ACompactedBackupReplacesTheWholeLog) {
+  const std::string deleted_value = Write(SimpleBatch(1));
+  Write(SimpleBatch(1));
+  AddExtent(SimpleBatch(1));
+  backup_.extents[0].base_offset = Offset(0);
+  backup_.extents[0].dense = false;
+  const auto partition = Elect({deleted_value});
+  ASSERT_EQ(Refill(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-1:0 2-2:1 ");
+  EXPECT_FALSE(HasSetAside());
+
+  // The log of this follower ends within the empty batch.
+  const auto follower = Open(2);
+  Lead(*follower, {1}, 1, kElectedEpoch);
+  const LeaderEpoch epoch(kElectedEpoch);
+  ASSERT_TRUE(Run(follower->follower().Append(epoch, deleted_value, Offset(1), Offset(0), 0)).ok());
+  const std::string fetched =
+      *storage::ReadIntoMemory(partition->local_log().log().Read({Offset(1), 1 << 20, Offset(3)})->records);
+  ASSERT_EQ(Run(replica::RestartAtFirstBatch(follower->follower(), epoch, fetched, Offset(0))), OkStatus());
+  ASSERT_EQ(Run(follower->follower().Append(epoch, fetched, Offset(3), Offset(0), 0)), OkStatus());
+  EXPECT_EQ(Describe(*follower), Describe(*partition));
+}
+
+TEST_F(RefillTest, ALostPackCostsItsRecordsAndExposesNoAbortedOnes) {
+  AddExtent(ProducerBatchOf(7, 0, 0, 1, true));
+  archive_.bucket.objects().erase(AddExtent(MarkerBatch(7, 0, /*abort=*/true)));
+  archive_.bucket.objects()[AddExtent(SimpleBatch(3))][70] ^= 1;
+  AddExtent(ProducerBatchOf(7, 0, 1, 1, true));
+  AddExtent(MarkerBatch(7, 0, /*abort=*/false));
+  const auto partition = Elect();
+  EXPECT_TRUE(absl::IsDataLoss(Refill(*partition)));
+  ASSERT_EQ(RefillPatiently(*partition), OkStatus());
+  EXPECT_EQ(Describe(*partition), "0-0:1 abort7 2-4:0 5-5:1 commit7 ");
+  EXPECT_EQ(progress_.skipped.size(), 2u);
 }
 
 TEST_F(RefillTest, WaitsForTheCatalogAndSaysWhyUntilTheArchiveIsGivenUp) {

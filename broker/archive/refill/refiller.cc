@@ -9,6 +9,7 @@
 #include "lib/base/backoff.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/limited_log.h"
+#include "lib/kafka/internal_topics.h"
 
 namespace dohle::archive {
 namespace {
@@ -51,6 +52,10 @@ void LogRefill(const RefillJob& job) {
       "The log of the new leader of {} ended at offset {}. It now has the records of the bucket below "
       "offset {}. Any later records are lost.",
       ToString(job.name), progress.own_end.value(), progress.recovered_end.value());
+  for (const auto& [first, end] : progress.skipped) {
+    log::Warning("refill", "The offsets {} to {} of {} are lost, because their object is missing or damaged.",
+                 first.value(), end.value() - 1, ToString(job.name));
+  }
 }
 
 }  // namespace
@@ -163,9 +168,10 @@ struct Refiller::Driver {
 
     const auto config = partition->config();
     RefillOptions refill{job.leader_epoch};
+    refill.uses_backup = options.archive.backup_enabled && job.name.topic != kafka::kTransactionStateTopic;
     refill.write_checkpoints = std::bind_front(&Driver::WriteCheckpoints, this);
     Catalog copies;
-    if (config->remote_storage_enable && !config->restoring() &&
+    if ((config->remote_storage_enable || refill.uses_backup) && !config->restoring() &&
         !AnchoredArchiveId(*latest_metadata.Current()).empty()) {
       const StatusOr<std::shared_ptr<const Catalog>> refreshed = co_await catalog.Refresh();
       const ArchiveHealth health = catalog.Health();

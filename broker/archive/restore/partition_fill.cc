@@ -18,15 +18,10 @@ constexpr size_t kMaxUnreplicatedBytes = 8 << 20;
 constexpr absl::Duration kFollowerTimeout = absl::Seconds(15);
 constexpr absl::Duration kFollowerPollInterval = absl::Milliseconds(50);
 
-struct LogTail {
-  Offset end{0};
-  LeaderEpoch epoch = kNoLeaderEpoch;
-};
+}  // namespace
 
-// Removes the batches of one append from `batches`, returns them with their gaps filled, and advances `tail`. If
-// `batches` is empty, it fills the gap at the end of the backup, up to `until`. The result may point into `buffer`.
 std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, size_t max_bytes,
-                            LogTail& tail, std::string& buffer, Offset until = Offset(INT64_MAX)) {
+                            LogTail& tail, std::string& buffer, Offset until) {
   const Offset base = tail.end;
   std::string_view taken = batches.substr(0, 0);
   buffer.clear();
@@ -56,6 +51,8 @@ std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, 
   } while (!batches.empty());
   return taken;
 }
+
+namespace {
 
 // Returns `batches` with an abort in the place of the next marker of each of the `doubtful` producers, and removes
 // the producers that have a marker.

@@ -38,6 +38,16 @@ struct FillProgress {
   int64_t total_bytes = 0;
 };
 
+struct LogTail {
+  Offset end{0};
+  LeaderEpoch epoch = kNoLeaderEpoch;
+};
+
+// Removes the batches of one append from `batches`, returns them with their gaps filled, and advances `tail`. If
+// `batches` is empty, it fills the gap at the end of the backup, up to `until`. The result may point into `buffer`.
+std::string_view TakeAppend(std::string_view& batches, const BackupLog& backup, size_t max_bytes,
+                            LogTail& tail, std::string& buffer, Offset until = Offset(INT64_MAX));
+
 // Estimates the progress of a log that ends at `log_end`. The function is pure.
 FillProgress MeasureFill(const PartitionBackup& backup, bool adopts_chunks, Offset log_end);
 

@@ -55,6 +55,7 @@ env::Task<Status> TruncateLog(const PendingTruncation& pending);
 
 // Restarts the log at the base offset of the first batch in `records`. This is needed if the leader's log
 // start offset is in the middle of that batch and this log has no records in common with the leader's.
+// If the log ends within a first batch without records, it is only truncated to that batch.
 // Returns kInvalidArgument in any other situation.
 env::Task<Status> RestartAtFirstBatch(ReplicaFollower& follower, LeaderEpoch leader_epoch,
                                       std::string_view records, Offset leader_log_start);

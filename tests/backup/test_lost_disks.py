@@ -1,0 +1,56 @@
+"""Destroys every disk of a partition, and checks that it continues from the bucket."""
+
+import shutil
+
+from backup.backup_cluster import BackupCluster, backup_to
+from harness.object_stores import Directory
+from harness.scenario import equal, eventually
+
+ARCHIVE_ID = "dohle.object.storage.archive.id"
+
+
+def lose_disks(cluster):
+    for node in cluster.brokers():
+        node.kill()
+    for node in cluster.brokers():
+        shutil.rmtree(node.data)
+        node.forget()
+
+
+def await_reason(cluster):
+    eventually(
+        lambda: cluster.samples("dohle_object_storage_problem", "is unavailable"),
+        "the status names a waiting partition",
+        90,
+    )
+
+
+def test_all_replicas_continue_from_the_backup(tmp_path):
+    store = Directory(tmp_path / "store")
+    with BackupCluster(tmp_path, backup_to(store), dedicated_controller=True) as cluster:
+        cluster.start().topic("orders", 1).produce("orders", 0, 300).await_point()
+        before = cluster.read("orders")
+        lose_disks(cluster)
+        store.stop()
+        for node in cluster.brokers():
+            node.start()
+        await_reason(cluster)
+        store.start()
+        cluster.await_whole("orders")
+        after = cluster.produce("orders", 300, 400).read("orders")
+        equal(before, after[:300], "the records from before the loss")
+        equal(list(range(400)), [record.offset for record in after], "the offsets")
+        cluster.await_point()
+
+
+def test_administrator_gives_up_a_lost_bucket(tmp_path):
+    store = Directory(tmp_path / "store")
+    with BackupCluster(tmp_path, backup_to(store), 1) as cluster:
+        cluster.start().topic("orders", 1).produce("orders", 0, 100).await_point()
+        cluster.nodes[1].kill()
+        store.stop()
+        cluster.nodes[1].start()
+        await_reason(cluster)
+        cluster.dohle("cluster", "config", "unset", ARCHIVE_ID, "--yes")
+        cluster.await_whole("orders")
+        equal(list(range(200)), cluster.produce("orders", 100, 200).numbers("orders"), "the records")
