@@ -5,6 +5,7 @@ dohle_library(sim_workload PROFILE broker_compact
     hostile_client.cc hostile_requests.cc producer.cc quorum.cc reassigner.cc replicas.cc scenario.cc
     request_duplicator.cc voters.cc
   DEPS broker broker_archive_journal kafka_client env_sim object_store_sim)
+dohle_library(sim_disk_loss PROFILE broker_compact SRCS disk_loss.cc DEPS sim_workload)
 add_subdirectory(groups)
 add_subdirectory(transactions)
 add_subdirectory(shares)

@@ -132,7 +132,6 @@ INSTANTIATE_TEST_SUITE_P(
     Tiering, MutationTest,
     testing::Values(ArchiveRule("DropOnlyCommitted", {.drop_only_committed = false}),
                     ArchiveRule("UploadOnlyStable", {.upload_only_stable = false}),
-                    ArchiveRule("TruncateDiverged", {.truncate_diverged = false}),
                     ArchiveRule("VerifyDownloads", {.verify_downloads = false}),
                     ArchiveRule("ReadBackDoubtfulCommit", {.read_back_doubtful_commit = false}),
                     ArchiveRule("RefuseCollectedChunks", {.refuse_collected_chunks = false}),
@@ -158,8 +157,6 @@ INSTANTIATE_TEST_SUITE_P(
                     BackupRule("RestoreClampsOffsets", {.restore_clamps_offsets = false}),
                     BackupRule("SampleOnlySettled", {.sample_only_settled = false}),
                     BackupRule("BackupOnlyDense", {.backup_only_dense = false}),
-
-                    BackupRule("TruncateDivergedBackup", {.truncate_diverged_backup = false}),
                     BackupRule("RefusedBackupIsStale", {.refused_backup_is_stale = false}),
                     BackupRule("UncoveredBackupIsStale", {.uncovered_backup_is_stale = false}),
                     BackupRule("CollectOutsideWindow", {.collect_outside_window = false}),

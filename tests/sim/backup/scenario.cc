@@ -13,6 +13,7 @@
 #include "tests/sim/backup/clients.h"
 #include "tests/sim/backup/leaks.h"
 #include "tests/sim/backup/restores.h"
+#include "tests/sim/disk_loss.h"
 #include "tests/sim/faults.h"
 
 namespace dohle::sim {
@@ -220,7 +221,7 @@ void Owner::RunCommitBurst() {
   clients_->set_hurried(false);
 }
 
-// The two replicas of kDiverging run in turn, so that the second one replaces records that are in the backup.
+// The two replicas of kDiverging run in turn, so that the second one lacks records that are in the backup.
 Status Owner::RunUncleanElection(Timeline& timeline) {
   Cluster& cluster = site_.cluster;
   NewTopic topic{.name = kDiverging, .configs = {{"min.insync.replicas", "1"}}, .replicas = {2, 3}};
@@ -251,11 +252,14 @@ Status Owner::RunUncleanElection(Timeline& timeline) {
         record.times.acknowledged_ms = batch.commit_times.acknowledged_ms = RequestTimes::kNever;
     }
   }
-  // Without the store, the new leader's log can outgrow the backup before their first comparison.
+  // Without the store, the new leader may accept a write only if the backup has nothing that it lacks.
   if (random_.Chance(0.7)) cluster.bucket()->faults().outage = absl::UnavailableError("outage");
   cluster.Start(2);
-  DOHLE_RETURN_IF_ERROR(write());
+  cluster.Retry(
+             site_.client.executor(), [&] { return CreateAndWrite(topic); }, absl::Seconds(10))
+      .IgnoreError();
   faults_.SetStoreFaults(false);
+  DOHLE_RETURN_IF_ERROR(write());
   cluster.Start(1);
   DOHLE_RETURN_IF_ERROR(AwaitPoint());
   site_.RunFor(2000, 4000);
@@ -306,6 +310,10 @@ Status Owner::RunFaults(Timeline& timeline) {
     DOHLE_RETURN_IF_ERROR(RunChunkRemoval(timeline));
   }
   if (cluster.size() > 1 && cluster.options().flush_every_message && random_.Chance(0.7)) RunCommitBurst();
+  if (random_.Chance(0.4)) {
+    const bool tiered = random_.Chance(0.5);
+    DOHLE_RETURN_IF_ERROR(LoseAllReplicas(site_.cluster, site_.client, faults_, random_, tiered));
+  }
   // A slower network spreads the samples of a cut.
   if (random_.Chance(0.5)) site_.world.network().SetDelay(absl::Microseconds(20), absl::Milliseconds(10));
   faulty_ = true;

@@ -10,6 +10,7 @@
 #include "tests/sim/admin.h"
 #include "tests/sim/archive.h"
 #include "tests/sim/checkers.h"
+#include "tests/sim/disk_loss.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/reassigner.h"
 #include "tests/sim/replicas.h"
@@ -211,11 +212,17 @@ void TieringRun::RunFaults() {
   control.stopping = true;
 }
 
-// Neither the producers nor the replacement of a disk may depend on the store.
+// Neither the producers, nor a clean restart, nor the replacement of a disk may depend on the store. Only a leader that
+// was elected uncleanly does, so the cluster first recovers from the faults.
 Status TieringRun::RunOutage() {
+  DOHLE_RETURN_IF_ERROR(AwaitFullIsr("recovery before an outage"));
+  DOHLE_RETURN_IF_ERROR(Await("producing before an outage", [this, since = world_.now()] {
+    return CheckProgress({kCheckedTopics.begin(), kCheckedTopics.end()}, since);
+  }));
   faults_.Note("no node reaches the store");
   for (size_t i = 0; i < cluster_.size(); ++i)
     cluster_.bucket()->faults().unreachable.insert(cluster_.host(i));
+  cluster_.RestartCleanly(world_.random().Below(cluster_.size()), absl::Seconds(1));
   DOHLE_RETURN_IF_ERROR(AwaitFullIsr("recovery without the store"));
   if (const size_t last = cluster_.size() - 1; cluster_.replaceable(last)) {
     faults_.Note("the last node loses its disk");
@@ -230,7 +237,7 @@ Status TieringRun::RunOutage() {
   });
 }
 
-// The two replicas of kUnclean run in turns, so that each leader replaces records that the other has uploaded.
+// The two replicas of kUnclean run in turns, so that each leader lacks records that the other has uploaded.
 Status TieringRun::RunUncleanElections() {
   const auto stop = [this](size_t node) {
     faults_.Note(fmt::format("node {} stops for an unclean election", node));
@@ -279,6 +286,8 @@ Status TieringRun::RunPhases(QuietPeriods quiet) {
   for (int round = 0; round < kRounds; ++round) {
     RunFaults();
     if (world_.random().Chance(0.4)) DOHLE_RETURN_IF_ERROR(RunOutage());
+    if (world_.random().Chance(0.4))
+      DOHLE_RETURN_IF_ERROR(LoseAllReplicas(cluster_, client_, faults_, world_.random(), /*tiered=*/true));
     faults_.SetStoreFaults(true);
     DOHLE_RETURN_IF_ERROR(AwaitFullIsr("recovery from the faults"));
     // The faults may have caused unclean elections, which excuse the same losses as a power cut.
