@@ -351,11 +351,13 @@ TEST_F(HistoryTest, AResetFencesTheOwnerAndKeepsAllPoints) {
   Restore(source.sequence, "", source.time_ms);
   EXPECT_THAT(broker().Health().message, testing::HasSubstr("take.over.from=a."));
   demands_.reset->take_over_from = "a";
+  DeposeAtNextCommit();  // The controller fails between its reset and the confirmation of the anchor.
   Wait(20);
+  EXPECT_EQ(AnchoredArchiveId(image()), "");
+  FailOver();
   EXPECT_EQ(End(), 10);
   EXPECT_EQ(broker().Current()->Find(kFirst)->highest_end_offset, Offset(10));
   Point(Round());
-  image().configs = {};  // The controller has failed before it could store the archive's id.
   FailOver();
   EXPECT_EQ(Stored()->FindBackup(kSecond)->end_offset, Offset(20));
   Node* const restored = std::exchange(active_, original);

@@ -1,5 +1,6 @@
 dohle_library(broker_archive_journal PROFILE broker_compact
-  SRCS active_journal.cc catalog_feed.cc catalog_messages.cc catalog_replica.cc garbage_collector.cc journal.cc
+  SRCS active_journal.cc archive_anchor.cc catalog_feed.cc catalog_messages.cc catalog_replica.cc
+       garbage_collector.cc journal.cc
        journal_format.cc journal_reader.cc journal_rules.cc journal_writer.cc proposals.cc takeover.cc window.cc
        window_keeper.cc
   DEPS broker_archive_catalog broker_controller object_store)

@@ -27,11 +27,11 @@ Status LostCommitsError(int64_t witnessed) {
 
 }  // namespace
 
-env::Task<Status> ActiveJournal::ConfirmLeadership(bool anchor) {
+env::Task<Status> ActiveJournal::ConfirmLeadership(const ArchiveAnchor* anchor) {
   metadata::VersionedRecord record{kafka::NoOpRecord()};
-  if (anchor) {
+  if (anchor != nullptr) {
     record = controller::ConfigChange({metadata::ConfigResourceType::kBroker, ""}, kArchiveIdProperty,
-                                      ToString(writer_.state().last.archive_id));
+                                      EncodeAnchor(*anchor));
   }
   bool in_term = false;
   const auto decide = [&](const metadata::WriteContext& context) {
@@ -48,7 +48,7 @@ env::Task<Status> ActiveJournal::ConfirmLeadership(bool anchor) {
 
 CommitHeader ActiveJournal::NextHeader() const {
   const CommitHeader& last = writer_.state().last;
-  return {.archive_id = last.sequence < 0 ? env_.random.NextUuid() : last.archive_id,
+  return {.archive_id = last.archive_id,
           .sequence = last.sequence + 1,
           .id = env_.random.Next(),
           .previous_id = last.id,
@@ -62,6 +62,11 @@ CommitHeader ActiveJournal::NextHeader() const {
 }
 
 env::Task<Status> ActiveJournal::StageTakeover() {
+  // This needs no store, so that the metadata of a copy cannot grow before the end of the term is recorded.
+  if (const ArchiveAnchor ended = WithEndOfWriter(AnchorOf(*image()), term_); ended != AnchorOf(*image())) {
+    const Status recorded = co_await ConfirmLeadership(&ended);
+    if (!recorded.ok()) co_return recorded;
+  }
   DOHLE_CO_ASSIGN_OR_RETURN(LoadedJournal loaded, co_await takeover_.Load(image()));
   // This proves that no successor has written any of the loaded commits. A later commit would occupy the
   // sequence of the takeover. The image is therefore never older than the catalog.
@@ -72,10 +77,18 @@ env::Task<Status> ActiveJournal::StageTakeover() {
   if (last.sequence < 0) status = co_await takeover_.CheckPrefixIsEmpty();
   if (status.ok()) status = co_await writer_.CheckStore();
   if (!status.ok()) co_return status;
-  // The image may now be ahead of a successor's start, which would take this commit for that of a copy.
-  if (!running()) co_return UnavailableError("The active controller is changing.");
   if (last.sequence >= 0 && witnessed_[last.archive_id] > last.sequence)
     co_return LostCommitsError(witnessed_[last.archive_id]);
+  // The anchor precedes the commit, so that a successor can continue after a crash between the two. A new journal
+  // keeps a tentative id, because the first commit of a predecessor may still arrive.
+  const ArchiveAnchor before = AnchorOf(*image());
+  Uuid archive_id = last.archive_id;
+  if (last.sequence < 0) archive_id = Uuid::Parse(before.id).value_or(env_.random.NextUuid());
+  const ArchiveAnchor anchor{ToString(archive_id), before.confirmed, term_.epoch};
+  status = co_await ConfirmLeadership(&anchor);
+  if (!status.ok()) co_return status;
+  // The image may now be ahead of a successor's start, which would take this commit for that of a copy.
+  if (!running()) co_return UnavailableError("The active controller is changing.");
   for (const TopicId& id : takeover.stray_topics) {
     log::Warning(
         "archive",
@@ -87,6 +100,7 @@ env::Task<Status> ActiveJournal::StageTakeover() {
   for (JournalObject& commit : loaded.last_commits) feed_.Add(std::move(commit));
   writer_.Reset(std::move(loaded.state));
   takeover.header = NextHeader();
+  takeover.header.archive_id = archive_id;
   co_return writer_.Stage(takeover);
 }
 
@@ -101,6 +115,7 @@ env::Task<Status> ActiveJournal::TakeOver() {
     co_return UnavailableError("Another controller is still writing the journal.");
   }
   if (!commit.ok()) co_return commit.status();
+  DOHLE_CHECK(!has_taken_over() && commit->header.controller_epoch == term_.epoch);
   takeover_sequence_ = commit->header.sequence;
   feed_.Add(*std::move(commit));
   takeover_.Finish();
@@ -144,10 +159,11 @@ env::Task<Status> ActiveJournal::CommitOrProbe() {
     if (!status.ok()) co_return status;
     next_probe_ = env_.clock.Now() + kProbeInterval;
   }
-  if (AnchoredArchiveId(*image()) != ToString(writer_.state().last.archive_id)) {
+  const ArchiveAnchor anchor{ToString(writer_.state().last.archive_id), /*confirmed=*/true, term_.epoch};
+  if (AnchorOf(*image()) != anchor) {
     // The administrator may have deleted the setting in order to give up an archive that no longer exists.
     Status status = co_await writer_.CheckOwnership();
-    if (status.ok()) status = co_await ConfirmLeadership(/*anchor=*/true);
+    if (status.ok()) status = co_await ConfirmLeadership(&anchor);
     if (!status.ok()) co_return status;
   }
   if (!writer_.has_staged()) {

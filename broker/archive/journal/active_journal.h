@@ -63,8 +63,8 @@ class ActiveJournal {
   ArchiveHealth Health() const;
 
   // Commits a record to the metadata log, which proves that no successor had been elected when the call
-  // began. With `anchor`, that record stores the id of the archive.
-  env::Task<Status> ConfirmLeadership(bool anchor = false);
+  // began. That record stores `anchor` unless it is null.
+  env::Task<Status> ConfirmLeadership(const ArchiveAnchor* anchor = nullptr);
   env::Task<Status> StageTakeover();
   env::Task<Status> TakeOver();
   // Returns the header of the next commit.

@@ -55,12 +55,6 @@ ArchiveHealth HealthOf(const Status& status, std::string_view url) {
   return {ProblemOf(status.code()), fmt::format("The archive at {} has a problem. {}", url, Message(status))};
 }
 
-std::string AnchoredArchiveId(const metadata::MetadataImage& image) {
-  const metadata::ConfigMap& defaults = image.configs.Find(metadata::ConfigResourceType::kBroker, "");
-  const auto found = defaults.find(kArchiveIdProperty);
-  return found == defaults.end() ? "" : found->second;
-}
-
 Status WrongArchiveError(std::string_view archive_id) {
   return MakeStatus(
       kWrongArchiveCode,
@@ -80,16 +74,25 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
         "If you meant to restore its backup, start again on empty volumes, and request the restore.",
         last.cluster_id, last.owner);
   }
-  const std::string anchor = AnchoredArchiveId(image);
-  if (!anchor.empty() && (!exists || anchor != ToString(last.archive_id))) return WrongArchiveError(anchor);
-  // A predecessor had a lower epoch, and its committed metadata is a prefix of this controller's. A copy of
-  // the volumes fails that test as soon as the original has continued without it.
-  const bool follows = last.controller_epoch < term.epoch && last.metadata_offset <= term.start_offset;
-  const bool recovered = recovery::GenerationOf(last.metadata_offset.value()) <
-                         recovery::GenerationOf(term.start_offset.value());
-  const bool is_own = last.owner == options.owner && (follows || recovered);
+  const ArchiveAnchor anchor = WithEndOfWriter(AnchorOf(image), term);
+  const bool named = exists && anchor.id == ToString(last.archive_id);
+  if (anchor.confirmed && !named) return WrongArchiveError(anchor.id);
   JournalCommit takeover;
-  if (!exists || (is_own && !recovered)) return takeover;
+  if (!exists) return takeover;
+  if (!named) {
+    return MakeStatus(
+        kForeignOwnerCode,
+        "This cluster's metadata does not name the archive {}, so it belongs to another cluster with the "
+        "same "
+        "id, which has the owner {}. Use another prefix. If you meant to restore its backup, start again on "
+        "empty volumes with a new cluster id, and request the restore.",
+        ToString(last.archive_id), last.owner);
+  }
+  // A recovery of the quorum can lose the records of later writers, and an administrator has confirmed it.
+  const bool recovered = anchor.writer_epoch && recovery::GenerationOf(last.metadata_offset.value()) <
+                                                    recovery::GenerationOf(term.start_offset.value());
+  const bool is_own = last.owner == options.owner && (AccountsFor(anchor, last) || recovered);
+  if (is_own && !recovered) return takeover;
   if (!is_own && last.owner != options.previous_owner) {
     return MakeStatus(
         kForeignOwnerCode,
@@ -97,7 +100,7 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
         "again, set dohle.object.storage.previous.owner={0} to take the archive over.",
         last.owner);
   }
-  if (!is_own && anchor.empty() && !state.catalog.topics.empty()) {
+  if (!is_own && !anchor.confirmed && !state.catalog.topics.empty()) {
     return MakeStatus(
         kWrongArchiveCode,
         "This cluster's metadata is older than the archive. Restore newer volumes, or use another prefix.");

@@ -10,13 +10,12 @@
 #include "absl/time/time.h"
 #include "broker/archive/catalog/health.h"
 #include "broker/archive/catalog/rules.h"
+#include "broker/archive/journal/archive_anchor.h"
 #include "broker/archive/journal/backup_journal.h"
 #include "broker/archive/journal/journal_format.h"
 #include "broker/metadata/image.h"
 
 namespace dohle::archive {
-
-inline constexpr std::string_view kArchiveIdProperty = "dohle.object.storage.archive.id";
 
 // The journal's errors have these codes, kDataLoss, or a code of the store.
 inline constexpr StatusCode kForeignOwnerCode = StatusCode::kAlreadyExists;
@@ -36,17 +35,8 @@ struct JournalOptions {
       [](const metadata::MetadataImage&) { return RestoreDemands(); };
 };
 
-// The period in which one node is the active controller.
-struct ControllerTerm {
-  LeaderEpoch epoch{0};
-  Offset start_offset{0};  // The end of the committed metadata when the term began.
-};
-
 // Describes the result of the journal's last operation.
 ArchiveHealth HealthOf(const Status& status, std::string_view url);
-
-// Returns the value of kArchiveIdProperty, which is empty until the cluster has an archive.
-std::string AnchoredArchiveId(const metadata::MetadataImage& image);
 
 // Returns the error for a bucket that lacks the archive with this id.
 Status WrongArchiveError(std::string_view archive_id);

@@ -184,10 +184,76 @@ TEST_F(JournalTest, OtherClustersAndCopiesWriteNothing) {
   expect_refusal(initial_, 2, "another prefix");
 }
 
+TEST_F(JournalTest, NeitherAStrangerNorACopyOutgrowsTheOwner) {
+  metadata::MetadataImage copy = image();
+  const std::string key = Append();
+  Append();
+  active_->journal->Stop();
+  metadata::MetadataImage recovered = initial_;
+  recovered.provenance.last_contained_offset = Offset(recovery::kGenerationOffsets);
+  const auto expect_refusals = [&](const metadata::MetadataImage& start) {
+    // The cluster grows before it first reaches the bucket, and again afterwards.
+    bucket_.faults().outage = UnavailableError("down");
+    StartOtherCluster(start, 2);
+    bucket_.faults().outage = OkStatus();
+    bucket_.counts() = {};
+    for (int restart = 0; restart < 3; ++restart) {
+      image().topics = {};
+      for (int i = 0; i < 100; ++i) active_->log.Publish();
+      FailOver();
+      Wait(60);
+      EXPECT_EQ(problem(), kForeignOwner);
+    }
+    EXPECT_EQ(bucket_.counts().creates + bucket_.counts().deletes, 0);
+    active_->journal->Stop();
+  };
+  expect_refusals(copy);
+  expect_refusals(initial_);
+  expect_refusals(recovered);
+  options_.previous_owner = "a";  // Even this does not replace the anchor.
+  expect_refusals(initial_);
+  EXPECT_TRUE(objects_.contains(key));
+}
+
+TEST_F(JournalTest, AnIdThatAnAdministratorHasSetNeedsConsentToo) {
+  const std::string key = Append();
+  active_->journal->Stop();
+  metadata::MetadataImage named = initial_;
+  named.topics = {};
+  named.configs.by_resource.Set(
+      metadata::ConfigsImage::Key(metadata::ConfigResourceType::kBroker, ""),
+      metadata::ConfigMap{{std::string(kArchiveIdProperty), AnchoredArchiveId(image())}});
+  named.provenance.last_contained_offset = Offset(1000);
+  StartOtherCluster(named, 9);
+  EXPECT_EQ(problem(), kForeignOwner);
+  options_.previous_owner = "a";
+  FailOver();
+  Wait(600);
+  EXPECT_EQ(problem(), kNone);
+  EXPECT_TRUE(objects_.contains(key));
+}
+
+TEST_F(JournalTest, TheFirstStartSurvivesACrashBeforeOrAfterItsFirstCommit) {
+  for (const bool committed : {false, true}) {
+    active_->journal->Stop();
+    Wait(5);
+    objects_.clear();
+    DeposeAtNextCommit();
+    StartOtherCluster(initial_, 1);
+    ASSERT_TRUE(objects_.contains(JournalKey(kCommitPrefix, 0)));
+    EXPECT_EQ(AnchoredArchiveId(image()), "");
+    active_->journal->Stop();
+    if (!committed) objects_.clear();
+    FailOver();
+    EXPECT_EQ(problem(), kNone);
+    Append();
+  }
+}
+
 TEST_F(JournalTest, AQuorumRecoveryKeepsTheTopicsThatItHasLost) {
   AddTopic(image(), kSecond);
   const std::string key = Append(kSecond);
-  image() = initial_;
+  image().topics = initial_.topics;
   image().provenance.last_contained_offset = Offset(recovery::kGenerationOffsets);
   FailOver();
   FailOver();

@@ -120,6 +120,16 @@ class JournalFixture : public testing::Test {
     image().configs.by_resource.Set(metadata::ConfigsImage::Key(metadata::ConfigResourceType::kTopic, ""),
                                     metadata::ConfigMap{{"remote.storage.enable", value}});
   }
+  // Makes the next controller that creates a commit lose its leadership at that moment.
+  void DeposeAtNextCommit() {
+    bucket_.faults().decide = [this, done = false](object_store::SimOperation operation,
+                                                   const std::string& key) mutable {
+      if (operation == object_store::SimOperation::kCreate && key.starts_with(kCommitPrefix) &&
+          !std::exchange(done, true))
+        active_->log.deposed = true;
+      return std::nullopt;
+    };
+  }
   ArchiveProblem problem() { return broker().Health().problem; }
 
   LogChange Change(const PartitionId& id = kFirst) {
