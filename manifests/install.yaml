@@ -6108,8 +6108,8 @@ spec:
                   takeOverFrom:
                     description: The previous owner of the archive in `objectStorage`,
                       which the condition `Restored` names. Set it only if that Cluster
-                      never runs again. If omitted, the restore waits while that owner
-                      may still be writing.
+                      never runs again. If omitted, a restore on the same prefix does
+                      not begin.
                     maxLength: 253
                     type: string
                   time:

@@ -4,12 +4,16 @@
 #include <type_traits>
 #include <utility>
 
+#include "absl/strings/cord.h"
 #include "absl/time/time.h"
+#include "lib/base/parse_number.h"
 
 namespace dohle::backup {
 namespace {
 
 using Json = nlohmann::json;
+
+constexpr char kCausePayload[] = "dohle/backup-error-cause";
 
 // Defines VisitMembers(), which calls `visit` with the name and the value of each member. The JSON library's
 // own conversions cannot be used, because they throw on malformed input.
@@ -40,7 +44,8 @@ DOHLE_JSON_MEMBERS(Period, first_point, last_point, first_time_ms, last_time_ms,
 DOHLE_JSON_MEMBERS(PlannedTopic, name, id, partitions, replication_factor, bytes, settings)
 DOHLE_JSON_MEMBERS(Plan, point, time_ms, owner, metadata_version, secrets_omitted, topics, stale, attachments)
 DOHLE_JSON_MEMBERS(Verification, point, time_ms, done, objects, total_objects, bytes, total_bytes, error)
-DOHLE_JSON_MEMBERS(Response, error_code, error, pending, status, periods, plan, verification, restore)
+DOHLE_JSON_MEMBERS(Response, error_code, error, error_cause, pending, status, periods, plan, verification,
+                   restore)
 DOHLE_JSON_MEMBERS(PartitionReport, topic_id, offsets, partition, leader_epoch, done, bytes, total_bytes,
                    error, omission, offsets_damaged)
 DOHLE_JSON_MEMBERS(BrokerReport, partitions, broker, retention)
@@ -192,10 +197,22 @@ std::vector<std::string> DescribeDamage(std::string_view topic, const TopicResto
   return sentences;
 }
 
+Status WithCause(Status error, ErrorCause cause) {
+  if (cause != ErrorCause::kOther)
+    error.SetPayload(kCausePayload, absl::Cord(absl::string_view(std::to_string(static_cast<int>(cause)))));
+  return error;
+}
+
+ErrorCause CauseOf(const Status& error) {
+  const auto payload = error.GetPayload(kCausePayload);
+  return static_cast<ErrorCause>(payload ? ParseNumber<int>(std::string(*payload)).value_or(0) : 0);
+}
+
 Response ErrorResponse(const Status& error) {
   Response response;
   response.error_code = static_cast<int32_t>(error.code());
   response.error = Message(error);
+  response.error_cause = CauseOf(error);
   return response;
 }
 
@@ -203,7 +220,8 @@ StatusOr<Response> ParseResponse(std::string_view text) {
   std::optional<Response> response = Parse<Response>(text);
   if (!response) return MakeStatus(StatusCode::kInternal, "The response about the backup is malformed.");
   if (response->error_code != 0)
-    return Status(static_cast<StatusCode>(response->error_code), response->error);
+    return WithCause(Status(static_cast<StatusCode>(response->error_code), response->error),
+                     response->error_cause);
   return *std::move(response);
 }
 

@@ -35,6 +35,13 @@ TEST(BackupMessages, AnErrorKeepsItsCodeEvenWithInvalidText) {
   EXPECT_EQ(ParseResponse(Encode(ErrorResponse(DataLossError("a\xff")))).status(), DataLossError("a\uFFFD"));
 }
 
+TEST(BackupMessages, AnErrorKeepsItsCause) {
+  for (const ErrorCause cause : {ErrorCause::kOther, ErrorCause::kTakeoverNeedsConsent}) {
+    const Status error = WithCause(DataLossError("a"), cause);
+    EXPECT_EQ(CauseOf(ParseResponse(Encode(ErrorResponse(error))).status()), cause);
+  }
+}
+
 TEST(BackupMessages, ATimeNeedsItsZone) {
   EXPECT_EQ(FormatTime(*ParseTime("2027-01-05T10:30:00.25+01:00")), "2027-01-05T09:30:00.250Z");
   for (const char* text : {"", "2027-01-05T09:30:00", "infinite-future", "1969-12-31T23:59:59.999Z"})

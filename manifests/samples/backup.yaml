@@ -22,3 +22,4 @@ spec:
   # After a disaster, create the two Secrets again, and apply this file with one of these lines:
   # restore: {}
   # restore: {time: "2027-01-05T09:30:00Z"}
+  # The condition Restored then names the old owner, which you must confirm in restore.takeOverFrom.

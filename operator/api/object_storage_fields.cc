@@ -114,8 +114,8 @@ void DescribeClusterRestoreFields(FieldVisitor& v, ClusterRestore& s) {
   DescribePointSelection(v, s.time, s.allow_partial);
   v.Scalar({.name = "takeOverFrom",
             .doc = "The previous owner of the archive in `objectStorage`, which the condition `Restored` "
-                   "names. Set it only if that Cluster never runs again. If omitted, the restore waits while "
-                   "that owner may still be writing.",
+                   "names. Set it only if that Cluster never runs again. If omitted, a restore on the "
+                   "same prefix does not begin.",
             .max_length = 253},
            s.take_over_from);
 }

@@ -55,8 +55,7 @@ class Bank:
         self.world.apply(
             [*self.secrets, {**self.cluster, "spec": self.cluster["spec"] | spec}, *resources], PLACE
         )
-        # Without takeOverFrom, a restore waits until the previous owner has been silent for two minutes.
-        cluster = self.world.ready("clusters", NAME, deadlines.CLUSTER_READY + 120, PLACE)
+        cluster = self.world.ready("clusters", NAME, deadlines.CLUSTER_READY + 60, PLACE)
         for kind, names in (("topics", ("orders", "balances")), ("users", ("teller", "auditor"))):
             for name in names:
                 self.world.ready(kind, name, deadlines.TOPIC_READY, PLACE)
@@ -144,14 +143,14 @@ def _await_backup(world):
 
 
 def test_backup_survives_the_deletion_of_the_namespace(world, bank):
-    _await_backup(world)
+    owner = _await_backup(world)["status"]["backup"]["owner"]
     contains(world.dohle("status", NAME, namespace=PLACE), "restorable from", "the status")
     contains(world.dohle("backup", "verify", namespace=PLACE), "are intact", "the verification")
     with bank.transferring() as teller:
         saved = int(teller.lines[-1])
         bank.await_point()
         bank.destroy()
-    cluster = bank.create(restore={})
+    cluster = bank.create(restore={"takeOverFrom": owner})
     equal("RestoreComplete", condition(cluster, "Restored")["reason"], "the result")
     equal(None, cluster["status"]["restore"].get("omissions"), "the omissions")
     audit = bank.audit()

@@ -249,9 +249,8 @@ def test_backup_restores_the_cluster(world, other, storage):
         "controllers": {"mode": "Dedicated", "replicas": 1},
     }
     edit_cluster(other, restore={})
-    cluster_until(
-        other, lambda c: owner in condition(c, "Restored")["message"], "the restore names the owner"
-    )
+    _await_reason(other, "Restored", "TakeoverNeedsConsent", f"spec.restore.takeOverFrom to {owner}")
+    equal([], other.objects("PersistentVolumeClaim"), "the claims before the consent")
     other.base_spec["restore"] = {"takeOverFrom": owner}
     edit_cluster(other)
     for kind, name in (("User", "app"), ("Pod", "main-broker-1")):

@@ -9,6 +9,7 @@
 #include "broker/archive/chunk/chunk_footer.h"
 #include "broker/archive/history/verify.h"
 #include "broker/archive/journal/testing/journal_fixture.h"
+#include "lib/backup/messages.h"
 #include "lib/base/crc32c.h"
 
 namespace dohle::archive {
@@ -349,7 +350,10 @@ TEST_F(HistoryTest, AResetFencesTheOwnerAndKeepsAllPoints) {
   Points(3);
   Node* const original = active_;
   Restore(source.sequence, "", source.time_ms);
+  Wait(200);  // The silence of the owner changes nothing.
   EXPECT_THAT(broker().Health().message, testing::HasSubstr("take.over.from=a."));
+  EXPECT_EQ(backup::CauseOf(CheckReset(Open().state(), *demands_.reset)),
+            backup::ErrorCause::kTakeoverNeedsConsent);
   demands_.reset->take_over_from = "a";
   DeposeAtNextCommit();  // The controller fails between its reset and the confirmation of the anchor.
   Wait(20);
@@ -370,7 +374,7 @@ TEST_F(HistoryTest, AResetFencesTheOwnerAndKeepsAllPoints) {
   Restore(source.sequence, "", source.time_ms);
   EXPECT_THAT(broker().Health().message, testing::HasSubstr("already been restored"));
   journal().Stop();
-  Restore(Selected({}), "");
+  Restore(Selected({}), "a+");
   EXPECT_EQ(problem(), ArchiveProblem::kNone);
   // The first restored cluster returns, and still has its request.
   options_.cluster_id = "c+";

@@ -34,7 +34,7 @@ struct ResetRequest {
   Uuid archive_id;
   int64_t point = -1;
   std::optional<int64_t> requested_time_ms;  // The setting dohle.restore.time, which may be used only once.
-  std::string take_over_from;
+  std::string take_over_from;                // The owner that the user has agreed to replace.
 };
 
 // Describes how running restores constrain the journal. It is derived from the metadata, so it survives a

@@ -8,8 +8,6 @@
 namespace dohle::archive {
 namespace {
 
-constexpr int64_t kOwnerSilenceMs = 120'000;  // An idle owner commits once a minute.
-
 ArchiveProblem ProblemOf(StatusCode code) {
   switch (code) {
     case StatusCode::kPermissionDenied:
@@ -122,7 +120,7 @@ Status CheckInWindow(const Window& window, int64_t point) {
                                                      first.sequence, backup::FormatTime(first.time_ms)));
 }
 
-Status CheckReset(const JournalState& state, const ResetRequest& request, int64_t now_ms) {
+Status CheckReset(const JournalState& state, const ResetRequest& request) {
   for (const CatalogReset& earlier : state.window.resets) {
     if (!request.requested_time_ms || earlier.requested_time_ms != request.requested_time_ms) continue;
     return MakeStatus(
@@ -133,13 +131,16 @@ Status CheckReset(const JournalState& state, const ResetRequest& request, int64_
   }
   if (const Status kept = CheckInWindow(state.window, request.point); !kept.ok())
     return MakeStatus(kForeignOwnerCode, "{}", Message(kept));
-  if (state.last.time_ms <= now_ms - kOwnerSilenceMs || state.last.owner == request.take_over_from)
-    return OkStatus();
-  return MakeStatus(
-      kForeignOwnerCode,
-      "The owner {0} has written to the archive at {1}, so it may still be running. Wait until it has been "
-      "silent for two minutes, restore to another prefix, or set dohle.restore.take.over.from={0}.",
-      state.last.owner, backup::FormatTime(state.last.time_ms));
+  // Silence is no substitute for consent, because the owner may only be cut off from the store, or hibernating.
+  if (!request.take_over_from.empty() && request.take_over_from == state.last.owner) return OkStatus();
+  return backup::WithCause(
+      MakeStatus(
+          kForeignOwnerCode,
+          "The restore would take the archive from its owner {0}, which last wrote to it at {1}. If that "
+          "cluster will never run again, set dohle.restore.take.over.from={0}. To make a copy instead, "
+          "name the archive in dohle.restore.url, and choose another dohle.object.storage.url.",
+          state.last.owner, backup::FormatTime(state.last.time_ms)),
+      backup::ErrorCause::kTakeoverNeedsConsent);
 }
 
 StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset, const ArchiveRules& rules) {

@@ -49,9 +49,9 @@ StatusOr<JournalCommit> PlanTakeover(const JournalState& state, const JournalOpt
 // Returns kOutOfRange, and names the oldest complete point, unless `window` has `point`.
 Status CheckInWindow(const Window& window, int64_t point);
 
-// Returns kForeignOwnerCode if the owner of `state` seems to be running, if the requested time has been used
-// before, or if the point has expired. `now_ms` is the wall time.
-Status CheckReset(const JournalState& state, const ResetRequest& request, int64_t now_ms);
+// Returns kForeignOwnerCode if the requested time has been used before, if the point has expired, or if the request
+// does not name the owner of `state`. The last error has the cause backup::ErrorCause::kTakeoverNeedsConsent.
+Status CheckReset(const JournalState& state, const ResetRequest& request);
 
 // Returns the records of the takeover that resets the catalog to `source`, which is the state at the point.
 StatusOr<JournalCommit> PlanReset(const JournalState& source, CatalogReset reset, const ArchiveRules& rules);

@@ -34,7 +34,7 @@ env::Task<StatusOr<LoadedJournal>> Takeover::Load(std::shared_ptr<const metadata
   const std::optional<ResetRequest> request = DueReset(loaded.state, *image);
   if (!request) co_return loaded;
   known_ = loaded.state;
-  DOHLE_CO_RETURN_IF_ERROR(CheckReset(loaded.state, *request, env_.clock.WallTimeMs()));
+  DOHLE_CO_RETURN_IF_ERROR(CheckReset(loaded.state, *request));
   if (source_.last.sequence != request->point) {
     DOHLE_CO_ASSIGN_OR_RETURN(LoadedJournal source,
                               co_await LoadJournalAt(store_, &env_.blocking_pool, request->point));

@@ -144,8 +144,6 @@ env::Task<Status> CheckClusterObjects(const History& history, LoadedPoint& loade
 
 env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::BrokerSettings& settings,
                                                     RestoreStores stores, std::string cluster_id) {
-  // The owner's silence counts only up to the moment before its journal was read.
-  const int64_t opened_ms = env.clock.WallTimeMs();
   DOHLE_CO_ASSIGN_OR_RETURN(const History history,
                             co_await History::Open(*stores.source, &env.blocking_pool));
   backup::Request request;
@@ -168,9 +166,7 @@ env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::
     }
     const ResetRequest reset{loaded.archive_id, loaded.point().sequence, RequestedRestoreTime(settings),
                              settings.dohle_restore_take_over_from};
-    target = CheckReset(history.state(), reset, opened_ms);
-    const bool passes_later = CheckReset(history.state(), reset, INT64_MAX / 2).ok();
-    if (!target.ok() && passes_later) target = UnavailableError("{}", Message(target));
+    target = CheckReset(history.state(), reset);
   } else if (stores.own != nullptr) {
     target = co_await CheckTargetIsEmpty(env, *stores.own, settings.dohle_object_storage_url);
   }

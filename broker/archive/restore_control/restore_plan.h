@@ -47,7 +47,7 @@ env::Task<StatusOr<backup::Response>> ListPoints(env::Env& env, const History& h
 env::Task<Status> CheckClusterObjects(const History& history, LoadedPoint& loaded, bool allow_partial);
 
 // Returns the point that dohle.restore.* selects, once CheckClusterObjects() has passed, and it is certain that the new
-// cluster may use its own prefix. Returns kUnavailable while the previous owner of that prefix may be running.
+// cluster may use its own prefix. On the prefix of the source, it also fails like CheckReset().
 // `cluster_id` is that of the new cluster, or empty if it is unknown.
 env::Task<StatusOr<LoadedPoint>> PlanClusterRestore(env::Env& env, const kafka::BrokerSettings& settings,
                                                     RestoreStores stores, std::string cluster_id);

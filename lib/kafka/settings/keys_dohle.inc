@@ -115,8 +115,9 @@ DOHLE_SETTING(dohle_restore_brokers, kInt, "0", kMedium, kReadOnly, AtLeast("0")
  "The number of brokers for which a restore waits. Use 0 for the highest replication factor in the backup.")
 DOHLE_SETTING(dohle_restore_allow_partial, kBoolean, "false", kLow, kReadOnly, Any(), kHonoured, kPlain,
  "Whether the cluster may be restored to a point that lacks the newest records of some partitions.")
-DOHLE_SETTING(dohle_restore_take_over_from, kString, "", kLow, kReadOnly, Any(), kHonoured, kPlain,
- "The owner whose archive the restored cluster may take over, although that owner has written to it recently.")
+DOHLE_SETTING(
+    dohle_restore_take_over_from, kString, "", kLow, kReadOnly, Any(), kHonoured, kPlain,
+    "The owner whose archive the restored cluster may take over. A restore on the same prefix requires it.")
 DOHLE_KEY(dohle_restore_state, kString, "", kLow, kClusterWide, Any(), kHonoured, kStoredOnly,
  "The point from which this cluster was restored, and the phase of that restore. Only the controller can change it.")
 DOHLE_SETTING(dohle_client_metrics_enable, kBoolean, "false", kMedium, kReadOnly, Any(), kHonoured, kPlain,

@@ -11,7 +11,6 @@
 #include "operator/reconcile/common/api_delay.h"
 #include "operator/reconcile/common/message_text.h"
 #include "operator/reconcile/networking/network_policies.h"
-#include "operator/reconcile/ownership/attachment.h"
 #include "operator/reconcile/ownership/ownership.h"
 #include "operator/reconcile/plan/object_steps.h"
 #include "operator/reconcile/tiering/object_storage_report.h"
@@ -58,25 +57,6 @@ ClaimedRestore ReadClaimedRestore(const LiveObjects& live) {
     if (int64_t point = 0; absl::SimpleAtoi(mark, &point)) claimed.point = point;
   }
   return claimed;
-}
-
-// A Cluster with another name may be a copy whose original is only hibernating. Two minutes without a commit
-// therefore do not allow it to take over the archive.
-Status CheckCloneSparesOriginal(const ClusterResource& cluster, const backup::Plan& plan) {
-  const api::ClusterSpec& spec = cluster.spec;
-  const auto original = plan.attachments.find(kClusterAttachment);
-  const auto location = [](const api::StoreAccess& store) {
-    return store.url.substr(0, store.url.find_last_not_of('/') + 1);
-  };
-  if (original == plan.attachments.end() || original->second == ToString(cluster.meta.name) ||
-      !spec.object_storage || spec.restore->take_over_from == plan.owner ||
-      (spec.restore->from && location(*spec.restore->from) != location(*spec.object_storage)))
-    return OkStatus();
-  return FailedPreconditionError(
-      "The archive belongs to the Cluster {}. To make a copy, name the archive in spec.restore.from, and "
-      "choose another spec.objectStorage.url. If that Cluster will never run again, set "
-      "spec.restore.takeOverFrom to {}.",
-      original->second, plan.owner);
 }
 
 PlannedStep AwaitPlanStep(const ClusterResource& cluster, std::string obstacle) {
@@ -231,16 +211,13 @@ env::Task<void> ClusterRestorer::RunPlanPod(const ClusterResource* cluster, cons
 
 env::Task<Status> ClusterRestorer::AcceptPlan(const ClusterResource* cluster, std::string response) {
   const StatusOr<backup::Response> parsed = backup::ParseResponse(response);
-  // The Pod retries until the previous owner has not written to the archive for two minutes.
-  if (absl::IsUnavailable(parsed.status()) &&
-      Message(parsed.status()).find("take.over.from") != std::string_view::npos) {
-    SetRestoreCondition(kReasonRestoring, std::string(Message(parsed.status())), &report_);
+  if (backup::CauseOf(parsed.status()) == backup::ErrorCause::kTakeoverNeedsConsent) {
+    SetRestoreCondition(kReasonTakeoverNeedsConsent, std::string(Message(parsed.status())), &report_);
     co_return OkStatus();
   }
   if (!parsed.ok()) co_return FailedPreconditionError("{}", Message(parsed.status()));
   if (!parsed->plan || parsed->plan->point < 0) co_return FailedPreconditionError("the plan has no point");
   const backup::Plan& plan = *parsed->plan;
-  DOHLE_CO_RETURN_IF_ERROR(CheckCloneSparesOriginal(*cluster, plan));
   const api::ClusterSpec& spec = cluster->spec;
   std::optional<api::StoreEncryption> encryption;
   if (spec.restore->from) encryption = spec.restore->from->encryption;

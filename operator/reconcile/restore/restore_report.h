@@ -15,6 +15,7 @@ namespace dohle::reconcile {
 inline constexpr char kRestoredCondition[] = "Restored";
 inline constexpr char kReasonRestoring[] = "Restoring";
 inline constexpr char kReasonRestoreFailed[] = "RestoreFailed";
+inline constexpr char kReasonTakeoverNeedsConsent[] = "TakeoverNeedsConsent";
 
 struct RestoreReport {
   std::string reason, message;  // The Cluster has no condition Restored if `reason` is empty.
@@ -25,7 +26,8 @@ struct RestoreReport {
 
   bool complete() const { return status && status->complete; }
   bool in_progress() const { return status && !status->complete; }
-  bool failed() const { return reason == kReasonRestoreFailed; }
+  // Returns whether the restore cannot continue without the user.
+  bool failed() const { return reason == kReasonRestoreFailed || reason == kReasonTakeoverNeedsConsent; }
 };
 
 }  // namespace dohle::reconcile

@@ -376,12 +376,9 @@ Status TakeOver(std::deque<Owner>& owners, Audit& audit) {
   // A cluster that was believed to be lost can still be running.
   const bool survives = random.Chance(0.2);
   if (!survives) old.PowerOff();
-  if (survives || random.Chance(0.5)) {
-    options.properties["dohle.restore.take.over.from"] = old.cluster.options().name;
-    old.world.RunFor(absl::Milliseconds(100));
-  } else {
-    old.world.RunFor(absl::Seconds(random.Between(115, 180)));
-  }
+  options.properties["dohle.restore.take.over.from"] = old.cluster.options().name;
+  old.world.RunFor(survives || random.Chance(0.5) ? absl::Milliseconds(100)
+                                                  : absl::Seconds(random.Between(115, 180)));
   env::Executor& planner = *old.world.AddNode(options.name + "-planner").env().executors.front();
   const PointChoice choice = survives ? PointChoice::kLastComplete : PointChoice::kComplete;
   DOHLE_ASSIGN_OR_RETURN(const int64_t point,
