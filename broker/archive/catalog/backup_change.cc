@@ -4,6 +4,7 @@
 #include <span>
 #include <utility>
 
+#include "broker/archive/catalog/stored_objects.h"
 #include "lib/base/parse_number.h"
 
 namespace dohle::archive {
@@ -69,15 +70,7 @@ std::optional<PackId> ParsePackKey(std::string_view key) {
 
 std::set<PackId> PacksOf(const Catalog& catalog) {
   std::set<PackId> packs;
-  if (catalog.point != nullptr && catalog.point->metadata.bytes > 0)
-    packs.insert(catalog.point->metadata.pack);
-  for (const auto& [id, partitions] : catalog.backups) {
-    for (const auto& [index, log] : partitions) {
-      for (const Extent& extent : log->extents) {
-        if (extent.range.bytes > 0) packs.insert(extent.range.pack);
-      }
-    }
-  }
+  ForEachRangeInUse(catalog, [&](const PackRange& range) { packs.insert(range.pack); });
   return packs;
 }
 
@@ -120,6 +113,10 @@ Status SetBackup(Catalog& catalog, const PartitionId& partition, BackupLog log) 
   log.extents.shrink_to_fit();
   BackupSlot(catalog, partition) = std::make_shared<BackupLog>(std::move(log));
   return OkStatus();
+}
+
+bool NeedsChunk(const BackupLog& log, const Chunk& chunk) {
+  return std::max(chunk.base_offset, log.start_offset) < std::min(chunk.end_offset, log.chunks_end);
 }
 
 bool ChunksCover(const Catalog& catalog, const PartitionId& partition, const BackupLog& log) {

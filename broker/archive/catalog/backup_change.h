@@ -25,6 +25,9 @@ Status ApplyBackupChange(Catalog& catalog, const BackupChange& change);
 // Adds or replaces a whole backup. Returns kInvalidArgument if it is inconsistent.
 Status SetBackup(Catalog& catalog, const PartitionId& partition, BackupLog log);
 
+// Returns whether a restore of `log` reads records from `chunk`, which belongs to the same partition.
+bool NeedsChunk(const BackupLog& log, const Chunk& chunk);
+
 // Returns whether the partition's chunks still hold the records that `log` expects in them.
 bool ChunksCover(const Catalog& catalog, const PartitionId& partition, const BackupLog& log);
 

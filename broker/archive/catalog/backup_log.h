@@ -98,6 +98,7 @@ enum class StaleCause : int8_t {
   kDamaged,              // The leader cannot read its records.
   kRestoring,            // The topic is being restored.
   kTransactionsUnknown,  // A transaction coordinator is unavailable, and the partition may depend on it.
+  kObjectUnusable,       // The backup ends at the cut, but one of its chunks is unusable.
 };
 
 struct StalePartition {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -83,12 +84,35 @@ struct LogChange {
   std::vector<uint64_t> release;            // The nonces of the chunks to remove from ArchivedLog::set_aside.
 };
 
+// Describes a chunk or a pack well enough to verify it without the catalog.
+struct StoredObject {
+  // The sequence and the nonce identify a chunk too.
+  PackId id() const { return chunk ? PackId{chunk->sequence, chunk->nonce} : ranges.front().pack; }
+  std::string key() const { return chunk ? ChunkKey(partition, *chunk) : PackKey(id()); }
+
+  PartitionId partition;  // It is only set for a chunk.
+  std::optional<Chunk> chunk;
+  // The needed parts of a pack, sorted by position. A pack has at least one, and a chunk has none.
+  std::vector<PackRange> ranges;
+};
+
+// An object that the controller has found to be missing, short, damaged or undecryptable.
+struct UnusableObject {
+  bool in_use() const { return end == INT64_MAX; }
+
+  StoredObject object;
+  int64_t end = INT64_MAX;  // The first commit after which the catalog no longer needs the object.
+};
+using UnusableObjects = std::map<PackId, UnusableObject>;
+
 // A copy of a catalog takes constant time, and may be used on another thread.
 struct Catalog {
   // Returns null if nothing has ever been archived for the partition.
   std::shared_ptr<const ArchivedLog> Find(const PartitionId& partition) const;
   // Returns null if the partition has no backup.
   std::shared_ptr<const BackupLog> FindBackup(const PartitionId& partition) const;
+  bool IsUnusable(const PackId& id) const { return unusable != nullptr && unusable->contains(id); }
+  bool IsUnusable(const Chunk& chunk) const { return IsUnusable(PackId{chunk.sequence, chunk.nonce}); }
 
   using BackupPartitions = metadata::PersistentMap<PartitionIndex, std::shared_ptr<const BackupLog>>;
   using Partitions = metadata::PersistentMap<PartitionIndex, std::shared_ptr<const ArchivedLog>>;
@@ -98,6 +122,8 @@ struct Catalog {
   metadata::PersistentMap<TopicId, BackupPartitions> backups;
   // The last restore point, or null. This catalog describes that point only if their sequences are equal.
   std::shared_ptr<const RestorePoint> point;
+  // The unusable objects that this catalog or a point in the window needs. It is null if there are none.
+  std::shared_ptr<const UnusableObjects> unusable;
 };
 
 // Returns the archived log of the partition `id`, or an empty log if `catalog` is null or has none.

@@ -82,8 +82,10 @@ env::Task<StatusOr<History>> History::Open(object_store::ObjectStore& store, env
   history.pool_ = pool;
   history.state_ = std::move(loaded.state);
   history.damage_ = loaded.damage;
-  for (const auto& span : history.state_.window.spans)
-    history.points_.insert(history.points_.end(), span->points.begin(), span->points.end());
+  for (const auto& span : history.state_.window.spans) {
+    for (const PointSummary& point : span->points)
+      history.points_.push_back(history.state_.window.Assess(point));
+  }
   co_return history;
 }
 

@@ -288,6 +288,57 @@ TEST_F(HistoryTest, ABackupWithALostPackStaysWhileItMayBeTheOnlyCopy) {
   EXPECT_NE(Stored()->FindBackup(kFirst), nullptr);
 }
 
+TEST_F(HistoryTest, ExactlyThePointsThatNeedALostPackAreNotComplete) {
+  const int64_t before = Point(Round()).sequence;
+  const RoundCommit round = Round();
+  const int64_t first = Point(round).sequence;
+  const int64_t last = Point(Round()).sequence;
+  auto pack = objects_.extract(PackKey(round.changes[0].change.extents[0].range.pack));
+  Wait(20);
+  EXPECT_EQ(journal().Restorable()->last_complete.sequence, before);
+  Point(Round());
+  EXPECT_EQ(broker().Current()->FindBackup(kFirst)->end_offset, Offset(10));  // The intact part stays.
+  const int64_t repaired = Point(Round()).sequence;
+  FailOver();
+  EXPECT_EQ(problem(), ArchiveProblem::kNone);
+  const auto complete_points = [&] {
+    std::vector<int64_t> points;
+    const History history = Open();
+    for (const PointSummary& point : history.points()) {
+      if (point.complete()) points.push_back(point.sequence);
+    }
+    return points;
+  };
+  EXPECT_THAT(complete_points(), testing::ElementsAre(before, repaired));
+  objects_.insert(std::move(pack));
+  Wait(20);
+  EXPECT_THAT(complete_points(), testing::ElementsAre(before, first, last, repaired));
+}
+
+TEST_F(HistoryTest, ALostChunkMakesItsPartitionStaleUntilItIsTrimmed) {
+  const LogChange upload = UploadIntact();
+  ASSERT_EQ(Commit(upload), OkStatus());
+  RoundCommit round = Round();
+  round.changes[0].change.chunks_end = Offset(10);
+  const int64_t source = Point(round).sequence;
+  objects_.erase(Key(upload));
+  Wait(20);
+  EXPECT_THAT(broker().Health().message, testing::HasSubstr("topic trim first --partition 0 --offset 10`"));
+  EXPECT_THAT(Point(Round()).stale,
+              testing::ElementsAre(StalePartition{kFirst, StaleCause::kObjectUnusable}));
+  EXPECT_EQ(journal().Restorable()->last_complete.sequence, -1);
+  Points(1);
+  LogChange trim = Change();
+  trim.advance_start_to = Offset(10);
+  ASSERT_EQ(Commit(trim), OkStatus());
+  EXPECT_EQ(problem(), ArchiveProblem::kNone);
+  const int64_t complete = Points(1).sequence;
+  EXPECT_EQ(journal().Restorable()->last_complete.sequence, complete);
+  // A reset brings the chunk back into use, and its cluster knows of the loss at once.
+  Restore(source, options_.owner);
+  EXPECT_TRUE(broker().Current()->unusable->begin()->second.in_use());
+}
+
 TEST_F(HistoryTest, KeepsTheLastCompletePointAndHeldPoints) {
   const int64_t expired = Points(1).sequence;
   const int64_t point = Points(20).sequence;

@@ -118,6 +118,7 @@ env::Task<Status> ActiveJournal::TakeOver() {
   DOHLE_CHECK(!has_taken_over() && commit->header.controller_epoch == term_.epoch);
   takeover_sequence_ = commit->header.sequence;
   feed_.Add(*std::move(commit));
+  unusable_objects_ = DescribeUnusableObjects(writer_.state().catalog, *image());
   takeover_.Finish();
   window_.emplace(options_, store_, writer_, env_.clock);
   collector_.emplace(options_, store_, writer_, env_, std::bind_front(&ActiveJournal::MayDelete, this));
@@ -136,13 +137,13 @@ env::Task<Status> ActiveJournal::StageProposals() {
   if (!running()) co_return OkStatus();
   const metadata::ImagePtr metadata = image();
   const RestoreDemands demands = options_.restore_demands(*metadata);
-  JournalCommit commit{.header = NextHeader()};
+  JournalCommit commit{.header = NextHeader(), .findings = checker_.TakeFindings()};
   // With a backup, only a round removes topics, because its point may still have them.
   if (!options_.backup_retention && !demands.metadata_incomplete)
     commit.removed_topics = DeletedTopics(writer_.state(), *metadata);
   AcceptProposals(staged_, checks, writer_.state(), *metadata, options_.rules, *collector_, commit);
   const bool window_changes = window_->Prepare(demands, commit);
-  const bool needed = window_changes || commit.point || !commit.changes.empty() ||
+  const bool needed = window_changes || commit.point || !commit.changes.empty() || !commit.findings.empty() ||
                       !commit.removed_topics.empty() || writer_.needs_commit() || collector_->needs_commit();
   const Status staged = needed ? writer_.Stage(commit) : OkStatus();
   if (!staged.ok()) staged_.clear();
@@ -175,6 +176,7 @@ env::Task<Status> ActiveJournal::CommitOrProbe() {
   if (writer_.has_staged()) {
     DOHLE_CO_ASSIGN_OR_RETURN(JournalObject commit, co_await writer_.Flush());
     feed_.Add(std::move(commit));
+    unusable_objects_ = DescribeUnusableObjects(writer_.state().catalog, *image());
     window_->OnCommit();
     wake_.Notify();  // A topic in the commit may have been deleted during the write.
   }
@@ -213,11 +215,26 @@ env::Task<void> ActiveJournal::MaintenanceLoop() {
     if (status.ok() && (writer_.needs_checkpoint() || (pass_is_due && !retries)))
       status = co_await writer_.Checkpoint();
     if (status.ok() && pass_is_due) status = last_pass = co_await collector_->RunPass();
+    for (const PackId& id : collector_->TakeSuspects()) checker_.Suspect(id);
+    wake_checker_.Notify();
     if (status.ok() && pass_is_due)
       status = co_await window_->FindNextStart(options_.restore_demands(*image()));
     if (status.code() == kWrongArchiveCode) next_probe_ = env_.clock.Now();
     wake_.Notify();
     co_await RecordAttempt(status, began, maintenance_failures_);
+  }
+}
+
+env::Task<void> ActiveJournal::CheckLoop() {
+  while (running()) {
+    if (!ready_ || !commit_failures_.lasting.ok()) {
+      const auto changed = changed_;
+      co_await changed->SleepFor(absl::InfiniteDuration());
+      continue;
+    }
+    const env::MonotonicTime next = co_await checker_.Step();
+    if (checker_.has_findings()) wake_.Notify();
+    co_await wake_checker_.WaitFor(std::max(next - env_.clock.Now(), absl::ZeroDuration()));
   }
 }
 
@@ -256,6 +273,7 @@ ArchiveHealth ActiveJournal::Health() const {
     return {ArchiveProblem::kUnknown,
             fmt::format("The controller is still loading the journal from {}.", options_.url)};
   status = maintenance_failures_.lasting;
+  status.Update(unusable_objects_);
   status.Update(collector_->damage());
   status.Update(collector_->deletion_error());
   ArchiveHealth health = HealthOf(status, options_.url);
@@ -402,6 +420,7 @@ void ActiveJournal::NotifyChange() { std::exchange(changed_, std::make_shared<en
 void ActiveJournal::Stop() {
   stop_.Stop();
   wake_.Notify();
+  wake_checker_.Notify();
   NotifyChange();
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "broker/archive/journal/catalog_feed.h"
+#include "broker/archive/journal/object_checker.h"
 #include "broker/archive/journal/proposals.h"
 #include "broker/archive/journal/takeover.h"
 #include "broker/archive/journal/window_keeper.h"
@@ -30,12 +31,14 @@ class ActiveJournal {
         log_(log),
         env_(env),
         writer_(store, env.blocking_pool, options.rules),
-        takeover_(options, store, env) {}
+        takeover_(options, store, env),
+        checker_(options, store, writer_, env) {}
 
-  // The owner runs both loops. The second one writes checkpoints and collects garbage, so that commits never
-  // wait for that.
+  // The owner runs all loops. The second one writes checkpoints and collects garbage, and the third one checks
+  // objects, so that commits never wait for that.
   env::Task<void> CommitLoop();
   env::Task<void> MaintenanceLoop();
+  env::Task<void> CheckLoop();
   // Ends the loops, as soon as their current calls to the store or to the metadata log have returned.
   void Stop();
 
@@ -95,6 +98,8 @@ class ActiveJournal {
   env::Env& env_;
   JournalWriter writer_;
   Takeover takeover_;
+  ObjectChecker checker_;
+  Status unusable_objects_;  // It describes the catalog of `writer_`.
   std::optional<WindowKeeper> window_;
   std::optional<GarbageCollector> collector_;
   CatalogFeed feed_;
@@ -111,6 +116,7 @@ class ActiveJournal {
   ArchiveProblem logged_problem_ = ArchiveProblem::kNone;
   Status halted_;  // The reason why this controller must not use the archive for the rest of its term.
   env::AutoResetEvent wake_;
+  env::AutoResetEvent wake_checker_;
   std::shared_ptr<env::StopSignal> changed_ = std::make_shared<env::StopSignal>();
   env::StopSignal stop_;
 };

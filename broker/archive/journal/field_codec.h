@@ -202,6 +202,9 @@ void Fields(auto& codec, MaybeConst<CommitHeader> auto& header) {
 void Fields(auto& codec, MaybeConst<PackRange> auto& range) {
   codec(range.pack, range.position, range.bytes, range.crc);
 }
+void Fields(auto& codec, MaybeConst<UnusableObject> auto& entry) {
+  codec(entry.object.partition, entry.object.chunk, entry.object.ranges, entry.end);
+}
 void Fields(auto& codec, MaybeConst<BackupLog> auto& log) {
   codec(log.sequence, log.start_offset, log.chunks_end, log.end_offset, log.extents, log.epochs);
 }

@@ -22,22 +22,16 @@ constexpr absl::Duration kMinIdleInterval = absl::Minutes(5);
 // An idle cluster lists at most two pages of 1,000 chunks a minute, on average.
 constexpr absl::Duration kIdleIntervalPerChunk = absl::Milliseconds(30);
 
-// The user may delete the objects of stray topics, and no reader needs the chunks that are set aside.
-void ForEachNeededChunk(const JournalState& state,
-                        const std::function<void(PartitionId, const Chunk&)>& visit) {
-  for (const auto& [id, partitions] : state.catalog.topics) {
-    if (state.stray_topics.contains(id)) continue;
-    for (const auto& [index, log] : partitions) {
-      for (const Chunk& chunk : log->chunks) visit({id, index}, chunk);
-    }
-  }
-}
-
-std::set<PackId> NeededUploads(const JournalState& state) {
-  std::set<PackId> ids = PacksOf(state.catalog);
-  ForEachNeededChunk(state,
-                     [&](PartitionId, const Chunk& chunk) { ids.insert({chunk.sequence, chunk.nonce}); });
-  return ids;
+// Returns the least size of each object in use.
+std::map<PackId, uint64_t> NeededUploads(const JournalState& state) {
+  std::map<PackId, uint64_t> sizes;
+  ForEachRangeInUse(state.catalog, [&](const PackRange& range) {
+    sizes[range.pack] = std::max(sizes[range.pack], uint64_t{range.position} + range.bytes);
+  });
+  ForEachChunkInUse(state.catalog, state.stray_topics, [&](const PartitionId&, const Chunk& chunk) {
+    sizes[PackId{chunk.sequence, chunk.nonce}] = uint64_t{chunk.record_bytes} + chunk.footer_bytes;
+  });
+  return sizes;
 }
 
 }  // namespace
@@ -46,7 +40,8 @@ struct GarbageCollector::Pass {
   JournalState before;                           // The durable state when the pass began.
   StatusOr<JournalState> base = JournalState();  // The first base of that state's window.
   std::set<PackId> base_packs;
-  std::set<PackId> unlisted;  // The chunks and packs of `before` that no listing has shown yet.
+  // The chunks and packs of `before` that no listing has shown with at least this size yet.
+  std::map<PackId, uint64_t> unlisted;
 };
 
 GarbageCollector::GarbageCollector(const JournalOptions& options, object_store::ObjectStore& store,
@@ -102,7 +97,9 @@ env::Task<Status> GarbageCollector::ListUploads(std::string_view prefix, Pass& p
       const std::optional<PackId> id =
           chunk ? PackId{chunk->sequence, chunk->nonce} : ParsePackKey(object.key);
       if (!id) continue;
-      const bool was_needed = pass.unlisted.erase(*id) > 0;
+      const auto needed = pass.unlisted.find(*id);
+      const bool was_needed = needed != pass.unlisted.end();
+      if (was_needed && object.size_bytes >= needed->second) pass.unlisted.erase(needed);
       if (chunk ? writer_.Needs(*chunk) : was_needed) continue;
       if (id->sequence > writer_.state().last.sequence) {
         co_return DataLossError(
@@ -116,27 +113,6 @@ env::Task<Status> GarbageCollector::ListUploads(std::string_view prefix, Pass& p
     }
   } while (!page.next_token.empty());
   co_return OkStatus();
-}
-
-void GarbageCollector::ReportMissing(const Pass& pass) {
-  damage_ = pass.before.catalog.point == nullptr ? OkStatus() : pass.base.status();
-  lost_packs_.clear();
-  if (pass.unlisted.empty()) return;
-  std::string example;
-  for (const PackId& pack : PacksOf(writer_.state().catalog)) {
-    if (pass.unlisted.contains(pack)) lost_packs_.insert(pack);
-  }
-  size_t count = lost_packs_.size();
-  if (count > 0) example = PackKey(*lost_packs_.begin());
-  ForEachNeededChunk(writer_.state(), [&](PartitionId partition, const Chunk& chunk) {
-    if (pass.unlisted.contains({chunk.sequence, chunk.nonce}) && ++count == 1)
-      example = ChunkKey(partition, chunk);
-  });
-  if (count == 0) return;
-  damage_ = DataLossError(
-      "The bucket lacks {} of the objects that the catalog names, including {}. Restore them, and make sure "
-      "that no lifecycle rule or other program changes the bucket.",
-      count, example);
 }
 
 env::Task<Status> GarbageCollector::FindGarbage() {
@@ -160,15 +136,17 @@ env::Task<Status> GarbageCollector::FindGarbage() {
     co_return pass.base.status();
   }
   auto needed = [state = pass.before] { return NeededUploads(state); };
-  pass.unlisted = co_await env::RunBlocking<std::set<PackId>>(pool_, std::move(needed));
+  pass.unlisted = co_await env::RunBlocking<std::map<PackId, uint64_t>>(pool_, std::move(needed));
   listed_uploads_ = 0;
   Status status = co_await ListUploads(kChunkPrefix, pass);
   if (status.ok()) status = co_await ListUploads(kPackPrefix, pass);
   // A successor may have collected the objects that seem to be missing.
   if (status.ok() && !(garbage_since_.empty() && pass.unlisted.empty() && pass.base.ok()))
     status = co_await writer_.CheckOwnership();
-  if (status.ok()) ReportMissing(pass);
-  co_return status;
+  if (!status.ok()) co_return status;
+  damage_ = pass.before.catalog.point == nullptr ? OkStatus() : pass.base.status();
+  for (const auto& [id, bytes] : pass.unlisted) suspects_.insert(id);
+  co_return OkStatus();
 }
 
 bool GarbageCollector::Condemn(const std::string& key) {

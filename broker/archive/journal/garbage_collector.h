@@ -13,6 +13,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 
 #include "broker/archive/journal/journal_rules.h"
 #include "broker/archive/journal/journal_writer.h"
@@ -44,9 +45,10 @@ class GarbageCollector {
   // If deletions keep failing, RunPass() returns OK, so that the bucket is not listed again before the next regular
   // pass. This method then returns their error.
   const Status& deletion_error() const { return deletion_error_; }
-  // These report the needed objects that the last pass has found to be missing.
+  // Returns the error with which the last pass has failed to read the first base of the window.
   const Status& damage() const { return damage_; }
-  const std::set<PackId>& lost_packs() const { return lost_packs_; }
+  // Returns the objects in use that the last listing has lacked or shown as too short, and forgets them.
+  std::set<PackId> TakeSuspects() { return std::exchange(suspects_, {}); }
 
  private:
   struct Pass;
@@ -55,7 +57,6 @@ class GarbageCollector {
   env::Task<Status> ListUploads(std::string_view prefix, Pass& pass);
   // Returns the sequence from which on the window may need objects that the base of `pass` does not name.
   int64_t KeepFrom(const Pass& pass) const;
-  void ReportMissing(const Pass& pass);
   void NoteGarbage(const std::string& key);
   // Returns whether the object is to be deleted now. If so, Admit() refuses it from then on.
   bool Condemn(const std::string& key);
@@ -77,7 +78,7 @@ class GarbageCollector {
   int fruitless_passes_ = 0;  // The number of consecutive passes in which all deletions have failed.
   Status deletion_error_;
   Status damage_;
-  std::set<PackId> lost_packs_;
+  std::set<PackId> suspects_;
 };
 
 }  // namespace dohle::archive

@@ -56,6 +56,7 @@ env::Task<void> Journal::OnLeaderChange(metadata::QuorumLeader leader) {
   active_ = std::make_shared<ActiveJournal>(options_, term, store_, log_, env_);
   env::Spawn(*env_.executors.front(), RunLoop(running_.Take(), active_, &ActiveJournal::CommitLoop));
   env::Spawn(*env_.executors.front(), RunLoop(running_.Take(), active_, &ActiveJournal::MaintenanceLoop));
+  env::Spawn(*env_.executors.front(), RunLoop(running_.Take(), active_, &ActiveJournal::CheckLoop));
 }
 
 env::Task<void> Journal::Publish(const metadata::MetadataUpdate&) {

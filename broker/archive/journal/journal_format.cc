@@ -30,6 +30,8 @@ enum class RecordType : int64_t {
   kSpan = 10,
   kWindowStart = 11,
   kReset = 12,
+  kUnusableObject = 13,
+  kIntactObject = 14,
 };
 
 std::string WithChecksum(std::string bytes) {
@@ -75,7 +77,7 @@ T DecodeValue(FieldDecoder& decode) {
 
 Status CheckPoint(const RestorePoint& point) {
   for (const StalePartition& stale : point.stale) {
-    if (stale.cause < StaleCause::kOffline || stale.cause > StaleCause::kTransactionsUnknown)
+    if (stale.cause < StaleCause::kOffline || stale.cause > StaleCause::kObjectUnusable)
       return NewerFormatError();
   }
   return IsPlausible(point.time_ms) ? OkStatus() : DataLossError("The restore point has a malformed time.");
@@ -132,11 +134,25 @@ class RecordReplayer {
         return MoveStart(DecodeValue<int64_t>(decode));
       case RecordType::kReset:
         window_.resets.push_back(DecodeValue<CatalogReset>(decode));
-        catalog_ = {.sequence = state_.last.sequence};
+        catalog_ = {.sequence = state_.last.sequence, .unusable = catalog_.unusable};
         state_.stray_topics.clear();
+        has_reset_ = true;
+        return OkStatus();
+      case RecordType::kUnusableObject:
+        return Apply(DecodeValue<UnusableObject>(decode));
+      case RecordType::kIntactObject:
+        findings_.intact.push_back(DecodeValue<PackId>(decode));
         return OkStatus();
     }
     return NewerFormatError();
+  }
+
+  // Updates the unusable objects, and the points that need them, after the last record.
+  void Finish(bool is_checkpoint) {
+    const std::shared_ptr<const UnusableObjects> before = catalog_.unusable;
+    ApplyFindings(catalog_, findings_);
+    if (!is_checkpoint) RetireUnusableObjects(catalog_, state_.stray_topics, window_.start(), has_reset_);
+    if (catalog_.unusable != before) window_.broken = BrokenRuns(catalog_.unusable.get());
   }
 
  private:
@@ -162,6 +178,13 @@ class RecordReplayer {
     span_->points.shrink_to_fit();
     span_->expiry_age_ms = std::max(span_->expiry_age_ms, state_.last.expiry_age_ms);
     catalog_.point = std::make_shared<const RestorePoint>(std::move(point));
+    return OkStatus();
+  }
+
+  Status Apply(UnusableObject entry) {
+    if (!IsWellFormed(entry.object))
+      return DataLossError("The description of an unusable object is malformed.");
+    findings_.unusable.push_back(std::move(entry));
     return OkStatus();
   }
 
@@ -197,6 +220,8 @@ class RecordReplayer {
   Catalog& catalog_;
   Window& window_;
   const std::shared_ptr<WindowSpan> span_ = std::make_shared<WindowSpan>();
+  Findings findings_;
+  bool has_reset_ = false;
 };
 
 void EncodeEach(FieldEncoder& encode, RecordType type, const auto& values) {
@@ -224,6 +249,8 @@ std::string EncodeCommit(const JournalCommit& commit) {
   EncodeEach(encode, RecordType::kRemovedTopic, commit.removed_topics);
   EncodeEach(encode, RecordType::kStrayTopic, commit.stray_topics);
   EncodeEach(encode, RecordType::kTopicLife, commit.topic_lives);
+  EncodeEach(encode, RecordType::kUnusableObject, commit.findings.unusable);
+  EncodeEach(encode, RecordType::kIntactObject, commit.findings.intact);
   if (commit.is_base)
     encode(RecordType::kSpan, kRecordVersion, WindowSpan{commit.header.sequence, commit.header.age_ms});
   if (commit.window_start) encode(RecordType::kWindowStart, kRecordVersion, *commit.window_start);
@@ -241,6 +268,10 @@ StatusOr<std::string> EncodeCheckpoint(const JournalState& state) {
   if (state.catalog.point != nullptr) encode(RecordType::kPoint, kRecordVersion, *state.catalog.point);
   for (const auto& [id, life] : state.window.topics) encode(RecordType::kTopicLife, kRecordVersion, life);
   for (const auto& span : state.window.spans) encode(RecordType::kSpan, kRecordVersion, *span);
+  if (state.catalog.unusable != nullptr) {
+    for (const auto& [id, entry] : *state.catalog.unusable)
+      encode(RecordType::kUnusableObject, kRecordVersion, entry);
+  }
   std::string bytes = encode.Finish();
   if (bytes.empty()) {
     return MakeStatus(
@@ -281,6 +312,7 @@ StatusOr<JournalState> Replay(JournalState state, std::string_view object) {
     if (!replayed.ok())
       return absl::IsUnimplemented(replayed) ? replayed : DataLossError("{}", Message(replayed));
   }
+  replayer.Finish(opened.is_checkpoint);
   return state;
 }
 

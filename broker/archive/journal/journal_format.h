@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "broker/archive/catalog/catalog.h"
+#include "broker/archive/catalog/stored_objects.h"
 #include "broker/archive/journal/window.h"
 
 namespace dohle::archive {
@@ -52,6 +53,7 @@ struct JournalCommit {
   // A reset replaces all logs and backups with those of `reset_catalog`, and forgets the earlier stray topics.
   std::optional<CatalogReset> reset;
   Catalog reset_catalog;
+  Findings findings;
 };
 
 // The result of all commits up to `last`.

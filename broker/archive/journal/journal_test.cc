@@ -407,16 +407,27 @@ TEST_F(JournalTest, AFailingDeleteIsReportedAndDoesNotStopUploads) {
   Append();
 }
 
-TEST_F(JournalTest, AMissingChunkIsReportedUntilItReturns) {
-  const std::string key = Append();
-  objects_.erase(key);
-  Wait(30);
-  EXPECT_EQ(problem(), kDamaged);
-  EXPECT_THAT(broker().Health().message, testing::HasSubstr(key));
-  EXPECT_TRUE(broker().Health().accepts_uploads());
-  objects_[key] = "records";
-  Wait(30);
-  EXPECT_EQ(problem(), kNone);
+TEST_F(JournalTest, AMissingOrShortChunkIsRecordedUntilItReturns) {
+  for (const bool missing : {true, false}) {
+    const LogChange change = UploadIntact();
+    ASSERT_EQ(Commit(change), OkStatus());
+    const std::string key = Key(change), intact = objects_.at(key);
+    objects_[key].pop_back();
+    if (missing) objects_.erase(key);
+    const int64_t sequence = Change().expected_sequence;
+    Wait(30);
+    EXPECT_GT(Change().expected_sequence, sequence);
+    RestartBroker();
+    FailOver();
+    EXPECT_TRUE(broker().Current()->IsUnusable(*change.append));
+    EXPECT_EQ(problem(), kDamaged);
+    EXPECT_THAT(broker().Health().message, testing::HasSubstr(key));
+    EXPECT_TRUE(broker().Health().accepts_uploads());
+    objects_[key] = intact;
+    Wait(30);
+    EXPECT_EQ(problem(), kNone);
+    EXPECT_EQ(broker().Current()->unusable, nullptr);
+  }
 }
 
 TEST_F(JournalTest, AnIdleClusterSendsFewRequestsAndNoticesABrokenStore) {

@@ -5,6 +5,7 @@
 
 #include "broker/archive/catalog/backup_change.h"
 #include "broker/metadata/leader_recovery.h"
+#include "broker/storage/tiered/archived_range.h"
 #include "lib/env/for_each_bounded.h"
 
 namespace dohle::archive {
@@ -67,6 +68,7 @@ struct CommitBuilder {
   // A pack that `log` already names cannot have been collected. `log` may be null.
   bool AdmitPack(const PackRange& range, const BackupLog* log) {
     if (range.bytes == 0) return true;
+    if (catalog.IsUnusable(range.pack)) return false;
     const std::string key = PackKey(range.pack);
     const auto names_it = [&](const Extent& old) {
       return old.range.bytes > 0 && old.range.pack == range.pack;
@@ -105,25 +107,65 @@ struct CommitBuilder {
     }
   }
 
-  // Returns whether all objects of the backup exist. Otherwise the leader must upload the log again, because
-  // even a partial restore could never finish with it.
+  // An empty change gives the log of each affected chunk a new sequence, which makes its replicas plan again.
+  void AddFindings() {
+    std::set<PartitionId> affected;
+    for (const UnusableObject& found : commit.findings.unusable) {
+      if (found.object.chunk) affected.insert(found.object.partition);
+    }
+    for (const PackId& id : commit.findings.intact) {
+      if (!catalog.IsUnusable(id)) continue;
+      const StoredObject& object = catalog.unusable->at(id).object;
+      if (object.chunk) affected.insert(object.partition);
+    }
+    for (const PartitionId& partition : affected) {
+      const auto log = catalog.Find(partition);
+      if (log == nullptr) continue;
+      const LogChange empty{.partition = partition, .expected_sequence = log->sequence};
+      if (ApplyChange(catalog, empty).ok()) commit.changes.push_back(empty);
+    }
+    ApplyFindings(catalog, commit.findings);
+  }
+
+  // Returns whether the backup has its chunks and only usable packs. Otherwise the commit removes it, or its part from
+  // the first unusable pack on, and the leader uploads those records again.
   bool KeepIfIntact(const PartitionId& partition, const BackupLog& log) {
     const auto is_lost = [&](const Extent& extent) {
-      return collector.lost_packs().contains(extent.range.pack);
+      return extent.range.bytes > 0 && catalog.IsUnusable(extent.range.pack);
     };
+    const auto lost =
+        catalog.unusable == nullptr ? log.extents.end() : std::ranges::find_if(log.extents, is_lost);
     const bool covered = ChunksCover(catalog, partition, log) || !rules.uncovered_backup_is_stale;
-    if (covered && (collector.lost_packs().empty() || std::ranges::none_of(log.extents, is_lost)))
-      return true;
+    if (covered && lost == log.extents.end()) return true;
     // The intact packs may be the only copy, and no leader could upload them again.
     if (covered && MayBeRefilled(image, partition, /*without_leader=*/true)) return false;
-    commit.lost_backups.push_back(partition);
+    // A snapshot of a compacted log is only valid as a whole.
+    if (!covered || lost == log.extents.begin() || !std::ranges::all_of(log.extents, &Extent::dense)) {
+      commit.lost_backups.push_back(partition);
+      return false;
+    }
+    DOHLE_CHECK(lost->base_offset > std::max(log.start_offset, log.chunks_end));
+    commit.backups.push_back(
+        {.partition = partition,
+         .expected_sequence = log.sequence,
+         .start_offset = log.start_offset,
+         .chunks_end = log.chunks_end,
+         .end_offset = lost->base_offset,
+         .epochs = storage::EpochsBetween(log.epochs, log.start_offset, lost->base_offset)});
     return false;
+  }
+
+  bool NeedsUnusableChunk(const PartitionId& partition, const BackupLog& log) const {
+    const auto archived = catalog.unusable == nullptr ? nullptr : catalog.Find(partition);
+    return archived != nullptr && std::ranges::any_of(archived->chunks, [&](const Chunk& chunk) {
+             return NeedsChunk(log, chunk) && catalog.IsUnusable(chunk);
+           });
   }
 
   StatusOr<RestorePoint> AddRound(const RoundCommit& round) {
     DOHLE_RETURN_IF_ERROR(checks.store_error);
     RestorePoint point = round.point;
-    if (collector.lost_packs().contains(point.metadata.pack) ||
+    if (catalog.IsUnusable(point.metadata.pack) ||
         (HasNewMetadata(catalog, point) && !AdmitPack(point.metadata, nullptr)))
       return MakeStatus(StatusCode::kAborted,
                         "The metadata may have been deleted, so it must be uploaded again.");
@@ -143,6 +185,8 @@ struct CommitBuilder {
     for (const auto& [id, partitions] : catalog.backups) {
       for (const auto& [index, log] : partitions) {
         if (!KeepIfIntact({id, index}, *log)) stale[{id, index}] = StaleCause::kUploading;
+        if (NeedsUnusableChunk({id, index}, *log))
+          stale.emplace(PartitionId{id, index}, StaleCause::kObjectUnusable);
       }
     }
     for (const auto& [partition, cause] : stale) {
@@ -223,6 +267,7 @@ void AcceptProposals(const Proposals& proposals, const UploadChecks& checks, con
     for (const LogChange& change : proposal->changes)
       proposal->results.push_back(builder.AddChange(proposal->broker, change));
   }
+  builder.AddFindings();
   // The round comes last, because the changes above can remove chunks on which a backup relies.
   for (const auto& proposal : proposals) {
     if (proposal->round) proposal->point = builder.AddRound(*proposal->round);

@@ -37,7 +37,7 @@ env::Task<UploadChecks> CheckUploads(object_store::ObjectStore& store, Catalog c
 bool ChangesRefilledPartition(const Proposals& proposals, const metadata::MetadataImage& image);
 
 // Adds the acceptable parts of `proposals` to `commit`, which follows `state`, and sets their results. At most one of
-// them may be a round. `image` is the current metadata. The caller must stage the commit without suspending.
+// them may be a round, which takes the findings of `commit` into account. `image` is the current metadata. The caller must stage the commit without suspending.
 void AcceptProposals(const Proposals& proposals, const UploadChecks& checks, const JournalState& state,
                      const metadata::MetadataImage& image, const ArchiveRules& rules,
                      GarbageCollector& collector, JournalCommit& commit);

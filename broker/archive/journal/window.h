@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "broker/archive/catalog/catalog.h"
 #include "broker/archive/catalog/rules.h"
 #include "broker/metadata/persistent_map.h"
 
@@ -16,12 +17,24 @@ namespace dohle::archive {
 inline constexpr int64_t kEndlessSequence = INT64_MAX;
 
 struct PointSummary {
-  bool complete() const { return stale_partitions == 0; }
+  bool complete() const { return stale_partitions == 0 && !broken; }
 
   int64_t sequence = -1;
   int64_t time_ms = 0;
   int32_t stale_partitions = 0;
+  // True if the point may need an unusable object. It is not stored, and only Window::Assess() sets it.
+  bool broken = false;
 };
+
+// The points with sequences above `after` and below `end`.
+struct PointRun {
+  int64_t after = 0;
+  int64_t end = 0;
+};
+
+// Returns the sorted and disjoint runs of the points that may need one of `objects`, which may be null. They begin
+// with the upload of an object, which can precede its commit.
+std::vector<PointRun> BrokenRuns(const UnusableObjects* objects);
 
 // States that the points with sequences in [begin, end) have a topic.
 struct TopicLife {
@@ -64,6 +77,8 @@ struct Window {
   // Returns the sequence of the first base, or kEndlessSequence if nothing is kept.
   int64_t start() const { return spans.empty() ? kEndlessSequence : spans.front()->base; }
   bool HasPoint(int64_t sequence) const;
+  // Returns a point of `spans` with its flag `broken`.
+  PointSummary Assess(PointSummary point) const;
   RestorablePeriod Restorable() const;
   // An object with a lower sequence belongs to a state in the window only if the first base names it.
   int64_t OldestUpload() const;
@@ -71,6 +86,7 @@ struct Window {
   std::vector<std::shared_ptr<const WindowSpan>> spans;
   metadata::PersistentMap<TopicId, TopicLife> topics;  // The topics of the last point.
   std::vector<CatalogReset> resets;                    // They never expire.
+  std::vector<PointRun> broken;                        // It is derived from Catalog::unusable.
 };
 
 struct WindowLimits {

@@ -116,7 +116,9 @@ PartitionBackup::PartitionBackup(const Catalog& catalog, const PartitionId& part
 std::span<const ProducerId> PartitionBackup::Committing() const {
   // A backup that ends before the cut can hold an earlier transaction of the same producer, or a part of one.
   const auto stale = std::ranges::find(point->stale, id, &StalePartition::partition);
-  if (stale != point->stale.end() && stale->cause != StaleCause::kTransactionsUnknown) return {};
+  if (stale != point->stale.end() && stale->cause != StaleCause::kTransactionsUnknown &&
+      stale->cause != StaleCause::kObjectUnusable)
+    return {};
   return point->committing;
 }
 

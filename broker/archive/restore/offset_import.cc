@@ -140,7 +140,9 @@ env::Task<void> FoldShareStates(const DownloadContext& downloads, const Partitio
   const std::function<void()> on_gap = [&fold] { fold.OnGap(); };
   co_await replay.Run(restore.allow_partial, on_gap, offsets.damaged);
   if (!status.ok()) co_return;
-  if (std::ranges::count(source.point->stale, source.id, &StalePartition::partition) > 0) fold.OnGap();
+  // With any other cause, the backup lacks the newest records.
+  const auto stale = std::ranges::find(source.point->stale, source.id, &StalePartition::partition);
+  if (stale != source.point->stale.end() && stale->cause != StaleCause::kObjectUnusable) fold.OnGap();
   for (const auto& [key, stored] : fold.states) {
     if (stored)
       offsets.shared[key.topic_id][key.group_id][key.partition.value()] = stored->snapshot.state.start_offset;

@@ -37,6 +37,8 @@ std::string DescribeCause(StaleCause cause) {
       return "being restored";
     case StaleCause::kTransactionsUnknown:
       return "transaction coordinator unavailable";
+    case StaleCause::kObjectUnusable:
+      return "object missing or damaged";
   }
   return "unknown";
 }

@@ -165,7 +165,9 @@ env::Task<Status> RoundLeader::Commit(RoundCommit commit, const Catalog& catalog
   const bool repeats = last != nullptr && commit.changes.empty() && commit.point.metadata == last->metadata &&
                        commit.point.committing == last->committing && commit.point.stale == last->stale;
   const env::MonotonicTime now = env_.clock.Now();
-  if (repeats && now < idle_point_due_) co_return OkStatus();
+  // Only a commit starts the repair of an unusable pack, and only a new point shows that a repair has ended.
+  const bool broken = journal_.Restorable().value_or(RestorablePeriod()).last.broken;
+  if (repeats && !broken && now < idle_point_due_) co_return OkStatus();
   const metadata::ImagePtr image = commit.image;
   DOHLE_CO_ASSIGN_OR_RETURN(const RestorePoint point, co_await journal_.CommitRound(std::move(commit)));
   idle_point_due_ = now + (kIdlePointInterval - options_.interval / 2);

@@ -27,9 +27,9 @@ enum class RoundStep : int8_t {
 };
 
 // The names of the causes in metrics and in the log, in the order of their values.
-inline constexpr std::string_view kStaleCauseNames[] = {"Offline",   "LeaderChanging",     "BrokerSilent",
-                                                        "Uploading", "UploadFailed",       "Damaged",
-                                                        "Restoring", "TransactionsUnknown"};
+inline constexpr std::string_view kStaleCauseNames[] = {"Offline",   "LeaderChanging",      "BrokerSilent",
+                                                        "Uploading", "UploadFailed",        "Damaged",
+                                                        "Restoring", "TransactionsUnknown", "ObjectUnusable"};
 
 inline std::string_view Name(StaleCause cause) { return kStaleCauseNames[static_cast<int>(cause)]; }
 

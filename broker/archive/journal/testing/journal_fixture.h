@@ -5,6 +5,7 @@
 
 #include <deque>
 
+#include "broker/archive/chunk/chunk_writer.h"
 #include "broker/archive/journal/catalog_replica.h"
 #include "broker/archive/journal/journal.h"
 #include "broker/archive/journal/journal_reader.h"
@@ -145,6 +146,16 @@ class JournalFixture : public testing::Test {
     LogChange change = Change(id);
     change.append = Chunk{Offset(End(id)), Offset(End(id) + 10), broker().Current()->sequence, ++nonce_};
     objects_[Key(change)] = "records";
+    return change;
+  }
+  // Like Upload(), but the object passes a check of its content.
+  LogChange UploadIntact(const PartitionId& id = kFirst) {
+    LogChange change = Change(id);
+    const PreparedChunk prepared = PrepareEmptyChunk(id, Offset(End(id)), Offset(End(id) + 10), {});
+    change.append = prepared.chunk;
+    change.append->sequence = broker().Current()->sequence;
+    change.append->nonce = ++nonce_;
+    objects_[Key(change)] = prepared.content.bytes;
     return change;
   }
   static std::string Key(const LogChange& change) { return ChunkKey(change.partition, *change.append); }
