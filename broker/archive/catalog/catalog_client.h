@@ -29,6 +29,9 @@ class CatalogClient {
   // Reports whether a partition that this broker leads relies on records that the catalog lacks. The
   // controller deletes no object in that case, because the journal may have lost the commit that named it.
   virtual void SetRecordsMissing(bool missing) = 0;
+  // Asks the controller to check a chunk or a pack that this broker could not use. The request can be lost, so the
+  // caller repeats it with each failure. A confirmed suspicion appears in Catalog::unusable.
+  virtual void Suspect(PackId) {}
   // Returns the health that the active controller last reported. The client asks for it once a second.
   virtual ArchiveHealth Health() const = 0;
 };

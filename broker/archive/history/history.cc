@@ -243,6 +243,24 @@ env::Task<Status> History::ExplainDamage(Status error, int64_t point, std::set<s
   return WithUsable(std::move(error), point, intact, std::move(keys));
 }
 
+env::Task<int64_t> History::EndOfNeed(int64_t point, std::set<std::string> keys) const {
+  auto low = std::ranges::upper_bound(points_, point, {}, &PointSummary::sequence);
+  auto high = points_.end();
+  // A reset can bring an object back, so the search begins after the last one.
+  if (const auto& resets = state_.window.resets; !resets.empty() && resets.back().sequence > point)
+    low = std::ranges::upper_bound(points_, resets.back().sequence, {}, &PointSummary::sequence);
+  while (low != high) {
+    const auto middle = low + (high - low) / 2;
+    const StatusOr<LoadedJournal> loaded = co_await LoadJournalAt(*store_, pool_, middle->sequence);
+    if (!loaded.ok() || !loaded->damage.ok() || NeedsAny(loaded->state.catalog, keys)) {
+      low = middle + 1;
+    } else {
+      high = middle;
+    }
+  }
+  co_return low == points_.end() ? state_.last.sequence + 1 : low->sequence;
+}
+
 // Each candidate costs a replay, so only three are tried: the last point before the damage, the first one after the
 // next base, and the latest one.
 env::Task<Status> History::WithUsable(Status error, int64_t point, int64_t intact,

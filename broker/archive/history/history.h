@@ -69,6 +69,9 @@ class History {
   // `error` has occurred while the chunks and packs in `keys` were read for `point`. Returns it with a further
   // sentence, which names a nearby point that needs none of these objects.
   env::Task<Status> ExplainDamage(Status error, int64_t point, std::set<std::string> keys) const;
+  // Returns a sequence from which on no known point needs any of `keys`, all of which `point` needs. It loads a
+  // logarithmic number of points.
+  env::Task<int64_t> EndOfNeed(int64_t point, std::set<std::string> keys) const;
 
  private:
   History() = default;

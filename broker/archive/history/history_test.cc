@@ -315,6 +315,44 @@ TEST_F(HistoryTest, ExactlyThePointsThatNeedALostPackAreNotComplete) {
   EXPECT_THAT(complete_points(), testing::ElementsAre(before, first, last, repaired));
 }
 
+TEST_F(HistoryTest, TheBackgroundCheckCoversObjectsThatOnlyEarlierPointsNeed) {
+  const int64_t before = Point(Round()).sequence;
+  const RoundCommit round = Round();
+  const int64_t first = Point(round).sequence;
+  Point(Round());
+  const int64_t after = Points(1).sequence;
+  Points(2);
+  const std::string key = PackKey(round.changes[0].change.extents[0].range.pack);
+  objects_.at(key)[5] ^= 1;
+  const History unchecked = Open();
+  EXPECT_EQ(Await(unchecked.EndOfNeed(first, {key})).value(), after);
+  options_.check_in_background = true;
+  FailOver();
+  Wait(200);
+  const std::vector<Period> periods = Open().Periods();
+  ASSERT_EQ(periods.size(), 3u);
+  EXPECT_EQ(periods[0].last.sequence, before);
+  EXPECT_FALSE(periods[1].first.complete());
+  EXPECT_EQ(periods[2].first.sequence, after);
+}
+
+TEST_F(HistoryTest, TheBackgroundCheckCoversThePartOfASharedPackThatWasRetiredFirst) {
+  RoundCommit shared = Round();
+  PackRange& first = shared.changes[0].change.extents[0].range;
+  shared.changes[1].change.extents[0].range = first;
+  first = {first.pack, 0, 2, Crc32c("01")};
+  const int64_t point = Point(shared).sequence;
+  RoundCommit half = Round(/*replace=*/true);
+  half.changes.pop_back();
+  Point(half);
+  Points(2);
+  objects_.at(PackKey(first.pack))[0] ^= 1;
+  options_.check_in_background = true;
+  FailOver();
+  Wait(200);
+  EXPECT_GT(journal().Restorable()->first_complete.sequence, point);
+}
+
 TEST_F(HistoryTest, ALostChunkMakesItsPartitionStaleUntilItIsTrimmed) {
   const LogChange upload = UploadIntact();
   ASSERT_EQ(Commit(upload), OkStatus());

@@ -50,6 +50,7 @@ struct PointCheck {
       status = (co_await CheckObject(store, object, options.full)).status;
     if (IsUnreadable(status)) {
       unusable.insert(object.key());
+      if (options.suspects != nullptr) options.suspects->push_back(object);
       if (unusable.size() <= kMaxNamedObjects)
         damage = MakeStatus(status.code(), "{} {}", Message(damage), Message(status));
     } else {

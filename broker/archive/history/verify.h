@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <vector>
 
 #include "broker/archive/history/history.h"
 
@@ -20,6 +21,7 @@ struct VerifyOptions {
   // A quick check reads the last needed byte of each object, which proves its existence, its size and its
   // encryption key. A full check compares all needed bytes with their checksums.
   bool full = false;
+  std::vector<StoredObject>* suspects = nullptr;        // If it is set, it receives the unusable objects.
   std::optional<TopicId> topic;                         // It limits the check to this topic and the metadata.
   std::function<void(const VerifyProgress&)> progress;  // If it is set, it is called after each object.
   // If it is set, it receives the keys of the unusable objects, which are then no error.

@@ -338,6 +338,8 @@ env::Task<Status> ActiveJournal::Answer(CatalogRequest request, CatalogResponse*
     log::Error("archive", "{}", Health().message);
   }
   DOHLE_CO_RETURN_IF_ERROR(CheckServing());
+  for (const PackId& id : request.suspects) checker_.Suspect(id);
+  if (!request.suspects.empty()) wake_checker_.Notify();
 
   if (!request.changes.empty()) {
     const auto proposal = std::make_shared<Proposal>(Proposal{request.broker, std::move(request.changes)});
@@ -406,6 +408,12 @@ StatusOr<RestorablePeriod> ActiveJournal::Restorable() const {
 StatusOr<PointHold> ActiveJournal::Hold(int64_t point) {
   DOHLE_RETURN_IF_ERROR(CheckServing());
   return window_->Hold(point);
+}
+
+void ActiveJournal::Suspect(UnusableObject entry) {
+  if (!ready_) return;
+  checker_.Suspect(std::move(entry));
+  wake_checker_.Notify();
 }
 
 env::Task<void> ActiveJournal::WaitUntil(std::function<bool()> condition, env::MonotonicTime deadline) {

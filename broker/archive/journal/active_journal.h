@@ -52,6 +52,7 @@ class ActiveJournal {
   StatusOr<RestorablePeriod> Restorable() const;
   std::shared_ptr<const RestorePoint> LastPoint() const { return writer_.state().catalog.point; }
   StatusOr<PointHold> Hold(int64_t point);
+  void Suspect(UnusableObject entry);
 
  private:
   // The recent results of a loop.

@@ -68,6 +68,8 @@ class BackupJournal {
   virtual std::shared_ptr<const RestorePoint> LastPoint() const = 0;
   // Protects a point until RestoreDemands::held_points has it. Returns kOutOfRange if it has expired.
   virtual StatusOr<PointHold> Hold(int64_t point) = 0;
+  // Reports an object that has failed a verification. The journal checks it again, and then records the finding.
+  virtual void Suspect(UnusableObject entry) = 0;
 };
 
 }  // namespace dohle::archive

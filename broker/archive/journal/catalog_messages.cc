@@ -19,7 +19,7 @@ static void Fields(auto& codec, MaybeConst<CheckpointPage> auto& page) {
 }
 static void Fields(auto& codec, MaybeConst<CatalogRequest> auto& request) {
   codec(request.broker, request.known, request.fresh, request.records_missing, request.changes,
-        request.checkpoint_id, request.checkpoint_position);
+        request.checkpoint_id, request.checkpoint_position, request.suspects);
 }
 static void Fields(auto& codec, MaybeConst<CatalogResponse> auto& response) {
   codec(response.health.problem, response.health.message, response.health.only_maintenance, response.status,
@@ -33,6 +33,8 @@ StatusOr<CatalogRequest> DecodeCatalogRequest(std::string_view bytes) {
   StatusOr<CatalogRequest> request = DecodeMessage<CatalogRequest>(bytes);
   if (request.ok() && request->changes.size() > kMaxChangesPerRequest)
     return InvalidArgumentError("A request has more than {} changes of the catalog.", kMaxChangesPerRequest);
+  if (request.ok() && request->suspects.size() > kMaxSuspectsPerRequest)
+    request->suspects.resize(kMaxSuspectsPerRequest);
   return request;
 }
 

@@ -15,6 +15,7 @@
 namespace dohle::archive {
 
 inline constexpr size_t kMaxChangesPerRequest = 500;
+inline constexpr size_t kMaxSuspectsPerRequest = 100;
 
 struct CatalogRequest {
   NodeId broker = kNoNode;
@@ -25,6 +26,7 @@ struct CatalogRequest {
   // The checkpoint that the broker is downloading, and the number of bytes that it has.
   uint64_t checkpoint_id = 0;
   uint64_t checkpoint_position = 0;
+  std::vector<PackId> suspects;  // See CatalogClient::Suspect().
 };
 
 struct CheckpointPage {

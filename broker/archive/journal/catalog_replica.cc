@@ -60,6 +60,12 @@ void CatalogReplica::SetRecordsMissing(bool missing) {
   if (records_missing_.exchange(missing) != missing) wake_.Notify();
 }
 
+void CatalogReplica::Suspect(PackId id) {
+  env_.executors.front()->Post([this, id, hold = running_.Take()] {
+    if (suspects_.size() < kMaxSuspectsPerRequest) suspects_.insert(id);
+  });
+}
+
 env::Task<Status> CatalogReplica::Submit(std::optional<LogChange> change) {
   if (stopped_) co_return StoppingError();
   while (!waiting_.empty() && waiting_.front().done->settled()) waiting_.pop_front();
@@ -72,6 +78,8 @@ env::Task<Status> CatalogReplica::Submit(std::optional<LogChange> change) {
 
 CatalogRequest CatalogReplica::TakeCalls() {
   CatalogRequest request{.broker = broker_, .known = state_.last, .records_missing = records_missing_};
+  request.suspects.assign(suspects_.begin(), suspects_.end());
+  suspects_.clear();
   for (; !waiting_.empty() && request.changes.size() < kMaxChangesPerRequest; waiting_.pop_front()) {
     if (waiting_.front().done->settled()) continue;
     const Call& call = sent_.emplace_back(std::move(waiting_.front()));

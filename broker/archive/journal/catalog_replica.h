@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -38,6 +39,7 @@ class CatalogReplica : public CatalogClient, public metadata::QuorumListener {
   env::Task<StatusOr<std::shared_ptr<const Catalog>>> Refresh() override;
   env::Task<Status> Commit(LogChange change) override;
   void SetRecordsMissing(bool missing) override;
+  void Suspect(PackId id) override;
   ArchiveHealth Health() const override { return *health_.Current(); }
 
  private:
@@ -63,6 +65,7 @@ class CatalogReplica : public CatalogClient, public metadata::QuorumListener {
   metadata::Published<ArchiveHealth> health_;
   env::MonotonicTime health_expiry_;
   std::atomic<bool> records_missing_{false};
+  std::set<PackId> suspects_;
   std::deque<Call> waiting_;
   std::vector<Call> sent_;
   bool stopped_ = false;

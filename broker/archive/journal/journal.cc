@@ -47,6 +47,10 @@ std::shared_ptr<const RestorePoint> Journal::LastPoint() const {
 
 StatusOr<PointHold> Journal::Hold(int64_t point) { return active_ ? active_->Hold(point) : NotActiveError(); }
 
+void Journal::Suspect(UnusableObject entry) {
+  if (active_ != nullptr) active_->Suspect(std::move(entry));
+}
+
 env::Task<void> Journal::OnLeaderChange(metadata::QuorumLeader leader) {
   if (leader.is_local && leader.epoch == active_epoch_) co_return;  // Only the endpoints have changed.
   EndTerm();

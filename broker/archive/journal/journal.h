@@ -30,6 +30,7 @@ class Journal : public BackupJournal, public metadata::QuorumListener, public me
   StatusOr<RestorablePeriod> Restorable() const override;
   std::shared_ptr<const RestorePoint> LastPoint() const override;
   StatusOr<PointHold> Hold(int64_t point) override;
+  void Suspect(UnusableObject entry) override;
 
   env::Task<void> OnLeaderChange(metadata::QuorumLeader leader) override;
   std::string_view name() const override { return "journal"; }

@@ -30,6 +30,7 @@ struct JournalOptions {
   std::string previous_owner;
   absl::Duration delete_delay = absl::Hours(1);
   ArchiveRules rules;
+  bool check_in_background = true;                 // Tests whose objects have no valid content turn it off.
   std::optional<absl::Duration> backup_retention;  // It is absent if the backup is disabled.
   std::function<RestoreDemands(const metadata::MetadataImage&)> restore_demands =
       [](const metadata::MetadataImage&) { return RestoreDemands(); };

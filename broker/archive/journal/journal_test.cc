@@ -430,6 +430,40 @@ TEST_F(JournalTest, AMissingOrShortChunkIsRecordedUntilItReturns) {
   }
 }
 
+TEST_F(JournalTest, ASuspicionCountsOnlyIfTheObjectItselfIsDamaged) {
+  const LogChange change = UploadIntact();
+  ASSERT_EQ(Commit(change), OkStatus());
+  const PackId id{change.append->sequence, change.append->nonce};
+  bucket_.faults().corrupt_read = 0.8;
+  for (int i = 0; i < 20; ++i) {
+    broker().Suspect(id);
+    broker().Suspect({id.sequence, id.nonce + 1});
+    Wait(31);
+    ASSERT_EQ(broker().Current()->unusable, nullptr);
+  }
+  bucket_.faults().corrupt_read = 0;
+  objects_.at(Key(change))[20] ^= 1;
+  Wait(60);
+  broker().Suspect(id);
+  Wait(4);
+  EXPECT_TRUE(broker().Current()->IsUnusable(id));
+}
+
+TEST_F(JournalTest, TheBackgroundCheckFindsEveryFlippedBitAtABoundedCost) {
+  std::vector<LogChange> uploads;
+  for (int i = 0; i < 600; ++i) ASSERT_EQ(Commit(uploads.emplace_back(UploadIntact())), OkStatus());
+  for (const size_t i : {0, 300, 599}) objects_.at(Key(uploads[i]))[20] ^= 1;
+  options_.check_in_background = true;
+  FailOver();
+  Wait(20);
+  bucket_.counts() = {};
+  Wait(60);
+  EXPECT_LT(bucket_.counts().gets, 60 * 9);
+  Wait(400);
+  ASSERT_NE(broker().Current()->unusable, nullptr);
+  EXPECT_EQ(broker().Current()->unusable->size(), 3u);
+}
+
 TEST_F(JournalTest, AnIdleClusterSendsFewRequestsAndNoticesABrokenStore) {
   Append();
   Wait(120);

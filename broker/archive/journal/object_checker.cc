@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "broker/archive/catalog/backup_change.h"
 #include "broker/archive/chunk/object_check.h"
 #include "lib/env/for_each_bounded.h"
 #include "lib/env/limited_log.h"
@@ -26,6 +27,41 @@ constexpr size_t kSuspectsPerStep = 32;
 constexpr size_t kParallelObjectChecks = 4;
 // A broker with a wrong key or URL suspects the same intact objects again and again.
 constexpr absl::Duration kSuspectInterval = absl::Seconds(30);
+constexpr size_t kObjectsPerRefill = 1000;
+// A sweep pauses between two cycles for this multiple of the delay of deletions, which yields six hours by default.
+constexpr int kDelaysBetweenCycles = 6;
+constexpr absl::Duration kMinCyclePause = absl::Seconds(10);
+// The replay of a commit visits the whole catalog, so the next one waits for this multiple of its duration.
+constexpr int kPausePerReplayTime = 10;
+
+// Advances `state` by `commit`, and returns the objects that it has taken out of use. The parts of a shared pack go out
+// of use one by one, so `packs` remembers all parts of each pack from the first state that has it.
+StatusOr<std::vector<StoredObject>> RetiredBy(JournalState& state,
+                                              std::map<PackId, std::vector<PackRange>>& packs,
+                                              std::string_view commit) {
+  DOHLE_ASSIGN_OR_RETURN(JournalState next, Replay(state, commit));
+  std::map<PackId, std::vector<PackRange>> added;
+  ForEachRangeInUse(state.catalog, [&](const PackRange& range) {
+    if (!packs.contains(range.pack)) added[range.pack].push_back(range);
+  });
+  packs.merge(added);
+  std::set<PackId> kept = PacksOf(next.catalog);
+  ForEachChunkInUse(next.catalog, {}, [&](const PartitionId&, const Chunk& chunk) {
+    kept.insert(PackId{chunk.sequence, chunk.nonce});
+  });
+  const JournalState before = std::exchange(state, std::move(next));
+  std::vector<StoredObject> retired = ObjectsInUse(
+      before.catalog, before.stray_topics, [&](const PackId& id) { return !kept.contains(id); },
+      kMaxSuspects);
+  for (StoredObject& object : retired) {
+    if (object.chunk) continue;
+    auto known = packs.extract(object.id());
+    DOHLE_CHECK(!known.empty());
+    object.ranges = std::move(known.mapped());
+    std::ranges::sort(object.ranges, {}, &PackRange::position);
+  }
+  return retired;
+}
 
 env::Task<void> ConfirmInto(object_store::ObjectStore& store, const StoredObject& object,
                             ObjectVerdict& verdict) {
@@ -53,10 +89,19 @@ void ObjectChecker::Suspect(const PackId& id) {
   if (suspects_.size() > kMaxSuspects) suspects_.erase(suspects_.begin());
 }
 
+void ObjectChecker::Suspect(UnusableObject entry) {
+  DOHLE_CHECK(IsWellFormed(entry.object));
+  recent_.erase(entry.object.id());
+  Suspect(entry.object.id());
+  if (urgent_.size() < kMaxSuspects) urgent_.push_back(std::move(entry));
+}
+
 env::Task<env::MonotonicTime> ObjectChecker::Step() {
   DOHLE_CHECK(writer_.state().last.sequence >= 0);
   const auto has_suspects = [this] { return !suspects_.empty() || !urgent_.empty(); };
   const auto due_at = [this](const Sweep& sweep) {
+    if (sweep.kind != Sweep::Kind::kUnusable && !options_.check_in_background)
+      return env::MonotonicTime::Max();
     return sweep.queue.empty() ? std::max(sweep.refill_at, routine_at_) : routine_at_;
   };
   if (has_suspects() && env_.clock.Now() >= urgent_at_) {
@@ -128,10 +173,19 @@ env::Task<uint64_t> ObjectChecker::Examine(std::vector<UnusableObject> objects) 
 }
 
 env::Task<uint64_t> ObjectChecker::Advance(Sweep& sweep) {
-  if (sweep.queue.empty()) co_await Refill(sweep);
+  if (sweep.queue.empty()) {
+    if (sweep.kind == Sweep::Kind::kUnusable) QueueUnusable(sweep);
+    if (sweep.kind == Sweep::Kind::kInUse) co_await QueueInUse(sweep);
+    if (sweep.kind == Sweep::Kind::kRetired) co_await QueueRetired(sweep);
+  }
   if (sweep.queue.empty()) co_return 0;
   const UnusableObject next = std::move(sweep.queue.front());
   sweep.queue.pop_front();
+  if (sweep.kind != Sweep::Kind::kUnusable) {
+    std::vector<UnusableObject> batch;
+    if (IsNewFinding(writer_.state(), next)) batch.push_back(next);
+    co_return co_await Examine(std::move(batch));
+  }
   if (!writer_.state().catalog.IsUnusable(next.object.id())) co_return 0;
   const ObjectVerdict verdict = co_await CheckObject(store_, next.object, /*full=*/true);
   if (verdict.status.ok()) {
@@ -142,14 +196,68 @@ env::Task<uint64_t> ObjectChecker::Advance(Sweep& sweep) {
   co_return verdict.downloaded_bytes;
 }
 
-env::Task<void> ObjectChecker::Refill(Sweep& sweep) {
+void ObjectChecker::QueueUnusable(Sweep& sweep) {
   DOHLE_CHECK(sweep.queue.empty());
   sweep.refill_at =
       env_.clock.Now() + std::clamp(options_.delete_delay / 2, absl::Seconds(1), absl::Minutes(1));
   if (const auto& unusable = writer_.state().catalog.unusable) {
     for (const auto& [id, entry] : *unusable) sweep.queue.push_back(entry);
   }
-  co_return;
+}
+
+env::MonotonicTime ObjectChecker::NextCycle() const {
+  return env_.clock.Now() + std::max(kDelaysBetweenCycles * options_.delete_delay, kMinCyclePause);
+}
+
+env::Task<void> ObjectChecker::QueueInUse(Sweep& sweep) {
+  if (cycle_end_ < 0) {
+    cycle_end_ = writer_.state().last.sequence;
+    // A cycle can take longer than a controller's term, so the first one begins at a random place.
+    const uint64_t skipped = first_cycle_ ? env_.random.Below(static_cast<uint64_t>(cycle_end_) + 1) : 0;
+    cursor_ = {static_cast<int64_t>(skipped) - 1, UINT64_MAX};
+  }
+  auto list = [state = writer_.state(), after = cursor_, end = cycle_end_] {
+    const auto is_next = [&](const PackId& id) { return after < id && id.sequence <= end; };
+    return ObjectsInUse(state.catalog, state.stray_topics, is_next, kObjectsPerRefill);
+  };
+  std::vector<StoredObject> objects =
+      co_await env::RunBlocking<std::vector<StoredObject>>(env_.blocking_pool, std::move(list));
+  if (objects.empty()) {
+    cycle_end_ = -1;
+    if (!std::exchange(first_cycle_, false)) sweep.refill_at = NextCycle();
+    co_return;
+  }
+  DOHLE_CHECK(cursor_ < objects.back().id());
+  cursor_ = objects.back().id();
+  for (StoredObject& object : objects) sweep.queue.push_back({std::move(object)});
+}
+
+env::Task<void> ObjectChecker::QueueRetired(Sweep& sweep) {
+  const env::MonotonicTime began = env_.clock.Now();
+  const Window window = writer_.state().window;
+  const int64_t sequence = replayed_.last.sequence;
+  bool advanced = false;
+  if (sequence < 0 && !window.spans.empty()) {
+    const int64_t base = window.spans[env_.random.Below(window.spans.size())]->base;
+    StatusOr<JournalState> state = co_await ReadState(store_, &env_.blocking_pool, kBasePrefix, base);
+    advanced = state.ok();
+    if (advanced) replayed_ = *std::move(state);
+  } else if (sequence >= window.start() && sequence < writer_.state().last.sequence) {
+    const StatusOr<JournalObject> commit = co_await ReadEitherCopy(store_, kCommitPrefix, sequence + 1);
+    auto replay = [&]() -> std::vector<StoredObject> {
+      if (!commit.ok()) return {};
+      return RetiredBy(replayed_, replayed_packs_, commit->bytes).value_or(std::vector<StoredObject>());
+    };
+    std::vector<StoredObject> retired =
+        co_await env::RunBlocking<std::vector<StoredObject>>(env_.blocking_pool, replay);
+    advanced = replayed_.last.sequence > sequence;
+    for (StoredObject& object : retired) sweep.queue.push_back({std::move(object), sequence + 1});
+  }
+  if (!advanced) {
+    replayed_ = JournalState();
+    replayed_packs_.clear();
+  }
+  sweep.refill_at = advanced ? began + kPausePerReplayTime * (env_.clock.Now() - began) : NextCycle();
 }
 
 Status DescribeUnusableObjects(const Catalog& catalog, const metadata::MetadataImage& image) {

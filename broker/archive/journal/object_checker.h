@@ -3,6 +3,9 @@
 // Catalog::unusable, from which the repairs and the completeness of the restore points follow. The checker also
 // notices when an unusable object has been restored.
 //
+// Besides the suspects, it checks all objects of the catalog and of the window in the background. That takes at most
+// four checks and about one MiB a second, whatever the size of the archive.
+//
 // The object lives for one term of a controller, and belongs to the executor of its JournalWriter.
 #pragma once
 
@@ -28,6 +31,8 @@ class ObjectChecker {
   // Requests a check of an object in use. It accepts any id, and ignores the request if the object has just been
   // checked or too many requests are waiting. The caller therefore repeats it while its suspicion lasts.
   void Suspect(const PackId& id);
+  // Does the same for an object that has just failed a verification, and that only earlier points may need.
+  void Suspect(UnusableObject entry);
 
   // Performs the next check if one is due, and returns when to call it again. Calls must not overlap, and the writer
   // must have taken the journal over.
@@ -39,7 +44,11 @@ class ObjectChecker {
  private:
   // A series of routine checks, which is repeated.
   struct Sweep {
-    enum class Kind { kUnusable };
+    enum class Kind {
+      kUnusable,  // The objects in Catalog::unusable.
+      kInUse,
+      kRetired,  // The objects that only earlier points need.
+    };
 
     Kind kind;
     std::deque<UnusableObject> queue;
@@ -53,7 +62,11 @@ class ObjectChecker {
 
   // Returns those of `ids` that are in use.
   env::Task<std::vector<StoredObject>> LookUp(std::set<PackId> ids);
-  env::Task<void> Refill(Sweep& sweep);
+  // These methods queue the next objects of a sweep, or else set the time of its next cycle.
+  void QueueUnusable(Sweep& sweep);
+  env::Task<void> QueueInUse(Sweep& sweep);
+  env::Task<void> QueueRetired(Sweep& sweep);
+  env::MonotonicTime NextCycle() const;
 
   const JournalOptions& options_;
   object_store::ObjectStore& store_;
@@ -63,7 +76,13 @@ class ObjectChecker {
   std::deque<UnusableObject> urgent_;            // The suspects that have been looked up in the catalog.
   std::map<PackId, env::MonotonicTime> recent_;  // The suspects that are ignored until these times.
   env::MonotonicTime urgent_at_;
-  std::vector<Sweep> sweeps_{{Sweep::Kind::kUnusable}};
+  std::vector<Sweep> sweeps_{{Sweep::Kind::kUnusable}, {Sweep::Kind::kInUse}, {Sweep::Kind::kRetired}};
+  // The cycle of kInUse continues after this id, and ends with this sequence. It has not begun while that is negative.
+  PackId cursor_{-1, 0};
+  int64_t cycle_end_ = -1;
+  bool first_cycle_ = true;
+  JournalState replayed_;  // The state up to which kRetired has replayed the window.
+  std::map<PackId, std::vector<PackRange>> replayed_packs_;  // All parts of the packs that `replayed_` uses.
   size_t turn_ = 0;
   env::MonotonicTime routine_at_;
   Findings findings_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "broker/archive/chunk/chunk_writer.h"
+#include "broker/archive/chunk/object_check.h"
 #include "broker/archive/reader/chunk_access.h"
 #include "lib/base/crc32c.h"
 #include "lib/env/limited_log.h"
@@ -42,7 +43,7 @@ class ArchiveReader::Core {
         store_(store),
         catalog_(catalog),
         cache_bytes_(options.cache_bytes),
-        cache_(env, store, options) {}
+        cache_(env, store, catalog, options) {}
 
   // Keeps the counters of a topic for as long as one of its logs is open.
   void CountOpenLogs(TopicId topic, int change) {
@@ -126,6 +127,7 @@ class ArchiveReader::Core {
         co_await store_.Get(key, uint64_t{chunk.record_bytes} + chunk.footer_bytes, footer.snapshot_bytes);
     if (snapshot.ok() && Crc32c(*snapshot) != footer.snapshot_crc)
       snapshot = DataLossError("The producer snapshot in {} does not match its checksum.", key);
+    if (IndicatesUnusableObject(snapshot.status())) catalog_.Suspect({chunk.sequence, chunk.nonce});
     if (!snapshot.ok()) co_return Report(position, snapshot.status());
     footer.producer_snapshot = *std::move(snapshot);
     co_return footer;

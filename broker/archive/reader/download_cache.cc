@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "broker/archive/chunk/object_check.h"
+
 namespace dohle::archive {
 namespace {
 
@@ -76,11 +78,13 @@ struct DownloadCache::Entry : ChunkPart {
   WaitingReaders waiting;
 };
 
-DownloadCache::DownloadCache(env::Env& env, object_store::ObjectStore& store, const ReaderOptions& options)
+DownloadCache::DownloadCache(env::Env& env, object_store::ObjectStore& store, CatalogClient& catalog,
+                             const ReaderOptions& options)
     : clock_(env.clock),
       executor_(*env.executors.back()),
       pool_(env.blocking_pool),
       store_(store),
+      catalog_(catalog),
       capacity_bytes_(options.cache_bytes),
       verify_(options.rules.verify_downloads),
       throttle_(env.clock, options.max_bytes_per_second) {}
@@ -197,6 +201,7 @@ env::Task<void> DownloadCache::Load(std::shared_ptr<Entry> entry, env::RunningTa
     if (!status.ok())
       status = MakeStatus(status.code(), "The object {} is unusable, because {}.", key, Message(status));
   }
+  if (IndicatesUnusableObject(status)) catalog_.Suspect({entry->chunk.sequence, entry->chunk.nonce});
   const std::lock_guard lock(mutex_);
   if (entry->stage == kRemoved) co_return;
   // The blocks before a damaged one stay readable. The reader that needs the damaged one downloads it again.

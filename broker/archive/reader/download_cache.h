@@ -13,6 +13,7 @@
 #include <mutex>
 #include <tuple>
 
+#include "broker/archive/catalog/catalog_client.h"
 #include "broker/archive/chunk/chunk_footer.h"
 #include "broker/archive/reader/reader_options.h"
 #include "broker/archive/reader/transfer_quota.h"
@@ -50,8 +51,9 @@ class DownloadCache {
  public:
   using Part = std::shared_ptr<ChunkPart>;
 
-  // The references must stay valid until Stop() has finished.
-  DownloadCache(env::Env& env, object_store::ObjectStore& store, const ReaderOptions& options);
+  // The references must stay valid until Stop() has finished. `catalog` is told of each chunk that seems unusable.
+  DownloadCache(env::Env& env, object_store::ObjectStore& store, CatalogClient& catalog,
+                const ReaderOptions& options);
 
   // Returns the part with the footer of `chunk`, which may not be ready. If the cache lacks it, the method queues a
   // download if `download` is true, and otherwise returns null.
@@ -108,6 +110,7 @@ class DownloadCache {
   env::Executor& executor_;
   env::BlockingPool& pool_;
   object_store::ObjectStore& store_;
+  CatalogClient& catalog_;
   const uint64_t capacity_bytes_;
   const bool verify_;
   TransferQuota throttle_;

@@ -5,6 +5,7 @@
 
 #include "broker/archive/catalog/restore_state.h"
 #include "broker/archive/history/verify.h"
+#include "broker/archive/journal/journal_reader.h"
 #include "lib/base/log.h"
 #include "lib/kafka/internal_topics.h"
 
@@ -195,6 +196,11 @@ env::Task<Status> BackupService::Perform(Job& job) {
     co_return OkStatus();
   }
   const StatusOr<LoadedPoint> loaded = co_await LoadPoint(context_.env, history, request);
+  // A point cannot even be loaded without the pack of its metadata.
+  if (!request.bucket && IsUnreadable(loaded.status())) {
+    if (const auto last = context_.journal->LastPoint())
+      context_.journal->Suspect({{.ranges = {last->metadata}}});
+  }
   if (!loaded.ok()) co_return loaded.status();
   // This also proves that the archive is this cluster's own.
   PointHold hold;
@@ -223,7 +229,15 @@ env::Task<Status> BackupService::Verify(const History& history, const LoadedPoin
     result.bytes = static_cast<int64_t>(progress.bytes);
     result.total_bytes = static_cast<int64_t>(progress.total_bytes);
   };
+  std::vector<StoredObject> suspects;
+  options.suspects = &suspects;
   const StatusOr<VerifyProgress> verified = co_await VerifyPoint(history, loaded.catalog, options);
+  if (!suspects.empty()) {
+    std::set<std::string> keys;
+    for (const StoredObject& object : suspects) keys.insert(object.key());
+    const int64_t end = co_await history.EndOfNeed(loaded.point().sequence, std::move(keys));
+    for (StoredObject& object : suspects) context_.journal->Suspect({std::move(object), end});
+  }
   if (!verified.ok() && !absl::IsDataLoss(verified.status())) co_return verified.status();
   result.error = Message(verified.status());
   result.done = true;

@@ -177,8 +177,11 @@ class JournalFixture : public testing::Test {
   object_store::SimBucket bucket_{world_};
   std::map<std::string, std::string>& objects_ = bucket_.objects();
   const std::unique_ptr<object_store::ObjectStore> inspector_ = bucket_.NewClient();
-  JournalOptions options_{
-      .url = "s3://bucket", .cluster_id = "c", .owner = "a", .delete_delay = absl::Seconds(20)};
+  JournalOptions options_{.url = "s3://bucket",
+                          .cluster_id = "c",
+                          .owner = "a",
+                          .delete_delay = absl::Seconds(20),
+                          .check_in_background = false};
   metadata::MetadataImage initial_;
   std::deque<Node> nodes_;
   Node* active_ = nullptr;
