@@ -90,16 +90,21 @@ class PartitionWorker::Signals : public storage::UploadListener {
     RequestPass();
     return uploads_work;
   }
+  Offset ConfirmDrop(Offset wanted, storage::DropUrgency urgency) override {
+    const Offset confirmed = permit.Confirm(wanted, urgency);
+    if (confirmed < wanted) RequestPass();
+    return confirmed;
+  }
+  void RequestPass() {
+    if (!pass_requested.exchange(true)) wake_->Notify();
+  }
 
+  DropPermit permit;
   std::atomic<bool> pass_requested{true};
   std::atomic<bool> follower_waits{false};
   std::atomic<bool> uploads_work{false};
 
  private:
-  void RequestPass() {
-    if (!pass_requested.exchange(true)) wake_->Notify();
-  }
-
   const std::shared_ptr<env::AutoResetEvent> wake_;
 };
 
@@ -186,6 +191,11 @@ env::Task<StatusOr<bool>> PartitionWorker::Advance() {
 
   const StatusOr<bool> outdated = co_await Synchronize(*log, *archived);
   if (outdated.value_or(true)) co_return outdated;
+  if (guard_ == nullptr)
+    guard_ = std::make_shared<DropGuard>(context_, partition_,
+                                         std::shared_ptr<DropPermit>(signals_, &signals_->permit),
+                                         std::bind_front(&Signals::RequestPass, signals_));
+  guard_->Advance(*log, archived);
   plan_options_.now_ms = context_.env.clock.WallTimeMs();
   const auto backup =
       context_.options.backup_enabled && catalog != nullptr ? catalog->FindBackup(id_) : nullptr;
@@ -368,6 +378,7 @@ void PartitionWorker::PublishReport() {
   if (dormant_) return context_.metrics.Remove(id_);
   PartitionReport report = report_;
   if (!report.problem) report.problem = transfer_failures_.problem;
+  if (!report.problem && guard_ != nullptr) report.problem = guard_->problem();
   // If the journal is unusable, its own problem explains the failed passes better.
   if (!report.problem && context_.accepts_uploads) report.problem = pass_failures_.problem;
   context_.metrics.Set(id_, std::move(report));

@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 
+#include "broker/archive/tiering/drop_guard.h"
 #include "broker/archive/tiering/tiering_metrics.h"
 #include "broker/archive/tiering/transfers.h"
 #include "lib/env/auto_reset_event.h"
@@ -23,6 +24,7 @@ struct WorkerContext {
   ArchiveReader& reader;
   Transfers transfers{options, env, catalog, store, reader};
   TieringMetrics metrics{options};
+  TransferSlots checks{8};  // It limits the verifications of the DropGuards.
   // It asks the owner to poll the workers. The logs keep it alive.
   const std::shared_ptr<env::AutoResetEvent> wake = std::make_shared<env::AutoResetEvent>();
   bool accepts_uploads = false;                       // The owner copies this from the health of the journal.
@@ -89,6 +91,7 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
   const std::shared_ptr<replica::Partition> partition_;
   const PartitionId id_{partition_->topic_id(), partition_->name().partition};
   const std::shared_ptr<Signals> signals_;
+  std::shared_ptr<DropGuard> guard_;  // It is null until the replica is first tiered.
 
   // A pass starts when one of these values changes.
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;

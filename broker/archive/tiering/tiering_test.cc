@@ -6,6 +6,7 @@
 #include "broker/archive/reader/archive_reader.h"
 #include "broker/archive/tiering/counting_store.h"
 #include "broker/replica/testing/test_lead.h"
+#include "broker/replica/tiered/local_copies.h"
 #include "broker/replica/tiered/tiered_log.h"
 #include "broker/storage/tiered/tier_state.h"
 #include "lib/object_store/sim/sim_bucket.h"
@@ -32,6 +33,7 @@ struct CatalogWithoutJournal : CatalogClient {
     co_return commit_error.ok() ? ApplyChange(catalog, change) : commit_error;
   }
   void SetRecordsMissing(bool value) override { missing = value; }
+  void Suspect(PackId id) override { suspects.insert(id); }
   ArchiveHealth Health() const override { return health; }
 
   Catalog catalog{.sequence = 0};
@@ -40,6 +42,7 @@ struct CatalogWithoutJournal : CatalogClient {
   Status commit_error;
   int requests = 0;
   bool missing = false;
+  std::set<PackId> suspects;
 };
 
 // Broker 1 leads real partitions of the topic "t". Each record gets its own segment, which is dropped after its upload.
@@ -103,6 +106,22 @@ class TieringTest : public replica::LeadTest {
     Wait(1);
     EXPECT_EQ(LocalStart(), 3);
   }
+  // Uploads the closed ones of `records` segments, and keeps their local copies.
+  void UploadAndKeep(int records) {
+    config_.local_retention_bytes = -1;
+    Publish();
+    Write(records);
+    Wait(1);
+  }
+  void ExpireLocalCopies() {
+    config_.local_retention_bytes = 0;
+    Publish();
+    EXPECT_EQ(Run(replica::ApplyLocalRetention(partition(), 0)), OkStatus());
+  }
+  Chunk ChunkAt(int64_t offset) {
+    return *catalog_.catalog.Find({topic_id_, PartitionIndex(0)})->Find(Offset(offset));
+  }
+  std::string KeyAt(int64_t offset) { return ChunkKey({topic_id_, PartitionIndex(0)}, ChunkAt(offset)); }
   env::Task<bool> WriteCheckpoints() {
     archived_at_checkpoints_.push_back(!catalog_.catalog.topics.empty());
     co_return false;  // Even a failure must not stop the uploads.
@@ -139,7 +158,7 @@ TEST_F(TieringTest, UploadsWithinASecondAndThenSendsNoRequests) {
   const int requests = catalog_.requests;
   Wait(300);
   EXPECT_EQ(catalog_.requests, requests);
-  EXPECT_EQ(bucket_.counts().total(), 3);
+  EXPECT_EQ(bucket_.counts().total(), 9);  // Each chunk is created, and verified with two reads.
   for (const char* line : {"remotelogmetadatacount{topic=\"t\"} 3\n", "remotecopylagbytes 0\n",
                            "\ndohle_object_storage_healthy 1\n", "{operation=\"create\",result=\"ok\"} 3\n",
                            "uploaded_bytes{logDirectory=\"/data-0\"} 0\n"})
@@ -213,6 +232,42 @@ TEST_F(TieringTest, KeepsLocalCopiesWhileTheBucketLacksTheArchive) {
   EXPECT_EQ(LocalStart(), 3);
 }
 
+TEST_F(TieringTest, KeepsTheLocalCopyOfAChunkThatFailsItsVerification) {
+  UploadAndKeep(4);
+  std::string& object = bucket_.objects().at(KeyAt(1));
+  object[70] ^= 1;
+  ExpireLocalCopies();
+  Wait(60);
+  EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(3), 0, /*disk_is_full=*/true)), OkStatus());
+  EXPECT_EQ(LocalStart(), 1);
+  EXPECT_EQ(catalog_.suspects.size(), 1u);
+  EXPECT_THAT(Metrics(), HasSubstr("kind=\"ArchiveDamaged\""));
+  object[70] ^= 1;
+  Wait(20);
+  EXPECT_EQ(LocalStart(), 3);
+  EXPECT_THAT(Metrics(), HasSubstr("\ndohle_object_storage_healthy 1\n"));
+}
+
+TEST_F(TieringTest, OnlyAFullDiskDropsSegmentsDuringAnOutage) {
+  UploadAndKeep(4);
+  bucket_.faults().outage = UnavailableError("down");
+  ExpireLocalCopies();
+  Wait(60);
+  EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(2), 0)), OkStatus());
+  EXPECT_EQ(LocalStart(), 0);
+  EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(2), 0, /*disk_is_full=*/true)), OkStatus());
+  EXPECT_EQ(LocalStart(), 2);
+}
+
+TEST_F(TieringTest, AConsumersReadReportsADamagedChunk) {
+  UploadThreeSegments();
+  bucket_.objects().at(KeyAt(1))[70] ^= 1;
+  EXPECT_FALSE(
+      Run(reader_.Download({topic_id_, PartitionIndex(0)}, Offset(1), Offset(2), log().epochs().entries()))
+          .ok());
+  EXPECT_THAT(catalog_.suspects, ::testing::ElementsAre(PackId{ChunkAt(1).sequence, ChunkAt(1).nonce}));
+}
+
 TEST_F(TieringTest, ReportsDeniedUploadsAndBacksOff) {
   bucket_.faults().outage = absl::PermissionDeniedError("403");
   Write(3);
@@ -262,9 +317,10 @@ TEST_F(TieringTest, PartitionsTakeTurnsAndAWaitingFollowerGoesFirst) {
   EXPECT_EQ(bucket_.counts().creates, 8);
   log(23).tier().listener->FollowerWaits();
   Wait(10);
-  EXPECT_EQ(std::pair(LocalStart(22), LocalStart(23)), (std::pair<int64_t, int64_t>(0, 1)));
+  const auto uploaded = [this](int index) { return std::max<int64_t>(log(index).archived_end().value(), 0); };
+  EXPECT_EQ(std::pair(uploaded(22), uploaded(23)), (std::pair<int64_t, int64_t>(0, 1)));
   Wait(5);
-  for (int i = 0; i < 24; ++i) EXPECT_EQ(LocalStart(i), 1) << i;
+  for (int i = 0; i < 24; ++i) EXPECT_EQ(uploaded(i), 1) << i;
 }
 
 TEST_F(TieringTest, FollowsAChangingQuota) {

@@ -1,7 +1,16 @@
 // Lets a tiered log call the component that uploads its segments.
 #pragma once
 
+#include "lib/base/ids.h"
+
 namespace dohle::storage {
+
+// Describes what depends on the removal of uploaded segments.
+enum class DropUrgency {
+  kRoutine,
+  kDamagedSegment,  // Readers wait until a damaged segment is gone.
+  kFullDisk,        // Producers are about to be refused.
+};
 
 // One listener serves one partition. The methods are called on any thread within the partition's lane, so
 // they must neither block nor call the partition. The log owns the listener, which must therefore not own the
@@ -15,6 +24,9 @@ class UploadListener {
   // repeated several times a second. Returns false if waiting is useless, because the store or this
   // partition's uploads fail.
   virtual bool FollowerWaits() = 0;
+  // Asks whether the uploaded segments below `wanted` may be dropped now. Returns the offset, at most `wanted`, below
+  // which they may. The listener drops the others itself as soon as it has verified their objects.
+  virtual Offset ConfirmDrop(Offset wanted, DropUrgency) { return wanted; }
 };
 
 }  // namespace dohle::storage

@@ -1,0 +1,69 @@
+// Lets a replica drop an uploaded segment only right after it has verified the chunks that replace it. A chunk can be
+// lost or damaged at any time after its upload, and the local segment is then the only means to repair it.
+//
+// Each replica verifies for itself, because none knows whether it has the last copy. A drop is allowed without a
+// verification in two cases, but never for a chunk that has failed one:
+//   - The disk is almost full, so that producers would be refused during an outage of the store.
+//   - Readers wait for the removal of a damaged segment, and the store cannot be reached.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "broker/archive/catalog/catalog.h"
+#include "broker/archive/tiering/problem.h"
+#include "broker/replica/tiered/tiered_log.h"
+#include "lib/env/running_tasks.h"
+
+namespace dohle::archive {
+
+struct WorkerContext;
+
+// The state that a DropGuard shares with the log, which reads it on any thread.
+struct DropPermit {
+  // Implements storage::UploadListener::ConfirmDrop(), and records an unmet demand. The calls must not overlap.
+  Offset Confirm(Offset end, storage::DropUrgency urgency);
+
+  std::atomic<int64_t> wanted{0};    // The replica wants to drop the segments below this offset.
+  std::atomic<int64_t> verified{0};  // It is positive only while the guard itself drops segments.
+  std::atomic<int64_t> doubtful_from{
+      INT64_MAX};  // The base offset of a chunk that has failed its verification.
+  std::atomic<bool> store_fails{false};
+};
+
+// The object must be owned by a shared_ptr, and be used on the first executor.
+class DropGuard : public std::enable_shared_from_this<DropGuard> {
+ public:
+  // `on_idle` is called whenever Advance() may have work again.
+  DropGuard(WorkerContext& context, std::shared_ptr<replica::Partition> partition,
+            std::shared_ptr<DropPermit> permit, std::function<void()> on_idle)
+      : context_(context),
+        partition_(std::move(partition)),
+        permit_(std::move(permit)),
+        on_idle_(std::move(on_idle)) {}
+
+  // Starts to verify the chunks of the segments that the replica wants to drop, and then drops those segments. It
+  // does nothing while an earlier attempt is in progress. `log.agreed_end` must stem from `archived`.
+  void Advance(const replica::ObservedLog& log, std::shared_ptr<const ArchivedLog> archived);
+  // It is set once the failures have persisted.
+  const std::optional<TieringProblem>& problem() const { return problem_; }
+
+ private:
+  env::Task<void> Run(std::shared_ptr<const ArchivedLog> archived, Offset from, Offset wanted,
+                      std::shared_ptr<DropGuard> self, env::RunningTasks::Hold);
+  env::Task<Status> VerifyAndDrop(const Chunk& chunk, Offset wanted);
+  // Forgets the demand `wanted`, unless the replica has raised it, and the failures.
+  void Settle(Offset wanted);
+
+  WorkerContext& context_;
+  const std::shared_ptr<replica::Partition> partition_;
+  const std::shared_ptr<DropPermit> permit_;
+  const std::function<void()> on_idle_;
+  bool running_ = false;
+  int failures_ = 0;
+  std::optional<TieringProblem> problem_;
+};
+
+}  // namespace dohle::archive
