@@ -95,6 +95,17 @@ def test_damaged_object_is_never_served(shared, damage):
     topic.check_records()
 
 
+def test_damaged_object_is_replaced_from_the_local_copy(shared):
+    topic = shared.topic("repaired", {"local.retention.bytes": 1 << 30}).produce()
+    eventually(lambda: len(shared.store.objects(topic.prefix())) > 2, "the segments are uploaded")
+    first, second, *_ = (shared.store.path / key for key in sorted(shared.store.objects(topic.prefix())))
+    first.unlink()
+    intact = second.read_bytes()
+    second.write_bytes(intact[:500] + bytes([intact[500] ^ 1]) + intact[501:])
+    topic.alter("local.retention.bytes=1")
+    topic.await_remote().check_records()
+
+
 def test_wrong_bucket_is_refused(cluster, tmp_path):
     topic = cluster.start().topic("orders").produce().await_remote()
     local_start, wrong = topic.offset(LOCAL_START), Directory(tmp_path / "wrong")

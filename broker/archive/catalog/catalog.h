@@ -82,6 +82,9 @@ struct LogChange {
   std::optional<Chunk> append;
   std::vector<storage::EpochStart> epochs;  // The leader epochs of the records in `append`.
   std::vector<uint64_t> release;            // The nonces of the chunks to remove from ArchivedLog::set_aside.
+  // The nonce of an unusable chunk. If it is set, `append` replaces the last or all records of that chunk, and the
+  // other steps and `expected_sequence` are ignored. Any replica may propose this, because no record changes.
+  std::optional<uint64_t> replaces;
 };
 
 // Describes a chunk or a pack well enough to verify it without the catalog.

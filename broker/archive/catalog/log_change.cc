@@ -39,6 +39,22 @@ void TruncateLog(ArchivedLog& log, Offset end, bool set_aside) {
   if (log.end_offset() > end) log.chunks.back().end_offset = end;
 }
 
+// Replicas roll their segments at different offsets. A replacement therefore covers the end of the old chunk, which
+// keeps its key and remains for the records before it.
+Status ReplaceChunk(ArchivedLog& log, uint64_t nonce, const Chunk& chunk) {
+  const auto old = std::ranges::lower_bound(log.chunks, chunk.end_offset, {}, &Chunk::end_offset);
+  if (old == log.chunks.end() || old->nonce != nonce || old->end_offset != chunk.end_offset ||
+      chunk.base_offset < old->base_offset)
+    return MakeStatus(StatusCode::kAborted, "The chunk has changed since its replacement was planned.");
+  if (chunk.base_offset <= std::max(old->base_offset, log.start_offset)) {
+    *old = chunk;
+  } else {
+    old->end_offset = chunk.base_offset;
+    log.chunks.insert(old + 1, chunk);
+  }
+  return OkStatus();
+}
+
 bool IsConsistent(const ArchivedLog& log) {
   Offset end = log.chunks.empty() ? log.start_offset : log.chunks.front().base_offset;
   if (end < Offset(0) || end > log.start_offset) return false;
@@ -81,6 +97,14 @@ bool RefersTo(const Catalog& catalog, const ChunkName& name) {
 Status ApplyChange(Catalog& catalog, const LogChange& change) {
   const auto before = catalog.Find(change.partition);
   ArchivedLog log = before == nullptr ? ArchivedLog() : *before;
+  if (change.replaces) {
+    if (!change.append) return InvalidArgumentError("The replacement of a chunk has no object.");
+    const Offset end = log.end_offset();
+    DOHLE_RETURN_IF_ERROR(ReplaceChunk(log, *change.replaces, *change.append));
+    DOHLE_CHECK(log.end_offset() == end);
+    log.sequence = catalog.sequence;
+    return SetLog(catalog, change.partition, std::move(log));
+  }
   if (log.sequence != change.expected_sequence)
     return MakeStatus(StatusCode::kAborted, "The archived log has changed since the leader read it.");
   if (change.truncate_to) TruncateLog(log, *change.truncate_to, change.set_aside);

@@ -71,6 +71,24 @@ Status VisitVerifiedBatches(const storage::SegmentExport& segment,
   return DataLossError("the local batch at offset {} is damaged or missing", reader.next_offset().value());
 }
 
+Status CutExport(storage::SegmentExport& segment, Offset end) {
+  DOHLE_CHECK(segment.base_offset < end);
+  if (end >= segment.end_offset) return OkStatus();
+  uint64_t bytes = 0;
+  DOHLE_RETURN_IF_ERROR(VisitVerifiedBatches(segment, [&](std::string_view batch) {
+    if (kafka::RecordBatchView(batch).next_offset() > end) return false;
+    bytes += batch.size();
+    return true;
+  }));
+  DOHLE_CHECK(bytes <= segment.records.length);
+  segment.records.length = bytes;
+  segment.end_offset = end;
+  segment.epochs = storage::EpochsBetween(segment.epochs, segment.base_offset, end);
+  std::erase_if(segment.aborted, [end](const auto& entry) { return entry.first_offset >= end; });
+  segment.producer_snapshot.clear();
+  return OkStatus();
+}
+
 StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage::SegmentExport& segment,
                                      uint32_t block_bytes) {
   if (segment.records.length > UINT32_MAX)

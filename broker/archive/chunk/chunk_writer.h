@@ -25,6 +25,10 @@ struct PreparedChunk {
 Status VisitVerifiedBatches(const storage::SegmentExport& segment,
                             absl::FunctionRef<bool(std::string_view)> visit);
 
+// Removes the records from `end` on, which must be above the base offset. It blocks, and fails like
+// VisitVerifiedBatches().
+Status CutExport(storage::SegmentExport& segment, Offset end);
+
 // Reads `segment` once with VisitVerifiedBatches(), and appends a footer.
 StatusOr<PreparedChunk> PrepareChunk(const PartitionId& partition, const storage::SegmentExport& segment,
                                      uint32_t block_bytes = kChunkBlockBytes);

@@ -430,6 +430,32 @@ TEST_F(JournalTest, AMissingOrShortChunkIsRecordedUntilItReturns) {
   }
 }
 
+TEST_F(JournalTest, AnyReplicaMayReplaceAChunkButOnlyAnUnusableOne) {
+  const LogChange upload = UploadIntact();
+  ASSERT_EQ(Commit(upload), OkStatus());
+  Append();
+  const auto replace = [&](int64_t base, int64_t end) {
+    const LogChange change{.partition = kFirst,
+                           .append = Chunk{Offset(base), Offset(end), broker().Current()->sequence, ++nonce_},
+                           .replaces = upload.append->nonce};
+    objects_[Key(change)] = "records";
+    return Commit(change).code();
+  };
+  auto& partitions = image().topics.by_id.FindMutable(kFirst.topic_id)->partitions;
+  partitions.FindMutable(kFirst.index)->leader = NodeId(2);
+  partitions.FindMutable(kFirst.index)->replicas = {NodeId(2), kLeader};
+  EXPECT_EQ(replace(0, 10), StatusCode::kAborted);
+  objects_.erase(Key(upload));
+  Wait(30);
+  EXPECT_EQ(replace(0, 9), StatusCode::kAborted);
+  EXPECT_EQ(replace(4, 10), StatusCode::kOk);
+  EXPECT_THAT(broker().Health().message, testing::HasSubstr("--offset 4`"));
+  EXPECT_EQ(replace(0, 4), StatusCode::kOk);
+  EXPECT_EQ(problem(), kNone);
+  EXPECT_EQ(Stored()->Find(kFirst)->chunks.size(), 3u);
+  EXPECT_EQ(Stored()->unusable, nullptr);
+}
+
 TEST_F(JournalTest, ASuspicionCountsOnlyIfTheObjectItselfIsDamaged) {
   const LogChange change = UploadIntact();
   ASSERT_EQ(Commit(change), OkStatus());

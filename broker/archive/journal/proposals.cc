@@ -54,6 +54,12 @@ struct CommitBuilder {
 
   Status AddChange(NodeId broker, const LogChange& change) {
     DOHLE_RETURN_IF_ERROR(CheckProposer(image, broker, change));
+    if (change.append && change.replaces) {
+      const auto log = FindOrEmpty(&catalog, change.partition);
+      const auto old = std::ranges::find(log->chunks, *change.replaces, &Chunk::nonce);
+      if (old == log->chunks.end() || !catalog.IsUnusable(*old))
+        return MakeStatus(StatusCode::kAborted, "The chunk no longer needs a replacement.");
+    }
     if (change.append) {
       DOHLE_RETURN_IF_ERROR(CheckAllBrokersRead(image));
       const std::string key = ChunkKey(change.partition, *change.append);

@@ -1,6 +1,6 @@
 # Uploads, expires and recalls the records of tiered partitions, and publishes their metrics.
 dohle_library(broker_archive_tiering PROFILE broker_compact
-  SRCS counting_store.cc drop_guard.cc partition_worker.cc planner.cc problem.cc
+  SRCS chunk_repair.cc counting_store.cc drop_guard.cc partition_worker.cc planner.cc problem.cc
        tiering.cc tiering_metrics.cc transfers.cc
   DEPS broker_archive_reader broker_metrics)
 

@@ -95,11 +95,17 @@ class PartitionWorker::Signals : public storage::UploadListener {
     if (confirmed < wanted) RequestPass();
     return confirmed;
   }
+  bool MayHaveUploaded(Offset offset) const override {
+    return offset.value() >= withheld_from && offset.value() < withheld_end;
+  }
   void RequestPass() {
     if (!pass_requested.exchange(true)) wake_->Notify();
   }
 
   DropPermit permit;
+  // The archived offsets of which Synchronize() does not tell the replica.
+  std::atomic<int64_t> withheld_from{0};
+  std::atomic<int64_t> withheld_end{0};
   std::atomic<bool> pass_requested{true};
   std::atomic<bool> follower_waits{false};
   std::atomic<bool> uploads_work{false};
@@ -189,17 +195,32 @@ env::Task<StatusOr<bool>> PartitionWorker::Advance() {
   if (catalog != nullptr) report_.sizes = MeasureSizes(*log, *archived);
   if (log->leader_epoch != leader_epoch_) co_return false;
 
-  const StatusOr<bool> outdated = co_await Synchronize(*log, *archived);
+  const Chunk* unusable =
+      catalog == nullptr ? nullptr : FirstUnusableChunk(*catalog, *archived, log->local_start);
+  const bool in_doubt = !context_.accepts_uploads && ObjectsMayBeLost(context_.catalog.Health().problem);
+  if (in_doubt || unusable != nullptr) {
+    signals_->withheld_from = 0;
+    signals_->withheld_end = INT64_MAX;
+  }
+  const StatusOr<bool> outdated = co_await Synchronize(*log, *archived, unusable);
   if (outdated.value_or(true)) co_return outdated;
-  if (guard_ == nullptr)
-    guard_ = std::make_shared<DropGuard>(context_, partition_,
-                                         std::shared_ptr<DropPermit>(signals_, &signals_->permit),
-                                         std::bind_front(&Signals::RequestPass, signals_));
+  if (!in_doubt) {
+    signals_->withheld_end = unusable == nullptr ? 0 : archived->end_offset().value();
+    signals_->withheld_from = unusable == nullptr ? 0 : unusable->end_offset.value();
+  }
+  if (guard_ == nullptr) {
+    const auto request_pass = std::bind_front(&Signals::RequestPass, signals_);
+    guard_ = std::make_shared<DropGuard>(
+        context_, partition_, std::shared_ptr<DropPermit>(signals_, &signals_->permit), request_pass);
+    repair_ = std::make_shared<ChunkRepair>(context_, partition_, request_pass);
+  }
   guard_->Advance(*log, archived);
+  repair_->Advance(*log, *archived, unusable);
   plan_options_.now_ms = context_.env.clock.WallTimeMs();
   const auto backup =
       context_.options.backup_enabled && catalog != nullptr ? catalog->FindBackup(id_) : nullptr;
   plan_options_.backup_start = backup == nullptr ? Offset(INT64_MAX) : backup->start_offset;
+  plan_options_.unusable_bytes = catalog == nullptr ? 0 : UnusableBytes(*catalog, *archived);
   const TieringStep step = PlanTiering(*log, *archived, plan_options_);
   report_.missing_records = step.action == StepAction::kReportMissing ? step.end - step.offset : 0;
   auto problem = ProblemOfPlan(step, *log, *archived, report_.name, context_.options.url);
@@ -233,7 +254,8 @@ env::Task<StatusOr<ObservedLog>> PartitionWorker::Observe() {
   co_return log;
 }
 
-env::Task<StatusOr<bool>> PartitionWorker::Synchronize(const ObservedLog& log, const ArchivedLog& archived) {
+env::Task<StatusOr<bool>> PartitionWorker::Synchronize(const ObservedLog& log, const ArchivedLog& archived,
+                                                       const Chunk* unusable) {
   // The local copies may be the only ones that are left, so the replica must forget that they were uploaded.
   const bool in_doubt = !context_.accepts_uploads && ObjectsMayBeLost(context_.catalog.Health().problem);
   if (in_doubt && log.agreed_end != kNoOffset) {
@@ -258,6 +280,8 @@ env::Task<StatusOr<bool>> PartitionWorker::Synchronize(const ObservedLog& log, c
       context_.options.rules.drop_only_committed)
     co_return false;
   storage::ArchivedRange range = RangeOf(archived);
+  // The replica neither drops the records of an unusable chunk, nor lets a new follower skip them.
+  if (unusable != nullptr) range.end_offset = std::max(unusable->base_offset, log.local_start);
   if (!context_.options.rules.drop_only_committed)
     range = {log.log_start, log.segments.back().base_offset, log.epochs};
   const StatusOr<Offset> agreed = co_await replica::RecordArchivedRange(*partition_, std::move(range));
@@ -379,6 +403,7 @@ void PartitionWorker::PublishReport() {
   PartitionReport report = report_;
   if (!report.problem) report.problem = transfer_failures_.problem;
   if (!report.problem && guard_ != nullptr) report.problem = guard_->problem();
+  if (!report.problem && repair_ != nullptr) report.problem = repair_->problem();
   // If the journal is unusable, its own problem explains the failed passes better.
   if (!report.problem && context_.accepts_uploads) report.problem = pass_failures_.problem;
   context_.metrics.Set(id_, std::move(report));

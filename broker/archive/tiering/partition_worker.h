@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 
+#include "broker/archive/tiering/chunk_repair.h"
 #include "broker/archive/tiering/drop_guard.h"
 #include "broker/archive/tiering/tiering_metrics.h"
 #include "broker/archive/tiering/transfers.h"
@@ -75,7 +76,9 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
   env::Task<void> Pass(std::shared_ptr<PartitionWorker> self, env::RunningTasks::Hold);
   // These methods return true if the pass must observe the replica again.
   env::Task<StatusOr<bool>> Advance();
-  env::Task<StatusOr<bool>> Synchronize(const replica::ObservedLog& log, const ArchivedLog& archived);
+  // `unusable` is the result of FirstUnusableChunk().
+  env::Task<StatusOr<bool>> Synchronize(const replica::ObservedLog& log, const ArchivedLog& archived,
+                                        const Chunk* unusable);
   env::Task<StatusOr<bool>> Perform(TieringStep step, const replica::ObservedLog& log,
                                     const ArchivedLog& archived);
   env::Task<StatusOr<bool>> ContinueTransfer(TieringStep step, const replica::ObservedLog& log,
@@ -91,7 +94,9 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
   const std::shared_ptr<replica::Partition> partition_;
   const PartitionId id_{partition_->topic_id(), partition_->name().partition};
   const std::shared_ptr<Signals> signals_;
-  std::shared_ptr<DropGuard> guard_;  // It is null until the replica is first tiered.
+  // These two are null until the replica is first tiered.
+  std::shared_ptr<DropGuard> guard_;
+  std::shared_ptr<ChunkRepair> repair_;
 
   // A pass starts when one of these values changes.
   LeaderEpoch leader_epoch_ = kNoLeaderEpoch;

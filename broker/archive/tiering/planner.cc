@@ -73,7 +73,8 @@ bool IsTooOld(const Chunk& chunk, const storage::LogConfig& config, int64_t now_
 
 // Returns the log start offset that retention.ms and retention.bytes call for. Only committed chunks count
 // (KAFKA-17062). The replica itself expires the records that are only local.
-Offset StartAfterRetention(const ObservedLog& log, const ArchivedLog& archived, int64_t now_ms) {
+Offset StartAfterRetention(const ObservedLog& log, const ArchivedLog& archived, int64_t now_ms,
+                           int64_t unusable_bytes) {
   const storage::LogConfig& config = *log.config;
   Offset start = log.log_start;
   // The age of local records that precede the archive is unknown here.
@@ -83,7 +84,7 @@ Offset StartAfterRetention(const ObservedLog& log, const ArchivedLog& archived, 
     const Chunk& oldest = retained.chunks.front();
     retained.DropFirst();
     const int64_t newer_bytes =
-        retained.bytes - ShortenedBytesFrom(archived, oldest.end_offset) + local_bytes;
+        retained.bytes - ShortenedBytesFrom(archived, oldest.end_offset) - unusable_bytes + local_bytes;
     const bool too_old = IsTooOld(oldest, config, now_ms);
     const bool too_large = config.retention_bytes >= 0 && newer_bytes >= config.retention_bytes;
     if (!(too_old || too_large) || oldest.end_offset > log.high_watermark) break;
@@ -120,7 +121,7 @@ std::optional<TieringStep> PlanExpiry(const ObservedLog& log, const ArchivedLog&
   const auto expired = [&](const Chunk& chunk) { return IsTooOld(chunk, *log.config, options.now_ms); };
   if (std::ranges::any_of(archived.set_aside, expired)) return TieringStep{Action::kReleaseSetAside};
   if (archived.chunks.empty()) return std::nullopt;
-  const Offset start = StartAfterRetention(log, archived, options.now_ms);
+  const Offset start = StartAfterRetention(log, archived, options.now_ms, options.unusable_bytes);
   if (start > log.log_start) return TieringStep{Action::kRaiseLogStart, start};
   Offset settled = std::min({options.settled_start, options.backup_start, log.log_start});
   // A commit that frees no object is not worth its requests.

@@ -44,6 +44,8 @@ struct PlanOptions {
   // The start of the partition's backup, which follows the log start offset in each round. A point that was
   // sampled before a deletion still needs the chunks above it.
   Offset backup_start{INT64_MAX};
+  // The size of the chunks that are unusable. A partial replacement would make their records count twice.
+  int64_t unusable_bytes = 0;
 };
 
 // Returns the next step. `archived` is a default value if the catalog lacks the partition. It must come from a catalog

@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 
 #include "broker/archive/catalog/log_change.h"
+#include "broker/archive/catalog/stored_objects.h"
+#include "broker/archive/chunk/object_check.h"
 #include "broker/archive/reader/archive_reader.h"
 #include "broker/archive/tiering/counting_store.h"
 #include "broker/replica/testing/test_lead.h"
@@ -122,6 +124,19 @@ class TieringTest : public replica::LeadTest {
     return *catalog_.catalog.Find({topic_id_, PartitionIndex(0)})->Find(Offset(offset));
   }
   std::string KeyAt(int64_t offset) { return ChunkKey({topic_id_, PartitionIndex(0)}, ChunkAt(offset)); }
+  // Removes the object of a chunk, and records that as the controller would.
+  void Lose(int64_t offset) {
+    const PartitionId id{topic_id_, PartitionIndex(0)};
+    bucket_.objects().erase(KeyAt(offset));
+    ApplyFindings(catalog_.catalog, {.unusable = {UnusableObject{{id, ChunkAt(offset)}}}});
+    const LogChange empty{.partition = id, .expected_sequence = catalog_.catalog.Find(id)->sequence};
+    ++catalog_.catalog.sequence;
+    ASSERT_EQ(ApplyChange(catalog_.catalog, empty), OkStatus());
+  }
+  bool IsIntact(int64_t offset) {
+    const StoredObject object{{topic_id_, PartitionIndex(0)}, ChunkAt(offset)};
+    return Run(CheckObject(*store_, object, /*full=*/true)).status.ok();
+  }
   env::Task<bool> WriteCheckpoints() {
     archived_at_checkpoints_.push_back(!catalog_.catalog.topics.empty());
     co_return false;  // Even a failure must not stop the uploads.
@@ -246,6 +261,50 @@ TEST_F(TieringTest, KeepsTheLocalCopyOfAChunkThatFailsItsVerification) {
   Wait(20);
   EXPECT_EQ(LocalStart(), 3);
   EXPECT_THAT(Metrics(), HasSubstr("\ndohle_object_storage_healthy 1\n"));
+}
+
+TEST_F(TieringTest, KeepsAnUnusableChunksRecordsUntilItHasReplacedIt) {
+  UploadAndKeep(4);
+  catalog_.commit_error = UnavailableError("no controller");
+  Lose(1);
+  Wait(120);
+  EXPECT_EQ(bucket_.objects().size(), 3u);  // All attempts use one object.
+  // A repair of the local log must not give up the records that the later chunk has.
+  for (const int offset : {1, 2, 3})
+    EXPECT_EQ(log().tier().listener->MayHaveUploaded(Offset(offset)), offset == 2);
+  EXPECT_THAT(Metrics(), HasSubstr("kind=\"UploadBlocked\""));
+  EXPECT_EQ(Run(replica::DropLocalCopies(partition(), Offset(3), 0, /*disk_is_full=*/true)), OkStatus());
+  EXPECT_EQ(LocalStart(), 1);
+  ExpireLocalCopies();
+  catalog_.commit_error = OkStatus();
+  Wait(40);
+  EXPECT_TRUE(IsIntact(1));
+  EXPECT_EQ(LocalStart(), 3);
+}
+
+TEST_F(TieringTest, AFollowerWithOtherSegmentsReplacesAChunk) {
+  catalog_.health = {};
+  config_.local_retention_bytes = -1;
+  Publish();
+  Write(2);
+  config_.tiered_segment_bytes = 1 << 20;
+  Publish();
+  Write(3);
+  // Another leader has uploaded three records as one chunk, which ends within this replica's active segment.
+  const LogChange upload{.partition = {topic_id_, PartitionIndex(0)},
+                         .append = Chunk{.end_offset = Offset(3)},
+                         .epochs = {{LeaderEpoch(0), Offset(0)}}};
+  ASSERT_EQ(Run(catalog_.Commit(upload)), OkStatus());
+  Lead(partition(), {1, 2}, 2, 1);
+  Publish(1);
+  catalog_.health = {ArchiveProblem::kNone};
+  Lose(0);
+  Wait(10);
+  EXPECT_EQ(bucket_.counts().creates, 0);
+  Wait(10);
+  ASSERT_EQ(Chunks(), 2u);
+  EXPECT_TRUE(IsIntact(0) && IsIntact(2));
+  EXPECT_EQ(ChunkAt(2).end_offset, Offset(3));
 }
 
 TEST_F(TieringTest, OnlyAFullDiskDropsSegmentsDuringAnOutage) {

@@ -20,9 +20,12 @@ Status AsLocalError(const Status& error) {
   return Status(outdated ? StatusCode::kAborted : StatusCode::kInternal, error.message());
 }
 
-env::Task<StatusOr<PreparedChunk>> VerifyExport(replica::Partition& partition,
-                                                storage::SegmentExport segment) {
-  auto prepare = [&] { return PrepareChunk(IdOf(partition), segment); };
+env::Task<StatusOr<PreparedChunk>> VerifyExport(replica::Partition& partition, storage::SegmentExport segment,
+                                                Offset end) {
+  auto prepare = [&]() -> StatusOr<PreparedChunk> {
+    DOHLE_RETURN_IF_ERROR(CutExport(segment, end));
+    return PrepareChunk(IdOf(partition), segment);
+  };
   StatusOr<PreparedChunk> prepared = co_await replica::OnIoThread(partition.local_log().pool(), prepare);
   if (absl::IsDataLoss(prepared.status())) co_await replica::ReportDamagedExport(partition);
   if (!prepared.ok()) co_return AsLocalError(prepared.status());
@@ -81,13 +84,18 @@ env::Task<StatusOr<PreparedChunk>> Transfers::Prepare(replica::Partition& partit
   const TieringStep& step = transfer.step;
   if (step.action == TieringStep::Action::kFill)
     co_return PrepareEmptyChunk(IdOf(partition), step.offset, step.end, transfer.epochs);
-  if (!partition.config()->uploads()) co_return absl::AbortedError("the topic has stopped uploading");
-  StatusOr<storage::SegmentExport> segment = co_await replica::ExportSegment(
-      partition, transfer.leader_epoch, step.offset, options_.rules.upload_only_stable);
+  const bool replaces = transfer.replaces.has_value();
+  if (!replaces && !partition.config()->uploads())
+    co_return absl::AbortedError("the topic has stopped uploading");
+  StatusOr<storage::SegmentExport> segment =
+      co_await replica::ExportSegment(partition, replaces ? kNoLeaderEpoch : transfer.leader_epoch,
+                                      step.offset, !replaces && options_.rules.upload_only_stable);
   if (!segment.ok()) co_return AsLocalError(segment.status());
+  if (replaces && segment->end_offset < step.end) co_return absl::AbortedError("the segment has changed");
+  const Offset end = replaces ? step.end : segment->end_offset;
   const bool allowed = co_await ConsumeQuota(segment->records.length);
   if (!allowed) co_return absl::AbortedError("the broker is stopping");
-  co_return co_await verifications_.Run(VerifyExport(partition, *std::move(segment)));
+  co_return co_await verifications_.Run(VerifyExport(partition, *std::move(segment), end));
 }
 
 env::Task<Status> Transfers::Recall(replica::Partition& partition, const Transfer& transfer) {

@@ -21,6 +21,9 @@ struct Transfer {
   // An upload sets this before it sends the object. A retry uses the same key, because a request that has failed may
   // nevertheless have created the object.
   std::optional<Chunk> chunk;
+  // If it is set, the upload replaces the chunk with this nonce. Its records must be stable, and may end within their
+  // segment. The replica need not lead.
+  std::optional<uint64_t> replaces;
 };
 
 class Transfers {

@@ -3,6 +3,7 @@
 #include "broker/replica/repair/log_verification.h"
 #include "broker/replica/repair/peer_survey.h"
 #include "broker/storage/repair/segment_repair.h"
+#include "broker/storage/tiered/tier_state.h"
 #include "lib/env/limited_log.h"
 #include "lib/env/sleep.h"
 #include "lib/kafka/record_batch.h"
@@ -50,7 +51,10 @@ bool IsCorrupt(storage::Log& log, const Damage& damage) {
 }
 
 // Returns true if the object store may serve `offset` once the damaged segment has been dropped.
-bool MayBeUploaded(const storage::Log& log, Offset offset) {
+bool MayBeUploaded(storage::Log& log, Offset offset) {
+  if (log.archive_is_known() && log.tier().listener != nullptr &&
+      log.tier().listener->MayHaveUploaded(offset))
+    return true;
   return log.archive_is_known() ? offset < log.archived_end() : log.config().uploads();
 }
 

@@ -79,7 +79,7 @@ env::Task<StatusOr<storage::SegmentExport>> ExportSegment(Partition& partition, 
   LocalLog& local = partition.local_log();
   storage::SegmentExport exported;
   auto describe = [&](const ReplicaAccess& replica) -> Status {
-    if (!LeadsIn(partition, leader_epoch)) return local.NotLeaderError();
+    if (leader_epoch != kNoLeaderEpoch && !LeadsIn(partition, leader_epoch)) return local.NotLeaderError();
     StatusOr<storage::SegmentExport> result = storage::ExportSegmentFrom(replica.log, from);
     if (!replica.damage.damaged()) local.RequestVerificationAfter(result.status());
     DOHLE_ASSIGN_OR_RETURN(exported, std::move(result));
@@ -94,6 +94,14 @@ env::Task<StatusOr<storage::SegmentExport>> ExportSegment(Partition& partition, 
   const Status described = co_await partition.Inspect(describe);
   if (!described.ok()) co_return described;
   co_return exported;
+}
+
+env::Task<Status> CloseSegmentsBelow(Partition& partition, Offset offset, int64_t now_ms) {
+  auto roll = [&](const ReplicaAccess& replica) -> Status {
+    if (replica.log.segments().active().base_offset() >= offset) return OkStatus();
+    return replica.log.MaybeRoll(now_ms, /*force=*/true);
+  };
+  co_return co_await partition.Inspect(roll);
 }
 
 env::Task<void> ReportDamagedExport(Partition& partition) {

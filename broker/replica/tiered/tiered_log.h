@@ -64,9 +64,12 @@ env::Task<Status> AttachRemoteLog(Partition& partition, std::shared_ptr<storage:
 // Exports the records from `from` to the end of their segment, if this broker leads in `leader_epoch`. The
 // export has no bytes if compaction has removed all those records. Returns kOutOfRange if `from` is not in a
 // closed local segment, kUnavailable if the segment ends above the last stable offset, and kDataLoss if the
-// range has known damage. Only the simulation sets `only_stable` to false.
+// range has known damage. With kNoLeaderEpoch, a follower exports too. If `only_stable` is false, the caller
+// must make sure that it uses only stable records.
 env::Task<StatusOr<storage::SegmentExport>> ExportSegment(Partition& partition, LeaderEpoch leader_epoch,
                                                           Offset from, bool only_stable = true);
+// Rolls the active segment of a leader or a follower if it has records below `offset`. `now_ms` is the wall time.
+env::Task<Status> CloseSegmentsBelow(Partition& partition, Offset offset, int64_t now_ms);
 // Reports that an export had invalid batches, so that the replica verifies and repairs its log.
 env::Task<void> ReportDamagedExport(Partition& partition);
 

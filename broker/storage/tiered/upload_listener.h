@@ -27,6 +27,9 @@ class UploadListener {
   // Asks whether the uploaded segments below `wanted` may be dropped now. Returns the offset, at most `wanted`, below
   // which they may. The listener drops the others itself as soon as it has verified their objects.
   virtual Offset ConfirmDrop(Offset wanted, DropUrgency) { return wanted; }
+  // Returns true if the store may have `offset` although Log::archived_end() does not include it. That end is lowered
+  // to prevent drops while an earlier chunk is unusable, or while the journal is in doubt.
+  virtual bool MayHaveUploaded(Offset) const { return false; }
 };
 
 }  // namespace dohle::storage

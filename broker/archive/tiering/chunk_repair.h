@@ -1,0 +1,59 @@
+// Uploads the local records of a chunk again once the catalog calls that chunk unusable. The leader does so at once. A
+// follower waits for a moment, and then does it itself, because the leader may have dropped its copy.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+
+#include "broker/archive/tiering/problem.h"
+#include "broker/archive/tiering/transfers.h"
+#include "lib/env/running_tasks.h"
+
+namespace dohle::archive {
+
+struct WorkerContext;
+
+// Returns the first unusable chunk of `archived` that has records from `local_start` on, or null. The replica must
+// keep its segments from that chunk on. The function is pure.
+const Chunk* FirstUnusableChunk(const Catalog& catalog, const ArchivedLog& archived, Offset local_start);
+
+// Returns the size of the unusable chunks of `archived` except for the first chunk, whose size retention ignores. The
+// function is pure.
+int64_t UnusableBytes(const Catalog& catalog, const ArchivedLog& archived);
+
+// Returns the upload that replaces the records of `unusable` in their last local segment, or nothing if the replica
+// cannot prove that it has the same records. The function is pure.
+std::optional<Transfer> PlanReplacement(const replica::ObservedLog& log, const ArchivedLog& archived,
+                                        const Chunk& unusable);
+
+// The object must be owned by a shared_ptr, and be used on the first executor.
+class ChunkRepair : public std::enable_shared_from_this<ChunkRepair> {
+ public:
+  // `on_idle` is called whenever Advance() may have work again.
+  ChunkRepair(WorkerContext& context, std::shared_ptr<replica::Partition> partition,
+              std::function<void()> on_idle)
+      : context_(context), partition_(std::move(partition)), on_idle_(std::move(on_idle)) {}
+
+  // Starts the next upload, unless one is in progress. `unusable` is the result of FirstUnusableChunk().
+  void Advance(const replica::ObservedLog& log, const ArchivedLog& archived, const Chunk* unusable);
+  // It is set once the failures have persisted.
+  const std::optional<TieringProblem>& problem() const { return problem_; }
+
+ private:
+  // Attempts `transfer_`, or only waits if `delay` is positive.
+  env::Task<void> Run(absl::Duration delay, std::shared_ptr<ChunkRepair> self, env::RunningTasks::Hold);
+  env::Task<Status> Replace();
+
+  WorkerContext& context_;
+  const std::shared_ptr<replica::Partition> partition_;
+  const std::function<void()> on_idle_;
+  const std::atomic<bool> urgent_{true};
+  bool running_ = false;
+  bool has_waited_ = false;  // True once a follower has left the leader its time.
+  Transfer transfer_;        // A retry keeps it, and therefore uses the same object.
+  int failures_ = 0;
+  std::optional<TieringProblem> problem_;
+};
+
+}  // namespace dohle::archive
