@@ -49,7 +49,7 @@ class BackupUploader::Driver {
   using Hold = env::RunningTasks::Hold;
 
   Driver(BackupOptions options, env::Env& env, const replica::PartitionRegistry& partitions,
-         const CatalogClient& catalog, object_store::ObjectStore& store)
+         CatalogClient& catalog, object_store::ObjectStore& store)
       : context_{std::move(options), env, catalog, store}, partitions_(partitions) {}
 
   void Start() { env::Spawn(context_.executor(), Maintain(context_.running.Take())); }
@@ -225,7 +225,7 @@ class BackupUploader::Driver {
 };
 
 BackupUploader::BackupUploader(BackupOptions options, env::Env& env,
-                               const replica::PartitionRegistry& partitions, const CatalogClient& catalog,
+                               const replica::PartitionRegistry& partitions, CatalogClient& catalog,
                                object_store::ObjectStore& store)
     : driver_(std::make_unique<Driver>(std::move(options), env, partitions, catalog, store)) {}
 

@@ -19,7 +19,7 @@ class BackupUploader : public CutSource {
  public:
   // All references must outlive this object.
   BackupUploader(BackupOptions options, env::Env& env, const replica::PartitionRegistry& partitions,
-                 const CatalogClient& catalog, object_store::ObjectStore& store);
+                 CatalogClient& catalog, object_store::ObjectStore& store);
   ~BackupUploader() override;
 
   void Start();

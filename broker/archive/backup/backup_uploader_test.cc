@@ -14,10 +14,12 @@ struct ReadOnlyCatalog : CatalogClient {
   std::shared_ptr<const Catalog> Current() const override { return std::make_shared<const Catalog>(catalog); }
   env::Task<StatusOr<std::shared_ptr<const Catalog>>> Refresh() override { co_return Current(); }
   env::Task<Status> Commit(LogChange) override { co_return absl::UnimplementedError("only rounds commit"); }
+  env::Task<Status> CheckUpload(PackId) override { co_return refusal; }
   void SetRecordsMissing(bool) override {}
   ArchiveHealth Health() const override { return {ArchiveProblem::kNone}; }
 
   Catalog catalog{.sequence = 0};
+  Status refusal;
 };
 
 // Broker 1 leads three real partitions. A pack holds about 12 batches, and a segment about 30.
@@ -99,6 +101,22 @@ class BackupUploaderTest : public replica::LeadTest {
   Stale Round() {
     Sample();
     return UploadAndCommit();
+  }
+  // Runs a round whose changes are not committed, and returns the stale partitions of its report. If `refuse` is
+  // false, the round makes no point at all.
+  std::vector<StalePartition> FailedRound(bool refuse) {
+    Sample();
+    const UploadedCut cut = Run(uploader_.Upload(absl::Seconds(4)));
+    RestorePoint point{.sequence = ++catalog_.catalog.sequence};
+    for (const BackupChange& change : cut.changes)
+      point.stale.push_back({change.partition, StaleCause::kUploadFailed});
+    if (refuse) catalog_.catalog.point = std::make_shared<const RestorePoint>(point);
+    world_.RunFor(absl::Seconds(5));
+    return cut.stale;
+  }
+  size_t PacksWithRecords() {
+    return std::ranges::count_if(bucket_.objects(),
+                                 [](const auto& object) { return object.second.size() > 60; });
   }
   static Stale First(StaleCause cause) { return {{0, cause}}; }
 
@@ -187,6 +205,29 @@ TEST_F(BackupUploaderTest, CatchesUpAfterAnOutageWithAnUnreliableStore) {
   }
   bucket_.faults() = {.error = 0.3, .lost_response = 0.2};
   ExpectCopy();
+}
+
+TEST_F(BackupUploaderTest, ALastingRefusalCostsTwoCopies) {
+  catalog_.refusal = absl::UnauthenticatedError("another key");
+  Write(3);
+  for (int round = 0; round < 100; ++round) FailedRound(/*refuse=*/true);
+  EXPECT_EQ(PacksWithRecords(), 2u);
+  EXPECT_EQ(FailedRound(/*refuse=*/true).at(0).cause, StaleCause::kUploadFailed);
+  catalog_.refusal = OkStatus();
+  ExpectCopy();
+}
+
+TEST_F(BackupUploaderTest, ARefusalThatAProbeDoesNotMeetIsRetriedMoreAndMoreRarely) {
+  Write(3);
+  for (int round = 0; round < 100; ++round) FailedRound(/*refuse=*/true);
+  EXPECT_LE(PacksWithRecords(), 11u);
+}
+
+TEST_F(BackupUploaderTest, RoundsThatFailCostNoCopy) {
+  Write(3);
+  for (int round = 0; round < 20; ++round) FailedRound(/*refuse=*/false);
+  ExpectCopy();
+  EXPECT_EQ(PacksWithRecords(), 1u);
 }
 
 TEST_F(BackupUploaderTest, ABusyLaneIsNotStale) {

@@ -28,7 +28,14 @@ void LeaderBackup::SetSample(LogSample sample) {
 }
 
 BackupPlan LeaderBackup::Plan(const Catalog& catalog) {
-  return planner_.Plan(sample_, catalog, context_.env.clock.WallTimeMs());
+  BackupPlan plan = planner_.Plan(sample_, catalog, context_.env.clock.WallTimeMs());
+  const absl::Duration delay = DelayAfterRefusals(planner_.refusals());
+  if (delay == absl::ZeroDuration() || !(plan.append || plan.rewrite)) return plan;
+  if (context_.env.clock.Now() >= refused_at_ + delay && context_.probe.AcceptedSince(refused_at_))
+    return plan;
+  plan.append = plan.rewrite = std::nullopt;
+  if (plan.stale == StaleCause::kUploading) plan.stale = StaleCause::kUploadFailed;
+  return plan;
 }
 
 bool LeaderBackup::IsQuiet(const Catalog& catalog) const {
@@ -36,7 +43,7 @@ bool LeaderBackup::IsQuiet(const Catalog& catalog) const {
 }
 
 void LeaderBackup::BeginRound(const Catalog& catalog, const std::shared_ptr<RoundUploads>& round) {
-  planner_.BeginRound(catalog);
+  if (planner_.BeginRound(catalog)) refused_at_ = context_.env.clock.Now();
   if (appending_ || IsQuiet(catalog)) return;
   if (const auto request = Plan(catalog).append)
     env::Spawn(context_.executor(), Append(*request, round, shared_from_this(), context_.running.Take()));

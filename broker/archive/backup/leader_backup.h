@@ -6,6 +6,7 @@
 
 #include "broker/archive/backup/pack_writer.h"
 #include "broker/archive/catalog/cut_source.h"
+#include "broker/archive/tiering/upload_probe.h"
 #include "lib/env/running_tasks.h"
 
 namespace dohle::archive {
@@ -51,11 +52,12 @@ struct BackupContext {
 
   const BackupOptions options;
   env::Env& env;
-  const CatalogClient& catalog;
+  CatalogClient& catalog;
   object_store::ObjectStore& store;
   env::StopSignal stop;
   env::RunningTasks running;
   PackWriter writer{options, env, catalog, store, stop};
+  UploadProbe probe{env, catalog, store, running};
   std::vector<SharedPackEntry> unpacked;
   // A job in the background opens its files only when it has one of these slots. Each kind has its own, because
   // a snapshot can take hours.
@@ -85,6 +87,7 @@ class LeaderBackup : public std::enable_shared_from_this<LeaderBackup> {
  private:
   using Hold = env::RunningTasks::Hold;
 
+  // After repeated refusals, the plan has no uploads until the controller has accepted a probe.
   BackupPlan Plan(const Catalog& catalog);
   // Returns true if the last plan was empty, and nothing has happened that could change it.
   bool IsQuiet(const Catalog& catalog) const;
@@ -111,6 +114,7 @@ class LeaderBackup : public std::enable_shared_from_this<LeaderBackup> {
   int rewrite_failures_ = 0;
   uint64_t snapshot_packs_ = 0;
   env::MonotonicTime rewrite_at_;
+  env::MonotonicTime refused_at_;
   env::MonotonicTime quiet_until_;
   // The sequences of the BackupLog and the ArchivedLog in the last plan.
   std::pair<int64_t, int64_t> quiet_sequences_;

@@ -11,6 +11,13 @@ using RequestKind = UploadRequest::Kind;
 
 // The controller refuses some packs forever, so a report is repeated only if the upload was expensive.
 constexpr int kReportsOfLargeSnapshot = 4;
+// Bounds the size of a report while no round succeeds. The remaining records are uploaded afterwards.
+constexpr size_t kMaxUncommittedUploads = 32;
+
+bool RefusesUpload(const RestorePoint& point, const PartitionId& id) {
+  const auto stale = std::ranges::lower_bound(point.stale, id, {}, &StalePartition::partition);
+  return stale != point.stale.end() && stale->partition == id && stale->cause == StaleCause::kUploadFailed;
+}
 
 // Returns the first offset that the extents must provide.
 Offset FloorOf(const BackupLog& log) { return std::max(log.start_offset, log.chunks_end); }
@@ -74,16 +81,28 @@ std::optional<BackupChange> Difference(const BackupLog& committed, const BackupL
 
 }  // namespace
 
-void BackupPlanner::BeginRound(const Catalog& catalog) {
+bool BackupPlanner::BeginRound(const Catalog& catalog) {
+  bool refused = false;
+  if (reported_) {
+    const auto backup = catalog.FindBackup(id_);
+    const bool accepted = (backup == nullptr ? -1 : backup->sequence) != reported_->backup_sequence;
+    refused = !accepted && catalog.point != nullptr &&
+              catalog.point->sequence > reported_->catalog_sequence && RefusesUpload(*catalog.point, id_);
+    if (!accepted && !refused) return false;
+    refusals_ = refused ? refusals_ + 1 : 0;
+    reported_.reset();
+  }
   std::erase_if(uncommitted_, [&](const Uncommitted& each) {
     if (!each.snapshot || each.upload.extents.size() == 1) return each.reports > 0;
     const auto committed = catalog.FindBackup(id_);
     return each.reports >= kReportsOfLargeSnapshot ||
            (committed != nullptr && HasExtent(*committed, each.upload.extents.back()));
   });
+  return refused;
 }
 
 void BackupPlanner::OnReported() {
+  reported_ = planned_;
   for (Uncommitted& each : uncommitted_) each.reports += each.waits ? 0 : 1;
 }
 
@@ -99,6 +118,7 @@ void BackupPlanner::OnUploaded(const UploadRequest& request, UploadResult result
 }
 
 BackupPlan BackupPlanner::Plan(const LogSample& sample, const Catalog& catalog, int64_t now_ms) {
+  planned_.reset();
   if (sample.unusable) return {.stale = sample.unusable};
   const auto found = catalog.FindBackup(id_);
   const BackupLog none;
@@ -120,11 +140,12 @@ BackupPlan BackupPlanner::Plan(const LogSample& sample, const Catalog& catalog, 
   }
 
   BackupPlan plan{Difference(committed, draft, id_, sample.leader_epoch)};
+  if (plan.change && !plan.change->extents.empty()) planned_ = Basis{catalog.sequence, committed.sequence};
   if (draft.end_offset < sample.high_watermark) {
     // Records that are neither local nor in a usable chunk must wait until the tiering has repaired the archive.
     const bool readable = draft.end_offset >= sample.local_start;
     plan.stale = readable ? failure_.value_or(StaleCause::kUploading) : StaleCause::kDamaged;
-    if (!readable || awaits_next_cut) return plan;
+    if (!readable || awaits_next_cut || uncommitted_.size() >= kMaxUncommittedUploads) return plan;
     if (draft.end_offset == sparse_at_) {
       plan.rewrite = UploadRequest{RequestKind::kSnapshot, FloorOf(draft), kNoOffset};
     } else {

@@ -60,8 +60,11 @@ class BackupPlanner {
   BackupPlanner(const BackupOptions& options, PartitionId id, uint64_t random_bits)
       : options_(options), id_(id), jitter_(1 - static_cast<double>(random_bits % 256) / 1024) {}
 
-  // Forgets the uploads that earlier rounds have committed or refused. `catalog` must include those rounds.
-  void BeginRound(const Catalog& catalog);
+  // Forgets the uploads that earlier rounds have committed or refused, and returns true after a refusal. The uploads
+  // of a round that has failed are reported again. `catalog` must include those rounds.
+  bool BeginRound(const Catalog& catalog);
+  // Returns the number of rounds that have refused uploads since one has accepted them.
+  int refusals() const { return refusals_; }
   // May be called at any time with the latest sample. `now_ms` is the wall time.
   BackupPlan Plan(const LogSample& sample, const Catalog& catalog, int64_t now_ms);
   // Records that the result of the last Plan() is being sent to the controller.
@@ -74,6 +77,12 @@ class BackupPlanner {
     bool snapshot = false;
     bool waits = false;  // True if the last plan has not reached the high watermark of the snapshot.
     int reports = 0;
+  };
+
+  // The state of the catalog on which a change with new extents is based.
+  struct Basis {
+    int64_t catalog_sequence;
+    int64_t backup_sequence;
   };
 
   // Adds `uncommitted` to `draft` if it fits.
@@ -89,6 +98,9 @@ class BackupPlanner {
   const PartitionId id_;
   const double jitter_;
   std::vector<Uncommitted> uncommitted_;
+  std::optional<Basis> planned_;
+  std::optional<Basis> reported_;
+  int refusals_ = 0;
   Offset sparse_at_ = kNoOffset;       // A backup that ends here can only continue with a snapshot.
   Offset mergeable_from_{0};           // A merge below this offset has met compaction or damage.
   std::optional<StaleCause> failure_;  // The result of the last attempt to extend the backup.

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <map>
 #include <random>
 
@@ -120,6 +121,7 @@ struct BackupModel {
     if (const auto request = planner->Plan(sample, catalog, now_ms).append; request && !append)
       append = Job{*request};
     if (faulty) Disturb();
+    if (after_cut) after_cut();
     Advance(append);
     Advance(rewrite);
     const BackupPlan plan = planner->Plan(sample, catalog, now_ms);
@@ -168,6 +170,7 @@ struct BackupModel {
   int64_t start = 0, local_start = 0, end = 0, unstable = 0, last_value = 0, now_ms = 0, uploaded_bytes = 0;
   bool tiered = false, faulty = false, wrong = false;
   std::optional<StaleCause> unusable;
+  std::function<void()> after_cut;
   std::vector<ModelLog> packs;
   Catalog catalog{.sequence = 0};
   std::optional<BackupPlanner> planner;
@@ -197,8 +200,25 @@ TEST(BackupPlannerTest, EveryPointRestoresTheTableOfItsCut) { EXPECT_EQ(FirstFai
 
 TEST(BackupPlannerTest, TheModelDetectsEachDisabledRule) {
   EXPECT_NE(FirstFailingSeed({.backup_only_dense = false}), -1);
-  EXPECT_NE(FirstFailingSeed({.snapshot_waits_for_cut = false}), -1);
   EXPECT_NE(FirstFailingSeed({.truncate_diverged_backup = false}), -1);
+}
+
+// The random histories rarely have a compaction between a cut and the export of a snapshot.
+TEST(BackupPlannerTest, ASnapshotWaitsForACutThatReachesItsHighWatermark) {
+  for (const bool waits : {true, false}) {
+    BackupModel model;
+    model.options.rules.snapshot_waits_for_cut = waits;
+    model.Write(160);
+    ASSERT_TRUE(model.Round());
+    BackupModel::Compact(model.leader, 160, 100);
+    ASSERT_TRUE(model.Round() && model.rewrite);
+    model.after_cut = [&] {
+      model.Write(30);
+      BackupModel::Compact(model.leader, model.end, 160);
+    };
+    model.Round();
+    EXPECT_EQ(model.wrong, !waits);
+  }
 }
 
 TEST(BackupPlannerTest, ASlowTopicKeepsFewExtentsAndPinsNoSharedPack) {

@@ -24,8 +24,11 @@ class CatalogClient {
   // Commits `change`, and returns when Current() includes it. Concurrent changes share a commit. Returns
   // kAborted if the leader epoch, the expected sequence or the chunk is out of date. After any error, the
   // change may nevertheless have been committed, so the caller plans again from a refreshed catalog, and
-  // never deletes the object. Returns kFailedPrecondition if the controller's bucket lacks the chunk.
+  // never deletes the object. Returns kFailedPrecondition if the controller's bucket lacks the chunk, and
+  // kUnauthenticated if the controller cannot decrypt it.
   virtual env::Task<Status> Commit(LogChange change) = 0;
+  // Succeeds if the controller can read the first byte of `pack`, and otherwise fails like Commit().
+  virtual env::Task<Status> CheckUpload(PackId) { co_return OkStatus(); }
   // Reports whether a partition that this broker leads relies on records that the catalog lacks. The
   // controller deletes no object in that case, because the journal may have lost the commit that named it.
   virtual void SetRecordsMissing(bool missing) = 0;

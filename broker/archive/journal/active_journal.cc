@@ -341,10 +341,11 @@ env::Task<Status> ActiveJournal::Answer(CatalogRequest request, CatalogResponse*
   for (const PackId& id : request.suspects) checker_.Suspect(id);
   if (!request.suspects.empty()) wake_checker_.Notify();
 
-  if (!request.changes.empty()) {
+  if (const size_t results = request.expected_results(); results > 0) {
     const auto proposal = std::make_shared<Proposal>(Proposal{request.broker, std::move(request.changes)});
+    proposal->probe = request.probe;
     const Status decided = co_await Propose(proposal, deadline);
-    response->results = decided.ok() ? proposal->results : std::vector(proposal->changes.size(), decided);
+    response->results = decided.ok() ? proposal->results : std::vector(results, decided);
   }
   if (request.fresh) {
     // A replica must not drop records on the strength of chunks that the journal may no longer name.

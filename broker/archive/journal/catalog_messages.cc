@@ -21,6 +21,7 @@ static void Fields(auto& codec, MaybeConst<CatalogRequest> auto& request) {
   codec(request.broker, request.known, request.fresh, request.records_missing, request.changes,
         request.checkpoint_id, request.checkpoint_position, request.suspects);
   for (auto& change : request.changes) codec(change.replaces);
+  codec(request.probe);
 }
 static void Fields(auto& codec, MaybeConst<CatalogResponse> auto& response) {
   codec(response.health.problem, response.health.message, response.health.only_maintenance, response.status,

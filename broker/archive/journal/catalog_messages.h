@@ -18,6 +18,8 @@ inline constexpr size_t kMaxChangesPerRequest = 500;
 inline constexpr size_t kMaxSuspectsPerRequest = 100;
 
 struct CatalogRequest {
+  size_t expected_results() const { return changes.size() + (probe ? 1 : 0); }
+
   NodeId broker = kNoNode;
   CommitHeader known;            // The last commit in the broker's catalog.
   bool fresh = false;            // If it is true, the controller first proves that it is still active.
@@ -27,6 +29,7 @@ struct CatalogRequest {
   uint64_t checkpoint_id = 0;
   uint64_t checkpoint_position = 0;
   std::vector<PackId> suspects;  // See CatalogClient::Suspect().
+  std::optional<PackId> probe;   // See CatalogClient::CheckUpload().
 };
 
 struct CheckpointPage {
@@ -39,7 +42,7 @@ struct CheckpointPage {
 struct CatalogResponse {
   ArchiveHealth health;
   Status status;                // Unless it is OK, the following fields are empty.
-  std::vector<Status> results;  // There is one for each change.
+  std::vector<Status> results;  // There is one for each change, and then one for the probe.
   // The encoded commits that follow CatalogRequest::known. If the controller lacks them, it sends a page
   // instead.
   std::vector<std::string> commits;

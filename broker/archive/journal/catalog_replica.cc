@@ -56,6 +56,10 @@ env::Task<Status> CatalogReplica::Commit(LogChange change) {
   return env::RunOn(*env_.executors.front(), Submit(std::move(change)));
 }
 
+env::Task<Status> CatalogReplica::CheckUpload(PackId pack) {
+  return env::RunOn(*env_.executors.front(), Submit(std::nullopt, pack));
+}
+
 void CatalogReplica::SetRecordsMissing(bool missing) {
   if (records_missing_.exchange(missing) != missing) wake_.Notify();
 }
@@ -66,11 +70,11 @@ void CatalogReplica::Suspect(PackId id) {
   });
 }
 
-env::Task<Status> CatalogReplica::Submit(std::optional<LogChange> change) {
+env::Task<Status> CatalogReplica::Submit(std::optional<LogChange> change, std::optional<PackId> probe) {
   if (stopped_) co_return StoppingError();
   while (!waiting_.empty() && waiting_.front().done->settled()) waiting_.pop_front();
   const auto done = std::make_shared<env::OneShot<Status>>();
-  waiting_.push_back({std::move(change), done});
+  waiting_.push_back({std::move(change), probe, done});
   wake_.Notify();
   const std::optional<Status> result = co_await done->WaitFor(kCallTimeout);
   co_return result ? *result : UnavailableError("The active controller has not sent the catalog in time.");
@@ -82,9 +86,11 @@ CatalogRequest CatalogReplica::TakeCalls() {
   suspects_.clear();
   for (; !waiting_.empty() && request.changes.size() < kMaxChangesPerRequest; waiting_.pop_front()) {
     if (waiting_.front().done->settled()) continue;
+    if (waiting_.front().probe && request.probe) break;
     const Call& call = sent_.emplace_back(std::move(waiting_.front()));
     if (call.change) request.changes.push_back(*call.change);
-    request.fresh |= !call.change;
+    if (call.probe) request.probe = call.probe;
+    request.fresh |= !call.change && !call.probe;
   }
   return request;
 }
@@ -93,8 +99,14 @@ env::Task<void> CatalogReplica::Loop(env::RunningTasks::Hold) {
   while (!stopped_) {
     const StatusOr<std::vector<Status>> results = co_await Synchronize(TakeCalls());
     size_t next = 0;
-    for (const Call& call : std::exchange(sent_, {}))
-      call.done->Set(results.ok() && call.change ? (*results)[next++] : results.status());
+    for (const Call& call : std::exchange(sent_, {})) {
+      if (!results.ok() || !(call.change || call.probe)) {
+        call.done->Set(results.status());
+      } else {
+        DOHLE_CHECK(next < results->size());
+        call.done->Set(call.probe ? results->back() : (*results)[next++]);
+      }
+    }
     if (waiting_.empty()) co_await wake_.WaitFor(kPollInterval);
   }
 }
@@ -105,7 +117,9 @@ env::Task<StatusOr<std::vector<Status>>> CatalogReplica::Synchronize(CatalogRequ
   JournalState state = state_;
   for (bool complete = false; !complete;) {
     DOHLE_CO_ASSIGN_OR_RETURN(CatalogResponse response, co_await Exchange(request));
-    if (!std::exchange(request.changes, {}).empty()) results = std::move(response.results);
+    if (request.expected_results() > 0) results = std::move(response.results);
+    request.changes.clear();
+    request.probe.reset();
     std::vector<std::string> objects = std::move(response.commits);
     complete = !response.page;
     if (response.page) {
@@ -143,7 +157,7 @@ env::Task<StatusOr<CatalogResponse>> CatalogReplica::Exchange(const CatalogReque
         std::make_shared<const ArchiveHealth>(ArchiveHealth{.message = std::string(Message(status))}));
   }
   if (!status.ok()) co_return status;
-  if (response->results.size() != request.changes.size())
+  if (response->results.size() != request.expected_results())
     co_return UnavailableError("The active controller has not reported the result of each change.");
   co_return response;
 }

@@ -38,17 +38,20 @@ class CatalogReplica : public CatalogClient, public metadata::QuorumListener {
   std::shared_ptr<const Catalog> Current() const override { return catalog_.Current(); }
   env::Task<StatusOr<std::shared_ptr<const Catalog>>> Refresh() override;
   env::Task<Status> Commit(LogChange change) override;
+  env::Task<Status> CheckUpload(PackId pack) override;
   void SetRecordsMissing(bool missing) override;
   void Suspect(PackId id) override;
   ArchiveHealth Health() const override { return *health_.Current(); }
 
  private:
   struct Call {
-    std::optional<LogChange> change;  // A refresh has none.
+    // A refresh has neither of these.
+    std::optional<LogChange> change;
+    std::optional<PackId> probe;
     std::shared_ptr<env::OneShot<Status>> done;
   };
 
-  env::Task<Status> Submit(std::optional<LogChange> change);
+  env::Task<Status> Submit(std::optional<LogChange> change, std::optional<PackId> probe = std::nullopt);
   env::Task<void> Loop(env::RunningTasks::Hold);
   // Moves waiting calls to `sent_`, and returns their request.
   CatalogRequest TakeCalls();

@@ -44,6 +44,13 @@ TEST_F(JournalTest, RefusesAChunkThatIsNotCompleteInItsOwnBucket) {
   EXPECT_EQ(Commit(change), OkStatus());
 }
 
+TEST_F(JournalTest, AProbeShowsWhetherTheControllerSeesAnUpload) {
+  const PackId probe{0, 7};
+  EXPECT_TRUE(absl::IsFailedPrecondition(Await(broker().CheckUpload(probe)).value()));
+  objects_[PackKey(probe)] = "probe";
+  EXPECT_EQ(Await(broker().CheckUpload(probe)).value(), OkStatus());
+}
+
 TEST_F(JournalTest, ALeaderWithOutdatedSettingsCannotClearATieredTopic) {
   SetTiered("true");
   Append();

@@ -25,6 +25,12 @@ env::Task<void> CheckUpload(object_store::ObjectStore& store, std::string key, u
     checks->failures[key] = FailedPreconditionError(
         "The controller's bucket lacks the uploaded object {}. Give all nodes the same URL and endpoint.",
         key);
+  } else if (absl::IsUnauthenticated(last.status())) {
+    // One broker's key must not stop the uploads of the others.
+    checks->failures[key] =
+        MakeStatus(StatusCode::kUnauthenticated,
+                   "The controller cannot decrypt the uploaded object {}. Give all nodes the same keys. {}",
+                   key, Message(last.status()));
   } else if (!last.ok() && !absl::IsDataLoss(last.status())) {
     checks->failures[key] = checks->store_error = UnavailableError("{}", Message(last.status()));
   } else if (!last.ok() || last->empty()) {
@@ -228,6 +234,7 @@ std::vector<std::pair<std::string, uint64_t>> UploadsOf(const Catalog& catalog, 
         uploads.emplace_back(ChunkKey(change.partition, *chunk),
                              uint64_t{chunk->record_bytes} + chunk->footer_bytes);
     }
+    if (proposal->probe) add({.pack = *proposal->probe, .bytes = 1});
     if (!proposal->round) continue;
     if (HasNewMetadata(catalog, proposal->round->point)) add(proposal->round->point.metadata);
     for (const ProposedBackup& proposed : proposal->round->changes) {
@@ -272,6 +279,7 @@ void AcceptProposals(const Proposals& proposals, const UploadChecks& checks, con
   for (const auto& proposal : proposals) {
     for (const LogChange& change : proposal->changes)
       proposal->results.push_back(builder.AddChange(proposal->broker, change));
+    if (proposal->probe) proposal->results.push_back(builder.Uploaded(PackKey(*proposal->probe)));
   }
   builder.AddFindings();
   // The round comes last, because the changes above can remove chunks on which a backup relies.

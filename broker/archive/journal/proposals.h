@@ -17,7 +17,8 @@ struct Proposal {
   NodeId broker;
   std::vector<LogChange> changes;
   std::optional<RoundCommit> round;
-  std::vector<Status> results;     // There is one for each change.
+  std::optional<PackId> probe;     // See CatalogClient::CheckUpload().
+  std::vector<Status> results;     // There is one for each change, and then one for the probe.
   StatusOr<RestorePoint> point{};  // The result of the round.
   bool done = false;
 };

@@ -53,7 +53,7 @@ void ChunkRepair::Advance(const replica::ObservedLog& log, const ArchivedLog& ar
       unusable == nullptr ? std::nullopt : PlanReplacement(log, archived, *unusable);
   if (!planned || planned->step != transfer_.step || planned->replaces != transfer_.replaces) {
     transfer_ = planned.value_or(Transfer());
-    failures_ = 0;
+    failures_ = refusals_ = 0;
     problem_.reset();
   }
   if (!planned) has_waited_ = false;
@@ -68,7 +68,9 @@ env::Task<void> ChunkRepair::Run(absl::Duration delay, std::shared_ptr<ChunkRepa
                                  env::RunningTasks::Hold) {
   if (delay == absl::ZeroDuration()) {
     const Status replaced = co_await Replace();
-    if (!replaced.ok()) delay = kRepairBackoff.JitteredDelay(failures_++, context_.env.random.Next());
+    if (!replaced.ok())
+      delay = std::max(kRepairBackoff.JitteredDelay(failures_++, context_.env.random.Next()),
+                       DelayAfterRefusals(refusals_));
     if (!replaced.ok() && failures_ >= kFailedRepairsOfProblem && !context_.stop.stopped()) {
       problem_ = TieringProblem{
           ProblemKind::kUploadBlocked,
@@ -88,17 +90,23 @@ env::Task<void> ChunkRepair::Run(absl::Duration delay, std::shared_ptr<ChunkRepa
 env::Task<Status> ChunkRepair::Replace() {
   DOHLE_CHECK(transfer_.replaces.has_value());
   const TieringStep& step = transfer_.step;
+  if (!transfer_.chunk) created_at_ = env::MonotonicTime::Max();
   Status status =
       co_await replica::CloseSegmentsBelow(*partition_, step.end, context_.env.clock.WallTimeMs());
   if (status.ok()) status = co_await context_.transfers.Run(*partition_, transfer_, urgent_);
   if (!status.ok()) co_return status;
   DOHLE_CHECK(transfer_.chunk->base_offset == step.offset && transfer_.chunk->end_offset == step.end);
+  created_at_ = std::min(created_at_, context_.env.clock.Now());
   const LogChange change{.partition = {partition_->topic_id(), partition_->name().partition},
                          .append = transfer_.chunk,
                          .replaces = transfer_.replaces};
   status = co_await context_.catalog.Commit(change);
   // The controller never accepts this object, for example because an earlier controller may have collected it.
-  if (absl::IsAborted(status)) transfer_.chunk.reset();
+  if (absl::IsAborted(status) ||
+      (absl::IsUnauthenticated(status) && context_.probe.AcceptedSince(created_at_))) {
+    transfer_.chunk.reset();
+    ++refusals_;
+  }
   if (!status.ok()) co_return status;
   log::LimitedInfo("tiering", "Uploaded the offsets {} to {} of {} again, because their object was unusable.",
                    step.offset.value(), step.end.value() - 1, ToString(partition_->name()));

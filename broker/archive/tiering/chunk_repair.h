@@ -53,6 +53,8 @@ class ChunkRepair : public std::enable_shared_from_this<ChunkRepair> {
   bool has_waited_ = false;  // True once a follower has left the leader its time.
   Transfer transfer_;        // A retry keeps it, and therefore uses the same object.
   int failures_ = 0;
+  int refusals_ = 0;
+  env::MonotonicTime created_at_;  // The time at which the object of `transfer_` was first stored.
   std::optional<TieringProblem> problem_;
 };
 

@@ -343,7 +343,14 @@ env::Task<StatusOr<bool>> PartitionWorker::ContinueTransfer(TieringStep step, co
     change.epochs = storage::EpochsBetween(log.epochs, step.offset, transfer_.chunk->end_offset);
   }
   if (change.append || (uploads && chunk_refused_)) {
-    const Status committed = co_await context_.catalog.Commit(change);
+    Status committed = co_await context_.catalog.Commit(change);
+    // An object with a key that the controller lacks is given up only once a new one would have another key.
+    if (absl::IsUnauthenticated(committed) && context_.probe.AcceptedSince(uploaded_at_))
+      committed = absl::AbortedError(committed.message());
+    if (absl::IsUnauthenticated(committed))
+      RecordFailure(transfer_failures_, committed,
+                    ProblemOfTransfer(committed.code(), false, report_.name, context_.options));
+    if (change.append && committed.ok()) refusals_ = 0;
     context_.metrics.Count(id_.topic_id, &TieringCounts::copy_errors, !committed.ok());
     if (change.append && (absl::IsAborted(committed) || absl::IsFailedPrecondition(committed))) {
       // An object that the controller does not find is sent again with the same key.
@@ -351,6 +358,9 @@ env::Task<StatusOr<bool>> PartitionWorker::ContinueTransfer(TieringStep step, co
       transfer_state_ = TransferState::kIdle;
       RecordFailure(transfer_failures_, committed,
                     ProblemOfTransfer(committed.code(), false, report_.name, context_.options));
+      if (chunk_refused_)
+        transfer_failures_.retry_at =
+            std::max(transfer_failures_.retry_at, context_.env.clock.Now() + DelayAfterRefusals(++refusals_));
     }
     if (committed.ok() || chunk_refused_) {
       transfer_.chunk.reset();
@@ -373,6 +383,7 @@ env::Task<StatusOr<bool>> PartitionWorker::ContinueTransfer(TieringStep step, co
 env::Task<void> PartitionWorker::RunTransfer(std::shared_ptr<PartitionWorker>, env::RunningTasks::Hold) {
   const Status done = co_await context_.transfers.Run(*partition_, transfer_, signals_->follower_waits);
   signals_->follower_waits = false;
+  uploaded_at_ = context_.env.clock.Now();
   const bool recall = transfer_.step.action == StepAction::kRecall;
   if (!recall && !absl::IsAborted(done)) {
     context_.metrics.Count(id_.topic_id, &TieringCounts::copy_requests);

@@ -11,6 +11,7 @@
 #include "broker/archive/tiering/drop_guard.h"
 #include "broker/archive/tiering/tiering_metrics.h"
 #include "broker/archive/tiering/transfers.h"
+#include "broker/archive/tiering/upload_probe.h"
 #include "lib/env/auto_reset_event.h"
 #include "lib/env/running_tasks.h"
 
@@ -33,6 +34,7 @@ struct WorkerContext {
   env::MonotonicTime checkpoint_began;  // The start of the last successful `options.write_checkpoints`.
   env::StopSignal stop;
   env::RunningTasks running;
+  UploadProbe probe{env, catalog, store, running};
 };
 
 class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
@@ -116,6 +118,8 @@ class PartitionWorker : public std::enable_shared_from_this<PartitionWorker> {
   Transfer transfer_;
   TransferState transfer_state_ = TransferState::kIdle;
   bool chunk_refused_ = false;  // True from the refusal of a chunk until an empty commit has succeeded.
+  int refusals_ = 0;            // The number of chunks in a row that the controller has refused.
+  env::MonotonicTime uploaded_at_;
   Failures transfer_failures_;
 
   std::optional<DirectoryId> directory_id_;  // The directory whose path is in the report.

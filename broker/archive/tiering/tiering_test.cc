@@ -35,6 +35,7 @@ struct CatalogWithoutJournal : CatalogClient {
     co_return commit_error.ok() ? ApplyChange(catalog, change) : commit_error;
   }
   void SetRecordsMissing(bool value) override { missing = value; }
+  env::Task<Status> CheckUpload(PackId) override { co_return probe_error; }
   void Suspect(PackId id) override { suspects.insert(id); }
   ArchiveHealth Health() const override { return health; }
 
@@ -42,6 +43,7 @@ struct CatalogWithoutJournal : CatalogClient {
   ArchiveHealth health{ArchiveProblem::kNone};
   Status refresh_error;
   Status commit_error;
+  Status probe_error;
   int requests = 0;
   bool missing = false;
   std::set<PackId> suspects;
@@ -226,6 +228,24 @@ TEST_F(TieringTest, RepeatsAnUploadThatTheControllerDoesNotFind) {
   EXPECT_EQ(bucket_.objects(), uploaded);
   catalog_.commit_error = OkStatus();
   Wait(30);
+  EXPECT_EQ(LocalStart(), 1);
+}
+
+TEST_F(TieringTest, AChunkWithAnotherKeyIsUploadedAgainOnlyAfterAnAcceptedProbe) {
+  const auto chunk_objects = [this] {
+    return std::ranges::count_if(bucket_.objects(),
+                                 [](const auto& object) { return object.first.starts_with(kChunkPrefix); });
+  };
+  catalog_.commit_error = catalog_.probe_error = absl::UnauthenticatedError("another key");
+  Write(2);
+  Wait(300);
+  EXPECT_EQ(chunk_objects(), 1);
+  EXPECT_THAT(Metrics(), HasSubstr("kind=\"AccessDenied\""));
+  catalog_.probe_error = OkStatus();
+  Wait(60);
+  catalog_.commit_error = OkStatus();
+  Wait(30);
+  EXPECT_EQ(chunk_objects(), 2);
   EXPECT_EQ(LocalStart(), 1);
 }
 
