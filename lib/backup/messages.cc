@@ -35,11 +35,11 @@ DOHLE_JSON_MEMBERS(ClusterRestore, phase, point, time_ms, archive_id, same_archi
                    first_producer_id, notes, waiting_for, error)
 DOHLE_JSON_MEMBERS(Request, operation, point, time_ms, allow_partial, topic, target_topic, group_offsets,
                    attachment_keys, verification_id, read_data, bucket, replacement_id)
-DOHLE_JSON_MEMBERS(StalePartitions, topic, partitions, cause)
+DOHLE_JSON_MEMBERS(StalePartitions, topic, partitions, cause, advice)
 DOHLE_JSON_MEMBERS(RestoreProgress, topic, origin, complete, partitions, complete_partitions, bytes,
                    total_bytes, error)
 DOHLE_JSON_MEMBERS(BackupStatus, enabled, url, owner, first_time_ms, last_time_ms, last_point_time_ms, stale,
-                   secrets_omitted, error, cluster_restore, restores)
+                   secrets_omitted, error, problem, cluster_restore, restores)
 DOHLE_JSON_MEMBERS(Period, first_point, last_point, first_time_ms, last_time_ms, complete)
 DOHLE_JSON_MEMBERS(PlannedTopic, name, id, partitions, replication_factor, bytes, settings)
 DOHLE_JSON_MEMBERS(Plan, point, time_ms, owner, metadata_version, secrets_omitted, topics, stale, attachments)

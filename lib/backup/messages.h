@@ -143,6 +143,7 @@ struct StalePartitions {
   std::string topic;
   std::string partitions;  // For example, "0-2,7".
   std::string cause;
+  std::string advice;  // A sentence that tells the user what to do.
 };
 
 struct RestoreProgress {
@@ -168,6 +169,9 @@ struct BackupStatus {
   std::vector<StalePartitions> stale;  // The partitions that the last point does not cover.
   bool secrets_omitted = false;
   std::string error;  // If it is set, the times are unknown.
+  // It is set while uploads or commits fail, or while an unusable object keeps the points from being complete. It
+  // states the cause and the remedy.
+  std::string problem;
   std::optional<ClusterRestore> cluster_restore;
   // The topics of a cluster restore leave this list when they are complete, unless they are partial.
   std::vector<RestoreProgress> restores;

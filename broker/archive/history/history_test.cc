@@ -180,6 +180,21 @@ TEST_F(HistoryTest, ARefusedChangeMakesOnlyItsPartitionStale) {
   EXPECT_TRUE(Point(Round()).stale.empty());
 }
 
+TEST_F(HistoryTest, TheBackupHasAProblemWhileUploadsOrCommitsFail) {
+  Points(1, {{kFirst, StaleCause::kOffline}});
+  EXPECT_EQ(journal().BackupProblem(), "");
+  Points(1, {{kFirst, StaleCause::kUploadFailed}});
+  EXPECT_THAT(journal().BackupProblem(), testing::HasSubstr("uploads of 1 partition"));
+  Points(1);
+  bucket_.faults().outage = absl::PermissionDeniedError("denied");
+  EXPECT_FALSE(TryRound(Round()).ok());
+  Wait(5);
+  EXPECT_THAT(journal().BackupProblem(), testing::HasSubstr("denied"));
+  bucket_.faults().outage = OkStatus();
+  Wait(20);
+  EXPECT_EQ(journal().BackupProblem(), "");
+}
+
 TEST_F(HistoryTest, ATopicThatIsDeletedDuringARoundStaysInItsPoint) {
   Point(Round());
   const RoundCommit round = Round();

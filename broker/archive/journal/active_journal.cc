@@ -406,6 +406,19 @@ StatusOr<RestorablePeriod> ActiveJournal::Restorable() const {
   return writer_.state().window.Restorable();
 }
 
+std::string ActiveJournal::BackupProblem() const {
+  const ArchiveHealth health = Health();
+  if (health.problem == ArchiveProblem::kUnknown) return "";
+  if (!health.accepts_uploads()) return health.message;
+  if (!round_problem_.empty()) return round_problem_;
+  const std::shared_ptr<const RestorePoint> point = LastPoint();
+  if (point == nullptr) return "";
+  if (!unusable_objects_.ok()) return HealthOf(unusable_objects_, options_.url).message;
+  const auto failed = std::ranges::count(point->stale, StaleCause::kUploadFailed, &StalePartition::cause);
+  if (failed == 0) return "";
+  return fmt::format("The uploads of {} partition(s) to {} fail.", failed, options_.url);
+}
+
 StatusOr<PointHold> ActiveJournal::Hold(int64_t point) {
   DOHLE_RETURN_IF_ERROR(CheckServing());
   return window_->Hold(point);

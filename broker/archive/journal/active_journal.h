@@ -50,6 +50,8 @@ class ActiveJournal {
   StatusOr<Catalog> SettledCatalog() const;
   env::Task<StatusOr<RestorePoint>> CommitRound(RoundCommit round);
   StatusOr<RestorablePeriod> Restorable() const;
+  std::string BackupProblem() const;
+  void SetRoundProblem(std::string problem) { round_problem_ = std::move(problem); }
   std::shared_ptr<const RestorePoint> LastPoint() const { return writer_.state().catalog.point; }
   StatusOr<PointHold> Hold(int64_t point);
   void Suspect(UnusableObject entry);
@@ -112,6 +114,7 @@ class ActiveJournal {
   std::map<Uuid, int64_t> witnessed_;
   std::map<NodeId, bool> records_missing_;  // The last report of each broker that has this term's catalog.
   env::MonotonicTime next_probe_;
+  std::string round_problem_;
   Failures commit_failures_;
   Failures maintenance_failures_;
   ArchiveProblem logged_problem_ = ArchiveProblem::kNone;

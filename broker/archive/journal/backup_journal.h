@@ -64,6 +64,10 @@ class BackupJournal {
   virtual env::Task<StatusOr<RestorePoint>> CommitRound(RoundCommit round) = 0;
   // It also succeeds during an outage of the store.
   virtual StatusOr<RestorablePeriod> Restorable() const = 0;
+  // Returns the value of backup::BackupStatus::problem, or an empty string if no problem is known.
+  virtual std::string BackupProblem() const = 0;
+  // Reports why the last round has made no point, or an empty string if it has succeeded.
+  virtual void SetRoundProblem(std::string problem) = 0;
   // Returns the last committed point, or null. It is valid whenever Restorable() succeeds.
   virtual std::shared_ptr<const RestorePoint> LastPoint() const = 0;
   // Protects a point until RestoreDemands::held_points has it. Returns kOutOfRange if it has expired.

@@ -41,6 +41,12 @@ StatusOr<RestorablePeriod> Journal::Restorable() const {
   return active_ ? active_->Restorable() : NotActiveError();
 }
 
+std::string Journal::BackupProblem() const { return active_ ? active_->BackupProblem() : ""; }
+
+void Journal::SetRoundProblem(std::string problem) {
+  if (active_ != nullptr) active_->SetRoundProblem(std::move(problem));
+}
+
 std::shared_ptr<const RestorePoint> Journal::LastPoint() const {
   return active_ ? active_->LastPoint() : nullptr;
 }

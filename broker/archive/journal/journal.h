@@ -28,6 +28,8 @@ class Journal : public BackupJournal, public metadata::QuorumListener, public me
   StatusOr<Catalog> SettledCatalog() const override;
   env::Task<StatusOr<RestorePoint>> CommitRound(RoundCommit round) override;
   StatusOr<RestorablePeriod> Restorable() const override;
+  std::string BackupProblem() const override;
+  void SetRoundProblem(std::string problem) override;
   std::shared_ptr<const RestorePoint> LastPoint() const override;
   StatusOr<PointHold> Hold(int64_t point) override;
   void Suspect(UnusableObject entry) override;

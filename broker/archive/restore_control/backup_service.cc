@@ -133,6 +133,7 @@ backup::BackupStatus BackupService::CurrentStatus() const {
   status.secrets_omitted = context_.settings.dohle_object_storage_encryption_keys_dir.empty();
   const StatusOr<RestorablePeriod> period = context_.journal->Restorable();
   status.error = Message(period.status());
+  status.problem = context_.journal->BackupProblem();
   if (!period.ok()) return status;
   const auto time_of = [](const PointSummary& point) { return point.sequence < 0 ? -1 : point.time_ms; };
   status.first_time_ms = time_of(period->first_complete);

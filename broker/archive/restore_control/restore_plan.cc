@@ -43,6 +43,31 @@ std::string DescribeCause(StaleCause cause) {
   return "unknown";
 }
 
+std::string AdviceFor(StaleCause cause) {
+  switch (cause) {
+    case StaleCause::kOffline:
+    case StaleCause::kBrokerSilent:
+    case StaleCause::kTransactionsUnknown:
+      return "If this lasts, start the brokers that are down, and check the load and the network of the "
+             "others.";
+    case StaleCause::kLeaderChanging:
+      return "If this lasts, start the missing replicas, so that the leader can commit its records.";
+    case StaleCause::kUploading:
+      return "Wait until the leader has caught up. If it does not, check the bandwidth to the store.";
+    case StaleCause::kUploadFailed:
+      return "Give all nodes access to the same bucket and the same encryption keys. The leader's log has "
+             "the error.";
+    case StaleCause::kDamaged:
+      return "Wait for the repair of the replica. If no replica is intact, trim the partition past the "
+             "damage.";
+    case StaleCause::kRestoring:
+      return "Wait for the restore, or delete the topic if its restore has failed.";
+    case StaleCause::kObjectUnusable:
+      return "Unless a broker replaces the object, restore it or trim the partition past its records.";
+  }
+  return "";
+}
+
 int64_t BytesAtPoint(const Catalog& catalog, const TopicId& topic) {
   const Catalog::BackupPartitions* partitions = catalog.backups.Find(topic);
   if (partitions == nullptr) return 0;
@@ -236,8 +261,8 @@ std::vector<backup::StalePartitions> DescribeStale(const std::vector<StalePartit
   }
   std::vector<backup::StalePartitions> described;
   for (const auto& [key, entries] : groups)
-    described.push_back(
-        {key.first, StaleRanges(entries, entries.front().partition.topic_id), DescribeCause(key.second)});
+    described.push_back({key.first, StaleRanges(entries, entries.front().partition.topic_id),
+                         DescribeCause(key.second), AdviceFor(key.second)});
   return described;
 }
 

@@ -80,6 +80,15 @@ env::Task<void> RoundLeader::Loop(env::RunningTasks::Hold) {
       next = env_.clock.Now() + options_.interval;
       round_.emplace(env_.random.Next(), *log_.cache().Current(), pacing_, env_.clock.Now());
       status_.problem = co_await RunRound(*catalog);
+      if (status_.problem.empty()) {
+        journal_.SetRoundProblem("");
+      } else if (status_.problem != kCommitFailed && status_.problem != kNoController &&
+                 catalog->point != nullptr) {
+        journal_.SetRoundProblem(fmt::format(
+            "The last round has made no restore point, with the cause {}. Check the load, the disks and the "
+            "network of the nodes.",
+            status_.problem));
+      }
       round_.reset();
       ++ended_rounds_;
     }
@@ -120,6 +129,9 @@ env::Task<std::string_view> RoundLeader::RunRound(const Catalog& catalog) {
   }
   if (status.ok()) co_return "";
   if (absl::IsAborted(status)) stored_.reset();
+  journal_.SetRoundProblem(
+      fmt::format("The controller cannot commit a restore point. Check that it can write to the bucket. {}",
+                  Message(status)));
   log::LimitedWarning("backup", "Cannot commit a restore point. The next round tries again. {}",
                       Message(status));
   co_return kCommitFailed;

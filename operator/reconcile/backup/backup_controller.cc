@@ -36,17 +36,28 @@ api::Condition BackupCondition(const StatusOr<backup::BackupStatus>& observed, c
                      fmt::format("The state of the backup is unknown: {}", Message(observed.status())));
   if (!observed->enabled)
     return condition("Unknown", "BackupStarting", "The backup starts when all nodes have restarted");
-  if (!observed->error.empty()) return condition("Unknown", "NotObserved", observed->error);
-  std::string cause = "The condition ObjectStorageReady shows whether the store works";
+  if (!observed->error.empty() && observed->problem.empty())
+    return condition("Unknown", "NotObserved", observed->error);
+  if (!observed->error.empty()) return condition("False", "BackupFailing", observed->problem);
+  std::string cause = observed->problem;
   if (!observed->stale.empty()) {
     const backup::StalePartitions& stale = observed->stale.front();
-    cause = fmt::format("The latest point does not cover the partitions {} of topic {}: {}", stale.partitions,
-                        stale.topic, stale.cause);
+    cause += fmt::format("{}The latest point does not cover the partitions {} of topic {}: {}. {}",
+                         cause.empty() ? "" : " ", stale.partitions, stale.topic, stale.cause, stale.advice);
   }
-  if (observed->last_time_ms <= 0)
-    return condition("False", "BackupStarting", "There is no complete restore point yet. " + cause);
-  if (now_ms - observed->last_time_ms > kMaxPointAgeMs)
-    return condition("False", "BackupTooOld",
+  const bool failing = !observed->problem.empty();
+  const bool incomplete = !observed->stale.empty() || observed->last_point_time_ms > observed->last_time_ms;
+  if (cause.empty()) cause = "The condition ObjectStorageReady shows whether the store works";
+  if (observed->last_time_ms <= 0) {
+    return failing ? condition("False", "BackupFailing", "There is no complete restore point. " + cause)
+                   : condition("False", "BackupStarting", "There is no complete restore point yet. " + cause);
+  }
+  const bool too_old = now_ms - observed->last_time_ms > kMaxPointAgeMs;
+  if (too_old || failing || incomplete)
+    return condition("False",
+                     too_old   ? "BackupTooOld"
+                     : failing ? "BackupFailing"
+                               : "BackupIncomplete",
                      fmt::format("The last complete restore point is from {}. {}",
                                  k8s::FormatTime(observed->last_time_ms), cause));
   if (!attached.ok())
@@ -120,7 +131,13 @@ env::Task<runtime::Reconciled> BackupController::Reconcile(k8s::ObjectName name)
     state->status = api::BackupStatus{StatusText(observed->owner), rounded_up(observed->first_time_ms),
                                       rounded_up(observed->last_time_ms)};
   }
-  if (changed && condition.status == "False" && condition.reason != "BackupStarting")
+  // Damage can take away all complete points.
+  if (observed.ok() && observed->enabled && observed->error.empty() && observed->last_time_ms <= 0 &&
+      state->status)
+    state->status = api::BackupStatus{state->status->owner};
+  // Points are incomplete for a moment during many routine operations, which deserves no warning.
+  if (changed && condition.status == "False" && condition.reason != "BackupStarting" &&
+      condition.reason != "BackupIncomplete")
     context_.events.Warning(k8s::kClusters, cluster->meta, condition.reason, "Backup", condition.message);
   if (changed) dependencies_.on_condition_changed(name);
   co_return ResyncInterval(kBackupResync,

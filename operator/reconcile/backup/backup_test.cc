@@ -163,11 +163,26 @@ TEST(RestoreProgressTest, ReportsErrorsAndNeverHidesAPartialResult) {
 }
 
 TEST(BackupConditionTest, NamesWhatTheBackupLacks) {
-  const backup::BackupStatus observed{
-      .enabled = true, .last_time_ms = 1000, .stale = {{"orders", "1", "offline"}}};
+  backup::BackupStatus observed{.enabled = true, .last_time_ms = 1000, .last_point_time_ms = 1000};
   EXPECT_EQ(BackupCondition(observed, OkStatus(), 70'000).status, "True");
   EXPECT_EQ(BackupCondition(observed, absl::NotFoundError("key"), 70'000).reason, "ResourcesNotBackedUp");
-  EXPECT_THAT(BackupCondition(observed, OkStatus(), 200'000).message, HasSubstr("orders: offline"));
+  EXPECT_EQ(BackupCondition(observed, OkStatus(), 200'000).reason, "BackupTooOld");
+  observed.stale = {{"orders", "1", "offline", "Start the broker."}};
+  EXPECT_THAT(BackupCondition(observed, OkStatus(), 200'000).message,
+              HasSubstr("orders: offline. Start the broker."));
+}
+
+TEST(BackupConditionTest, IsNotCurrentWhileUploadsFailOrTheNewestPointIsIncomplete) {
+  const auto reason = [](const backup::BackupStatus& observed) {
+    const api::Condition condition = BackupCondition(observed, OkStatus(), 3000);
+    EXPECT_EQ(condition.status, "False");
+    return condition.reason;
+  };
+  EXPECT_EQ(reason({.enabled = true, .last_time_ms = 1000, .last_point_time_ms = 2000}), "BackupIncomplete");
+  EXPECT_EQ(reason({.enabled = true, .last_time_ms = 1000, .stale = {{"orders"}}}), "BackupIncomplete");
+  EXPECT_EQ(reason({.enabled = true, .last_time_ms = 2000, .problem = "Denied."}), "BackupFailing");
+  EXPECT_EQ(reason({.enabled = true, .problem = "Denied."}), "BackupFailing");
+  EXPECT_EQ(reason({.enabled = true, .error = "Denied.", .problem = "Denied."}), "BackupFailing");
 }
 
 }  // namespace
