@@ -99,6 +99,23 @@ std::string DrawStoreFault(object_store::SimBucket& bucket, const Cluster& clust
   }
 }
 
+std::string DamageObject(object_store::SimBucket& bucket, const std::string& key, size_t position,
+                         Xoshiro& random) {
+  std::string& content = bucket.objects().at(key);
+  DOHLE_CHECK(position < content.size());
+  switch (random.Below(3)) {
+    case 0:
+      bucket.objects().erase(key);
+      return "is deleted";
+    case 1:
+      content.resize(position);
+      return "is truncated";
+    default:
+      content[position] ^= 1;
+      return "has a flipped bit";
+  }
+}
+
 env::Task<StatusOr<int64_t>> ListOffset(Client* client, TopicPartition partition, int64_t timestamp,
                                         bool any_replica) {
   kafka::ListOffsetsRequest request;

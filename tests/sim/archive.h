@@ -11,6 +11,10 @@ namespace dohle::sim {
 // Adds a random fault to a bucket that `cluster` uses. Returns a phrase such as "is down".
 std::string DrawStoreFault(object_store::SimBucket& bucket, const Cluster& cluster, Xoshiro& random);
 
+// Deletes the object `key`, cuts it off before `position`, or flips a bit there. Returns a phrase such as "is deleted".
+std::string DamageObject(object_store::SimBucket& bucket, const std::string& key, size_t position,
+                         Xoshiro& random);
+
 // The special timestamps of ListOffsets.
 inline constexpr int64_t kLogEnd = -1;
 inline constexpr int64_t kLogStart = -2;

@@ -18,12 +18,14 @@ struct TieringCounts {
     remote_records += other.remote_records;
     bootstraps += other.bootstraps;
     recalls += other.recalls;
+    damaged_chunks += other.damaged_chunks;
   }
 
   int64_t chunk_reads = 0;     // The requests with which brokers have downloaded records.
   int64_t remote_records = 0;  // The records that a client has read although no running node had them.
   int64_t bootstraps = 0;      // The new followers that have started above the log start offset.
   int64_t recalls = 0;         // The recalls that have completed.
+  int64_t damaged_chunks = 0;  // The chunks that were damaged while the replicas had their records.
 };
 
 // Counts the restores that were completed, read by a client and checked.

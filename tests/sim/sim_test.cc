@@ -291,9 +291,9 @@ void Search(const Extent& extent, const Size& size, uint64_t jobs) {
   if (size.workload != &kTiering) return;
   fmt::print(
       "{:.1f} simulated hours in {:.0f} core-seconds: {} reads of chunks, {} remote records, {} bootstraps, "
-      "{} recalls\n",
+      "{} recalls, {} damaged chunks\n",
       all.simulated_s / 3600, all.core_s, all.tiering.chunk_reads, all.tiering.remote_records,
-      all.tiering.bootstraps, all.tiering.recalls);
+      all.tiering.bootstraps, all.tiering.recalls, all.tiering.damaged_chunks);
 }
 
 TEST_P(SimTest, GuaranteesHoldUnderFaults) {
@@ -332,9 +332,11 @@ TEST(TieringTest, RunsUseTheObjectStore) {
   EXPECT_GT(run(kTieredTransactionsSeed).chunk_reads, 0);
   EXPECT_GT(run(kTieredReplicationSeed).chunk_reads, 0);
   TieringCounts all;
-  for (uint64_t seed = 1; all.remote_records == 0 || all.bootstraps == 0 || all.recalls == 0; ++seed) {
+  for (uint64_t seed = 1;
+       all.remote_records == 0 || all.bootstraps == 0 || all.recalls == 0 || all.damaged_chunks == 0;
+       ++seed) {
     ASSERT_LE(seed, 20u) << all.remote_records << " remote records, " << all.bootstraps << " bootstraps, "
-                         << all.recalls << " recalls";
+                         << all.recalls << " recalls, " << all.damaged_chunks << " damaged chunks";
     all.Add(run(seed));
   }
 }

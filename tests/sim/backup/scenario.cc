@@ -11,6 +11,7 @@
 #include "tests/sim/admin.h"
 #include "tests/sim/backup/checker.h"
 #include "tests/sim/backup/clients.h"
+#include "tests/sim/backup/damage.h"
 #include "tests/sim/backup/leaks.h"
 #include "tests/sim/backup/restores.h"
 #include "tests/sim/disk_loss.h"
@@ -347,6 +348,7 @@ Status Owner::Run(Timeline& timeline, bool with_faults) {
   site_.RunFor(1000, 5000);
   site_.cluster.SetWatch(nullptr);
   DOHLE_CHECK(site_.cluster.RunUntil([this] { return topic_restores_ == 0; }, absl::Hours(1)));
+  if (with_faults && random_.Chance(0.5)) DOHLE_RETURN_IF_ERROR(RunPackDamage(site_, faults_));
   DOHLE_RETURN_IF_ERROR(site_.Await("reading the original", [&] { return ReadOriginal(&timeline); }));
   DOHLE_RETURN_IF_ERROR(AwaitPoint());
   CopyBucket();

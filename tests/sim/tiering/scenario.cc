@@ -4,9 +4,11 @@
 
 #include <algorithm>
 #include <deque>
+#include <optional>
 #include <set>
 #include <utility>
 
+#include "broker/archive/catalog/log_change.h"
 #include "tests/sim/admin.h"
 #include "tests/sim/archive.h"
 #include "tests/sim/checkers.h"
@@ -71,6 +73,18 @@ FaultOptions TieringFaults(const Cluster& cluster, Xoshiro& random) {
   return options;
 }
 
+env::Task<Status> AlterKept(Client* client, std::map<std::string, std::string> configs, int* attempts) {
+  ++*attempts;
+  const bool altered = co_await AlterTopic(client, kKept, std::move(configs));
+  co_return altered ? OkStatus() : UnavailableError("the settings were not changed");
+}
+
+env::Task<Status> CreateLargeTopic(Client* client, std::string name) {
+  const NewTopic topic{.name = std::move(name), .partitions = 60};
+  const StatusOr<Uuid> created = co_await CreateTopic(client, topic);
+  co_return absl::IsAlreadyExists(created.status()) ? OkStatus() : created.status();
+}
+
 class TieringRun {
  public:
   TieringRun(uint64_t seed, ClusterOptions options)
@@ -95,6 +109,9 @@ class TieringRun {
   void RunFaults();
   Status RunOutage();
   Status RunUncleanElections();
+  Status RunStranger();
+  Status RunObjectDamage();
+  Status SetLocalRetention(const std::string& bytes, const std::string& ms);
   Status Verify();
   void SampleClocks();
   void CountBootstraps();
@@ -118,6 +135,8 @@ class TieringRun {
   std::deque<Producer> producers_;
   std::deque<Control> reassigner_controls_;
   std::deque<Reassigner> reassigners_;
+  std::optional<Cluster> stranger_;
+  std::optional<Client> stranger_client_;
 };
 
 void TieringRun::SampleClocks() {
@@ -262,6 +281,86 @@ Status TieringRun::RunUncleanElections() {
   return AwaitFullIsr("recovery from an unclean election");
 }
 
+// An empty cluster with the same id and settings outgrows the epoch and the metadata of this one. If it took the
+// archive over, the uploads would stop and the remote records would be deleted.
+Status TieringRun::RunStranger() {
+  faults_.Note("an empty cluster with the same id uses the bucket");
+  ClusterOptions options = cluster_.options();
+  options.name = "stranger";
+  options.nodes = options.controllers = 1;
+  options.bucket =
+      std::shared_ptr<object_store::SimBucket>(cluster_.bucket(), [](object_store::SimBucket*) {});
+  Cluster& stranger = stranger_.emplace(world_, options);
+  Client& client = stranger_client_.emplace(workload_.env, stranger.endpoints(), "stranger");
+  for (int start = 0; start < 5; ++start) {
+    stranger.Start(0);
+    const auto create = [&] { return CreateLargeTopic(&client, fmt::format("unrelated-{}", start)); };
+    DOHLE_RETURN_IF_ERROR(stranger.Retry(client.executor(), create, kRecoveredWithin));
+    RunFor(1, 2);
+    stranger.Crash(0, env::SimNode::CrashKind::kProcess);
+  }
+  return OkStatus();
+}
+
+Status TieringRun::SetLocalRetention(const std::string& bytes, const std::string& ms) {
+  const std::map<std::string, std::string> configs{{"local.retention.bytes", bytes},
+                                                   {"local.retention.ms", ms}};
+  int attempts = 0;
+  DOHLE_RETURN_IF_ERROR(
+      Await("changing the local retention", [&] { return AlterKept(&client_, configs, &attempts); }));
+  // A broker can forward a failed request for more than a minute.
+  RunFor(attempts > 1 ? 70 : 2, attempts > 1 ? 70 : 2);
+  return OkStatus();
+}
+
+// Chunks of kKept are damaged while the replicas still have their records. The local retention then expires at a
+// random moment, before or after the controller has noticed the damage. The final read needs all these records.
+Status TieringRun::RunObjectDamage() {
+  faults_.SetStoreFaults(false);
+  DOHLE_RETURN_IF_ERROR(SetLocalRetention("100000000", "86400000"));
+  DOHLE_RETURN_IF_ERROR(AwaitFullIsr("keeping local copies"));
+  int64_t local_from = 0;
+  for (const ReplicaLog& log : ReadReplicas(cluster_, PartitionOf(kKept)))
+    local_from = std::max(local_from, log.end_offset());
+  std::map<std::string, int64_t> chunks;  // The base offset of each key.
+  for (int waits = 0; chunks.size() < 2 && waits < 30; ++waits) {
+    RunFor(5, 5);
+    chunks.clear();
+    for (const auto& [key, content] : cluster_.bucket()->objects()) {
+      const std::optional<archive::ChunkName> name = archive::ParseChunkKey(key);
+      if (name && name->partition.topic_id == workload_.topic_ids[kKept] &&
+          name->base_offset.value() >= local_from)
+        chunks[key] = name->base_offset.value();
+    }
+  }
+  int64_t last_damaged = -1;
+  for (const auto& [key, base_offset] : chunks) {
+    if (last_damaged >= 0 && world_.random().Chance(0.5)) continue;
+    const size_t position = world_.random().Below(cluster_.bucket()->objects().at(key).size());
+    faults_.Note(fmt::format("{} {}", key, DamageObject(*cluster_.bucket(), key, position, world_.random())));
+    last_damaged = std::max(last_damaged, base_offset);
+    ++workload_.counts.damaged_chunks;
+  }
+  faults_.SetStoreFaults(world_.random().Chance(0.5));
+  if (world_.random().Chance(0.5))
+    cluster_.RestartCleanly(world_.random().Below(cluster_.size()), absl::Seconds(2));
+  RunFor(0, world_.random().Chance(0.5) ? 0 : 30);
+  const server::ConfigMap& usual = cluster_.options().properties;
+  DOHLE_RETURN_IF_ERROR(
+      SetLocalRetention(usual.at("log.local.retention.bytes"), usual.at("log.local.retention.ms")));
+  RunFor(0, 20);
+  faults_.SetStoreFaults(false);
+  DOHLE_RETURN_IF_ERROR(AwaitFullIsr("recovery from the damage"));
+  // Later faults may destroy any local copy, so they wait for the repair.
+  for (int waits = 0; waits < 120; ++waits) {
+    const std::map<size_t, int64_t> starts = LocalStarts(cluster_, PartitionOf(kKept));
+    if (std::ranges::all_of(starts, [&](const auto& entry) { return entry.second > last_damaged; }))
+      return OkStatus();
+    RunFor(5, 5);
+  }
+  return UnavailableError("the damaged chunk at offset {} is not replaced", last_damaged);
+}
+
 Status TieringRun::Verify() {
   faults_.SetStoreFaults(false);
   workload_.control.stopping = true;
@@ -283,6 +382,7 @@ Status TieringRun::RunPhases(QuietPeriods quiet) {
   DOHLE_RETURN_IF_ERROR(Await("creating the topics", [this] { return CreateTopics(&workload_, &client_); }));
   StartClients();
   RunFor(0, 20);
+  if (world_.random().Chance(0.2)) DOHLE_RETURN_IF_ERROR(RunStranger());
   for (int round = 0; round < kRounds; ++round) {
     RunFaults();
     if (world_.random().Chance(0.4)) DOHLE_RETURN_IF_ERROR(RunOutage());
@@ -293,6 +393,10 @@ Status TieringRun::RunPhases(QuietPeriods quiet) {
     // The faults may have caused unclean elections, which excuse the same losses as a power cut.
     workload_.history.PowerCut(world_.now());
     if (cluster_.size() > 2 && world_.random().Chance(0.5)) DOHLE_RETURN_IF_ERROR(RunUncleanElections());
+    if (world_.random().Chance(0.5)) {
+      DOHLE_RETURN_IF_ERROR(RunObjectDamage());
+      faults_.SetStoreFaults(true);
+    }
     RunFor(0, 20);
     if (quiet == QuietPeriods::kNever) continue;
     faults_.Note("the clients are mostly idle");
