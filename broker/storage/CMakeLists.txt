@@ -5,7 +5,7 @@ dohle_library(broker_storage
        compaction/batch_cleaner.cc compaction/cleaning_plan.cc compaction/log_cleaner.cc
        compaction/offset_map.cc
        files/checkpoint_file.cc files/damage.cc files/flush_plan.cc files/partition_directory.cc
-       files/own_files.cc files/segment_place.cc
+       files/compaction_state.cc files/own_files.cc files/segment_place.cc
        producers/producer_eviction.cc producers/producer_replay.cc producers/producer_snapshot_files.cc
        producers/producer_snapshot_format.cc producers/producer_state.cc
        registry/directory_list.cc
@@ -24,6 +24,7 @@ dohle_test(broker_storage_test
        partition_listing_test.cc retention_headroom_test.cc retention_test.cc segment_recovery_test.cc
        tiered_crash_test.cc timestamp_search_test.cc unsynced_files_test.cc
        compaction/log_cleaner_crash_test.cc compaction/log_cleaner_test.cc compaction/offset_map_test.cc
+       compaction/removal_test.cc
        files/checkpoint_file_test.cc files/own_files_test.cc files/partition_directory_test.cc
        producers/producer_replay_test.cc producers/producer_state_test.cc
        registry/directory_list_test.cc

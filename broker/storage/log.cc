@@ -25,6 +25,7 @@ Log::Log(LogState state, const LogOpenOptions& options)
       producers_(std::move(state.producers)),
       offsets_(state.offsets),
       findings_(std::move(state.findings)),
+      compaction_(state.compaction),
       config_(options.config),
       last_flush_ms_(options.now_ms) {
   DOHLE_CHECK(segments_.at(0).base_offset() <= local_start_offset());
@@ -39,10 +40,14 @@ Log::~Log() = default;
 StatusOr<std::unique_ptr<Log>> Log::Open(const LogOpenOptions& options) {
   DOHLE_ASSIGN_OR_RETURN(LogState state, LoadLog(options));
   const bool prefix_outdated = state.remote_prefix_outdated;
+  const bool compaction_estimated = state.compaction_estimated;
   std::unique_ptr<Log> log(new Log(std::move(state), options));
   log->RestoreKeysAndHistory(options);
   // A full disk must not keep the log offline. The manifest describes the remote records too.
   Status updated = prefix_outdated ? log->UpdateStoredPrefix() : OkStatus();
+  if (env::IsDeviceFailure(updated)) return updated;
+  // Otherwise, the estimate would rise with every start.
+  if (compaction_estimated) updated = log->StoreCompaction(log->compaction_);
   if (env::IsDeviceFailure(updated)) return updated;
   return log;
 }
@@ -295,6 +300,8 @@ Status Log::AssignEpochStart(LeaderEpoch epoch, Offset start_offset) {
   // The leader consults the producer state before its first append, for example to verify a transaction.
   if (FollowsRestore(epoch)) producers_.EvictIdleProducers(0);
   epochs_.Assign(epoch, start_offset);
+  // An incomplete copy can be elected uncleanly. Its new records must not look as if they lacked tombstones.
+  compaction_.removed_end = std::min(compaction_.removed_end, start_offset);
   return OkStatus();
 }
 
@@ -680,6 +687,30 @@ Status Log::InstallCleaned(const CleanedSegment& cleaned, int64_t now_ms) {
   return OkStatus();
 }
 
+Status Log::StoreCompaction(const CompactionState& state) {
+  DOHLE_RETURN_IF_ERROR(CreateFiles());
+  DOHLE_RETURN_IF_ERROR(file_system().WriteFileAtomically(directory_->PathOf(kCompactionStateFile),
+                                                          EncodeCompactionState(state)));
+  compaction_ = state;
+  return OkStatus();
+}
+
+Status Log::RebuildProducers(int64_t now_ms) {
+  DOHLE_RETURN_IF_ERROR(FinishTruncation());
+  // No local batch can replace the state at the end of the remote records.
+  DOHLE_RETURN_IF_ERROR(snapshots_.RemoveAbove(has_remote_prefix() ? local_start_offset() : kNoOffset));
+  directory_->MarkChanged();
+  const Status replayed = ReplayProducers(segments_, offsets_, now_ms, config_->producer_id_expiration_ms,
+                                          snapshots_, producers_, findings_.suspects);
+  // The next write repeats the replay, as it does after a failed truncation.
+  if (!replayed.ok()) truncation_unfinished_ = true;
+  DOHLE_RETURN_IF_ERROR(replayed);
+  DOHLE_RETURN_IF_ERROR(directory_->Sync());
+  // A failed snapshot is ignored, because it only makes the next start replay the log again.
+  snapshots_.Take(producers_).IgnoreError();
+  return OkStatus();
+}
+
 Status Log::InstallRepaired(const Segment& copy, bool has_new_transactions) {
   const size_t i = segments_.IndexOf(copy.base_offset());
   DOHLE_CHECK(segments_.HasBase(copy.base_offset()) && !segments_.is_active(i));
@@ -722,6 +753,7 @@ Status Log::CopyMetadataFrom(const Log& source) {
   if (source.truncation_unfinished_)
     return MakeStatus(StatusCode::kAborted, "a truncation of {} has not finished yet", ToString(partition()));
   DOHLE_RETURN_IF_ERROR(FinishTruncation());
+  if (compaction_ != source.compaction_) DOHLE_RETURN_IF_ERROR(StoreCompaction(source.compaction_));
   config_ = source.config_;
   keys_ = source.keys_;
   history_ = source.history_;

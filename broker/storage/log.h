@@ -268,6 +268,14 @@ class Log {
   Status Roll(int64_t now_ms) { return RollAt(log_end_offset(), now_ms); }
   // Replaces segments with the result of their compaction. After a failure, the log may lack segments.
   Status InstallCleaned(const CleanedSegment& cleaned, int64_t now_ms);
+  const CompactionState& compaction() const { return compaction_; }
+  // Durably replaces compaction(). The caller does that before it makes the change that `state` describes.
+  Status StoreCompaction(const CompactionState& state);
+  // Deletes the producer snapshots below `offset`. They may list open transactions whose markers are about to be
+  // removed, and a replay from such a snapshot would never end those transactions.
+  Status RemoveSnapshotsBelow(Offset offset) { return snapshots_.RemoveBelow(offset); }
+  // Discards the producer state and the transaction indexes, and derives them from all local batches.
+  Status RebuildProducers(int64_t now_ms);
   // Replaces the files of the inactive segment that has the same base offset as `copy`. If
   // `has_new_transactions` is true, the copy has transactional batches that were missing or damaged. The producer
   // state and the transaction indexes are then rebuilt from that segment on, because a recovery may have skipped
@@ -327,6 +335,7 @@ class Log {
   std::shared_ptr<RemoteLog> remote_;
   std::unique_ptr<TierState> tier_;  // It is null until tier() is called.
   LoadFindings findings_;
+  CompactionState compaction_;
   KeyTracker keys_;
   kafka::PartitionHistory history_;
   std::shared_ptr<const LogConfig> config_;

@@ -63,6 +63,7 @@ class LogLoader {
   Status RecoverTail();
   StatusOr<Offset> ReadLogEnd();
   StatusOr<Offset> FindLogEnd(ProducerSnapshotFiles& snapshots);
+  Status LoadCompactionState(const PartitionListing& listing, LogState& state) const;
 
   LogOpenOptions options_;  // OpenSegments() replaces its log start offset with the local start offset.
   const PartitionCheckpoint* const manifest_ = options_.manifest;
@@ -118,9 +119,37 @@ StatusOr<LogState> LogLoader::Load() {
       stored_prefix_.end_offset >= offsets.local_start() ? stored_prefix_.max_timestamp_ms : INT64_MAX;
   const bool prefix_outdated =
       remote_start_ ? stored_prefix_.end_offset != offsets.local_start() : listing.has_remote_prefix_file;
-  return LogState{std::move(directory_), std::move(segments_), std::move(epochs_),
-                  std::move(snapshots),  std::move(producers), offsets,
-                  std::move(findings_),  remote_timestamp_ms,  prefix_outdated};
+  LogState state{std::move(directory_), std::move(segments_), std::move(epochs_),
+                 std::move(snapshots),  std::move(producers), offsets,
+                 std::move(findings_),  remote_timestamp_ms,  prefix_outdated};
+  DOHLE_RETURN_IF_ERROR(LoadCompactionState(listing, state));
+  return state;
+}
+
+// Without its file, a compacted log must assume that it lacks every tombstone that it may have removed.
+Status LogLoader::LoadCompactionState(const PartitionListing& listing, LogState& state) const {
+  std::optional<Offset> cleaned_to = options_.cleaned_to;
+  if (manifest_ != nullptr) cleaned_to = std::max(cleaned_to, manifest_->cleaned_to);
+  if (listing.has_compaction_state) {
+    const std::string path = state.directory->PathOf(kCompactionStateFile);
+    DOHLE_ASSIGN_OR_RETURN(const std::string bytes, options_.file_system->ReadFileToString(path));
+    const StatusOr<CompactionState> stored = ParseCompactionState(bytes);
+    if (stored.ok()) state.compaction = *stored;
+    if (!IndicatesDamage(stored.status())) return stored.status();
+    log::Warning("storage", "Ignoring the corrupt file {}: {}", path, Message(stored.status()));
+  } else if (!cleaned_to) {
+    return OkStatus();
+  }
+  // The cleaner checkpoint suffices for a log of Apache Kafka. It lags behind an interrupted compaction, however,
+  // and says nothing about a log that was copied from a compacted one.
+  Offset end = listing.has_compaction_state ? state.offsets.end() : *cleaned_to;
+  if (manifest_ != nullptr)
+    end = std::max(cleaned_to.value_or(Offset(0)), manifest_->high_watermark.value_or(end));
+  state.compaction = {.compacted = true,
+                      .removed_end = std::clamp(end, Offset(0), state.offsets.end()),
+                      .needs_recompaction = listing.has_compaction_state};
+  state.compaction_estimated = true;
+  return OkStatus();
 }
 
 Status LogLoader::OpenSegments(const PartitionListing& listing) {

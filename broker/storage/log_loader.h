@@ -11,6 +11,7 @@
 #include <memory>
 #include <string>
 
+#include "broker/storage/files/compaction_state.h"
 #include "broker/storage/files/damage.h"
 #include "broker/storage/log_config.h"
 #include "broker/storage/log_manifest.h"
@@ -55,6 +56,8 @@ struct LogState {
   int64_t remote_timestamp_ms = INT64_MAX;  // See RemotePrefix::max_timestamp_ms.
   // True if the file `dohle-remote-prefix` must be rewritten or removed.
   bool remote_prefix_outdated = false;
+  CompactionState compaction = {};
+  bool compaction_estimated = false;  // True if the file for `compaction` is missing or damaged.
 };
 
 // Loads the files in `options.directory`. The result has at least one segment. See Log::Open() for the

@@ -1,6 +1,7 @@
 #include "broker/storage/partition_listing.h"
 
 #include "broker/storage/files/checkpoint_file.h"
+#include "broker/storage/files/compaction_state.h"
 #include "broker/storage/files/damage.h"
 #include "broker/storage/files/own_files.h"
 #include "broker/storage/lost_segments.h"
@@ -17,6 +18,7 @@ StatusOr<PartitionListing> ListFiles(const PartitionDirectory& directory) {
   for (const env::DirectoryEntry& entry : entries) {
     if (!IsOwnFileName(entry.name)) continue;
     listing.has_damage_checkpoint |= entry.name == kDamageCheckpointFile;
+    listing.has_compaction_state |= entry.name == kCompactionStateFile;
     listing.has_remote_prefix_file |= entry.name == kRemotePrefixFile || entry.name == kTieredMarkerFile;
     if (entry.name.starts_with(kFirstSegmentMarkerPrefix)) {
       const Offset marked(

@@ -30,6 +30,7 @@ struct PartitionListing {
   // that are known to be damaged, so that a restarted broker checks them again (see damage.h).
   bool has_damage_checkpoint = false;
   bool has_remote_prefix_file = false;  // True if one of the files in tiered/remote_prefix.h exists.
+  bool has_compaction_state = false;    // True if the file in files/compaction_state.h exists.
 };
 
 // Removes the *.deleted and *.cleaned files of `directory`, installs its *.swap files, and lists the result.

@@ -80,7 +80,7 @@ bool BatchCleaner::Keeps(const BatchHeader& header, const kafka::Record& record)
   if (record.offset < round_.map.Get(*record.key)) return false;
   if (record.value) return true;
   const std::optional<int64_t> horizon = DeleteHorizonOf(header);
-  return !horizon || round_.now_ms < *horizon;
+  return !horizon || round_.expired_ms < *horizon;
 }
 
 // Returns true if the batch must be kept even without records. A replica that rebuilds its producer state
@@ -102,7 +102,10 @@ StatusOr<BatchCleaner::Kept> BatchCleaner::Count(const BatchHeader& header, std:
   kafka::Record record;
   while (reader->Next(&record)) {
     ++kept.total_records;
-    if (!Keeps(header, record)) continue;
+    if (!Keeps(header, record)) {
+      kept.expired_tombstones |= record.key && !record.value && record.offset >= round_.map.Get(*record.key);
+      continue;
+    }
     ++kept.records;
     kept.tombstones |= !record.value.has_value();
   }
@@ -156,7 +159,8 @@ Status BatchCleaner::Clean(std::string_view batch, std::string& out) {
   if (header.control()) {
     useless_marker = transactions_.OnControlBatch(header, ParseEndTransactionMarker(batch));
     const std::optional<int64_t> horizon = DeleteHorizonOf(header);
-    discard = useless_marker && horizon && *horizon <= round_.now_ms;
+    discard = useless_marker && horizon && *horizon <= round_.expired_ms;
+    if (discard && header.record_count > 0) expired_ = {header.next_offset(), /*has_markers=*/true};
   } else {
     discard = transactions_.OnBatch(header);
   }
@@ -164,6 +168,7 @@ Status BatchCleaner::Clean(std::string_view batch, std::string& out) {
   if (!discard) {
     DOHLE_ASSIGN_OR_RETURN(kept, Count(header, batch));
   }
+  if (kept.expired_tombstones) expired_.end = header.next_offset();
   if (kept.records == 0) {
     if (MustRetainEmptyBatch(header)) AppendEmptied(batch, out);
     return OkStatus();

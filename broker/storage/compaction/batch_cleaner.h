@@ -73,6 +73,12 @@ class CleanedTransactions {
   std::vector<AbortedTransactionEntry> retained_;
 };
 
+// Describes the tombstones and transaction markers that were removed because their delete horizon had passed.
+struct ExpiredRecords {
+  Offset end{0};  // The end of the last batch that had one, or 0 if there was none.
+  bool has_markers = false;
+};
+
 // Filters the batches of a log, which the caller passes in offset order. This class is not thread-safe.
 class BatchCleaner {
  public:
@@ -87,10 +93,12 @@ class BatchCleaner {
     // how far its offsets reach.
     Offset round_end;
     int64_t now_ms;
+    // A tombstone or marker is removed only if its delete horizon is at or before this wall time.
+    int64_t expired_ms;
   };
-  // `transactions` must outlive the cleaner.
-  BatchCleaner(const Round& round, CleanedTransactions& transactions)
-      : round_(round), transactions_(transactions) {}
+  // `transactions` and `expired` must outlive the cleaner, which updates both.
+  BatchCleaner(const Round& round, CleanedTransactions& transactions, ExpiredRecords& expired)
+      : round_(round), transactions_(transactions), expired_(expired) {}
 
   // Compacts the complete batch `batch` and appends the result to `out`. The result is nothing, the unchanged
   // batch, or a new batch that covers the same offsets. Returns kDataLoss if the batch is corrupt.
@@ -101,6 +109,8 @@ class BatchCleaner {
     int32_t records = 0;
     int32_t total_records = 0;
     bool tombstones = false;
+    bool expired_tombstones =
+        false;  // True if a tombstone is dropped although it is the last record of its key.
   };
   bool Keeps(const BatchHeader& header, const kafka::Record& record) const;
   bool MustRetainEmptyBatch(const BatchHeader& header) const;
@@ -109,6 +119,7 @@ class BatchCleaner {
 
   const Round round_;
   CleanedTransactions& transactions_;
+  ExpiredRecords& expired_;
 };
 
 }  // namespace dohle::storage

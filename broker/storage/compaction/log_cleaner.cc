@@ -51,6 +51,7 @@ LogCleaner::LogCleaner(Log& log, const Cleanliness& cleanliness, const CleaningL
       config_(log.shared_config()),
       cleanliness_(cleanliness),
       now_ms_(now_ms),
+      expired_ms_(now_ms - limits.extra_retention_ms),
       log_generation_(log.segments().generation()),
       map_(limits.offset_map_bytes, hash_key),
       latest_offset_(cleanliness.first_dirty - 1) {}
@@ -198,6 +199,7 @@ Status LogCleaner::StartGroup() {
   if (created.status().code() == StatusCode::kNotFound) return Changed(name_);
   if (!created.ok()) return created.status();
   output_ = *std::move(created);
+  expired_ = {};
   cursor_ = Cursor{first};
   return OkStatus();
 }
@@ -208,8 +210,8 @@ Status LogCleaner::CleanGroup(const std::atomic<bool>& stop, uint64_t max_bytes)
   DOHLE_CHECK(output_ != nullptr && next_group_ < groups_.size());
   const SegmentGroup group = groups_[next_group_];
   BatchCleaner cleaner(
-      {map_, latest_offset_, last_records_, *config_, cleanliness_.first_uncleanable, now_ms_},
-      *transactions_);
+      {map_, latest_offset_, last_records_, *config_, cleanliness_.first_uncleanable, now_ms_, expired_ms_},
+      *transactions_, expired_);
   std::string buffer;
   const auto copy = [&](std::string_view batch) -> StatusOr<bool> {
     const size_t buffered = buffer.size();
@@ -245,6 +247,18 @@ Status LogCleaner::FinishGroup() {
   return OkStatus();
 }
 
+Status LogCleaner::RecordRemovals(Log& log) const {
+  CompactionState state = log.compaction();
+  state.compacted = true;
+  if (removes_expired()) {
+    DOHLE_CHECK(expired_.end <= cleanliness_.first_uncleanable);
+    state.removed_end = std::max(state.removed_end, expired_.end);
+    ++state.generation;
+  }
+  if (expired_.has_markers) DOHLE_RETURN_IF_ERROR(log.RemoveSnapshotsBelow(expired_.end));
+  return state == log.compaction() ? OkStatus() : log.StoreCompaction(state);
+}
+
 Status LogCleaner::Install(Log& log) {
   // CleanGroup() has completed and synced the files.
   DOHLE_CHECK(cleaned_.has_value() && output_ == nullptr);
@@ -260,6 +274,7 @@ Status LogCleaner::Install(Log& log) {
     replaced_bytes += planned.bytes;
   }
   if (!same) return Changed(name_);
+  DOHLE_RETURN_IF_ERROR(RecordRemovals(log));
 
   Status swapped = PlaceOf(cleaned_->base_offset, kCleanedSuffix).RenameFiles(kSwapSuffix);
   if (swapped.ok()) swapped = file_system_.SyncDirectory(directory_);

@@ -39,6 +39,8 @@ namespace dohle::storage {
 struct CleaningLimits {
   // The memory limit of the offset map, which is log.cleaner.dedupe.buffer.size / log.cleaner.threads.
   uint64_t offset_map_bytes = uint64_t{128} << 20;
+  // The time for which tombstones and transaction markers are kept beyond their delete horizon.
+  int64_t extra_retention_ms = 0;
 };
 
 // The sizes and numbers of the segments that a round has replaced and produced.
@@ -75,8 +77,11 @@ class LogCleaner {
   bool done() const { return next_group_ >= groups_.size(); }
   // Compacts the next group of segments into *.cleaned files, and syncs them.
   Status CleanGroup(const std::atomic<bool>& stop, uint64_t max_bytes = UINT64_MAX);
-  // Replaces the segments of that group with the cleaned segment. If env::IsDeviceFailure() is true for the
-  // result, the log may lack segments, and the caller must take it offline before it leaves the lane.
+  // Returns true if the cleaned segment of that group lacks an expired tombstone or transaction marker.
+  bool removes_expired() const { return expired_.end > Offset(0); }
+  // Updates Log::compaction(), and replaces the segments of that group with the cleaned segment. If
+  // env::IsDeviceFailure() is true for the result, the log may lack segments, and the caller must take it offline
+  // before it leaves the lane.
   Status Install(Log& log);
 
   // Returns the new entry for cleaner-offset-checkpoint. It is valid once done() is true.
@@ -96,6 +101,7 @@ class LogCleaner {
   // Appends the complete batches in `buffer` to the cleaned segment, and clears `buffer`.
   Status WriteOutput(std::string& buffer);
   Status FinishGroup();
+  Status RecordRemovals(Log& log) const;
   StatusOr<bool> MapBatch(std::string_view batch);
   SegmentPlace PlaceOf(Offset base_offset, std::string_view state) const {
     return {&file_system_, &directory_, base_offset, state};
@@ -108,6 +114,7 @@ class LogCleaner {
   const std::shared_ptr<const LogConfig> config_;
   const Cleanliness cleanliness_;
   const int64_t now_ms_;
+  const int64_t expired_ms_;
   const uint64_t log_generation_;
   OffsetMap map_;
   Offset latest_offset_;
@@ -118,6 +125,7 @@ class LogCleaner {
   std::vector<AbortedTransactionEntry> aborted_;
   std::optional<CleanedTransactions> transactions_;
   std::optional<CleanedSegment> cleaned_;  // Describes the existing *.cleaned files, if any.
+  ExpiredRecords expired_;                 // Describes what those files lack.
   CleaningResult result_;
   // The place at which an incomplete step continues.
   struct Cursor {

@@ -14,6 +14,9 @@ namespace {
 
 // More damaged bytes than this are not examined, because they are hardly a single batch.
 constexpr uint64_t kMaxExaminedBytes = 128 << 20;
+// A repair of the same segment may be in progress. A start removes the files of both.
+constexpr std::string_view kReplacementSuffix = ".rebuild.repair.cleaned";
+static_assert(kReplacementSuffix.ends_with(kRepairSuffix));
 
 // Returns the complete batch at the start of `bytes`, or an empty view.
 std::string_view FirstBatch(std::string_view bytes) {
@@ -48,6 +51,15 @@ StatusOr<std::unique_ptr<SegmentRepair>> SegmentRepair::Start(Log& log, Offset o
       new SegmentRepair(std::move(view), last_expected, log.config().index_interval_bytes, now_ms));
 }
 
+StatusOr<std::unique_ptr<SegmentRepair>> SegmentRepair::StartReplacement(Log& log, Offset offset,
+                                                                         int64_t now_ms) {
+  DOHLE_ASSIGN_OR_RETURN(std::unique_ptr<SegmentRepair> repair,
+                         Start(log, offset, /*gaps_allowed=*/true, now_ms));
+  repair->view_.file.reset();
+  repair->replaces_ = true;
+  return repair;
+}
+
 SegmentRepair::SegmentRepair(SegmentView view, Offset last_expected_offset, int32_t index_interval_bytes,
                              int64_t now_ms)
     : view_(std::move(view)),
@@ -68,7 +80,8 @@ std::optional<Offset> SegmentRepair::needed_offset() const {
 
 Status SegmentRepair::Step(uint64_t max_bytes) {
   if (copy_ == nullptr) {
-    DOHLE_ASSIGN_OR_RETURN(copy_, Segment::Create(view_.Place(kRepairSuffix), now_ms_));
+    const SegmentPlace place = view_.Place(replaces_ ? kReplacementSuffix : kRepairSuffix);
+    DOHLE_ASSIGN_OR_RETURN(copy_, Segment::Create(place, now_ms_));
   }
   while (next_offset_ < end_offset() && !needs_offer_ && buffer_.size() < max_bytes) {
     if (!hole_) {
@@ -215,8 +228,17 @@ StatusOr<bool> SegmentRepair::Offer(std::string_view batches) {
   const std::string_view batch = FirstBatch(batches);
   if (!needs_offer_ || batch.empty() || !BatchCrcMatches(batch)) return false;
   const BatchHeader header = DecodeBatchHeader(batch.data());
-  if (header.base_offset >= hole_->end_offset) {
-    needs_offer_ = !AcceptGap(header.base_offset);
+  // Records from the object store have empty batches in place of gaps, which ignore the ends of local segments.
+  const bool is_empty = replaces_ && header.record_count == 0;
+  const bool is_gap = is_empty && header.next_offset() > hole_->end_offset;
+  if (is_empty && !is_gap && header.base_offset < next_offset_ && header.next_offset() > next_offset_) {
+    next_offset_ = header.next_offset();
+    needs_offer_ = next_offset_ < hole_->end_offset;
+    if (!needs_offer_) CloseHole();
+    return true;
+  }
+  if (header.base_offset >= hole_->end_offset || is_gap) {
+    needs_offer_ = !AcceptGap(std::max(header.base_offset, hole_->end_offset));
     return !needs_offer_;
   }
   if (!FitsIntoHole(header)) return false;
@@ -413,7 +435,7 @@ Status SegmentRepair::Complete() {
 Status SegmentRepair::Install(Log& log) {
   DOHLE_CHECK(done_);
   if (view_.FindIn(log) == nullptr) return SegmentChangedError();
-  if (changed_) DOHLE_RETURN_IF_ERROR(log.InstallRepaired(*copy_, affects_producers_));
+  if (changed_) DOHLE_RETURN_IF_ERROR(log.InstallRepaired(*copy_, affects_producers_ && !replaces_));
   log.MarkComplete(base_offset());
   return epochs_wrong_ ? log.RebuildEpochs() : OkStatus();
 }

@@ -36,6 +36,9 @@ class SegmentRepair {
   // segment. `gaps_allowed` is explained in BatchRules. `now_ms` is the wall time.
   static StatusOr<std::unique_ptr<SegmentRepair>> Start(Log& log, Offset offset, bool gaps_allowed,
                                                         int64_t now_ms);
+  // Does the same as Start(), but keeps no local batch, so that the segment becomes a copy of another replica's.
+  // Install() then leaves the producer state and the transaction indexes to Log::RebuildProducers().
+  static StatusOr<std::unique_ptr<SegmentRepair>> StartReplacement(Log& log, Offset offset, int64_t now_ms);
   // Removes the copy unless it was installed.
   ~SegmentRepair();
   SegmentRepair(const SegmentRepair&) = delete;
@@ -147,6 +150,7 @@ class SegmentRepair {
   int64_t last_timestamp_ms_ = -1;
   std::vector<GivenUp> given_up_;
   uint64_t fetched_bytes_ = 0;
+  bool replaces_ = false;  // True after StartReplacement().
   bool needs_offer_ = false;
   bool changed_ = false;
   // True if the producer state must be rebuilt, for example because a marker was replaced.
