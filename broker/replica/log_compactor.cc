@@ -22,14 +22,28 @@ env::Task<Status> RunThrottled(env::BlockingPool& pool, const LogCleaner& cleane
   co_return OkStatus();
 }
 
+bool ReaderHoldsTombstones(const Partition& partition) {
+  return partition.local_log().HoldsTombstones(partition.role().context().NowMs());
+}
+
 // Returns OK if the log may be compacted now, and otherwise the reason. It runs in the partition's lane.
 Status CheckCompactable(Partition& partition) {
   if (!partition.local_log().usable()) return partition.local_log().UnusableError();
   DOHLE_RETURN_IF_ERROR(partition.local_log().CheckNotRestoring());
   if (partition.local_log().damage().HasRepairableDamage())
     return FailedPreconditionError("{} is being repaired", ToString(partition.name()));
+  // A rebuild that makes no progress must not let the log grow for ever.
+  if (partition.local_log().needs_rebuild() && !partition.role().leads() && ReaderHoldsTombstones(partition))
+    return FailedPreconditionError("{} is being rebuilt", ToString(partition.name()));
   if (!partition.future_replica().active()) return OkStatus();
   return FailedPreconditionError("{} is being moved to another log directory", ToString(partition.name()));
+}
+
+// Records that a complete round has applied all tombstones to the records that the log had regained.
+Status EndRecompaction(storage::Log& log) {
+  storage::CompactionState state = log.compaction();
+  state.needs_recompaction = false;
+  return log.StoreCompaction(state);
 }
 
 // Determines how much of the log can be compacted.
@@ -57,6 +71,10 @@ env::Task<StatusOr<storage::CleaningResult>> CompactLog(Partition& partition, Of
   env::LaneGuard planning = co_await local.EnterLane();
   DOHLE_CO_RETURN_IF_ERROR(CheckCompactable(partition));
   const DirectoryId directory = local.directory_id();
+  const uint64_t generation = local.log().segments().generation();
+  const bool recompacts = local.log().compaction().needs_recompaction;
+  const bool held = ReaderHoldsTombstones(partition);
+  if (held) limits.extra_retention_ms = kMaxTombstoneHoldMs;
   std::unique_ptr<LogCleaner> round;
   auto plan = [&]() -> Status {
     // Recovery treats a gap above the checkpointed recovery point as a lost tail. The log's own recovery
@@ -85,6 +103,8 @@ env::Task<StatusOr<storage::CleaningResult>> CompactLog(Partition& partition, Of
     if (!done.ok()) break;
     env::LaneGuard installing = co_await local.EnterLane();
     DOHLE_CO_RETURN_IF_ERROR(CheckCompactable(partition));
+    if (!held && round->removes_expired() && ReaderHoldsTombstones(partition))
+      co_return FailedPreconditionError("a reader needs the tombstones of {}", ToString(partition.name()));
     done = co_await OnIoThread(local.pool(), [&] { return round->Install(local.log()); });
     if (env::IsDeviceFailure(done)) {
       // The log may lack segments now, so it must be offline before the next fetch enters the lane.
@@ -103,6 +123,11 @@ env::Task<StatusOr<storage::CleaningResult>> CompactLog(Partition& partition, Of
   // The cleaner checkpoint must not cover segments that were not installed.
   DOHLE_CHECK(round->done());
   local.OnCompaction(round->cleaned_to());
+  if (recompacts && generation == local.log().segments().generation()) {
+    done = co_await OnIoThread(local.pool(), [&] { return EndRecompaction(local.log()); });
+    if (env::IsDeviceFailure(done)) local.ReportFailure("compaction", done);
+    if (!done.ok()) co_return done;
+  }
   co_return round->result();
 }
 
@@ -163,7 +188,7 @@ env::Task<void> LogCompactor::CleanLogs() {
     if (!cleaned.ok()) {
       if (absl::IsCancelled(cleaned.status())) co_return;
       skipped_logs_.insert(partition->name());
-      // The partition was deleted, or it is being moved or repaired.
+      // The partition was deleted, or it is being moved, repaired or copied.
       if (absl::IsFailedPrecondition(cleaned.status())) continue;
       // Other failures, such as a concurrent truncation or a full disk, are retried by the next call.
       if (absl::IsDataLoss(cleaned.status())) uncleanable_.emplace(partition, repair_count);

@@ -1,6 +1,7 @@
 #include "broker/replica/maintenance_scheduler.h"
 
 #include "broker/replica/repair/log_scrubber.h"
+#include "broker/replica/repair/replica_rebuilder.h"
 #include "broker/replica/repair/replica_repairer.h"
 #include "broker/replica/replica_set.h"
 
@@ -56,6 +57,7 @@ void MaintenanceScheduler::Start(env::Executor& executor) {
   every(absl::Milliseconds(settings_.producer_id_expiration_check_interval_ms),
         [&logs] { return logs.ExpireProducers(); });
   every(absl::Milliseconds(250), [this] { return repairer_.RepairAll(); });
+  every(absl::Milliseconds(250), [this] { return rebuilder_.RebuildAll(); });
   after(absl::Seconds(10), absl::Seconds(30), [this] { return scrubber_.ScrubAll(); });
   every(absl::Seconds(5), [this] { return scrubber_.FindKeys(); });
   if (settings_.log_cleaner_enable)
@@ -87,6 +89,7 @@ env::Task<void> MaintenanceScheduler::Stop() {
   replicas_.compactor().Stop();
   replicas_.mover().Stop();
   repairer_.Stop();
+  rebuilder_.Stop();
   scrubber_.Stop();
   stop_.Stop();
   co_await ended_->WaitForever();

@@ -1,5 +1,5 @@
 // Runs the periodic tasks for the replicas: retention, compaction, background flushes, checkpoints, delayed
-// removal, producer expiration, ISR checks, moves between log directories, scrubbing and repair.
+// removal, producer expiration, ISR checks, moves between log directories, scrubbing, repair and rebuilds.
 //
 // All tasks run on one executor. After Start(), Stop() must complete before the object is destroyed.
 #pragma once
@@ -14,6 +14,7 @@
 namespace dohle::replica {
 
 class LogScrubber;
+class ReplicaRebuilder;
 class ReplicaRepairer;
 class ReplicaSet;
 
@@ -24,11 +25,13 @@ class MaintenanceScheduler {
   // All references must outlive this object. `cleaning_interval` returns log.cleaner.backoff.ms. It is called
   // repeatedly during the pause, so that a change takes effect.
   MaintenanceScheduler(const kafka::BrokerSettings& settings, Interval cleaning_interval,
-                       ReplicaSet& replicas, ReplicaRepairer& repairer, LogScrubber& scrubber)
+                       ReplicaSet& replicas, ReplicaRepairer& repairer, ReplicaRebuilder& rebuilder,
+                       LogScrubber& scrubber)
       : settings_(settings),
         cleaning_interval_(std::move(cleaning_interval)),
         replicas_(replicas),
         repairer_(repairer),
+        rebuilder_(rebuilder),
         scrubber_(scrubber) {}
 
   // Starts the tasks. It may be called only once.
@@ -48,6 +51,7 @@ class MaintenanceScheduler {
   const Interval cleaning_interval_;
   ReplicaSet& replicas_;
   ReplicaRepairer& repairer_;
+  ReplicaRebuilder& rebuilder_;
   LogScrubber& scrubber_;
   env::StopSignal stop_;
   bool started_ = false;

@@ -68,6 +68,10 @@ void DataPlane::MakeMaintenance() {
   repairer_ = std::make_unique<replica::ReplicaRepairer>(config_.node_id, env_, partitions_, [this, peers] {
     return replica::MakePeerReader(peers, env_.transport, *env_.executors.front());
   });
+  rebuilder_ = std::make_unique<replica::ReplicaRebuilder>(
+      env_, partitions_,
+      [this, peers] { return replica::MakePeerReader(peers, env_.transport, *env_.executors.front()); },
+      [this](DirectoryId directory) { return replicas_->directories().WriteCheckpoints(directory); });
   scrubber_ = std::make_unique<replica::LogScrubber>(env_, partitions_, [this] {
     return static_cast<double>(components_.live_config.Current()->config.dohle_log_scrub_bytes_per_second);
   });
@@ -75,7 +79,7 @@ void DataPlane::MakeMaintenance() {
     return absl::Milliseconds(components_.live_config.Current()->config.log_cleaner_backoff_ms);
   };
   maintenance_ = std::make_unique<replica::MaintenanceScheduler>(config_, cleaning_interval, *replicas_,
-                                                                 *repairer_, *scrubber_);
+                                                                 *repairer_, *rebuilder_, *scrubber_);
 }
 
 void DataPlane::MakeFetchers() {

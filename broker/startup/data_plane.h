@@ -11,6 +11,7 @@
 #include "broker/replica/maintenance_scheduler.h"
 #include "broker/replica/partition/partition_registry.h"
 #include "broker/replica/repair/log_scrubber.h"
+#include "broker/replica/repair/replica_rebuilder.h"
 #include "broker/replica/repair/replica_repairer.h"
 #include "broker/replica/replica_set.h"
 #include "broker/server/dynamic_config/live_config.h"
@@ -62,6 +63,7 @@ class DataPlane {
   std::unique_ptr<replica::ReplicaSet> replicas_;
   std::unique_ptr<replica::ReplicaFetchers> fetchers_;
   std::unique_ptr<replica::ReplicaRepairer> repairer_;
+  std::unique_ptr<replica::ReplicaRebuilder> rebuilder_;
   std::unique_ptr<replica::LogScrubber> scrubber_;
   std::unique_ptr<replica::MaintenanceScheduler> maintenance_;
 };

@@ -2,6 +2,8 @@
 effect.
 """
 
+import contextlib
+import itertools
 import shutil
 import struct
 import time
@@ -208,6 +210,32 @@ def test_flipped_bit_in_group_offsets(new_cluster):
         "the group is loaded",
     )
     equal(42, response["topics"][0]["partitions"][0]["committedOffset"], "the committed offset")
+
+
+def test_a_key_stays_deleted_on_a_replica_that_missed_its_tombstone(new_cluster):
+    cluster = new_cluster(overrides={"log.cleaner.backoff.ms": 200}).start()
+    compacted = {"cleanup.policy": "compact", "delete.retention.ms": 100, "min.cleanable.dirty.ratio": 0}
+    create_topic(cluster, [3, 1, 2], {**SEGMENTS, **compacted})
+    produce(cluster, "orders", b"a value", START_MS, key=b"kept key")
+    produce(cluster, "orders", b"a value", START_MS, key=b"deleted key")
+    cluster.nodes[3].stop()
+    produce(cluster, "orders", None, START_MS, key=b"deleted key")
+    times = itertools.count(START_MS, BATCH_INTERVAL_MS)
+
+    def tombstone_is_removed():
+        produce(cluster, "orders", b"a value", next(times), key=b"filler")
+        with contextlib.suppress(FileNotFoundError):
+            return all(b"deleted key" not in stored(cluster.nodes[node_id]) for node_id in (1, 2))
+
+    eventually(tombstone_is_removed, "the absent replica does not delay compaction", 60)
+    cluster.nodes[3].start()
+    elect_first_replica(cluster, "orders")
+    served = eventually(
+        lambda: succeed(cluster.state.fetch(cluster.nodes[3], "orders", 0), "Fetch")["records"],
+        "broker 3 serves the topic",
+    )
+    assert b"kept key" in served
+    assert b"deleted key" not in served
 
 
 def remove_segment(path):

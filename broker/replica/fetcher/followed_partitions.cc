@@ -90,9 +90,15 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
   ReplicaFollower& follower = partition->follower();
   const std::string_view records = data.records ? data.records->contiguous() : std::string_view();
   const Offset leader_log_start(data.log_start_offset);
+  std::optional<storage::CompactionState> compaction;
+  if (data.compaction_state) {
+    const auto parsed = storage::ParseCompactionState(data.compaction_state->view());
+    if (!parsed.ok()) co_return ReportFailure(*partition, leader_epoch, "fetch", parsed.status());
+    compaction = *parsed;
+  }
   const auto append = [&] {
     return follower.Append(leader_epoch, records, Offset(data.high_watermark), leader_log_start,
-                           clock_.WallTimeMs());
+                           clock_.WallTimeMs(), compaction);
   };
   Status appended;
   if (follower.pending_checkpoint_token() != 0)
@@ -103,6 +109,8 @@ env::Task<void> FollowedPartitions::Append(TopicIdPartition key, LeaderEpoch lea
     if (appended.ok()) appended = co_await WritePendingCheckpoints(partition->directory_id());
     if (appended.ok()) appended = co_await append();
   }
+  // ReplicaRebuilder reports its own progress.
+  if (absl::IsAborted(appended)) co_return plan_.Delay(key, leader_epoch, NowMs());
   if (!appended.ok()) co_return ReportFailure(*partition, leader_epoch, "append", appended);
   const FetchPosition position = co_await follower.Position();
   if (position.leader != leader_) co_return;

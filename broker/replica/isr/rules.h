@@ -31,6 +31,8 @@ struct ReplicationRules {
   bool read_below_last_stable_offset = true;
   // Consumers with read_committed are told which transactions were aborted.
   bool list_aborted_transactions = true;
+  // A follower that may have missed a tombstone or a transaction marker rebuilds its log from the leader.
+  bool rebuild_stale_followers = true;
 };
 
 }  // namespace dohle::replica

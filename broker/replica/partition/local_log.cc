@@ -41,8 +41,10 @@ storage::PartitionCheckpoint LocalLog::Checkpoint() const {
   DOHLE_CHECK(usable() && high_watermark_ <= log_->log_end_offset());
   std::optional<Offset> log_start_offset;
   if (log_->needs_log_start_checkpoint()) log_start_offset = log_->log_start_offset();
-  return {name_,       directory_id(), log_->recovery_point(), log_start_offset, high_watermark_,
-          cleaned_to_, TopicId(),      log_->Inventory(),      compacting_};
+  // A rebuild shortens segments, as a compaction does.
+  const bool compacting = compacting_ || log_->compaction().needs_rebuild;
+  return {name_,        directory_id(), log_->recovery_point(), log_start_offset, high_watermark_,
+          cleaned_to(), TopicId(),      log_->Inventory(),      compacting};
 }
 
 env::Task<Status> LocalLog::CreateFiles() {
@@ -110,6 +112,7 @@ void LocalLog::OnCompaction(Offset cleaned_to) {
 }
 
 void LocalLog::PublishDamage() {
+  needs_rebuild_.store(has_log() && log_->compaction().needs_rebuild, std::memory_order_relaxed);
   damaged_.store(damage_.damaged(), std::memory_order_relaxed);
   needs_repair_.store(damage_.has_work(), std::memory_order_relaxed);
   repair_count_.store(damage_.repair_count(), std::memory_order_relaxed);

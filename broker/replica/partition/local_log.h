@@ -73,6 +73,12 @@ class LocalLog {
   // A new round of compaction ignores the records from this offset on, because the backup still needs them.
   Offset compaction_limit() const { return Offset(compaction_limit_.load()); }
   void set_compaction_limit(Offset limit) { compaction_limit_ = limit.value(); }
+  // Returns CompactionState::needs_rebuild as of the last PublishDamage().
+  bool needs_rebuild() const { return needs_rebuild_.load(std::memory_order_relaxed); }
+  // Asks compaction to keep the tombstones and transaction markers until the monotonic time `until_ms`, because a
+  // reader would otherwise have to start again. No reader relies on that for its correctness.
+  void HoldTombstones(int64_t until_ms) { tombstones_held_until_ms_ = until_ms; }
+  bool HoldsTombstones(int64_t now_ms) const { return now_ms < tombstones_held_until_ms_; }
   // Returns the number of producers that the log remembers. The value may be out of date.
   size_t producer_count() const { return producer_count_.load(std::memory_order_relaxed); }
   // Requests space for `bytes` of records. Returns kResourceExhausted if the caller must not write them.
@@ -104,7 +110,9 @@ class LocalLog {
   Offset high_watermark() const { return high_watermark_; }
   Offset LastStableOffset() const;
   // Returns the offset below which the log is compacted, if it has ever been compacted.
-  std::optional<Offset> cleaned_to() const { return cleaned_to_; }
+  std::optional<Offset> cleaned_to() const {
+    return log().compaction().needs_recompaction ? Offset(0) : cleaned_to_;
+  }
   // Returns true if the topic is or was compacted, so that a gap between two batches is not damage.
   bool GapsExpected() const {
     return log().config().cleanup_compact || cleaned_to_ || damage_.gaps_confirmed();
@@ -134,7 +142,7 @@ class LocalLog {
   void PublishProducerCount() { producer_count_.store(log().producer_count(), std::memory_order_relaxed); }
 
   // Returns the damage tracker. A caller that changes it must then call PublishDamage(), which updates
-  // damaged(), needs_repair() and repair_count().
+  // damaged(), needs_repair(), needs_rebuild() and repair_count().
   DamageTracker& damage() { return damage_; }
   void PublishDamage();
   // Requests a verification of the whole log if `failure` indicates damage.
@@ -161,6 +169,8 @@ class LocalLog {
   std::atomic<int64_t> unflushed_since_ms_{0};
   std::atomic<bool> compacting_{false};
   std::atomic<int64_t> compaction_limit_{INT64_MAX};
+  std::atomic<int64_t> tombstones_held_until_ms_{INT64_MIN};
+  std::atomic<bool> needs_rebuild_{false};
   std::atomic<bool> damaged_{false};
   std::atomic<bool> needs_repair_{false};
   std::atomic<uint32_t> repair_count_{0};

@@ -52,6 +52,10 @@ StatusOr<storage::ReadResult> ReadUndamaged(LocalLog& local, const ReplicaRole& 
     local.PublishDamage();
     return retry_later();
   }
+  // Even if the repair was abandoned, the replica that is being rebuilt may have the last copy of these records.
+  if (fetch.for_rebuild && irregularity && irregularity->kind == storage::Damage::Kind::kMissing &&
+      damage.FirstDamagedOffset(read.offset) < irregularity->end_offset)
+    return retry_later();
   const auto now_ms = [&role] { return role.context().NowMs(); };
   if (result->records.length > 0 && !from_debugging_replica &&
       damage.RecordFetch(read.offset, result->records.length, now_ms))
@@ -91,6 +95,9 @@ bool ReadForFetch(LocalLog& local, const ReplicaRole& role, const FetchOptions& 
   fetched.high_watermark = local.high_watermark();
   fetched.last_stable_offset = local.LastStableOffset();
   fetched.log_start_offset = log.log_start_offset();
+  const bool for_broker = options.follower || options.from_debugging_replica || options.for_rebuild;
+  if (for_broker && (log.compaction().compacted || local.GapsExpected() || local.damage().damaged()))
+    fetched.compaction = log.compaction();
   if (options.last_fetched_epoch != kNoLeaderEpoch && rules.find_divergence) {
     const storage::EpochEnd end = log.EndOffsetForEpoch(options.last_fetched_epoch);
     const bool unknown = end.epoch == kNoLeaderEpoch || end.end_offset == kNoOffset;

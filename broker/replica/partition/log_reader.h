@@ -37,6 +37,9 @@ struct FetchOptions {
   // - Repeating it does not trigger a verification of the log.
   // - If it sets `last_fetched_epoch`, it reads up to the log end.
   bool from_debugging_replica = false;
+  // True if another broker rebuilds its replica from this one. It reads like a consumer, so it waits for repairs
+  // and never mistakes known damage for the result of compaction.
+  bool for_rebuild = false;
 };
 
 struct FetchedPartition {
@@ -52,6 +55,9 @@ struct FetchedPartition {
   Offset log_start_offset{-1};
   std::vector<storage::AbortedTransaction> aborted;
   std::optional<storage::EpochEnd> diverging_epoch;
+  // The state of the log at the time of the read. It is set only for other brokers, and only if the log may have
+  // gaps.
+  std::optional<storage::CompactionState> compaction;
   NodeId leader = kNoNode;
   LeaderEpoch leader_epoch = kNoLeaderEpoch;
   bool reassigning = false;  // True if a reassignment of the partition is in progress.

@@ -363,6 +363,7 @@ env::Task<FetchedPartition> Partition::Fetch(FetchOptions options, std::shared_p
       fetched.status = Refusal(kafka::ErrorCode::kNotLeaderOrFollower);
     fetched.high_watermark = local_.high_watermark();
   }
+  if (fetched.compaction && (fetched.catching_up || options.for_rebuild)) HoldTombstones();
   fetched.changes = changes();
   if (listener != nullptr && ok()) {
     FetchListeners& listeners = options.follower ? leader->followers() : local_.consumers();

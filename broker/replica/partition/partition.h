@@ -194,6 +194,11 @@ class Partition : public std::enable_shared_from_this<Partition> {
   // listener is notified of everything that becomes readable afterwards. Below the local start offset, a
   // consumer gets only a plan for ReadRemote(), and a follower gets OFFSET_MOVED_TO_TIERED_STORAGE.
   env::Task<FetchedPartition> Fetch(FetchOptions options, std::shared_ptr<FetchListener> listener);
+  // Postpones the removal of tombstones and transaction markers by replica.lag.time.max.ms. A reader of the whole
+  // log calls this before each read.
+  void HoldTombstones() {
+    local_.HoldTombstones(role_.context().NowMs() + std::min<int64_t>(role_.context().max_lag_ms, INT32_MAX));
+  }
   // Unregisters `listener`, because its fetch session no longer contains this partition.
   env::Task<void> RemoveListener(std::shared_ptr<FetchListener> listener);
 

@@ -36,6 +36,10 @@ Offset TruncationOffset(const storage::Log& log, Offset high_watermark, storage:
   return std::min(leaders.end_offset, ours.end_offset == kNoOffset ? end : ours.end_offset);
 }
 
+bool HasNoLocalRecords(const storage::Log& log) {
+  return log.size_bytes() == 0 || log.local_start_offset() == log.log_end_offset();
+}
+
 // Checks an offset that comes from the leader.
 Status CheckNotNegative(Offset offset) {
   if (offset >= Offset(0)) return OkStatus();
@@ -96,9 +100,28 @@ void ReplicaFollower::RecordCopy(std::span<const char> batches, Offset old_end,
   catch_up_.OnCopy(copy, role_.context().NowMs());
 }
 
+env::Task<Status> ReplicaFollower::PrepareCopy(CopySource::Decision decision, int64_t now_ms) {
+  storage::Log& log = local_.log();
+  auto store = [&]() -> Status {
+    // Retention may have deleted the records of an open transaction whose marker will never arrive.
+    if (HasNoLocalRecords(log) && log.first_unstable_offset() &&
+        decision.state.removed_end > log.log_end_offset())
+      DOHLE_RETURN_IF_ERROR(log.RebuildProducers(now_ms));
+    return log.StoreCompaction(decision.state);
+  };
+  if (decision.state != log.compaction()) {
+    const Status stored = co_await OnIoThread(local_.pool(), store);
+    if (!stored.ok()) co_return stored;
+    local_.PublishDamage();
+  }
+  if (decision.may_append) co_return OkStatus();
+  co_return MakeStatus(StatusCode::kAborted, "{} must be rebuilt first", ToString(local_.name()));
+}
+
 env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<const char> batches,
                                           Offset leader_high_watermark, Offset leader_log_start_offset,
-                                          int64_t now_ms) {
+                                          int64_t now_ms,
+                                          std::optional<storage::CompactionState> leader_compaction) {
   env::LaneGuard in_lane = co_await local_.EnterLane();
   if (!role_.follows(leader_epoch)) co_return NotFollowerError(leader_epoch);
   DOHLE_CHECK(role_.leader_state() == nullptr);
@@ -108,8 +131,15 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
   const auto selected =
       SelectBatchesToAppend(batches, {log.log_end_offset(), leader_epoch, local_.GapsExpected()});
   StatusOr<storage::AppendResult> appended = storage::AppendResult();
-  if (!selected.ok()) {
-    appended = selected.status();
+  Status admitted = selected.status();
+  if (selected.ok() && !selected->empty() && role_.context().rules.rebuild_stale_followers) {
+    const CopySource::Decision decision = copy_source_.OnFetch(
+        {leader_epoch, leader_compaction, log.log_end_offset(), HasNoLocalRecords(log)}, log.compaction());
+    if (!decision.may_append || decision.state != log.compaction())
+      admitted = co_await PrepareCopy(decision, now_ms);
+  }
+  if (!admitted.ok()) {
+    appended = admitted;
   } else if (!selected->empty()) {
     if (!log.has_files()) DOHLE_CO_RETURN_IF_ERROR(co_await local_.CreateFiles());
     auto append = [&] { return log.AppendReplicated(*selected, now_ms); };
@@ -123,7 +153,8 @@ env::Task<Status> ReplicaFollower::Append(LeaderEpoch leader_epoch, std::span<co
     if (appended.ok()) local_.OnAppend(appended->bytes, now_ms);
     if (appended.ok() && appended->bytes > 0) RecordCopy(*selected, old_end, leader_high_watermark);
   }
-  if (!appended.ok()) {
+  // A rebuild needs the leader's high watermark and log start offset.
+  if (!appended.ok() && !absl::IsAborted(admitted)) {
     local_.ReportFailure("append of fetched records", appended.status());
     // Without the leader's high watermark and log start offset, retention could not free any space.
     if (!absl::IsResourceExhausted(appended.status()) || !local_.usable()) co_return appended.status();

@@ -7,6 +7,7 @@
 #include <span>
 
 #include "broker/replica/partition/catch_up_sync.h"
+#include "broker/replica/partition/copy_source.h"
 #include "broker/replica/partition/future_replica.h"
 
 namespace dohle::replica {
@@ -57,8 +58,12 @@ class ReplicaFollower {
   // Returns kInvalidArgument if the batches overlap the log end. Returns kDataLoss if they are corrupt, or if
   // the log directory has failed, which takes the partition offline. After any other error, the caller may
   // pass the same batches again, even if they were appended and only the flush failed.
+  //
+  // `leader_compaction` is the state that came with the batches. Returns kAborted and appends nothing while the
+  // log must be rebuilt first.
   env::Task<Status> Append(LeaderEpoch leader_epoch, std::span<const char> batches,
-                           Offset leader_high_watermark, Offset leader_log_start_offset, int64_t now_ms);
+                           Offset leader_high_watermark, Offset leader_log_start_offset, int64_t now_ms,
+                           std::optional<storage::CompactionState> leader_compaction = std::nullopt);
   // Truncates the records that the leader does not have. `leader_epoch_end` is the diverging epoch of a Fetch
   // response (KIP-595) or the result of OffsetForLeaderEpoch. If this log does not contain that epoch, the
   // truncation may be incomplete. The caller then fetches again, and the leader returns the next older epoch.
@@ -80,11 +85,15 @@ class ReplicaFollower {
   // Records that the checkpoints were written. `token` is the value that pending_checkpoint_token() returned
   // before the write. The call has no effect if another truncation has changed the token since then.
   void MarkCheckpointWritten(uint64_t token) { pending_checkpoint_token_.compare_exchange_strong(token, 0); }
+  // The result must be used in the lane.
+  CopySource& copy_source() { return copy_source_; }
 
  private:
   Status NotFollowerError(LeaderEpoch leader_epoch) const;
   // Tells `catch_up_` about `batches`, which were appended at `old_end`, unless this replica is in sync.
   void RecordCopy(std::span<const char> batches, Offset old_end, Offset leader_high_watermark);
+  // Carries out a decision of `copy_source_`, and returns OK if the batches may be appended. It runs in the lane.
+  env::Task<Status> PrepareCopy(CopySource::Decision decision, int64_t now_ms);
   // Runs the blocking function `truncate` in the lane, and updates the state that depends on the log end.
   env::Task<Status> Truncate(LeaderEpoch leader_epoch, absl::FunctionRef<Status(storage::Log&)> truncate);
   // Calls `remove`, which removes the records from the offset `from` on, after it has set aside those that may be
@@ -95,6 +104,7 @@ class ReplicaFollower {
   const ReplicaRole& role_;
   LogFlusher& flusher_;
   FutureReplica& future_replica_;
+  CopySource copy_source_;
   // The end of the records that the previous process left behind. They may all be committed, because the checkpoint of
   // the high watermark can be outdated or damaged.
   Offset unconfirmed_end_;

@@ -17,6 +17,8 @@ using kafka::client::NodeClient;
 // This is the first version with topic ids, and every broker of a KRaft cluster supports it.
 constexpr kafka::VersionRange kPeerFetchVersions{13, 13};
 constexpr int32_t kFetchBytes = 1 << 20;
+// A leader needs some time for records that are only in the object store.
+constexpr int32_t kRebuildWaitMs = 500;
 constexpr int32_t kNoSessionEpoch = -1;
 constexpr absl::Duration kPeerConnectTimeout = absl::Seconds(2);
 constexpr absl::Duration kPeerRequestTimeout = absl::Seconds(5);
@@ -63,17 +65,39 @@ class FetchingPeerReader : public PeerReader {
 
   env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset,
                                         LeaderEpoch epoch) override {
+    return Send(peer, MakeRequest(partition, offset, epoch));
+  }
+
+  env::Task<StatusOr<std::string>> ReadFromLeader(NodeId leader, LeaderEpoch leader_epoch,
+                                                  TopicIdPartition partition, Offset offset) override {
+    kafka::FetchRequest request = MakeRequest(partition, offset, kNoLeaderEpoch);
+    request.reader_purpose = kafka::Text::Copy(kRebuildPurpose);
+    request.max_wait_ms = kRebuildWaitMs;
+    request.min_bytes = 1;
+    request.topics.front().partitions.front().current_leader_epoch = leader_epoch.value();
+    return Send(leader, std::move(request));
+  }
+
+  storage::CompactionState last_compaction() const override { return last_compaction_; }
+
+ private:
+  env::Task<StatusOr<std::string>> Send(NodeId peer, kafka::FetchRequest request) {
     const auto [entry, is_new] =
         clients_.try_emplace(peer, transport_, executor_, ClientOptions(), options_.endpoint_of(peer));
     NodeClient& client = entry->second;
     if (!is_new && !client.connected()) co_return Unavailable(peer, "it is not reachable");
-    kafka::FetchRequest request = MakeRequest(partition, offset, epoch);
     auto response = co_await client.Call<kafka::FetchResponse>(std::move(request), kPeerFetchVersions);
     if (!response.ok()) co_return Unavailable(peer, Message(response.status()));
-    co_return BatchesOf(peer, response->message);
+    StatusOr<std::string> batches = BatchesOf(peer, response->message);
+    if (!batches.ok()) co_return batches;
+    const auto& encoded = response->message.responses.front().partitions.front().compaction_state;
+    StatusOr<storage::CompactionState> state = storage::CompactionState();
+    if (encoded) state = storage::ParseCompactionState(encoded->view());
+    if (!state.ok()) co_return Unavailable(peer, Message(state.status()));
+    last_compaction_ = *state;
+    co_return batches;
   }
 
- private:
   kafka::client::NodeClientOptions ClientOptions() const {
     kafka::client::ConnectionOptions options;
     options.client_id = fmt::format("broker-{}-repair", options_.node_id.value());
@@ -87,6 +111,7 @@ class FetchingPeerReader : public PeerReader {
   env::Transport& transport_;
   env::Executor& executor_;
   std::map<NodeId, NodeClient> clients_;
+  storage::CompactionState last_compaction_;
 };
 
 }  // namespace

@@ -18,6 +18,9 @@
 
 namespace dohle::replica {
 
+// The value of FetchRequest::reader_purpose for ReadFromLeader().
+inline constexpr std::string_view kRebuildPurpose = "rebuild";
+
 // A reader serves one attempt to repair a replica. It is used and destroyed on one executor.
 class PeerReader {
  public:
@@ -32,6 +35,15 @@ class PeerReader {
   // batches. Apache Kafka does not, and the result kOutOfRange then proves nothing.
   virtual env::Task<StatusOr<std::string>> Read(NodeId peer, TopicIdPartition partition, Offset offset,
                                                 LeaderEpoch epoch) = 0;
+  // Works like Read(), but `leader` responds only in `leader_epoch`, and treats the request like a consumer's.
+  // It returns kUnavailable for records that the leader is repairing.
+  virtual env::Task<StatusOr<std::string>> ReadFromLeader(NodeId leader,
+                                                          [[maybe_unused]] LeaderEpoch leader_epoch,
+                                                          TopicIdPartition partition, Offset offset) {
+    return Read(leader, partition, offset, kNoLeaderEpoch);
+  }
+  // Returns the state of the log from which the last successful read has taken its batches.
+  virtual storage::CompactionState last_compaction() const { return {}; }
 };
 
 struct PeerReaderOptions {

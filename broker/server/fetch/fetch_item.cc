@@ -32,6 +32,8 @@ FetchResponse::PartitionData ToResponse(FetchItem& item, bool read_committed) {
   data.last_stable_offset = fetched.last_stable_offset.value();
   data.log_start_offset = fetched.log_start_offset.value();
   data.preferred_read_replica = item.read_from.value();
+  if (fetched.compaction)
+    data.compaction_state = kafka::Text::Copy(storage::EncodeCompactionState(*fetched.compaction));
   if (fetched.diverging_epoch) {
     data.diverging_epoch.epoch = fetched.diverging_epoch->epoch.value();
     data.diverging_epoch.end_offset = fetched.diverging_epoch->end_offset.value();

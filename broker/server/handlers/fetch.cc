@@ -8,6 +8,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "broker/replica/isr/fetch_waiter.h"
+#include "broker/replica/repair/peer_reader.h"
 #include "broker/server/api/error_mapping.h"
 #include "broker/server/api/request_entries.h"
 #include "broker/server/fetch/fetch_authorization.h"
@@ -197,6 +198,12 @@ replica::FetchOptions OptionsFor(const RequestContext& context, const FetchCompo
   options.last_fetched_epoch = item.request.last_fetched_epoch;
   options.only_from_leader = reader.only_from_leader;
   options.from_debugging_replica = ReplicaIdOf(request, context.api_version) == kafka::kDebuggingReplicaId;
+  // A rebuild delays compaction, so it needs the permission of a broker.
+  options.for_rebuild =
+      options.from_debugging_replica && request.reader_purpose &&
+      request.reader_purpose->view() == replica::kRebuildPurpose &&
+      IsAllowed(context, AclOperation::kClusterAction, AclResource::Cluster(), Audit::kNever);
+  if (options.for_rebuild) options.from_debugging_replica = false;
   if (reader.follows()) {
     replica::FetchingFollower& follower = options.follower.emplace();
     follower.fetch.follower = reader.follower;

@@ -10,9 +10,9 @@ namespace dohle::storage {
 namespace {
 
 bool IsOwnSegmentFileName(std::string_view name) {
-  constexpr std::string_view kExtensions[] = {"log",      "index",      "timeindex", "txnindex",
-                                              "snapshot", "checkpoint", "deleted",   "swap",
-                                              "cleaned",  "repair",     "recall",    "tmp"};
+  constexpr std::string_view kExtensions[] = {"log",        "index",   "timeindex", "txnindex", "snapshot",
+                                              "checkpoint", "deleted", "swap",      "cleaned",  "repair",
+                                              "recall",     "rebuild", "tmp"};
   const std::optional<SegmentFileParts> parts = ParseSegmentFileName(name);
   if (!parts) return false;
   const std::vector<std::string> extensions = absl::StrSplit(std::string(parts->suffix.substr(1)), '.');

@@ -20,6 +20,8 @@ EXTENSIONS = {
     ("AlterPartitionRequest", "catalog_request"),
     ("AlterPartitionResponse", "catalog_response"),
     ("BrokerHeartbeatRequest", "leaderless_logs"),
+    ("FetchRequest", "reader_purpose"),
+    ("FetchResponse", "compaction_state"),
     ("ListPartitionReassignmentsRequest", "backup_request"),
     ("ListPartitionReassignmentsResponse", "backup_response"),
     ("ListOffsetsRequest", "history_format"),

@@ -1,0 +1,93 @@
+// Rebuilds the compacted replicas that may have missed a tombstone or a transaction marker, which are those with
+// CompactionState::needs_rebuild.
+//
+// A follower replaces its segments one after the other with the batches that its leader has for the same
+// offsets, and then derives its producer state again. All batches must come from one version of the leader's
+// log, so the rebuild starts again if the leader changes or removes a tombstone. The leader postpones such
+// removals meanwhile. A replica that leads cannot be rebuilt, so it hands over the leadership if it can.
+//
+// A rebuild never truncates the log, and needs free space for one segment. Each old segment stays until its
+// replacement is verified and synced, so a damaged leader can still be repaired from it. After an interruption,
+// the log lacks only records that the leader had removed too.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "broker/replica/partition/partition_registry.h"
+#include "broker/replica/repair/peer_reader.h"
+#include "lib/env/env.h"
+#include "lib/env/stop_signal.h"
+
+namespace dohle::storage {
+class SegmentRepair;
+}
+
+namespace dohle::replica {
+
+// One coroutine at a time calls RebuildAll(), always on the same executor. Stop() may be called from any thread.
+class ReplicaRebuilder {
+ public:
+  using PeerReaderFactory = std::function<std::unique_ptr<PeerReader>()>;
+  using CheckpointWriter = std::function<env::Task<Status>(DirectoryId)>;
+
+  // `env` and `partitions` must outlive the object. `write_checkpoints` calls LogDirectories::WriteCheckpoints().
+  ReplicaRebuilder(env::Env& env, const PartitionRegistry& partitions, PeerReaderFactory make_reader,
+                   CheckpointWriter write_checkpoints)
+      : env_(env),
+        partitions_(partitions),
+        make_reader_(std::move(make_reader)),
+        write_checkpoints_(std::move(write_checkpoints)) {}
+
+  // Continues each rebuild until it is complete or fails. A later call retries a failed one after a backoff.
+  env::Task<void> RebuildAll();
+  // Makes the current call of RebuildAll() and all later ones return soon.
+  void Stop() { stop_.Stop(); }
+
+ private:
+  // One pass over the segments of a log.
+  struct Pass {
+    NodeId leader = kNoNode;
+    LeaderEpoch leader_epoch = kNoLeaderEpoch;
+    Offset next{0};  // The segments below this offset have been replaced.
+    Offset end{0};
+    // These three fields reveal a move, a truncation or a repair, and the removal of a tombstone or marker.
+    DirectoryId directory;
+    uint64_t log_generation = 0;
+    int64_t compaction_generation = 0;
+    Offset reached = kNoOffset;  // The highest offset that has been requested from the leader.
+    bool checkpointed = false;
+    std::optional<storage::CompactionState> source = {};  // The leader's state at the first read.
+  };
+  struct Progress {
+    std::optional<Pass> pass;
+    int failures = 0;
+    env::MonotonicTime retry_at;
+    LeaderEpoch replayed_in = kNoLeaderEpoch;  // The last epoch in which this replica was prepared to lead.
+    int handovers = 0;
+    env::MonotonicTime hand_over_at;
+  };
+
+  env::Task<Status> Rebuild(Partition& partition, Progress& progress);
+  // Begins a pass unless the current one can continue. A replica that does not follow gets none.
+  Status Plan(Partition& partition, Progress& progress);
+  env::Task<void> HandOver(Partition& partition, Progress& progress, LeaderEpoch leader_epoch);
+  env::Task<Status> ReplaceSegment(Partition& partition, Pass& pass, PeerReader& reader);
+  // Offers the leader's batches at the offset that `copy` needs.
+  env::Task<Status> Download(Partition& partition, Pass& pass, PeerReader& reader,
+                             storage::SegmentRepair& copy);
+  // Returns kAborted if `pass` must start again. These methods run in the lane, and Finish() blocks.
+  static Status CheckUnchanged(Partition& partition, const Pass& pass);
+  Status Finish(Partition& partition, const Pass& pass);
+
+  env::Env& env_;
+  const PartitionRegistry& partitions_;
+  const PeerReaderFactory make_reader_;
+  const CheckpointWriter write_checkpoints_;
+  env::StopSignal stop_;
+  std::map<std::weak_ptr<Partition>, Progress, std::owner_less<>> progress_;
+};
+
+}  // namespace dohle::replica
